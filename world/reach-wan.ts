@@ -5,6 +5,7 @@ import { pause, retryUntilSuccess } from '#runtime/wait.ts'
 import type { DockerWorld } from './docker/docker-world.ts'
 import { EnvironmentError } from './host/environment-error.ts'
 import { clockNs } from './wan-calls.ts'
+import { wanTarget } from './running-world.ts'
 
 const answersWithinMs = 5000
 const pollIntervalMs = 200
@@ -42,5 +43,5 @@ export async function waitForWan(world: DockerWorld, signal: AbortSignal, within
 
 async function listens(world: DockerWorld): Promise<boolean> {
   const argv = ['grep', '-Eqsh', listener, '/proc/net/tcp', '/proc/net/tcp6']
-  return (await world.exec({ site: null, service: 'wan' }, argv)).exitCode === 0
+  return (await world.exec(wanTarget, argv)).exitCode === 0
 }

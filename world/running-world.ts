@@ -16,6 +16,8 @@ export interface Target {
   readonly service: string
 }
 
+export const wanTarget: Target = { site: null, service: 'wan' }
+
 /** `client.na`, or `wan`. */
 export function targetName(target: Target): string {
   return target.site === null ? target.service : `${target.service}.${target.site}`

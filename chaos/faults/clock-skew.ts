@@ -6,7 +6,7 @@ import { pollFor } from '#runtime/wait.ts'
 import { ports } from '#protocol/sites.ts'
 import { clockReply } from '#protocol/wan.ts'
 import { type RunningWorld, type Target, targetName } from '#world/running-world.ts'
-import { inspectContainers, hasControlApi } from '../proof/containers.ts'
+import { hasControlApi, containersInState } from '../proof/containers.ts'
 import { FaultUnproven, type FaultHandler } from '../fault.ts'
 import { claimOn } from '../claims.ts'
 import { servicesOf } from '../proof/targets.ts'
@@ -159,9 +159,7 @@ export const clockSkew: FaultHandler<'clock-skew'> = {
   async probeEnded(world, entry) {
     const { target, byMs } = skewDetail.parse(entry.detail)
     // A stopped container cannot be checked. It reads the offset file when it starts.
-    const running = (await inspectContainers(world, servicesOf(world.topology, target))).filter(
-      (each) => each.state === 'running',
-    )
+    const running = await containersInState(world, servicesOf(world.topology, target), 'running')
     for (const each of running) {
       const observed = await skewsOf(world, each)
       if (!observed.every((one) => isNear(one, byMs, byMs)))
@@ -177,9 +175,7 @@ export const clockSkew: FaultHandler<'clock-skew'> = {
   async isHealed(world, entry) {
     const { target, byMs } = skewDetail.parse(entry.detail)
     // A stopped container reads the offset file when it starts.
-    const running = (await inspectContainers(world, servicesOf(world.topology, target))).filter(
-      (each) => each.state === 'running',
-    )
+    const running = await containersInState(world, servicesOf(world.topology, target), 'running')
     for (const each of running) {
       const observed = await skewsOf(world, each).catch(() => [])
       if (observed.length === 0 || !observed.every((one) => isNear(one, 0, byMs))) return null

@@ -7,7 +7,7 @@ import { regionsOfServices, servicesOf } from '../proof/targets.ts'
 import { targetName } from '#world/running-world.ts'
 import { timeOnWanClock } from '#world/wan-calls.ts'
 
-const killDetail = z.object({ target: z.string(), signal: z.enum(['kill', 'stop']) })
+const killDetail = z.object({ signal: z.enum(['kill', 'stop']) })
 
 export const containerKill: FaultHandler<'container-kill'> = {
   summary: 'kill containers (signal: kill) or stop them gracefully (signal: stop); healing restarts them',
@@ -22,13 +22,12 @@ export const containerKill: FaultHandler<'container-kill'> = {
   detail: (_, spec) => ({ target: spec.target, signal: spec.signal }),
 
   inject(world, entry) {
-    const detail = killDetail.parse(entry.detail)
-    const targets = servicesOf(world.topology, detail.target)
-    return timeOnWanClock(world, () => (detail.signal === 'kill' ? world.kill(targets) : world.stop(targets)))
+    const { signal } = killDetail.parse(entry.detail)
+    const targets = servicesOf(world.topology, entry.target)
+    return timeOnWanClock(world, () => (signal === 'kill' ? world.kill(targets) : world.stop(targets)))
   },
 
-  async prove(world, entry) {
-    const { target } = killDetail.parse(entry.detail)
+  async prove(world, { target }) {
     const facts = await inspectContainers(world, servicesOf(world.topology, target))
     const alive = facts.filter((each) => each.state !== 'exited' && each.state !== 'dead')
     if (alive.length > 0)
@@ -36,15 +35,14 @@ export const containerKill: FaultHandler<'container-kill'> = {
     return `${target}: no container is running`
   },
 
-  endedIn: (topology, entry, snapshot) =>
-    containerFaultStatus(servicesOf(topology, killDetail.parse(entry.detail).target), 'dead', snapshot),
+  endedIn: (topology, entry, snapshot) => containerFaultStatus(servicesOf(topology, entry.target), 'dead', snapshot),
 
   async heal(world, entry, claimOwners = noClaims) {
-    await startStoppedContainers(world, servicesOf(world.topology, killDetail.parse(entry.detail).target), claimOwners)
+    await startStoppedContainers(world, servicesOf(world.topology, entry.target), claimOwners)
   },
 
   async isHealed(world, entry, claimOwners = noClaims) {
-    const targets = servicesOf(world.topology, killDetail.parse(entry.detail).target)
+    const targets = servicesOf(world.topology, entry.target)
     const free = unclaimedTargets(targets, 'dead', claimOwners)
     if ((await checkContainersRunning(world, free)) !== null) return null
     const all = free.length === targets.length ? 'all containers are running' : 'all other containers are running'

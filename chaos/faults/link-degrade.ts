@@ -166,14 +166,8 @@ export const linkDegrade: FaultHandler<'link-degrade'> = {
   },
 
   async inject(world, entry) {
-    const detail = degradeDetail.parse(entry.detail)
-    const changes = linksOf(world.topology, detail.target).map((link): LinkChange => ({
-      id: entry.id,
-      ...link,
-      set: detail.set,
-      expiresInMs: detail.expiresInMs,
-      ...(detail.class === undefined ? {} : { class: detail.class }),
-    }))
+    const { target, ...options } = degradeDetail.parse(entry.detail)
+    const changes = linksOf(world.topology, target).map((link): LinkChange => ({ id: entry.id, ...link, ...options }))
     const atNs = await changeLinks(world, changes)
     return { firstNs: atNs, lastNs: atNs }
   },

@@ -5,7 +5,7 @@ import type { FaultSpec } from '#protocol/faults.ts'
 import { isRemoteArea, remoteAreasOf } from '#protocol/layout.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
 import type { FaultHandler, FaultOptionError } from '../fault.ts'
-import { cutChanges, describeCut, proveCut, verifyDelivery } from '../proof/cut.ts'
+import { cutChanges, proveCut, verifyDelivery } from '../proof/cut.ts'
 import { faultDurationMs } from '../lease.ts'
 import { linkFaultStatus } from '../proof/snapshot.ts'
 import { parseCutTarget, expandLinks, linkName, regionsOfLinks, parseOrDefault } from '../proof/targets.ts'
@@ -82,12 +82,12 @@ export const partition: FaultHandler<'partition'> = {
   // Link changes stack, and healing one leaves the others in place.
   claims: () => [],
 
-  detail: (topology, spec) =>
-    describeCut(parseCutTarget(topology, spec.target, spec.clients ?? 'cut'), {
-      class: spec.class,
-      turns: spec.flap === undefined ? undefined : { onMs: spec.flap.down, offMs: spec.flap.up },
-      expiresInMs: faultDurationMs(spec),
-    }),
+  detail: (topology, spec) => ({
+    ...parseCutTarget(topology, spec.target, spec.clients ?? 'cut'),
+    ...(spec.class && { class: spec.class }),
+    ...(spec.flap && { turns: { onMs: spec.flap.down, offMs: spec.flap.up } }),
+    expiresInMs: faultDurationMs(spec),
+  }),
 
   async inject(world, entry) {
     const atNs = await changeLinks(world, cutChanges(entry))

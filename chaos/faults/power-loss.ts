@@ -3,13 +3,13 @@
 import { listServices, type Service } from '#world/deployment.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { type ContainerFacts, type RunningWorld, type Target, targetName } from '#world/running-world.ts'
-import { inspectContainers, checkContainersRunning } from '../proof/containers.ts'
+import { inspectContainers, checkContainersRunning, containersInState } from '../proof/containers.ts'
 import { FaultUnproven, type FaultHandler } from '../fault.ts'
 import { describeClaims, claimOn, noClaims, unclaimedTargets } from '../claims.ts'
 import { faultDurationMs } from '../lease.ts'
 import { thaw } from '../proof/pausing.ts'
 import { containerFaultStatus, linkFaultStatus, combineStatuses } from '../proof/snapshot.ts'
-import { cutChanges, describeCut, proveCut, verifyDelivery } from '../proof/cut.ts'
+import { cutChanges, proveCut, verifyDelivery } from '../proof/cut.ts'
 import {
   containersOf,
   parseCutTarget,
@@ -51,8 +51,7 @@ async function switchPods(
   command: 'disconnect' | 'reconnect',
 ): Promise<void> {
   if (podsOf(services).length === 0) return
-  for (const pod of await inspectContainers(world, podsOf(services))) {
-    if (pod.state !== 'running') continue
+  for (const pod of await containersInState(world, podsOf(services), 'running')) {
     const { exitCode, stderr } = await world.exec(pod, ['firedrill-pod', command])
     if (exitCode !== 0) throw new FaultUnproven(`could not ${command} ${targetName(pod)}: ${stderr.trim()}`)
   }
@@ -85,15 +84,15 @@ export const powerLoss: FaultHandler<'power-loss'> = {
   takesRegion: 'dead',
   claims: (topology, target) => containersOf(topology, regionOf(topology, target)).map(claimOn('dead')),
 
-  detail: (topology, spec) =>
-    describeCut(parseCutTarget(topology, spec.target, 'cut'), {
-      expiresInMs: faultDurationMs(spec) + (podsOf(listServices(topology)).length > 0 ? podRestartGraceMs : 0),
-    }),
+  detail: (topology, spec) => ({
+    ...parseCutTarget(topology, spec.target, 'cut'),
+    expiresInMs: faultDurationMs(spec) + (podsOf(listServices(topology)).length > 0 ? podRestartGraceMs : 0),
+  }),
 
   async inject(world, entry) {
     const region = regionOf(world.topology, entry.target)
     const targets = containersOf(world.topology, region)
-    const running = (await inspectContainers(world, targets)).filter(({ state }) => state === 'running')
+    const running = await containersInState(world, targets, 'running')
     const firstNs = await changeLinks(world, cutChanges(entry))
     // A container that cannot be frozen is already cut off, and is killed with the others.
     const [freezing] = await Promise.allSettled([world.pause(running)])

@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { pollFor } from '#runtime/wait.ts'
 import type { Service } from '#world/deployment.ts'
 import { type RunningWorld, type Target, targetName } from '#world/running-world.ts'
-import { inspectContainers, checkContainersRunning, startStoppedContainers } from '../proof/containers.ts'
+import { checkContainersRunning, startStoppedContainers, containersInState } from '../proof/containers.ts'
 import { FaultUnproven, type FaultHandler } from '../fault.ts'
 import { faultHooksOf } from '../fault-hooks.ts'
 import { describeClaims, noClaims, unclaimedTargets } from '../claims.ts'
@@ -114,9 +114,7 @@ export const processCrash: FaultHandler<'process-crash'> = {
         throw new FaultUnproven(`${description} is still running after kill -9`)
       gone.push(description)
     }
-    const ended = (await inspectContainers(world, servicesOf(world.topology, target))).filter(
-      (each) => each.state === 'exited',
-    )
+    const ended = await containersInState(world, servicesOf(world.topology, target), 'exited')
     const withIt = ended.length === 0 ? '' : `, and so has ${ended.map((each) => each.label).join(', ')}`
     return `${gone.join(', ')} has exited${withIt}`
   },

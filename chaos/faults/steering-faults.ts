@@ -11,7 +11,7 @@ import { timeOnWanClock } from '#world/wan-calls.ts'
 import { claimOn } from '../claims.ts'
 import { type FaultHandler, FaultUnproven } from '../fault.ts'
 import { faultDurationMs } from '../lease.ts'
-import { type DnsReply, queryDns, runningContainerNames } from '../proof/network-probes.ts'
+import { type DnsReply, queryDns, runningContainerNames, runningServicesOf } from '../proof/network-probes.ts'
 import { combineStatuses } from '../proof/snapshot.ts'
 import { servicesOf } from '../proof/targets.ts'
 
@@ -23,11 +23,6 @@ type Probe = (world: RunningWorld, agent: Target, mode: FailureMode | null) => P
 
 async function isFailing(world: RunningWorld, agent: Target, entry: LedgerEntry): Promise<boolean> {
   return (await readAgent(world, agent)).failures.includes(modeIn(entry))
-}
-
-async function runningAgents(world: RunningWorld, entry: LedgerEntry): Promise<readonly Target[]> {
-  const running = await runningContainerNames(world)
-  return servicesOf(world.topology, entry.target).filter((each) => running.has(targetName(each)))
 }
 
 async function callEach(world: RunningWorld, agents: readonly Target[], call: Parameters<typeof callAgent>[2]) {
@@ -69,7 +64,7 @@ function agentFault(claim: 'dns' | 'blind', probe: Probe): Omit<FaultHandler, 's
     },
 
     async probeEnded(world, entry) {
-      for (const agent of await runningAgents(world, entry))
+      for (const agent of await runningServicesOf(world, entry.target))
         if (!(await isFailing(world, agent, entry))) return `${targetName(agent)} reports that it is no longer failing`
       return null
     },
@@ -80,7 +75,10 @@ function agentFault(claim: 'dns' | 'blind', probe: Probe): Omit<FaultHandler, 's
     },
 
     heal: async (world, entry) =>
-      callEach(world, await runningAgents(world, entry), { method: 'DELETE', path: `/failures/${modeIn(entry)}` }),
+      callEach(world, await runningServicesOf(world, entry.target), {
+        method: 'DELETE',
+        path: `/failures/${modeIn(entry)}`,
+      }),
 
     async isHealed(world, entry) {
       const running = await runningContainerNames(world)

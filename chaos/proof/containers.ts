@@ -15,6 +15,10 @@ export async function inspectContainers(
   return facts.map((each) => ({ ...each, label: targetName(each) }))
 }
 
+export async function containersInState(world: RunningWorld, targets: readonly Target[], state: 'running' | 'exited') {
+  return (await inspectContainers(world, targets)).filter((each) => each.state === state)
+}
+
 /** Starts the targets, except those that another fault keeps stopped. */
 export async function startStoppedContainers(
   world: RunningWorld,

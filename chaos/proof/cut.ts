@@ -1,14 +1,14 @@
 // Cuts links and verifies that packets are dropped. Shared by `power-loss` and `partition`.
 import { z } from 'zod'
-import { type LinkClass, linkClasses, siteName } from '#protocol/sites.ts'
-import { flapSchedule, type LedgerEntry, type LinkChange, type FlapSchedule } from '#protocol/wan.ts'
+import { linkClasses, siteName } from '#protocol/sites.ts'
+import { flapSchedule, type LedgerEntry, type LinkChange } from '#protocol/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { FaultUnproven } from '../fault.ts'
-import { expandLinks, linkName, type CutTarget, type Link } from './targets.ts'
+import { expandLinks, linkName, type Link } from './targets.ts'
 import { usableLinks, watchTraffic } from './traffic.ts'
 
 const linkSets = z.array(z.object({ from: z.array(siteName), to: z.array(siteName) }))
-export const cutDetail = z.object({
+const cutDetail = z.object({
   cut: linkSets,
   spared: linkSets,
   class: z.enum(linkClasses).optional(),
@@ -21,35 +21,10 @@ const healProofWithinMs = 2500
 /** The up phase of a flapping link is verified only if its down phase is at most this long. */
 const longestDownMs = 2000
 
-export function describeCut(
-  { cut, spared }: CutTarget,
-  options: {
-    readonly class?: LinkClass | undefined
-    readonly turns?: FlapSchedule | undefined
-    readonly expiresInMs: number
-  },
-): z.infer<typeof cutDetail> {
-  return {
-    cut: [...cut],
-    spared: [...spared],
-    expiresInMs: options.expiresInMs,
-    ...(options.class === undefined ? {} : { class: options.class }),
-    ...(options.turns === undefined ? {} : { turns: options.turns }),
-  }
-}
-
 /** Builds the link changes for a cut. The WAN handles flapping and expiry. */
 export function cutChanges(entry: LedgerEntry): LinkChange[] {
-  const { cut, class: linkClass, turns, expiresInMs } = cutDetail.parse(entry.detail)
-  return cut.map(({ from, to }) => ({
-    id: entry.id,
-    from,
-    to,
-    set: { up: false },
-    expiresInMs,
-    ...(linkClass === undefined ? {} : { class: linkClass }),
-    ...(turns === undefined ? {} : { turns }),
-  }))
+  const { cut, spared: _spared, ...options } = cutDetail.parse(entry.detail)
+  return cut.map((links) => ({ id: entry.id, ...links, set: { up: false }, ...options }))
 }
 
 type LinkFilter = (link: Link) => boolean

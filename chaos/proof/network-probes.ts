@@ -5,7 +5,7 @@ import type { Topology } from '#protocol/topology.ts'
 import { listServices, type Service } from '#world/deployment.ts'
 import { packetClass, ports, type LinkClass, type Site } from '#protocol/sites.ts'
 import { type RunningWorld, type Target, targetName } from '#world/running-world.ts'
-import { namespaceOwner, type Link } from './targets.ts'
+import { namespaceOwner, type Link, servicesOf } from './targets.ts'
 
 const scriptLimitS = 3
 
@@ -160,4 +160,10 @@ export async function queryDns(
   const reply = dnsPacket.decode(message)
   const record = reply.answers?.find((each): each is StringAnswer => each.type === 'A')
   return { code: (reply as unknown as { rcode: string }).rcode, address: record?.data ?? null }
+}
+
+/** The running containers among those that a fault's target names. */
+export async function runningServicesOf(world: RunningWorld, target: string): Promise<readonly Service[]> {
+  const running = await runningContainerNames(world)
+  return servicesOf(world.topology, target).filter((each) => running.has(targetName(each)))
 }

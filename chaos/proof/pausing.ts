@@ -2,14 +2,17 @@
 import { clockReply } from '#protocol/wan.ts'
 import { type RunningWorld, type Target, targetName } from '#world/running-world.ts'
 import { inspectContainers, hasControlApi } from './containers.ts'
-import { FaultUnproven } from '../fault.ts'
-import { describeClaims, unclaimedTargets, type ClaimOwners } from '../claims.ts'
+import { FaultUnproven, type FaultHandler } from '../fault.ts'
+import { describeClaims, unclaimedTargets, type ClaimOwners, claimOn, noClaims } from '../claims.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { timeOnWanClock } from '#world/wan-calls.ts'
+import { containerFaultStatus } from './snapshot.ts'
 
 /** A process that does not respond within this time is considered paused. */
 const responseTimeoutMs = 1000
 
 /** @throws FaultUnproven */
-export async function provePaused(world: RunningWorld, targets: readonly Target[], label: string): Promise<string> {
+async function provePaused(world: RunningWorld, targets: readonly Target[], label: string): Promise<string> {
   const awake = (await inspectContainers(world, targets))
     .filter((each) => each.state !== 'paused')
     .map((each) => each.label)
@@ -25,15 +28,8 @@ export async function provePaused(world: RunningWorld, targets: readonly Target[
 }
 
 async function responds(world: RunningWorld, target: Target): Promise<boolean> {
-  return world.gateway
-    .control(targetName(target), {
-      method: 'GET',
-      path: '/clock',
-      reply: clockReply,
-      timeoutMs: responseTimeoutMs,
-    })
-    .then(() => true)
-    .catch(() => false)
+  const call = { method: 'GET', path: '/clock', reply: clockReply, timeoutMs: responseTimeoutMs } as const
+  return (await world.gateway.control(targetName(target), call).catch(() => null)) !== null
 }
 
 /** Resumes the targets, except those that another fault keeps paused. */
@@ -42,15 +38,29 @@ export async function thaw(world: RunningWorld, targets: readonly Target[], clai
   await world.unpause(facts.filter((each) => each.state === 'paused'))
 }
 
-export async function checkThawed(
-  world: RunningWorld,
-  targets: readonly Target[],
-  label: string,
-  claimOwners: ClaimOwners,
-): Promise<string | null> {
-  const free = unclaimedTargets(targets, 'paused', claimOwners)
-  const facts = await inspectContainers(world, free)
-  if (facts.some((each) => each.state === 'paused')) return null
-  const other = free.length === targets.length ? '' : ' other'
-  return `${label}: no${other} container is paused${describeClaims(targets, 'paused', claimOwners)}`
+/** @param resolve returns the containers of a fault's target, and their name in messages */
+export function pausingFault(
+  resolve: (topology: Topology, target: string) => { readonly targets: readonly Target[]; readonly label: string },
+): Omit<FaultHandler, 'summary' | 'expected' | 'detail'> {
+  return {
+    touches: (topology, { target }) => resolve(topology, target).targets.map(targetName),
+    claims: (topology, target) => resolve(topology, target).targets.map(claimOn('paused')),
+    inject: (world, { target }) => timeOnWanClock(world, () => world.pause(resolve(world.topology, target).targets)),
+    prove(world, { target }) {
+      const { targets, label } = resolve(world.topology, target)
+      return provePaused(world, targets, label)
+    },
+    endedIn: (topology, { target }, snapshot) =>
+      containerFaultStatus(resolve(topology, target).targets, 'paused', snapshot),
+    heal: (world, { target }, claimOwners = noClaims) =>
+      thaw(world, resolve(world.topology, target).targets, claimOwners),
+    async isHealed(world, { target }, claimOwners = noClaims) {
+      const { targets, label } = resolve(world.topology, target)
+      const free = unclaimedTargets(targets, 'paused', claimOwners)
+      const facts = await inspectContainers(world, free)
+      if (facts.some((each) => each.state === 'paused')) return null
+      const other = free.length === targets.length ? '' : ' other'
+      return `${label}: no${other} container is paused${describeClaims(targets, 'paused', claimOwners)}`
+    },
+  }
 }

@@ -22,7 +22,7 @@ const docker = dockerOf(loadHostConfig())
 const drill = (world: string, fault: object): string => `
 import '#cli/stacks.ts'
 import { lockWorld } from '#world/locks/world-lock.ts'
-import { openWorld } from '#world/docker/docker-world.ts'
+import { openWorld } from '#test/rigs/open-world.ts'
 import { injectFault } from '#chaos/inject.ts'
 import { faultSpec } from '#protocol/faults.ts'
 const world = await openWorld('${world}')

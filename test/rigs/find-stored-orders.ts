@@ -1,6 +1,6 @@
 import { Client } from 'pg'
 import { ports } from '#protocol/sites.ts'
-import { openWorld } from '#world/docker/docker-world.ts'
+import { openWorld } from './open-world.ts'
 
 /** Returns the subset of `ids` stored in a region's Postgres. Independent of the drill's own final reads. */
 export async function findStoredOrders(

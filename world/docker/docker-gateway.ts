@@ -148,10 +148,8 @@ export class DockerGateway implements Gateway {
   }
 
   private async carry(near: net.Socket, host: string, port: number): Promise<void> {
-    let far: net.Socket
-    try {
-      far = await this.connect(host, port)
-    } catch {
+    const far = await this.connect(host, port).catch(() => null)
+    if (far === null) {
       near.destroy()
       return
     }

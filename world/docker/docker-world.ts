@@ -31,6 +31,7 @@ import {
   type StartPriority,
   type Target,
   targetName,
+  wanTarget,
 } from '../running-world.ts'
 import { readTopology } from '../topology-environment.ts'
 import {
@@ -55,7 +56,6 @@ import { createJob, runInToolbox } from './toolbox.ts'
 const composeVersionLabel = 'com.docker.compose.version'
 export const secretsFile = '/run/firedrill/secrets.json'
 const gatewayTokenFile = '/var/lib/firedrill/wan/token'
-const wanTarget: Target = { site: null, service: 'wan' }
 
 /** Maximum wait for a site's containers to start listening. */
 export const listenTimeoutMs = 15_000
@@ -74,14 +74,7 @@ export class DockerWorld implements RunningWorld {
   readonly docker: Dockerode
   private ids = new Map<string, string>()
 
-  constructor(options: {
-    readonly name: string
-    readonly topology: Topology
-    readonly redact: Redact
-    readonly secrets: KnownSecrets
-    readonly gateway: DockerGateway
-    readonly docker: Dockerode
-  }) {
+  constructor(options: Pick<DockerWorld, 'name' | 'topology' | 'redact' | 'secrets' | 'gateway' | 'docker'>) {
     this.name = options.name
     this.topology = options.topology
     this.redact = options.redact
@@ -125,13 +118,13 @@ export class DockerWorld implements RunningWorld {
       await container.kill().catch(async (error: unknown) => {
         if ((error as { statusCode?: number }).statusCode !== 409) throw error
         // It has no process, but its restart policy may be about to start one.
-        await unlessAlready(container.stop({ t: 0 }), 304)
+        await unlessAlready(container.stop({ t: 0 }))
       })
     })
   }
 
   async stop(targets: readonly Target[]): Promise<void> {
-    await this.each(targets, async (container) => unlessAlready(container.stop(), 304))
+    await this.each(targets, async (container) => unlessAlready(container.stop()))
   }
 
   async start(
@@ -205,7 +198,7 @@ export class DockerWorld implements RunningWorld {
   }
 
   private async launch(target: Target): Promise<void> {
-    await this.each([target], async (container) => unlessAlready(container.start(), 304))
+    await this.each([target], async (container) => unlessAlready(container.start()))
   }
 
   private async stateOf(target: Target): Promise<Dockerode.ContainerInspectInfo['State']> {
@@ -353,12 +346,6 @@ export class DockerWorld implements RunningWorld {
   }
 }
 
-/** Calls `openWorldOn` with the configured Docker endpoint. */
-export async function openWorld(name: string): Promise<DockerWorld> {
-  const engine = await requireEngine(loadHostConfig())
-  return openWorldOn(engine.docker, name)
-}
-
 /**
  * Opens a world that is up.
  * @throws EnvironmentError if the world does not exist or its WAN is not running
@@ -415,10 +402,11 @@ async function readSecrets(container: Dockerode.Container): Promise<{ secrets: K
   throw new EnvironmentError('the WAN has not written the secrets within 20 s; see: ./firedrill logs wan')
 }
 
-async function unlessAlready(work: Promise<unknown>, alreadyStatus: number): Promise<void> {
+/** Docker responds with 304 if the container is already in the requested state. */
+async function unlessAlready(work: Promise<unknown>): Promise<void> {
   try {
     await work
   } catch (error) {
-    if ((error as { statusCode?: number }).statusCode !== alreadyStatus) throw error
+    if ((error as { statusCode?: number }).statusCode !== 304) throw error
   }
 }

@@ -16,26 +16,18 @@ export async function openRegionSession(
   region: Region,
   purpose: string,
 ): Promise<RegionSession> {
+  await using open = new AsyncDisposableStack()
   const forward = await gateway.forward(`postgres.${region}`, portsOf(dataSet).postgres)
-  try {
-    const session = await Session.open({
-      host: '127.0.0.1',
-      port: forward.port,
-      user: 'firedrill',
-      password: secrets.postgres,
-      database: 'firedrill',
-      applicationName: `firedrill-${purpose}`,
-      connectTimeoutMs,
-    })
-    return {
-      session,
-      async [Symbol.asyncDispose]() {
-        session.close()
-        await forward.close()
-      },
-    }
-  } catch (error) {
-    await forward.close()
-    throw error
-  }
+  open.defer(() => forward.close())
+  const session = await Session.open({
+    host: '127.0.0.1',
+    port: forward.port,
+    user: 'firedrill',
+    password: secrets.postgres,
+    database: 'firedrill',
+    applicationName: `firedrill-${purpose}`,
+    connectTimeoutMs,
+  })
+  open.defer(() => session.close())
+  return Object.assign(open.move(), { session })
 }

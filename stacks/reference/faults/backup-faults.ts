@@ -15,7 +15,7 @@ import { FaultUnproven, type FaultHandler } from '#chaos/fault.ts'
 import { claimOn } from '#chaos/claims.ts'
 import { runShellScript } from './lost-disk.ts'
 import { runningTargets } from './stores.ts'
-import { runningContainerNames } from '#chaos/proof/network-probes.ts'
+import { runningContainerNames, runningServicesOf } from '#chaos/proof/network-probes.ts'
 import { regionOf, servicesOf } from '#chaos/proof/targets.ts'
 import { targetName } from '#world/running-world.ts'
 import { ordersView, type ReferenceWorld } from '../control/data-set-view.ts'
@@ -83,8 +83,7 @@ const restoreScript = `set -e; if [ -f ${aside}/content ]; then file=$(cat ${asi
   elif [ -d "$(dirname "$file")" ]; then mv ${aside}/content "$file"; fi; fi; rm -rf ${aside} ${aside}.next`
 
 async function corruptedStores(world: ReferenceWorld, target: string): Promise<readonly string[]> {
-  const running = await runningContainerNames(world)
-  const stores = servicesOf(world.topology, target).filter((each) => running.has(targetName(each)))
+  const stores = await runningServicesOf(world, target)
   const results = await Promise.all(stores.map((store) => world.exec(store, ['test', '-d', aside])))
   return stores.filter((_, index) => results[index]?.exitCode === 0).map(targetName)
 }
@@ -156,12 +155,8 @@ const areDeleted =
 
 function deletedIn(world: ReferenceWorld, target: string, detail: unknown): Promise<z.infer<typeof deletedReply>> {
   const path = `/deleted?since=${undeleteRequest.parse(detail).since}`
-  return queryObjectStore(
-    world,
-    targetRegion(world, target),
-    { method: 'GET', path, reply: deletedReply },
-    deletedWithinMs,
-  )
+  const call = { method: 'GET', path, reply: deletedReply } as const
+  return queryObjectStore(world, targetRegion(world, target), call, deletedWithinMs)
 }
 
 export const backupsDeleted: FaultHandler<'backups-deleted', ReferenceTopology> = {

@@ -1,13 +1,12 @@
 // Fills a Postgres node's disk (topology `disk: SIZE`). The WAN or the host's uplink also mounts that file system, so it
 // can be filled and emptied even if Postgres hangs or cannot start.
-import { z } from 'zod'
 import type { ReferenceTopology } from '#protocol/reference/topology.ts'
 import { hostOfSite } from '#protocol/hosts.ts'
 import { isRegion } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { diskFolder } from '../deployment/compose-entries.ts'
 import { uplinkOf } from '#world/deployment.ts'
-import { type Target, targetName } from '#world/running-world.ts'
+import { targetName, wanTarget } from '#world/running-world.ts'
 import { checkContainersRunning, startStoppedContainers } from '#chaos/proof/containers.ts'
 import { checkPostgresRecovered } from './postgres-status.ts'
 import { FaultUnproven, type FaultHandler } from '#chaos/fault.ts'
@@ -16,8 +15,6 @@ import { regionsOfServices, servicesOf } from '#chaos/proof/targets.ts'
 import { timeOnWanClock } from '#world/wan-calls.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
 
-const diskDetail = z.object({ target: z.string() })
-const wan: Target = { site: null, service: 'wan' }
 const filler = 'firedrill-filler'
 const oneByte = 'firedrill-one-byte'
 
@@ -29,7 +26,7 @@ const statusScript = `stat -f -c 'free %f' .; [ ! -e ${filler} ] && echo emptied
 
 async function onDisk(world: ReferenceWorld, region: Region, script: string): Promise<string> {
   const host = hostOfSite(world.topology, region)
-  const mounter = host === undefined ? wan : uplinkOf(host)
+  const mounter = host === undefined ? wanTarget : uplinkOf(host)
   const { stdout, stderr } = await world.exec(mounter, ['sh', '-c', `cd ${diskFolder(region)} && { ${script}; }`])
   return `${stdout}${stderr}`.trim()
 }
@@ -64,15 +61,13 @@ export const diskFull: FaultHandler<'disk-full', ReferenceTopology> = {
 
   detail: (_, spec) => ({ target: spec.target }),
 
-  inject(world, entry) {
-    const { target } = diskDetail.parse(entry.detail)
+  inject(world, { target }) {
     return timeOnWanClock(world, () =>
       Promise.all(regionsOf(world.topology, target).map(async (each) => onDisk(world, each, filling))),
     )
   },
 
-  async prove(world, entry) {
-    const { target } = diskDetail.parse(entry.detail)
+  async prove(world, { target }) {
     for (const region of regionsOf(world.topology, target)) {
       const output = await onDisk(world, region, proving)
       if (!/free 0$/m.test(output) || !/No space left on device/.test(output))
@@ -83,25 +78,20 @@ export const diskFull: FaultHandler<'disk-full', ReferenceTopology> = {
 
   // Check for the filler file instead of free space, because a crashing Postgres may release some blocks.
   async probeEnded(world, entry) {
-    for (const region of regionsOf(world.topology, diskDetail.parse(entry.detail).target))
+    for (const region of regionsOf(world.topology, entry.target))
       if (/^emptied$/m.test(await onDisk(world, region, statusScript)))
         return `the disk of postgres.${region} was freed externally`
     return null
   },
 
-  async heal(world, entry, claimOwners = noClaims) {
-    const { target } = diskDetail.parse(entry.detail)
+  async heal(world, { target }, claimOwners = noClaims) {
     await Promise.all(regionsOf(world.topology, target).map(async (each) => onDisk(world, each, emptying)))
     await startStoppedContainers(world, servicesOf(world.topology, target), claimOwners)
   },
 
-  async isHealed(world, entry, claimOwners = noClaims) {
-    const { target } = diskDetail.parse(entry.detail)
-    const free = unclaimedTargets(
-      unclaimedTargets(servicesOf(world.topology, target), 'dead', claimOwners),
-      'paused',
-      claimOwners,
-    )
+  async isHealed(world, { target }, claimOwners = noClaims) {
+    const targets = servicesOf(world.topology, target)
+    const free = unclaimedTargets(unclaimedTargets(targets, 'dead', claimOwners), 'paused', claimOwners)
     if ((await checkContainersRunning(world, free)) !== null) return null
     for (const region of regionsOf(world.topology, target)) {
       const output = await onDisk(world, region, statusScript)
@@ -109,6 +99,6 @@ export const diskFull: FaultHandler<'disk-full', ReferenceTopology> = {
       if (free.some(({ site }) => site === region) && (await checkPostgresRecovered(world, region)) === null)
         return null
     }
-    return `${target}: its disk has free space, and Postgres is back${describeClaims(servicesOf(world.topology, target), 'dead', claimOwners)}`
+    return `${target}: its disk has free space, and Postgres is back${describeClaims(targets, 'dead', claimOwners)}`
   },
 }

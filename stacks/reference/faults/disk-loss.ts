@@ -1,4 +1,3 @@
-import { z } from 'zod'
 import type { ReferenceTopology } from '#protocol/reference/topology.ts'
 import { electorateOf, isElector, majorityOf } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -16,7 +15,6 @@ import { runningContainerNames } from '#chaos/proof/network-probes.ts'
 import { regionsOfServices, servicesOf, parseOrDefault } from '#chaos/proof/targets.ts'
 import { timeOnWanClock } from '#world/wan-calls.ts'
 
-const lossDetail = z.object({ target: z.string() })
 const aside = 'lost'
 
 function folderOf({ service }: Target): string {
@@ -81,36 +79,30 @@ export const diskLoss: FaultHandler<'disk-loss', ReferenceTopology> = {
   detail: (_, spec) => ({ target: spec.target }),
 
   async inject(world, entry) {
-    const targets = await runningTargets(world, lossDetail.parse(entry.detail).target)
+    const targets = await runningTargets(world, entry.target)
     return timeOnWanClock(world, async () => {
       await Promise.all(targets.map((each) => runShellScript(world, each, putAside(folderOf(each)))))
       await world.kill(targets)
     })
   },
 
-  async prove(world, entry) {
-    const { target } = lossDetail.parse(entry.detail)
+  async prove(world, { target }) {
     const names = new Set(servicesOf(world.topology, target).map(targetName))
     const alive = [...(await runningContainerNames(world))].filter((each) => names.has(each))
     if (alive.length > 0) throw new FaultUnproven(`could not kill ${target}; still running: ${alive.join(', ')}`)
     return `${[...names].join(', ')}: killed, and its data removed`
   },
 
-  endedIn: (topology, entry, snapshot) =>
-    containerFaultStatus(servicesOf(topology, lossDetail.parse(entry.detail).target), 'dead', snapshot),
+  endedIn: (topology, entry, snapshot) => containerFaultStatus(servicesOf(topology, entry.target), 'dead', snapshot),
 
   async heal(world, entry, claimOwners = noClaims) {
-    const targets = unclaimedTargets(
-      servicesOf(world.topology, lossDetail.parse(entry.detail).target),
-      'dead',
-      claimOwners,
-    )
+    const targets = unclaimedTargets(servicesOf(world.topology, entry.target), 'dead', claimOwners)
     await startAfterDiskLoss(world, targets, scripts)
   },
 
   async isHealed(world, entry, claimOwners = noClaims) {
     const running = await runningContainerNames(world)
-    const all = servicesOf(world.topology, lossDetail.parse(entry.detail).target)
+    const all = servicesOf(world.topology, entry.target)
     const results = await Promise.all(
       unclaimedTargets(all, 'dead', claimOwners).map((each) => isBack(world, each, running).catch(() => null)),
     )

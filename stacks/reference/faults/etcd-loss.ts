@@ -1,4 +1,3 @@
-import { z } from 'zod'
 import { pollFor } from '#runtime/wait.ts'
 import type { ReferenceTopology } from '#protocol/reference/topology.ts'
 import { electorateOf, isElector, majorityOf } from '#protocol/layout.ts'
@@ -13,7 +12,6 @@ import { regionsOfServices, servicesOf } from '#chaos/proof/targets.ts'
 import { timeOnWanClock } from '#world/wan-calls.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
 
-const lossDetail = z.object({ target: z.string() })
 const requestTimeoutMs = 2000
 /** Electing a new leader takes 1 to 2 s, and longer on a busy machine. */
 const electionWithinMs = 15_000
@@ -87,12 +85,12 @@ export const etcdLoss: FaultHandler<'etcd-loss', ReferenceTopology> = {
   detail: (_, spec) => ({ target: spec.target }),
 
   async inject(world, entry) {
-    const targets = await runningTargets(world, lossDetail.parse(entry.detail).target)
+    const targets = await runningTargets(world, entry.target)
     return timeOnWanClock(world, () => world.kill(targets))
   },
 
   async prove(world, entry) {
-    const lost = regionsOf(world.topology, lossDetail.parse(entry.detail).target)
+    const lost = regionsOf(world.topology, entry.target)
     for (const region of lost)
       if ((await queryLeader(world, region)) !== undefined)
         throw new FaultUnproven(`etcd.${region} still responds after being killed`)
@@ -104,18 +102,15 @@ export const etcdLoss: FaultHandler<'etcd-loss', ReferenceTopology> = {
     return `${names}: no response; ${await describeSurvivors(world, others)}`
   },
 
-  endedIn: (topology, entry, snapshot) =>
-    containerFaultStatus(servicesOf(topology, lossDetail.parse(entry.detail).target), 'dead', snapshot),
+  endedIn: (topology, entry, snapshot) => containerFaultStatus(servicesOf(topology, entry.target), 'dead', snapshot),
 
   async heal(world, entry, claimOwners = noClaims) {
-    await world.start(
-      unclaimedTargets(servicesOf(world.topology, lossDetail.parse(entry.detail).target), 'dead', claimOwners),
-    )
+    await world.start(unclaimedTargets(servicesOf(world.topology, entry.target), 'dead', claimOwners))
   },
 
   async isHealed(world, entry, claimOwners = noClaims) {
     const running = await runningContainerNames(world)
-    const members = servicesOf(world.topology, lossDetail.parse(entry.detail).target)
+    const members = servicesOf(world.topology, entry.target)
     const free = unclaimedTargets(members, 'dead', claimOwners)
     const results = await Promise.all(
       membersIn(world.topology, free).map((region) => checkMemberRecovered(world, region, running)),

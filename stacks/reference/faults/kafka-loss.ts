@@ -19,7 +19,7 @@ import { runningContainerNames } from '#chaos/proof/network-probes.ts'
 import { regionOf, servicesOf } from '#chaos/proof/targets.ts'
 import { timeOnWanClock } from '#world/wan-calls.ts'
 
-const lossDetail = z.object({ target: z.string(), data: z.enum(['kept', 'lost']) })
+const lossDetail = z.object({ data: z.enum(['kept', 'lost']) })
 const requestTimeoutMs = 2000
 
 const folder = '/var/lib/firedrill/kafka'
@@ -86,8 +86,8 @@ export const kafkaLoss: FaultHandler<'kafka-loss', ReferenceTopology> = {
 
   detail: (_, spec) => ({ target: spec.target, data: spec.data }),
 
-  async inject(world, entry) {
-    const { target, data } = lossDetail.parse(entry.detail)
+  async inject(world, { target, detail }) {
+    const { data } = lossDetail.parse(detail)
     const targets = await runningTargets(world, target)
     return timeOnWanClock(world, async () => {
       if (data === 'lost') await Promise.all(targets.map((each) => runShellScript(world, each, putAside)))
@@ -95,8 +95,7 @@ export const kafkaLoss: FaultHandler<'kafka-loss', ReferenceTopology> = {
     })
   },
 
-  async prove(world, entry) {
-    const { target } = lossDetail.parse(entry.detail)
+  async prove(world, { target }) {
     const targets = servicesOf(world.topology, target)
     const listening = await Promise.all(
       targets.map(async (each) => ((await listens(world, each)) ? [targetName(each)] : [])),
@@ -106,20 +105,15 @@ export const kafkaLoss: FaultHandler<'kafka-loss', ReferenceTopology> = {
     return `nothing listens at port ${ports.kafka} of ${targets.map(targetName).join(', ')}`
   },
 
-  endedIn: (topology, entry, snapshot) =>
-    containerFaultStatus(servicesOf(topology, lossDetail.parse(entry.detail).target), 'dead', snapshot),
+  endedIn: (topology, entry, snapshot) => containerFaultStatus(servicesOf(topology, entry.target), 'dead', snapshot),
 
   async heal(world, entry, claimOwners = noClaims) {
-    const targets = unclaimedTargets(
-      servicesOf(world.topology, lossDetail.parse(entry.detail).target),
-      'dead',
-      claimOwners,
-    )
+    const targets = unclaimedTargets(servicesOf(world.topology, entry.target), 'dead', claimOwners)
     await startAfterDiskLoss(world, targets, () => ({ hasData, deleteOldData }))
   },
 
-  async isHealed(world, entry, claimOwners = noClaims) {
-    const { target, data } = lossDetail.parse(entry.detail)
+  async isHealed(world, { target, detail }, claimOwners = noClaims) {
+    const { data } = lossDetail.parse(detail)
     const running = await runningContainerNames(world)
     const brokers = servicesOf(world.topology, target)
     const results = await Promise.all(

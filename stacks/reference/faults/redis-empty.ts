@@ -1,6 +1,5 @@
 // Deletes all keys in a region's Redis. The consumer loses its offsets and rebuilds the projection from the start of the
 // Kafka topic. The cache refills as orders are read.
-import { z } from 'zod'
 import type { ReferenceTopology } from '#protocol/reference/topology.ts'
 import { redisKeys } from '#protocol/reference/order.ts'
 import { type Target, targetName } from '#world/running-world.ts'
@@ -8,11 +7,9 @@ import { FaultUnproven, NothingToBreak, type FaultHandler } from '#chaos/fault.t
 import { findProcess, processesOf } from '#chaos/proof/processes.ts'
 import { proveInEachDataSet, type DataSetView, ordersView } from '../control/data-set-view.ts'
 import { readOrdersEndOffsets, runningTargets } from './stores.ts'
-import { runningContainerNames } from '#chaos/proof/network-probes.ts'
+import { runningContainerNames, runningServicesOf } from '#chaos/proof/network-probes.ts'
 import { regionOf, servicesOf } from '#chaos/proof/targets.ts'
 import { timeOnWanClock } from '#world/wan-calls.ts'
-
-const emptyDetail = z.object({ target: z.string() })
 
 /** Marker key, set atomically with the flush as evidence that it happened. It expires automatically. */
 const markKey = 'firedrill:emptied'
@@ -80,7 +77,7 @@ export const redisEmpty: FaultHandler<'redis-empty', ReferenceTopology> = {
   },
 
   async inject(world, entry) {
-    const targets = await runningTargets(world, emptyDetail.parse(entry.detail).target)
+    const targets = await runningTargets(world, entry.target)
     const mark = ['EVAL', emptyScript, '1', markKey, entry.id, String(longestMarkSeconds)]
     return timeOnWanClock(world, () =>
       Promise.all(targets.map((target) => runRedisCommand(ordersView(world), target, ...mark))),
@@ -88,7 +85,7 @@ export const redisEmpty: FaultHandler<'redis-empty', ReferenceTopology> = {
   },
 
   async prove(world, entry) {
-    const targets = await runningTargets(world, emptyDetail.parse(entry.detail).target)
+    const targets = await runningTargets(world, entry.target)
     const evidence = await Promise.all(
       targets.map(async (target) => {
         const [mark = ''] = await runRedisCommand(ordersView(world), target, 'GET', markKey)
@@ -105,17 +102,14 @@ export const redisEmpty: FaultHandler<'redis-empty', ReferenceTopology> = {
 
   async heal(world, entry) {
     // The data is rebuilt automatically, so only the marker key needs removing.
-    const running = await runningContainerNames(world)
-    const targets = servicesOf(world.topology, emptyDetail.parse(entry.detail).target).filter((each) =>
-      running.has(targetName(each)),
-    )
+    const targets = await runningServicesOf(world, entry.target)
     await Promise.all(targets.map((target) => runRedisCommand(ordersView(world), target, 'DEL', markKey)))
   },
 
   async isHealed(world, entry) {
     const running = await runningContainerNames(world)
     const evidence = await Promise.all(
-      servicesOf(world.topology, emptyDetail.parse(entry.detail).target).map((target) =>
+      servicesOf(world.topology, entry.target).map((target) =>
         proveInEachDataSet(world, target.site, (view) => rebuilt(view, target, running)).catch(() => null),
       ),
     )

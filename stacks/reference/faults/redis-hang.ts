@@ -19,9 +19,9 @@ import {
 import { servicesOf } from '#chaos/proof/targets.ts'
 import { timeOnWanClock } from '#world/wan-calls.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
+import type { LedgerEntry } from '#protocol/wan.ts'
 
 const hangDetail = z.object({
-  target: z.string(),
   /** The process to stop, by container name. */
   servers: z.record(z.string(), processIdentity),
 })
@@ -47,15 +47,14 @@ interface Server {
   readonly process: ProcessIdentity
 }
 
-async function serversOf(
-  world: ReferenceWorld,
-  targets: readonly Target[],
-  found: z.infer<typeof hangDetail>['servers'],
-): Promise<readonly Server[]> {
+/** The fault's servers, except those that another fault keeps hung. */
+async function serversOf(world: ReferenceWorld, entry: LedgerEntry, claimOwners = noClaims): Promise<Server[]> {
+  const { servers } = hangDetail.parse(entry.detail)
+  const targets = unclaimedTargets(servicesOf(world.topology, entry.target), 'hung', claimOwners)
   const states = new Map((await inspectContainers(world, targets)).map(({ label, state }) => [label, state]))
   return targets.flatMap((target) => {
     const name = targetName(target)
-    const process = found[name]
+    const process = servers[name]
     return process === undefined ? [] : [{ target, name, state: states.get(name) ?? 'gone', process }]
   })
 }
@@ -97,16 +96,14 @@ export const redisHang: FaultHandler<'redis-hang', ReferenceTopology> = {
   },
 
   async inject(world, entry) {
-    const { target, servers } = hangDetail.parse(entry.detail)
-    const affected = await serversOf(world, servicesOf(world.topology, target), servers)
+    const affected = await serversOf(world, entry)
     return timeOnWanClock(world, () =>
       settleAllOrThrow(affected.map(async (each) => signalProcess(world, each.target, each.process, 'STOP'))),
     )
   },
 
   async prove(world, entry) {
-    const { target, servers } = hangDetail.parse(entry.detail)
-    const affected = await serversOf(world, servicesOf(world.topology, target), servers)
+    const affected = await serversOf(world, entry)
     const evidence = await Promise.all(
       affected.map(async (each) => {
         const answer = await ping(world, each.target)
@@ -125,28 +122,20 @@ export const redisHang: FaultHandler<'redis-hang', ReferenceTopology> = {
 
   // Check the process state instead of pinging: a few hundred unaccepted connections would fill the listen backlog.
   async probeEnded(world, entry) {
-    const { target, servers } = hangDetail.parse(entry.detail)
-    const affected = await serversOf(world, servicesOf(world.topology, target), servers)
+    const affected = await serversOf(world, entry)
     const ends = await Promise.all(affected.map(async (each) => endOf(world, each)))
     return ends.find((each) => each !== null) ?? null
   },
 
   async heal(world, entry, claimOwners = noClaims) {
-    const { target, servers } = hangDetail.parse(entry.detail)
-    const free = await serversOf(
-      world,
-      unclaimedTargets(servicesOf(world.topology, target), 'hung', claimOwners),
-      servers,
-    )
+    const free = await serversOf(world, entry, claimOwners)
     const running = free.filter(({ state }) => state === 'running')
     await settleAllOrThrow(running.map(async (each) => signalProcess(world, each.target, each.process, 'CONT')))
   },
 
   async isHealed(world, entry, claimOwners = noClaims) {
-    const { target, servers } = hangDetail.parse(entry.detail)
-    const targets = servicesOf(world.topology, target)
-    const free = await serversOf(world, unclaimedTargets(targets, 'hung', claimOwners), servers)
+    const free = await serversOf(world, entry, claimOwners)
     const evidence = await Promise.all(free.map(async (each) => isBack(world, each)))
-    return describeRecovery(evidence, targets, 'hung', claimOwners)
+    return describeRecovery(evidence, servicesOf(world.topology, entry.target), 'hung', claimOwners)
   },
 }

@@ -1,13 +1,12 @@
 // Queries shared by the Kafka, Redis and etcd faults.
-import { runningContainerNames } from '#chaos/proof/network-probes.ts'
+import { runningServicesOf } from '#chaos/proof/network-probes.ts'
 import { topicPrefixOf } from '#protocol/reference/data-set.ts'
 import { otherElectors } from '#protocol/layout.ts'
 import { ordersTopic } from '#protocol/reference/order.ts'
 import { ports, type LinkClass, type Region } from '#protocol/sites.ts'
 import { type KafkaSession, withTopicPrefix } from '#runtime/kafka.ts'
-import { type Target, targetName } from '#world/running-world.ts'
+import type { Target } from '#world/running-world.ts'
 import { NothingToBreak } from '#chaos/fault.ts'
-import { servicesOf } from '#chaos/proof/targets.ts'
 import { readLinksState } from '#world/wan-calls.ts'
 import type { DataSetView, ReferenceWorld } from '../control/data-set-view.ts'
 
@@ -17,30 +16,21 @@ export interface OpenSession extends AsyncDisposable {
 
 /** @throws NothingToBreak if no target is running */
 export async function runningTargets(world: ReferenceWorld, target: string): Promise<readonly Target[]> {
-  const running = await runningContainerNames(world)
-  const found = servicesOf(world.topology, target).filter((each) => running.has(targetName(each)))
+  const found = await runningServicesOf(world, target)
   if (found.length === 0) throw new NothingToBreak(`${target} is not running`)
   return found
 }
 
 /** Opens a session to a region's Kafka through the gateway, scoped to the data set's topics. */
 export async function openRegionKafka({ world, dataSet }: DataSetView, region: Region): Promise<OpenSession> {
+  await using open = new AsyncDisposableStack()
   const forward = await world.gateway.forward(`kafka.${region}`, ports.kafka)
-  try {
-    // Imported lazily to keep CLI startup fast.
-    const { openKafka } = await import('#runtime/kafkajs-session.ts')
-    const session = await withTopicPrefix(topicPrefixOf(dataSet), openKafka)(`127.0.0.1:${forward.port}`)
-    return {
-      session,
-      [Symbol.asyncDispose]: async () => {
-        session.close()
-        await forward.close()
-      },
-    }
-  } catch (error) {
-    await forward.close()
-    throw error
-  }
+  open.defer(() => forward.close())
+  // Imported lazily to keep CLI startup fast.
+  const { openKafka } = await import('#runtime/kafkajs-session.ts')
+  const session = await withTopicPrefix(topicPrefixOf(dataSet), openKafka)(`127.0.0.1:${forward.port}`)
+  open.defer(() => session.close())
+  return Object.assign(open.move(), { session })
 }
 
 /** Returns the ID of the `orders` topic and the end offset of each partition, or null if the topic does not exist. */

@@ -1,15 +1,8 @@
 // Compares the Kafka events produced during the drill across regions, by ID and value.
 import type { Region } from '#protocol/sites.ts'
 import type { StoreAgreement } from '#protocol/journal.ts'
-import { throwIfInterrupted, waitUntil, retryUntilSuccess } from '#runtime/wait.ts'
-import {
-  describeDownRegions,
-  runComparison,
-  storeReadError,
-  type ComparisonProgress,
-  type ComparisonOptions,
-} from './comparison.ts'
-import { Differences } from './differences.ts'
+import { waitUntil } from '#runtime/wait.ts'
+import { runComparison, type ComparisonOptions, readWithRetry } from './comparison.ts'
 import type { EventDifference, EventTable } from './event-table.ts'
 import type { KafkaReader } from './kafka.ts'
 
@@ -20,13 +13,7 @@ export interface KafkaReads {
 
 /** @param reads the final reads to continue from, or the error that prevented them */
 export async function compareKafka(comparing: ComparisonOptions, reads: KafkaReads | Error): Promise<StoreAgreement> {
-  const compared: ComparisonProgress = {
-    regions: [],
-    rows: 0,
-    differences: new Differences(),
-    unread: [...describeDownRegions(comparing.view.topology, 'kafka', comparing.live)],
-  }
-  return runComparison('kafka', compared, async () => {
+  return runComparison('kafka', comparing, async (compared) => {
     if (reads instanceof Error) throw reads
     compared.regions = reads.readers.map(({ region }) => region)
     await readUntilSettled(comparing, reads)
@@ -39,20 +26,16 @@ export async function compareKafka(comparing: ComparisonOptions, reads: KafkaRea
 
 /** Reads until all regions have the same events or the timeout expires. */
 async function readUntilSettled(comparing: ComparisonOptions, { readers, events }: KafkaReads): Promise<void> {
-  const { settleWithinMs, retryTimeoutMs: answerWithinMs, signal, note } = comparing
-  const readWithRetry = async (reader: KafkaReader, read: () => Promise<void>): Promise<void> => {
-    throwIfInterrupted(signal)
-    await retryUntilSuccess(read, answerWithinMs, signal, note).catch((error: unknown) => {
-      throw storeReadError(`Kafka of ${reader.region}`, error)
-    })
-  }
+  const { settleWithinMs, signal, note } = comparing
   const searched = new Map<Region, Set<string>>(readers.map(({ region }) => [region, new Set()]))
   const poll = async (): Promise<readonly string[]> => {
-    await Promise.all(readers.map((reader) => readWithRetry(reader, () => reader.readToEnd())))
+    await Promise.all(
+      readers.map((reader) => readWithRetry(comparing, `Kafka of ${reader.region}`, () => reader.readToEnd())),
+    )
     for (const reader of readers) {
       const before = searched.get(reader.region) ?? new Set<string>()
       const wanted = new Set(events.lackedBy(reader.region).filter((id) => !before.has(id)))
-      await readWithRetry(reader, () => reader.readEarlier(wanted))
+      await readWithRetry(comparing, `Kafka of ${reader.region}`, () => reader.readEarlier(wanted))
       for (const id of wanted) before.add(id)
     }
     return readers.flatMap(({ region }) => {

@@ -4,14 +4,12 @@ import type { Region } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { StoreAgreement } from '#protocol/journal.ts'
 import {
-  describeDownRegions,
   runComparison,
   queryWithRetry,
   noPrimaryMessage,
   type ComparisonProgress,
   type ComparisonOptions,
 } from './comparison.ts'
-import { Differences } from './differences.ts'
 import { postgresTableCopy, comparedTables } from './postgres-copy.ts'
 import { RegionPostgres } from './region-postgres.ts'
 import { createRecheck } from './settling.ts'
@@ -21,13 +19,7 @@ const rowsAtATime = 5000
 const reachWithinMs = 10_000
 
 export async function comparePostgres(comparing: ComparisonOptions): Promise<StoreAgreement> {
-  const compared: ComparisonProgress = {
-    regions: [],
-    rows: 0,
-    differences: new Differences(),
-    unread: [...describeDownRegions(comparing.view.topology, 'postgres', comparing.live)],
-  }
-  return runComparison('postgres', compared, () => compareTables(comparing, compared))
+  return runComparison('postgres', comparing, (compared) => compareTables(comparing, compared))
 }
 
 async function compareTables(comparing: ComparisonOptions, compared: ComparisonProgress): Promise<void> {

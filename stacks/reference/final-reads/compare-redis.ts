@@ -1,23 +1,22 @@
 // Verifies that each region's Redis projection has exactly the writes in the primary's Postgres, with the same values.
 import { z } from 'zod'
 import type { Region } from '#protocol/sites.ts'
-import { throwIfInterrupted, retryUntilSuccess } from '#runtime/wait.ts'
 import type { StoreAgreement } from '#protocol/journal.ts'
 import {
-  describeDownRegions,
   runComparison,
   queryWithRetry,
   noPrimaryMessage,
-  storeReadError,
   type ComparisonProgress,
   type ComparisonOptions,
+  readWithRetry,
 } from './comparison.ts'
-import { Differences, truncateValue } from './differences.ts'
+import { truncateValue } from './differences.ts'
 import type { Entity, EntityRow } from './entity.ts'
 import { LazySession } from './lazy-session.ts'
 import { RegionRedis } from './redis.ts'
 import { RegionPostgres, type Row } from './region-postgres.ts'
 import { createRecheck, type Recheck } from './settling.ts'
+import { parseJson } from '#runtime/parse-json.ts'
 
 const rowsAtATime = 2000
 
@@ -39,13 +38,7 @@ interface Pair extends Place {
 
 /** @param full the error message if a Redis is out of memory; otherwise null */
 export async function compareRedis(comparing: RedisComparisonOptions, full: string | null): Promise<StoreAgreement> {
-  const compared: ComparisonProgress = {
-    regions: [],
-    rows: 0,
-    differences: new Differences(),
-    unread: [...describeDownRegions(comparing.view.topology, 'redis', comparing.live)],
-  }
-  return runComparison('redis', compared, async () => {
+  return runComparison('redis', comparing, async (compared) => {
     if (full !== null) throw new Error(full)
     if (comparing.primary === null) throw new Error(noPrimaryMessage)
     await using open = new AsyncDisposableStack()
@@ -140,15 +133,13 @@ class Projections {
   async #refreshAndRethrow(places: readonly Place[]): Promise<readonly Pair[]> {
     const stored = await this.#storedOf([...new Set(places.map(({ id }) => id))])
     const byRegion = [...Map.groupBy(places, ({ region }) => region)]
-    const pairs = byRegion.map(async ([region, each]) => {
-      const ids = each.map(({ id }) => id)
-      const texts = await this.#ask(region, (redis) => redis.projected(ids))
-      return ids.map((id, index) => ({ region, id, stored: stored.get(id) ?? null, projected: texts[index] ?? null }))
-    })
+    const pairs = byRegion.map(([region, each]) =>
+      this.#pairsOf(region, new Map(each.map(({ id }) => [id, stored.get(id) ?? null]))),
+    )
     return (await Promise.all(pairs)).flat()
   }
 
-  async #pairsOf(region: Region, stored: ReadonlyMap<string, string>): Promise<readonly Pair[]> {
+  async #pairsOf(region: Region, stored: ReadonlyMap<string, string | null>): Promise<readonly Pair[]> {
     const texts = await this.#ask(region, (redis) => redis.projected([...stored.keys()]))
     return [...stored].map(([id, text], index) => ({ region, id, stored: text, projected: texts[index] ?? null }))
   }
@@ -166,13 +157,9 @@ class Projections {
   }
 
   async #ask<Answer>(region: Region, work: (redis: RegionRedis) => Promise<Answer>): Promise<Answer> {
-    const { retryTimeoutMs: answerWithinMs, signal, note } = this.#comparing
-    throwIfInterrupted(signal)
     const lazySession = this.#redises.get(region)
     if (lazySession === undefined) throw new Error(`no session is open for Redis in region ${region}`)
-    return retryUntilSuccess(() => lazySession.use(work), answerWithinMs, signal, note).catch((error: unknown) => {
-      throw storeReadError(`Redis of ${region}`, error)
-    })
+    return readWithRetry(this.#comparing, `Redis of ${region}`, () => lazySession.use(work))
   }
 
   #sentenceOf({ region, id, stored, projected }: Pair): string {
@@ -201,26 +188,15 @@ function differingFields(
   right: EntityRow | null,
 ): readonly (readonly [string, string, string])[] {
   if (left === null || right === null) return []
-  return Object.keys({ ...left, ...right }).flatMap((field) =>
-    left[field] === right[field]
-      ? []
-      : [
-          [
-            field,
-            truncateValue(JSON.stringify(left[field] ?? null)),
-            truncateValue(JSON.stringify(right[field] ?? null)),
-          ] as const,
-        ],
-  )
+  const format = (value: unknown): string => truncateValue(JSON.stringify(value ?? null))
+  return Object.keys({ ...left, ...right })
+    .filter((field) => left[field] !== right[field])
+    .map((field) => [field, format(left[field]), format(right[field])])
 }
 
 /** Returns null if the text does not match the entity's schema. */
 function parseEntity({ shape }: Entity, text: string): EntityRow | null {
-  try {
-    return shape.parse(JSON.parse(text))
-  } catch {
-    return null
-  }
+  return shape.safeParse(parseJson(text)).data ?? null
 }
 
 /** Serializes rows as the projection does, so that a string comparison is usually enough. */

@@ -6,7 +6,7 @@ import type { Region } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { StoreAgreement } from '#protocol/journal.ts'
 import { Interrupted, throwIfInterrupted, retryUntilSuccess } from '#runtime/wait.ts'
-import type { Differences } from './differences.ts'
+import { Differences } from './differences.ts'
 import type { RegionPostgres, Row } from './region-postgres.ts'
 import type { EntityStores } from './entity.ts'
 
@@ -33,26 +33,27 @@ export function describeDownRegions(layout: Layout, store: StoreName, live: read
     .map((region) => `region ${region} is down: none of its containers is running`)
 }
 
-/** Runs a query, retrying on failure. @throws Interrupted if the signal is aborted before or during the query */
-export async function queryWithRetry(
-  { retryTimeoutMs: answerWithinMs, signal, note }: ComparisonOptions,
-  ...query: Query
-): Promise<readonly Row[]> {
-  const [postgres, text, values] = query
+/** Retries a read, and adds the store's name to its last error. @throws Interrupted if the signal is aborted */
+export async function readWithRetry<Result>(
+  { retryTimeoutMs, signal, note }: ComparisonOptions,
+  store: string,
+  read: () => Promise<Result>,
+): Promise<Result> {
   throwIfInterrupted(signal)
-  return retryUntilSuccess(() => postgres.query(text, values), answerWithinMs, signal, note).catch((error: unknown) => {
-    throw storeReadError(`Postgres of ${postgres.region}`, error)
+  return retryUntilSuccess(read, retryTimeoutMs, signal, note).catch((error: unknown) => {
+    if (error instanceof Interrupted) throw error
+    throw new Error(`${store} was not read: ${messageOf(error)}`, { cause: error })
   })
 }
 
-/** Adds the store's name to an error. Returns `Interrupted` unchanged. */
-export function storeReadError(store: string, error: unknown): Error {
-  return error instanceof Interrupted
-    ? error
-    : new Error(`${store} was not read: ${messageOf(error)}`, { cause: error })
+export function queryWithRetry(
+  comparing: ComparisonOptions,
+  postgres: RegionPostgres,
+  text: string,
+  values?: readonly unknown[],
+): Promise<readonly Row[]> {
+  return readWithRetry(comparing, `Postgres of ${postgres.region}`, () => postgres.query(text, values))
 }
-
-type Query = readonly [postgres: RegionPostgres, text: string, values?: readonly unknown[]]
 
 /** Mutable results of a comparison in progress. */
 export interface ComparisonProgress {
@@ -66,15 +67,17 @@ export interface ComparisonProgress {
 /** Runs a comparison. Never rejects: after an error or Ctrl-C, returns the partial results. */
 export async function runComparison(
   store: StoreAgreement['store'],
-  compared: ComparisonProgress,
-  compare: () => Promise<void>,
+  { view, live }: ComparisonOptions,
+  compare: (compared: ComparisonProgress) => Promise<void> | void,
 ): Promise<StoreAgreement> {
+  const unread = [...describeDownRegions(view.topology, store, live)]
+  const compared: ComparisonProgress = { regions: [], rows: 0, differences: new Differences(), unread }
   try {
-    await compare()
+    await compare(compared)
   } catch (error) {
-    compared.unread.push(messageOf(error))
+    unread.push(messageOf(error))
   }
-  const { regions, rows, differences, unread } = compared
+  const { regions, rows, differences } = compared
   const reason = unread.length === 0 ? null : unread.join('; ')
   const { count: differing, sentences, writes } = differences
   return { store, regions, rows, differing, differences: sentences, orders: writes, unread: reason }

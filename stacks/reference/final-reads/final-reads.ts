@@ -91,17 +91,8 @@ export class FinalStores implements AsyncDisposable {
 
   /** Call after `read`. Never rejects: errors are reported in the results. */
   async compare(note: Note): Promise<readonly StoreAgreement[]> {
-    const { view, primary, live, acceptedLossEpoch, withinMs, settleWithinMs, signal } = this.#options
-    const times = { retryTimeoutMs: withinMs, settleWithinMs }
-    const comparing: ComparisonOptions = {
-      view,
-      primary,
-      live,
-      acceptedLossEpoch,
-      ...times,
-      signal,
-      note,
-    }
+    const { view, withinMs } = this.#options
+    const comparing: ComparisonOptions = { ...this.#options, retryTimeoutMs: withinMs, note }
     return Promise.all([
       comparePostgres(comparing),
       ...storesIn(view.topology, derivedStores).map((store) =>

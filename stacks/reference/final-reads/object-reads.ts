@@ -11,7 +11,7 @@ import { waitUntil, retryUntilSuccess } from '#runtime/wait.ts'
 import type { DataSetView } from '../control/data-set-view.ts'
 import { queryObjectStore, readObjectStoreStatus } from '../control/object-stores.ts'
 import type { StoreAgreement } from '#protocol/journal.ts'
-import { describeDownRegions, runComparison, type ComparisonOptions, noPrimaryMessage } from './comparison.ts'
+import { runComparison, type ComparisonOptions, noPrimaryMessage } from './comparison.ts'
 import {
   type DerivedReader,
   withRegionInError,
@@ -19,7 +19,6 @@ import {
   type StoreReadResult,
   type StoreReadRequest,
 } from './derived-reader.ts'
-import { Differences } from './differences.ts'
 import { RegionPostgres } from './region-postgres.ts'
 
 const batchSize = 500
@@ -44,14 +43,8 @@ export async function findIntactAttachments(
   const found: FindAttachmentsReply = []
   for (let first = 0; first < all.length; first += batchSize) {
     const body = { dataSet: view.dataSet.name, wanted: all.slice(first, first + batchSize) }
-    found.push(
-      ...(await queryObjectStore(view.world, region, {
-        method: 'POST',
-        path: '/attachments/find',
-        body,
-        reply: findAttachmentsReply,
-      })),
-    )
+    const call = { method: 'POST', path: '/attachments/find', body, reply: findAttachmentsReply } as const
+    found.push(...(await queryObjectStore(view.world, region, call)))
   }
   return found
 }
@@ -108,22 +101,17 @@ export class ObjectReads implements DerivedReader {
   }
 
   /** An attachment that is missing in every region counts as data loss, not as a difference. */
-  compare({ live, view }: ComparisonOptions, unread: string | null): Promise<StoreAgreement> {
-    const differences = new Differences()
-    const compared = { regions: [...this.#held.keys()], rows: this.#rows.length, differences }
-    return runComparison(
-      'objects',
-      { ...compared, unread: [...describeDownRegions(view.topology, 'objects', live)] },
-      () => {
-        if (unread !== null) return Promise.reject(new Error(unread))
-        for (const { orderId, missingIn } of this.#uneven())
-          differences.add(
-            () => `the attachment of order ${orderId}: missing or damaged in ${missingIn.join(', ')}`,
-            orderId,
-          )
-        return Promise.resolve()
-      },
-    )
+  compare(comparing: ComparisonOptions, unread: string | null): Promise<StoreAgreement> {
+    return runComparison('objects', comparing, (compared) => {
+      compared.regions = [...this.#held.keys()]
+      compared.rows = this.#rows.length
+      if (unread !== null) throw new Error(unread)
+      for (const { orderId, missingIn } of this.#uneven())
+        compared.differences.add(
+          () => `the attachment of order ${orderId}: missing or damaged in ${missingIn.join(', ')}`,
+          orderId,
+        )
+    })
   }
 
   async [Symbol.asyncDispose](): Promise<void> {}

@@ -79,12 +79,8 @@ function differingKeys(replicas: readonly Rows[], keys: Iterable<string>): reado
   return [...keys].filter((key) => replicas.some((rows) => rows.get(key) !== replicas[0]?.get(key)))
 }
 
-function isBelow(left: string, right: string): boolean {
-  return left.length === right.length ? left < right : left.length < right.length
-}
-
 function byKey(left: string, right: string): number {
-  return isBelow(left, right) ? -1 : 1
+  return left.length - right.length || (left < right ? -1 : 1)
 }
 
 /** Examples: `orders 0d3c…: missing in b, present in a, c` and `quantity is 1 in a, c and 7 in b`. */

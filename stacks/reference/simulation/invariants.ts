@@ -131,22 +131,18 @@ export class InvariantChecker {
       epoch = Number(streamName.slice(streamName.lastIndexOf('-') + 1))
       this.#streamEpochs.set(streamName, epoch)
     }
+    this.#checkPromise(region, epoch, 'accepted WAL')
+  }
+
+  #checkPromise(region: Region, epoch: number, action: string): void {
     const promised = this.#bindingPromise(region)
     if (epoch < promised)
-      this.#violated(
-        'below-promise',
-        `${region} accepted WAL in epoch ${epoch} after it had promised epoch ${promised}`,
-      )
+      this.#violated('below-promise', `${region} ${action} in epoch ${epoch} after it had promised epoch ${promised}`)
   }
 
   begun(region: Region, epoch: number): void {
     if (this.#abandoned.has(epoch)) this.#violated('one-primary', `${region} began the abandoned epoch ${epoch}`)
-    const promised = this.#bindingPromise(region)
-    if (epoch < promised)
-      this.#violated(
-        'below-promise',
-        `${region} was promoted in epoch ${epoch} after it had promised epoch ${promised}`,
-      )
+    this.#checkPromise(region, epoch, 'was promoted')
     const before = this.#epochs.get(epoch)
     if (before !== undefined)
       this.#violated('one-primary', `epoch ${epoch} was started on both ${before.region} and ${region}`)

@@ -25,29 +25,19 @@ export function simulate<Commands extends Record<keyof Commands, AnyFunction>, R
   done: (result: Result) => void,
   failed: (error: Error) => void = raise,
 ): void {
-  const advance = (step: ReturnType<typeof procedure.next>): void => {
+  const advance = (resume: 'next' | 'throw', value: unknown): void => {
+    let step: ReturnType<typeof procedure.next>
+    try {
+      step = procedure[resume](value)
+    } catch (error) {
+      return failed(error as Error)
+    }
     if (step.done === true) return done(step.value)
     const { name, args } = step.value
     commands[name](end, ...args)
   }
-  function end(result?: unknown): void {
-    let step: ReturnType<typeof procedure.next>
-    try {
-      step = procedure.next(result)
-    } catch (error) {
-      return failed(error as Error)
-    }
-    advance(step)
-  }
-  end.failed = (failure: Error): void => {
-    let step: ReturnType<typeof procedure.next>
-    try {
-      step = procedure.throw(failure)
-    } catch (error) {
-      return failed(error as Error)
-    }
-    advance(step)
-  }
+  const end = (result?: unknown): void => advance('next', result)
+  end.failed = (failure: Error): void => advance('throw', failure)
   end()
 }
 

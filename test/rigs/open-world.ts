@@ -1,0 +1,8 @@
+import { loadHostConfig } from '#runtime/config.ts'
+import { requireEngine } from '#world/docker/docker-engine.ts'
+import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
+
+/** Calls `openWorldOn` with the configured Docker endpoint. */
+export async function openWorld(name: string): Promise<DockerWorld> {
+  return openWorldOn((await requireEngine(loadHostConfig())).docker, name)
+}
