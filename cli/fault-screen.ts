@@ -1,16 +1,11 @@
 // Formats faults for `status`, `chaos status` and `list faults`.
 import type { FaultDescription, FaultParameter } from '#harness/runbook/fault-descriptions.ts'
 import { manualDrill, type FenceState, type LedgerEntry, type LinkChange } from '#protocol/wan.ts'
+import { alignColumns } from '#harness/report/distribution.ts'
 
-/** Pads each column to its widest cell. Returns one line per row, without trailing spaces. */
-export function textColumns(rows: readonly (readonly string[])[]): readonly string[] {
-  const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => (row[column] ?? '').length)))
-  return rows.map((row) =>
-    row
-      .map((cell, column) => cell.padEnd(widths[column] ?? 0))
-      .join('  ')
-      .trimEnd(),
-  )
+/** Left-aligns the rows in columns, and indents them below a heading. */
+export function indentedColumns(rows: readonly (readonly string[])[]): readonly string[] {
+  return alignColumns(rows).map((line) => `  ${line}`)
 }
 
 export function formatRoundedDuration(ms: number): string {
@@ -55,7 +50,7 @@ export function formatFaultDetails(faults: readonly FaultDescription[], lasting:
       ...parameters.map((each) => [each.name, `${each.expected}${noteOf(each)}`]),
       ['healed by', healedBy],
     ]
-    return [`${kind}: ${summary}`, ...textColumns(rows).map((line) => `  ${line}`)].join('\n')
+    return [`${kind}: ${summary}`, ...indentedColumns(rows)].join('\n')
   })
   return [...blocks, `maximum duration (--for, or "for" in a runbook): ${lasting.expected}${noteOf(lasting)}`].join(
     '\n\n',

@@ -35,23 +35,21 @@ export function formatWorldFlag(world: string): string {
 }
 
 export function worldOption(): Option {
-  return new Option('--world <name>', 'world name').default('default').argParser(parseWorldOption)
+  const parse = (typed: string): string => readInput('--world: ', () => worldNameOf(typed))
+  return new Option('--world <name>', 'world name').default('default').argParser(parse)
 }
 
-function parseWorldOption(typed: string): string {
+/** Reports any error of `read` as invalid input. */
+function readInput<Value>(prefix: string, read: () => Value): Value {
   try {
-    return worldNameOf(typed)
+    return read()
   } catch (error) {
-    throw new EnvironmentError(`--world: ${(error as Error).message}`, { cause: error })
+    throw new EnvironmentError(`${prefix}${(error as Error).message}`, { cause: error })
   }
 }
 
 export function hostConfig(): HostConfig {
-  try {
-    return loadHostConfig()
-  } catch (error) {
-    throw new EnvironmentError((error as Error).message, { cause: error })
-  }
+  return readInput('', loadHostConfig)
 }
 
 /** Returns a signal that aborts on the first SIGINT, SIGTERM or SIGHUP. A second one exits immediately. */
@@ -83,13 +81,7 @@ export function rateParser(min: number): (text: string) => number {
 
 /** Returns an option parser that converts a duration such as `1m30s` to milliseconds, or throws EnvironmentError. */
 export function durationParser(name: string): (text: string) => number {
-  return (text) => {
-    try {
-      return parseDuration(text)
-    } catch (error) {
-      throw new EnvironmentError(`${name}: ${(error as Error).message}`, { cause: error })
-    }
-  }
+  return (text) => readInput(`${name}: `, () => parseDuration(text))
 }
 
 export function parseOtlpEndpoint(text: string): string {

@@ -8,7 +8,7 @@ import { regionsWith } from '#protocol/reference/hosts.ts'
 import { describeRecoveryLevel } from '#protocol/reference/patterns/patterns.ts'
 import { formatMegabytes } from '#protocol/values.ts'
 import type { Region, Site } from '#protocol/sites.ts'
-import { faultRow, textColumns } from './fault-screen.ts'
+import { faultRow, indentedColumns } from './fault-screen.ts'
 import { formatWorldFlag } from './shared.ts'
 import type { WorldStatus } from '#world/status.ts'
 import { describeHost } from '#world/swarm/host-status.ts'
@@ -45,7 +45,7 @@ function steeringLines({ world, steering }: WorldStatus): string[] {
     (agent.status === null ? ['not responding'] : describe(agent.status)).map((text) => [targetName(agent), text]),
   )
   if (overrides !== '') rows.push(['OVERRIDES', `${overrides} (to remove: ./firedrill heal${formatWorldFlag(world)})`])
-  return rows.length === 0 ? [] : ['steering', ...textColumns(rows).map((line) => `  ${line}`), '']
+  return rows.length === 0 ? [] : ['steering', ...indentedColumns(rows), '']
 }
 
 function headline({ world, topology, containers }: WorldStatus, summary: string): string {
@@ -244,6 +244,6 @@ function faultLines(status: WorldStatus): string[] {
   const where = formatWorldFlag(status.world)
   return [
     `active faults (to heal: ./firedrill heal${where}; details: ./firedrill chaos status${where}):`,
-    ...textColumns(status.faults.map((fault) => faultRow(fault, status.nowNs))).map((line) => `  ${line}`),
+    ...indentedColumns(status.faults.map((fault) => faultRow(fault, status.nowNs))),
   ]
 }

@@ -4,7 +4,6 @@ import { connectEngine } from '#world/docker/docker-engine.ts'
 import { listWorlds } from '#world/docker/world-containers.ts'
 import { removeWorld } from '#world/down.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
-import { lockWorld } from '#world/locks/world-lock.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { hostConfig, printNotice } from './shared.ts'
 import { WorldManager } from './world-manager.ts'
@@ -18,18 +17,17 @@ export async function withTemporaryWorld(
     lost: AbortSignal,
   ) => Promise<void>,
 ): Promise<void> {
-  const config = hostConfig()
-  const engine = await connectEngine(config, printNotice)
-  await using lock = await lockWorld({ docker: engine.docker, world: name, doing, say: printNotice })
+  const engine = await connectEngine(hostConfig(), printNotice)
+  await using manager = await WorldManager.open({ engine, world: name, doing, interrupted })
   if ((await listWorlds(engine.docker)).includes(name))
     throw new EnvironmentError(
       `world ${name} already exists, but this command creates its own; choose another name with --world, or run ./firedrill down --world ${name}`,
     )
-  const signal = AbortSignal.any([interrupted, lock.lost])
+  const { lock, signal } = manager
   try {
-    await using manager = new WorldManager({ engine, config, name, signal: interrupted, lock })
-    await use((plan) => manager.ready(plan.topology, signal, 'method' in plan ? plan : undefined), signal, lock.lost)
+    await use((plan) => manager.ready(plan.topology, 'method' in plan ? plan : undefined), signal, lock.lost)
   } finally {
+    await manager.disconnect()
     await lock.claim()
     await removeWorld(engine.docker, name)
   }

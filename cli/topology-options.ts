@@ -37,6 +37,11 @@ export function addTopologyOptions(command: Command): Command {
     .option('--set <key=value>', 'set a topology value, such as max-loss=2s (repeatable)', collectRepeatedOption, [])
 }
 
+export function runbookSettingOption(): Option {
+  const description = 'set a runbook parameter, or any value by path, such as topology.commit=async (repeatable)'
+  return new Option('--set <name=value>', description).argParser(collectRepeatedOption).default([])
+}
+
 export function patternOption(): Option {
   return new Option('--pattern <name>', 'disaster recovery pattern').choices(patternNames)
 }

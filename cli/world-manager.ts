@@ -3,8 +3,7 @@ import type { Command } from 'commander'
 import { prepareWorld } from '#harness/drill/ready-world.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
-import type { HostConfig } from '#runtime/config.ts'
-import type { WorldLock } from '#world/locks/world-lock.ts'
+import { lockWorld, type WorldLock } from '#world/locks/world-lock.ts'
 import type { Engine } from '#world/docker/docker-engine.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
@@ -15,7 +14,7 @@ import { promptYesNo, canPrompt } from './prompt.ts'
 import { drillProgress } from './drill-progress.ts'
 import { ensureWatchdog } from './watchdog.ts'
 import { announceDashboard } from './announce-dashboard.ts'
-import { printNotice } from './shared.ts'
+import { printNotice, hostConfig } from './shared.ts'
 
 export interface RecreateOptions {
   readonly recreate?: true
@@ -33,37 +32,48 @@ export function addRecreateOption(command: Command): Command {
 
 export interface WorldManagerOptions extends RecreateOptions {
   readonly engine: Engine
-  readonly config: HostConfig
-  readonly name: string
-  readonly signal: AbortSignal
-  readonly lock: WorldLock
+  readonly world: string
+  /** The activity that the lock reports to other commands. */
+  readonly doing: string
+  readonly interrupted: AbortSignal
   /** Start the world's dashboard too. */
   readonly dashboard?: boolean
 }
 
 export class WorldManager implements AsyncDisposable {
+  readonly lock: WorldLock
+  /** Aborted when the command is interrupted or loses the lock. */
+  readonly signal: AbortSignal
   readonly #options: WorldManagerOptions
   #world: DockerWorld | null = null
   #created = false
 
-  constructor(options: WorldManagerOptions) {
+  private constructor(options: WorldManagerOptions, lock: WorldLock) {
     this.#options = options
+    this.lock = lock
+    this.signal = AbortSignal.any([options.interrupted, lock.lost])
+  }
+
+  /** Locks the world until the manager is disposed. */
+  static async open(options: WorldManagerOptions): Promise<WorldManager> {
+    const { engine, world, doing } = options
+    return new WorldManager(options, await lockWorld({ docker: engine.docker, world, doing, say: printNotice }))
   }
 
   /** Starts or reuses the world. @throws EnvironmentError, in which case an existing world is left unchanged */
   async start(topology: Topology): Promise<DockerWorld> {
     if (this.#world !== null && topologyDifferences(topology, this.#world.topology).length === 0) return this.#world
-    const { engine, config, name, signal, lock } = this.#options
-    await this.#close()
-    const startWatchdog = (): Promise<void> => ensureWatchdog(engine, name, { injects: lock })
+    const { engine, world: name, interrupted: signal } = this.#options
+    await this.disconnect()
+    const startWatchdog = (): Promise<void> => ensureWatchdog(engine, name, { injects: this.lock })
     const up = await bringUp({
       engine,
-      config,
+      config: hostConfig(),
       world: name,
       topology,
       say: printNotice,
       signal,
-      lock,
+      lock: this.lock,
       confirmDelete: this.#removalConfirmation(),
       startWatchdog,
     })
@@ -74,27 +84,27 @@ export class WorldManager implements AsyncDisposable {
   }
 
   /** Prepares the world for a drill: healthy, no faults, primary in the home region, enough free space for the load. */
-  async ready(topology: Topology, signal: AbortSignal, runbook?: Runbook): Promise<DockerWorld> {
+  async ready(topology: Topology, runbook?: Runbook): Promise<DockerWorld> {
     const world = await this.start(topology)
     const recreate = (why: string): Promise<DockerWorld> => this.recreate(why, topology)
-    return prepareWorld(world, { recreate, progress: drillProgress, signal, ...(runbook && { runbook }) })
+    return prepareWorld(world, { recreate, progress: drillProgress, signal: this.signal, ...(runbook && { runbook }) })
   }
 
   /** @throws EnvironmentError if this command did not create the world */
   async recreate(why: string, topology: Topology): Promise<DockerWorld> {
-    const { name } = this.#options
+    const { world: name } = this.#options
     if (!this.#created)
       throw new EnvironmentError(
         `the existing world ${name} cannot be used (${why}); try ./firedrill heal --world ${name}, or recreate it: ${recreateCommand(name, topology)}`,
       )
     printNotice(`recreating world ${name}: ${why}`)
-    await this.#close()
+    await this.disconnect()
     return this.start(topology)
   }
 
   /** Returns a callback that confirms removing the world, or null if removal is not allowed. */
   #removalConfirmation(): ((consequence: string) => Promise<boolean>) | null {
-    const { recreate, yes, name, signal } = this.#options
+    const { recreate, yes, world: name, interrupted: signal } = this.#options
     if (this.#created) return () => Promise.resolve(true)
     if (recreate !== true) return null
     if (yes === true) return () => Promise.resolve(true)
@@ -108,13 +118,14 @@ export class WorldManager implements AsyncDisposable {
     return (consequence) => promptYesNo(`Recreate world ${name}? This ${consequence}.`, signal)
   }
 
-  async #close(): Promise<void> {
+  async disconnect(): Promise<void> {
     const world = this.#world
     this.#world = null
     await world?.[Symbol.asyncDispose]()
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.#close()
+  async [Symbol.asyncDispose](): Promise<void> {
+    await using _lock = this.lock
+    await this.disconnect()
   }
 }

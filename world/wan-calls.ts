@@ -24,8 +24,8 @@ const timeoutMs = 3000
 const anything = z.unknown()
 
 /** Monotonic ns of the hub, which the WAN and the load clients share. */
-export async function clockNs(world: Pick<RunningWorld, 'gateway'>): Promise<bigint> {
-  const reply = await world.gateway.wan({ method: 'GET', path: '/clock', reply: clockReply, timeoutMs })
+export async function clockNs(world: Pick<RunningWorld, 'gateway'>, withinMs = timeoutMs): Promise<bigint> {
+  const reply = await world.gateway.wan({ method: 'GET', path: '/clock', reply: clockReply, timeoutMs: withinMs })
   return BigInt(reply.monotonicNs)
 }
 

@@ -15,7 +15,7 @@ import type { Topology } from '#protocol/topology.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { deploymentOf } from '#world/deployment.ts'
 import { buildImages } from '#world/images/build-images.ts'
-import { lockWorld, type WorldLock } from '#world/locks/world-lock.ts'
+import { type WorldLock } from '#world/locks/world-lock.ts'
 import { stateFolder } from '#world/host/checkout.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
@@ -182,27 +182,13 @@ export async function runBenchmark(
   options: BenchCommandOptions,
   run: (common: BenchOptions, lock: WorldLock) => Promise<BenchResult>,
 ): Promise<void> {
-  const config = hostConfig()
   const interrupted = createInterruptSignal('healing the injected faults')
   requireWritableOut(options)
-  const engine = await connectEngine(config, printNotice)
-  await using lock = await lockWorld({
-    docker: engine.docker,
-    world: options.world,
-    doing: `bench ${kind}`,
-    say: printNotice,
-  })
-  const signal = AbortSignal.any([interrupted, lock.lost])
-  await using manager = new WorldManager({
-    ...options,
-    engine,
-    config,
-    name: options.world,
-    signal: interrupted,
-    lock,
-    dashboard: kind === 'footprint',
-  })
-  const world = await manager.ready(topology, signal)
+  const engine = await connectEngine(hostConfig(), printNotice)
+  const dashboard = kind === 'footprint'
+  await using manager = await WorldManager.open({ ...options, engine, interrupted, dashboard, doing: `bench ${kind}` })
+  const { lock, signal } = manager
+  const world = await manager.ready(topology)
   const recreate: BenchOptions['recreate'] = (why) => manager.recreate(why, topology)
   const result = await run({ world, recreate, drillsFolder: options.out, progress: drillProgress, signal }, lock)
   print(options.json === true ? JSON.stringify(result.json, null, 2) : result.screen)

@@ -12,7 +12,7 @@ import { describeLockOwner } from '#world/locks/lock-owner.ts'
 import { watchdogActivity, inspectWorldLock, readLocks } from '#world/locks/lock-state.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { checkFaultKind } from '../fault-kind.ts'
-import { faultRow, fenceLine, linkRow, formatRoundedDuration, textColumns } from '../fault-screen.ts'
+import { faultRow, fenceLine, linkRow, formatRoundedDuration, indentedColumns } from '../fault-screen.ts'
 import { worldTopology } from '../target.ts'
 import { ensureWatchdog } from '../watchdog.ts'
 import { hostConfig, print, printNotice, worldOption, formatWorldFlag } from '../shared.ts'
@@ -122,7 +122,7 @@ async function status(options: { readonly world: string; readonly json?: true })
     return
   }
   const block = (title: string, none: string, rows: readonly (readonly string[])[]): readonly string[] =>
-    rows.length === 0 ? [none] : [title, ...textColumns(rows).map((line) => `  ${line}`)]
+    rows.length === 0 ? [none] : [title, ...indentedColumns(rows)]
   const now = nowNs.toString()
   print(
     [

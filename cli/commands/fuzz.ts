@@ -7,7 +7,7 @@ import { topologyOptions } from '#world/topology-environment.ts'
 import { runFuzz } from '#harness/lab/fuzz/run-fuzz.ts'
 import type { Progress } from '#harness/drill/progress.ts'
 import { exitCodes } from '#protocol/journal.ts'
-import { lockWorld, type WorldLock } from '#world/locks/world-lock.ts'
+import type { WorldLock } from '#world/locks/world-lock.ts'
 import { stateFolder } from '#world/host/checkout.ts'
 import { connectEngine, type Engine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
@@ -82,14 +82,10 @@ async function fuzz(options: FuzzCommandOptions): Promise<void> {
   const interrupted = createInterruptSignal('healing the injected faults')
   requireWritableOut(options)
   const engine = await connectEngine(config, printNotice)
-  const doing = `fuzz --seed ${seed}`
-  await using lock = await lockWorld({ docker: engine.docker, world: options.world, doing, say: printNotice })
-  const signal = AbortSignal.any([interrupted, lock.lost])
+  await using manager = await WorldManager.open({ ...options, engine, interrupted, doing: `fuzz --seed ${seed}` })
+  const { lock, signal } = manager
   const found = (await listContainers(engine.docker, options.world)).length > 0
   await using ends = new AsyncDisposableStack()
-  const manager = ends.use(
-    new WorldManager({ ...options, engine, config, name: options.world, signal: interrupted, lock }),
-  )
   const world = await manager.start(topology)
   // Remove the world on exit only if this command created it.
   if (!found) ends.defer(async () => takeDown(engine.docker, options.world, lock))

@@ -9,9 +9,10 @@ import { loadRunbook, shippedRunbooks } from '#harness/runbook/validate.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { checkFaultKind } from '../fault-kind.ts'
-import { formatFaultDetails, textColumns } from '../fault-screen.ts'
+import { formatFaultDetails } from '../fault-screen.ts'
 import { readExistingTopology } from '../existing-topology.ts'
 import { print, printNotice, worldOption } from '../shared.ts'
+import { alignColumns } from '#harness/report/distribution.ts'
 
 const categories = ['runbooks', 'topologies', 'faults'] as const
 
@@ -81,7 +82,7 @@ async function printFaultKinds(kind: string | undefined, { world, json }: ListOp
 }
 
 function formatEntries(entries: readonly Entry[]): string {
-  return textColumns(
+  return alignColumns(
     entries.map(({ name, title, tags = [] }) => [name, tags.length === 0 ? title : `${title} [${tags.join(', ')}]`]),
   ).join('\n')
 }

@@ -13,7 +13,7 @@ import type { ConfirmPrompt } from '#harness/drill/live-drill.ts'
 import { renderPlan } from '#harness/drill/plan.ts'
 import { renderJunit } from '#harness/report/junit.ts'
 import { reportDrill } from '#harness/report/past-drill.ts'
-import type { DrillOptions, DrillResult } from '#harness/drill/run-drill.ts'
+import type { DrillResult } from '#harness/drill/run-drill.ts'
 import { loadRunbooks, type LoadedRunbook, RunbookInvalid, shippedRunbooks } from '#harness/runbook/validate.ts'
 import { loadTopology, selectedStack } from '#harness/runbook/topology-file.ts'
 import type { Journal } from '#protocol/journal.ts'
@@ -22,11 +22,9 @@ import { patternNames } from '#protocol/reference/patterns/patterns.ts'
 import { commitModes, isReference } from '#protocol/reference/topology.ts'
 import { type Topology } from '#protocol/topology.ts'
 import { makeFolder } from '#runtime/make-folder.ts'
-import { lockWorld } from '#world/locks/world-lock.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
-import type { RunningWorld } from '#world/running-world.ts'
 import { deploymentOf } from '#world/deployment.ts'
 import { siteSettings } from '#stacks/reference/deployment/settings.ts'
 import { promptYesNo, canPrompt } from '../prompt.ts'
@@ -48,9 +46,9 @@ import {
 import { shellQuote } from '#world/topology-environment.ts'
 import {
   addTopologyFile,
-  collectRepeatedOption,
   expandShorthandOptions,
   steeringModeOption,
+  runbookSettingOption,
 } from '../topology-options.ts'
 import { addRecreateOption, type RecreateOptions, WorldManager } from '../world-manager.ts'
 
@@ -86,12 +84,7 @@ export function registerRun(program: Command): void {
     .argument('[runbooks...]', 'built-in runbook names such as region-loss, or files; run in sequence')
     .addOption(worldOption())
     .option('--all', 'run all built-in runbooks')
-    .option(
-      '--set <name=value>',
-      'set a runbook parameter, or any value by path, such as topology.commit=async (repeatable)',
-      collectRepeatedOption,
-      [],
-    )
+    .addOption(runbookSettingOption())
     .addOption(new Option('--pattern <name>', 'short for --set topology.pattern=<name>').choices(patternNames))
     .addOption(new Option('--commit <mode>', 'short for --set topology.commit=<mode>').choices([...commitModes]))
     .addOption(steeringModeOption())
@@ -125,33 +118,21 @@ async function run(names: readonly string[], options: RunOptions): Promise<void>
     throw new EnvironmentError('--dry-run cannot be combined with --json, because a dry run produces no journal')
   if (options.dryRun === true) return print(runbooks.map(renderPlan).join('\n\n\n'))
   await checkWritable(options.junit)
-  const config = hostConfig()
   const interrupted = createInterruptSignal('rolling back and healing the injected faults')
   const doing = runbooks.length === 1 ? runbooks[0]?.name : `${runbooks.length} runbooks`
   requireWritableOut(options)
-  const engine = await connectEngine(config, printNotice)
+  const engine = await connectEngine(hostConfig(), printNotice)
   // If connectEngine had to start Docker, an existing world only becomes visible now.
   const started = present === null ? await findInheritedTopology(options) : null
   if (started !== null) runbooks = await loadAll(names, options, started)
-  await using lock = await lockWorld({
-    docker: engine.docker,
-    world: options.world,
-    doing: `run ${doing}`,
-    say: printNotice,
-  })
-  const signals = { signal: AbortSignal.any([interrupted, lock.lost]), lost: lock.lost }
-  await using manager = new WorldManager({ ...options, engine, config, name: options.world, signal: interrupted, lock })
-  if (options.all !== true && names.length === 1 && runbooks[0] !== undefined) {
-    const [loaded] = runbooks
-    const world = await manager.ready(loaded.runbook.topology, signals.signal, loaded.runbook)
-    return printResult(await drillIn(world, loaded, options, signals), options)
-  }
+  await using manager = await WorldManager.open({ ...options, engine, interrupted, doing: `run ${doing}` })
+  if (options.all !== true && names.length === 1 && runbooks[0] !== undefined)
+    return printResult(await drillIn(manager, runbooks[0], options), options)
   const outcomes = await runGameDay({
     runbooks: groupByTopology(runbooks),
-    signal: signals.signal,
+    signal: manager.signal,
     drill: async (loaded) => {
-      const world = await manager.ready(loaded.runbook.topology, signals.signal, loaded.runbook)
-      const result = await drillIn(world, loaded, options, signals)
+      const result = await drillIn(manager, loaded, options)
       if (options.verbose === true && options.json !== true)
         print((await reportDrill(options.out, result.folder)).screen)
       return result
@@ -270,12 +251,8 @@ async function checkWritable(file: string | undefined): Promise<void> {
   }
 }
 
-async function drillIn(
-  world: RunningWorld,
-  loaded: LoadedRunbook,
-  options: RunOptions,
-  signals: Pick<DrillOptions, 'signal' | 'lost'>,
-): Promise<DrillResult> {
+async function drillIn(manager: WorldManager, loaded: LoadedRunbook, options: RunOptions): Promise<DrillResult> {
+  const world = await manager.ready(loaded.runbook.topology, loaded.runbook)
   const seed = options.seed ?? Math.floor(Math.random() * 2 ** 31)
   // Dry runs and invalid runbooks do not need the database clients.
   const { runDrill } = await import('#harness/drill/run-drill.ts')
@@ -287,7 +264,8 @@ async function drillIn(
     command: commandOf(loaded, options, seed),
     progress: drillProgress,
     approve: approver(options),
-    ...signals,
+    signal: manager.signal,
+    lost: manager.lock.lost,
   })
   const endpoint = options.otlp ?? hostConfig().otlpEndpoint
   if (endpoint !== null) {

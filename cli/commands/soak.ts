@@ -12,7 +12,6 @@ import { maxSeed, positiveDurationText } from '#protocol/values.ts'
 import { findDrill } from '#harness/report/past-drill.ts'
 import { formatCount } from '#harness/report/format.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'
-import { lockWorld } from '#world/locks/world-lock.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { topologyOptions } from '#world/topology-environment.ts'
 import { drillProgress } from '../drill-progress.ts'
@@ -119,19 +118,11 @@ async function soak(options: SoakOptions): Promise<void> {
   })
   if (options.dryRun === true) return print(loaded.text)
   const command = `./firedrill soak --for ${forMs / 1000}s --mtbf ${mtbfMs / 1000}s --mttr ${mttrMs / 1000}s --rate ${rate} --seed ${seed}${topologyOptions(topology)}`
-  const config = hostConfig()
   const interrupted = createInterruptSignal('healing the injected faults and reporting the results so far')
   requireWritableOut(options)
-  const engine = await connectEngine(config, printNotice)
-  await using lock = await lockWorld({
-    docker: engine.docker,
-    world: name,
-    doing: `soak --seed ${seed}`,
-    say: printNotice,
-  })
-  const signal = AbortSignal.any([interrupted, lock.lost])
-  await using manager = new WorldManager({ ...options, engine, config, name, signal: interrupted, lock })
-  const world = await manager.ready(topology, signal, loaded.runbook)
+  const engine = await connectEngine(hostConfig(), printNotice)
+  await using manager = await WorldManager.open({ ...options, engine, interrupted, doing: `soak --seed ${seed}` })
+  const world = await manager.ready(topology, loaded.runbook)
   const faults = loaded.runbook.method.filter(({ fault }) => fault !== undefined)
   printNotice(`${formatCount(faults.length, 'fault')} scheduled in world ${name}; to reproduce: ${command}`)
   const { folder } = await runDrill({
@@ -142,8 +133,8 @@ async function soak(options: SoakOptions): Promise<void> {
     command,
     progress: drillProgress,
     approve: () => Promise.resolve(false),
-    signal,
-    lost: lock.lost,
+    signal: manager.signal,
+    lost: manager.lock.lost,
   })
   printResult(await saveSoak(folder, loaded, slo), options)
   printNotice(`report: ${join(folder, 'report.html')}`)

@@ -2,7 +2,6 @@ import type { Command } from 'commander'
 import { topologyNotes } from '#harness/runbook/topology-file.ts'
 import { describeTopology } from '#harness/runbook/describe-topology.ts'
 import { isReference } from '#protocol/reference/topology.ts'
-import { lockWorld } from '#world/locks/world-lock.ts'
 import { connectEngine, requireEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { planUp } from '#world/up.ts'
@@ -45,12 +44,11 @@ async function up(options: UpOptions): Promise<void> {
     print(`requested: ${describeTopology(topology)}`)
     return
   }
-  const signal = createInterruptSignal('stopping, and removing the world if this command created it')
+  const interrupted = createInterruptSignal('stopping, and removing the world if this command created it')
   const engine = await connectEngine(config, printNotice)
-  await using lock = await lockWorld({ docker: engine.docker, world: options.world, doing: 'up', say: printNotice })
-  await using manager = new WorldManager({ ...options, engine, config, name: options.world, signal, lock })
-  const world = await manager.ready(topology, AbortSignal.any([signal, lock.lost]))
-  if (signal.aborted) throw new EnvironmentError(`interrupted; world ${world.name} is still running`)
+  await using manager = await WorldManager.open({ ...options, engine, interrupted, doing: 'up' })
+  const world = await manager.ready(topology)
+  if (interrupted.aborted) throw new EnvironmentError(`interrupted; world ${world.name} is still running`)
   const where = formatWorldFlag(world.name)
   const first = topology.regions.length === 1 ? 'region-restart' : 'region-loss'
   print(`world ${world.name} is ready; next: ./firedrill status${where}, ./firedrill run ${first}${where}`)

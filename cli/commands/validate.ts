@@ -7,7 +7,7 @@ import { loadRunbooks, RunbookInvalid, shippedRunbooks } from '#harness/runbook/
 import { EnvironmentError, environmentExitCode } from '#world/host/environment-error.ts'
 import { checkDiskMemory } from '../disk-memory.ts'
 import { print, printNotice } from '../shared.ts'
-import { addTopologyFile, collectRepeatedOption, topologyFromOptions } from '../topology-options.ts'
+import { addTopologyFile, topologyFromOptions, runbookSettingOption } from '../topology-options.ts'
 
 export function registerValidate(program: Command): void {
   const command = program
@@ -17,12 +17,7 @@ export function registerValidate(program: Command): void {
     .option('--json', 'print { valid, validFiles, problems } as JSON')
     .option('--allow-exec', 'accept exec steps that run commands on this machine')
     .option('--schema', 'print the JSON Schema of runbooks, for editors')
-    .option(
-      '--set <name=value>',
-      'set a runbook parameter, or any value by path, such as topology.commit=async (repeatable)',
-      collectRepeatedOption,
-      [],
-    )
+    .addOption(runbookSettingOption())
   addTopologyFile(command).action(validate)
 }
 

@@ -148,13 +148,7 @@ function countExcluded(
   }
 }
 
-interface Range {
-  readonly n: number
-  readonly min: number
-  readonly max: number
-}
-
-function hasDisjointRanges(ranges: readonly Range[]): boolean {
+function hasDisjointRanges(ranges: readonly Distribution[]): boolean {
   const known = ranges.filter((each) => each.n >= minRuns)
   return known.some((left) => known.some((right) => left.max < right.min))
 }
@@ -175,16 +169,8 @@ function compareMetric(kind: MetricDefinition, groups: readonly DrillGroup[]): C
     return null
   const record = <Value>(of: (group: (typeof byGroup)[number]) => Value): Readonly<Record<string, Value>> =>
     Object.fromEntries(byGroup.map((group) => [group.name, of(group)]))
-  const ranges = byGroup.flatMap(({ seen: observed, resolution }) =>
-    observed === null
-      ? []
-      : [
-          {
-            n: observed.n,
-            min: observed.min - (resolution ?? 0),
-            max: observed.max + (isUpperEnd ? 0 : (resolution ?? 0)),
-          },
-        ],
+  const ranges = byGroup.flatMap(({ seen, resolution }) =>
+    seen === null ? [] : widen(seen, resolution ?? 0, isUpperEnd),
   )
   return {
     metric: kind.name,
@@ -220,7 +206,13 @@ const heads = ['n', 'min', 'median', 'max', 'with uncertainty', 'excluded'] as c
 
 function formatBounds(values: Distribution | null, resolution: number | null, isUpperEnd: boolean): string {
   if (values === null || resolution === null) return ''
-  return formatRangeMs(values.min - resolution, values.max + (isUpperEnd ? 0 : resolution))
+  const { min, max } = widen(values, resolution, isUpperEnd)
+  return formatRangeMs(min, max)
+}
+
+/** Extends the range by the measurement uncertainty. */
+function widen(values: Distribution, resolution: number, isUpperEnd: boolean): Distribution {
+  return { ...values, min: values.min - resolution, max: values.max + (isUpperEnd ? 0 : resolution) }
 }
 
 function cells({ groups, notKnown, resolutions, isUpperEnd, unit }: ComparedMetric, group: string): readonly string[] {
@@ -229,20 +221,16 @@ function cells({ groups, notKnown, resolutions, isUpperEnd, unit }: ComparedMetr
     formatBounds(observed, resolutions[group] ?? null, isUpperEnd),
     formatExcludedCounts(notKnown[group] ?? noneUnknown),
   ]
-  return observed === null
-    ? ['0', '-', '-', '-', ...rest]
-    : [
-        String(observed.n),
-        formatValue(observed.min, unit),
-        formatValue(observed.median, unit),
-        formatValue(observed.max, unit),
-        ...rest,
-      ]
+  if (observed === null) return ['0', '-', '-', '-', ...rest]
+  const { n, min, median, max } = observed
+  return [String(n), ...[min, median, max].map((value) => formatValue(value, unit)), ...rest]
 }
 
-export function verdictsText({ drills }: DrillGroup): string {
+function describeGroup(group: DrillGroup): string {
+  const { name, drills } = group
   const count = (verdict: Journal['verdict']): number => drills.filter((each) => each.verdict === verdict).length
-  return `${count('pass')} of ${drills.length} passed, ${count('fail')} failed, ${count('unknown')} unknown`
+  const verdicts = `${count('pass')} of ${drills.length} passed, ${count('fail')} failed, ${count('unknown')} unknown`
+  return `${name}: ${[verdicts, ...objectivesOf(group)].join('; ')}`
 }
 
 /** Describes how often each objective was met. */
@@ -263,9 +251,7 @@ export function renderComparisonText(groups: readonly DrillGroup[], compared: re
     ]),
   )
   return [
-    ...groups
-      .map((group) => `${group.name}: ${[verdictsText(group), ...objectivesOf(group)].join('; ')}`)
-      .map(sanitizeLine),
+    ...groups.map(describeGroup).map(sanitizeLine),
     ...groups.flatMap(({ changed }) => changed.map((each) => `! ${sanitizeLine(each)}`)),
     '',
     renderTable([['  metric', 'group', ...heads], ...rows]),
@@ -342,9 +328,7 @@ export function renderComparisonHtml(groups: readonly DrillGroup[], compared: re
   )
   const title = groups.map((group) => group.name).join(' vs. ')
   return comparisonPage(title, [
-    ...groups.map(
-      (group) => `<p>${escapeMarkup(`${group.name}: ${[verdictsText(group), ...objectivesOf(group)].join('; ')}`)}</p>`,
-    ),
+    ...groups.map((group) => `<p>${escapeMarkup(describeGroup(group))}</p>`),
     ...groups.flatMap(({ changed }) => changed.map((each) => `<p class="alert bad">${escapeMarkup(each)}</p>`)),
     section('phases', 'Phases', stacked(groups, compared)),
     section('plots', 'Distributions', ...distributions(compared)),

@@ -23,18 +23,14 @@ export function sum(values: readonly number[]): number {
   return values.reduce((all, each) => all + each, 0)
 }
 
-/** Renders a plain-text table with the first `leftColumns` left-aligned and the others right-aligned. */
-export function renderTable(rows: readonly (readonly string[])[], leftColumns = 1): string {
+/** Pads the cells so that the first `leftColumns` are left-aligned and the others right-aligned. */
+export function alignColumns(rows: readonly (readonly string[])[], leftColumns = Infinity): readonly string[] {
   const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => (row[column] ?? '').length)))
-  return rows
-    .map((row) =>
-      row
-        .map((cell, column) =>
-          column < leftColumns ? cell.padEnd(widths[column] ?? 0) : cell.padStart(widths[column] ?? 0),
-        )
-        .join('  ')
-        .trimEnd(),
-    )
-    .map(sanitizeLine)
-    .join('\n')
+  const pad = (cell: string, column: number): string =>
+    column < leftColumns ? cell.padEnd(widths[column] ?? 0) : cell.padStart(widths[column] ?? 0)
+  return rows.map((row) => row.map(pad).join('  ').trimEnd())
+}
+
+export function renderTable(rows: readonly (readonly string[])[], leftColumns = 1): string {
+  return alignColumns(rows, leftColumns).map(sanitizeLine).join('\n')
 }

@@ -46,27 +46,23 @@ function sum(name: string, ms: number | null): readonly Span[] {
   return ms === null ? [] : [{ name, fromMs: 0, toMs: ms, isSum: true }]
 }
 
-interface Move {
-  readonly title: string
-  readonly caption: string
-  readonly phases: Phases
-  readonly sums: readonly Span[]
-}
-
 const commandCauses: ReadonlySet<string> = new Set(['switchover', 'failover', 'failback', ...commandKinds])
 
 function describeT0(t0: Journal['t0']): string {
   return t0 === null || t0.widthMs === 0 ? 't0' : `t0; injecting it took ${formatMs(t0.widthMs)}`
 }
 
-function moveOf({ id, cause, t0, phases, firstWriteMs, restoredMs, longestGapMs }: Incident, bound: string): Move {
+function incidentChart({ id, cause, t0, phases, ...times }: Incident, bound: string): string {
+  const { firstWriteMs, restoredMs, longestGapMs } = times
   const begins = commandCauses.has(cause) ? 'the command' : 'the first effect of the fault'
-  return {
-    title: `${cause === 'fault' ? 'The failover' : `The ${cause}${cause === 'exec' || cause === 'http' ? ' step' : ''}`}: ${id}`,
-    caption: `From ${begins} (${describeT0(t0)}); phases are contiguous${bound}, and add up to ${restoredMs === null ? 'the first ack' : 'restored'}.`,
-    phases,
-    sums: [...sum('first write', firstWriteMs), ...sum('restored', restoredMs), ...sum('longest gap', longestGapMs)],
-  }
+  const title = `${cause === 'fault' ? 'The failover' : `The ${cause}${cause === 'exec' || cause === 'http' ? ' step' : ''}`}: ${id}`
+  const caption = `From ${begins} (${describeT0(t0)}); phases are contiguous${bound}, and add up to ${restoredMs === null ? 'the first ack' : 'restored'}.`
+  const sums = [
+    ...sum('first write', firstWriteMs),
+    ...sum('restored', restoredMs),
+    ...sum('longest gap', longestGapMs),
+  ]
+  return `<h3>${escapeMarkup(title)}</h3>\n${gantt(caption, phases, sums)}`
 }
 
 /** The phases of further incidents appear only in the journal. */
@@ -74,18 +70,14 @@ const maxCharts = 12
 
 /** Empty if the primary did not change. */
 export function renderPhases(journal: Journal): string {
-  const moves = journal.incidents
-    .map((each) => moveOf(each, phaseErrorSuffix(journal)))
-    .filter(({ phases }) => phaseSpans(phases).length > 0)
+  const moves = journal.incidents.filter(({ phases }) => phaseSpans(phases).length > 0)
   if (moves.length === 0) return ''
   const shown = phaseNames.filter((name) => moves.some(({ phases }) => phases[`${name}Ms`] !== null))
   const list = shown.map((name) => `<dt>${name}</dt><dd>${meanings[name]}</dd>`)
   const rest =
     moves.length > maxCharts ? [`<p class="soft">and ${moves.length - maxCharts} more in journal.json</p>`] : []
   return [
-    ...moves
-      .slice(0, maxCharts)
-      .flatMap(({ title, caption, phases, sums }) => [`<h3>${escapeMarkup(title)}</h3>`, gantt(caption, phases, sums)]),
+    ...moves.slice(0, maxCharts).map((each) => incidentChart(each, phaseErrorSuffix(journal))),
     ...rest,
     `<details><summary>What the phases mean</summary><dl class="facts">${list.join('')}</dl></details>`,
   ].join('\n')

@@ -14,6 +14,7 @@ import { formatBytes, formatPercent } from './format.ts'
 
 const latencyTicks = [10, 100, 1000, 10_000]
 const lagTicks = [1e3, 1e6, 1e9]
+const percentTicks = [0, 1].map((at) => ({ at, text: `${at * 100} %` }))
 
 function greatest(values: readonly number[]): number {
   return values.reduce((max, each) => Math.max(max, each), 0)
@@ -51,15 +52,16 @@ function areaPanels(input: ReportInput, area: Area, observed: AreaLoadStats, fra
   const latency = (value: number | null): number | null =>
     value === null ? null : logScale(value, latencyTicks[0] ?? 1, latencyTicks.at(-1) ?? 1)
   const bound = (100 * (1 - logScale(journal.thresholds.p99Ms, 10, 10_000))).toFixed(1)
+  const latencyLine = (kind: 'p50' | 'p99'): string => {
+    const points = slices.map((slice) => ({ atS: slice.atS, value: latency(slice[`${kind}Ms`]) }))
+    return `<path class="line ${kind}" d="${linePath(axis, points)}"/>`
+  }
   const slowest = Math.max(0, ...slices.map(({ p99Ms }) => p99Ms ?? 0))
   return [
     panelRows({
       head: { text: `From ${area}`, more: areaText(input, area, observed) },
       isTall: false,
-      ticks: [
-        { at: 0, text: '0 %' },
-        { at: 1, text: '100 %' },
-      ],
+      ticks: percentTicks,
       body: `${gridPath(axis, [])}${behind}<path class="line rate" d="${linePath(axis, rate)}"/>`,
       label: `Success rate from ${area} over time: ${formatPercent(observed.all === 0 ? null : observed.ok / observed.all, 1)} overall, ${formatPercent(worst)} in the worst slice`,
     }),
@@ -74,14 +76,8 @@ function areaPanels(input: ReportInput, area: Area, observed: AreaLoadStats, fra
         ),
         behind,
         `<path class="floor" d="M0 ${bound}H1000"/>`,
-        `<path class="line p99" d="${linePath(
-          axis,
-          slices.map(({ atS, p99Ms }) => ({ atS, value: latency(p99Ms) })),
-        )}"/>`,
-        `<path class="line p50" d="${linePath(
-          axis,
-          slices.map(({ atS, p50Ms }) => ({ atS, value: latency(p50Ms) })),
-        )}"/>`,
+        latencyLine('p99'),
+        latencyLine('p50'),
       ].join(''),
       label: `Latency of successful operations from ${area} over time, median and p99: the slowest slice has a p99 of ${formatMs(slowest)}`,
     }),
@@ -133,10 +129,7 @@ function busyPanel({ samples }: ReportInput, { axis, clock, behind }: ChartFrame
       more: `CPU utilization: ${formatPercent(mean)} on average, ${formatPercent(greatest(observed))} at most`,
     },
     isTall: false,
-    ticks: [
-      { at: 0, text: '0 %' },
-      { at: 1, text: '100 %' },
-    ],
+    ticks: percentTicks,
     body: `${gridPath(axis, [])}${behind}<path class="line lag-0" d="${linePath(axis, inside)}"/>`,
     label: `CPU utilization over time: ${formatPercent(mean)} on average`,
   })

@@ -13,8 +13,6 @@ export interface Table {
   readonly heads: readonly string[]
   /** The first cell of each row is its header. */
   readonly rows: readonly (readonly Cell[])[]
-  /** On narrow screens rows become blocks, instead of the table being scrolled. */
-  readonly stacks?: boolean
 }
 
 export function textCell(text: string): Cell {
@@ -38,7 +36,7 @@ export function statusBadge(value: string): string {
   return `<span class="state ${escapeMarkup(value)}"><span aria-hidden="true">${marks[value] ?? ''}</span> ${escapeMarkup(value)}</span>`
 }
 
-export function table({ caption, heads, rows, stacks = true }: Table): string {
+export function table({ caption, heads, rows }: Table): string {
   const kind = (column: number): string =>
     rows.length > 0 && rows.every((row) => row[column]?.isNumeric === true) ? ' class="number"' : ''
   const head = heads.map((each, column) => `<th scope="col"${kind(column)}>${escapeMarkup(each)}</th>`).join('')
@@ -54,10 +52,7 @@ export function table({ caption, heads, rows, stacks = true }: Table): string {
   const body = rows.map((row) => `<tr>${line(row)}</tr>`).join('\n')
   const label = escapeMarkup(caption)
   // Scrollable regions must be focusable by keyboard.
-  const scroller = stacks
-    ? '<div class="table" tabindex="0">'
-    : `<div class="table" tabindex="0" role="region" aria-label="${label}">`
-  return `${scroller}<table${stacks ? ' class="stack"' : ''}><caption>${label}</caption><thead><tr>${head}</tr></thead><tbody>\n${body}\n</tbody></table></div>`
+  return `<div class="table" tabindex="0"><table class="stack"><caption>${label}</caption><thead><tr>${head}</tr></thead><tbody>\n${body}\n</tbody></table></div>`
 }
 
 export function section(id: string, title: string, ...parts: readonly string[]): string {

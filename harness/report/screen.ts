@@ -205,10 +205,7 @@ function harnessRows(journal: Journal): readonly string[] {
   const busy = busyMachineWarning(journal)
   return [
     ...describeLoadDeviations(journal).map((text) => row('! operations', text)),
-    ...journal.faults.flatMap((fault) => {
-      const text = describeEarlyEnd(fault)
-      return text === null ? [] : [row('! fault', text)]
-    }),
+    ...journal.faults.flatMap((fault) => describeEarlyEnd(fault) ?? []).map((text) => row('! fault', text)),
     ...describeContainerExits(journal).flatMap(({ text, lines }) => [
       row('! exit', text),
       ...lines.map((line) => row('', `| ${line}`)),

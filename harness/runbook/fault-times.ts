@@ -205,35 +205,22 @@ function isGone(topology: Topology, region: Region, faults: readonly FaultSpec[]
   return isDown || isAlone()
 }
 
-/** Rejects two faults that claim the same resource, because healing one would undo the other. */
-function conflictProblem(
+/** Checks a new fault against the faults that are already active. */
+function overlapProblems(
   topology: Topology,
   { placed, fault }: PlacedFault,
   others: readonly PlacedFault[],
-): Problem | null {
+  lasting: readonly FaultSpec[],
+): readonly Problem[] {
+  const path = [...placed.leaf.path, 'fault', 'target']
+  // Two faults must not claim the same resource, because healing one would undo the other.
   for (const { fault: other } of others) {
     const conflict = conflictBetween(topology, other, fault)
     if (conflict === null) continue
     const until =
       other.for === undefined ? '' : ` (${other.id} lasts ${formatExactMs(other.for)} and may still be active)`
-    return {
-      path: [...placed.leaf.path, 'fault', 'target'],
-      message: `${conflict}${until}.`,
-    }
+    return [{ path, message: `${conflict}${until}.` }]
   }
-  return null
-}
-
-/** Checks a new fault against the faults that are already active. */
-function overlapProblems(
-  topology: Topology,
-  startedFault: PlacedFault,
-  others: readonly PlacedFault[],
-  lasting: readonly FaultSpec[],
-): readonly Problem[] {
-  const { placed, fault } = startedFault
-  const conflict = conflictProblem(topology, startedFault, others)
-  if (conflict !== null) return [conflict]
   const all = [...lasting, fault]
   // Losing every region is valid in two kinds of drill: recovery from total disk loss, and a single-region restart.
   const { destroysDisks: takesDisks } = handlerOf(fault.kind)
@@ -247,7 +234,7 @@ function overlapProblems(
   )
   return [
     {
-      path: [...placed.leaf.path, 'fault', 'target'],
+      path,
       message: `regions ${topology.regions.join(', ')} would all be down at once (${lost.map(({ id }) => id).join(', ')}). Keep one available for a failover.`,
     },
   ]

@@ -102,19 +102,14 @@ function withoutRefused(
   incidents: readonly IncidentMetrics[],
   judge: (incident: IncidentMetrics) => Evaluation,
 ): readonly Evaluation[] {
-  const all = incidents.map((each) => ({ judging: judge(each), refused: each.refused }))
-  const relevant = all.filter(
-    ({ judging: evaluation, refused: saysNothing }) => !saysNothing || evaluation.status !== 'met',
-  )
-  if (relevant.length > 0) return relevant.map(({ judging: evaluation }) => evaluation)
-  return all.map(({ judging: evaluation }) => ({
-    ...evaluation,
-    status: 'unknown',
-    text: 'unknown: the command was rejected',
-  }))
+  const all = incidents.map(judge)
+  const relevant = all.filter(({ status }, index) => !incidents[index]!.refused || status !== 'met')
+  if (relevant.length > 0) return relevant
+  return all.map((each) => ({ ...each, status: 'unknown', text: 'unknown: the command was rejected' }))
 }
 
 const timingsOf = (incident: IncidentMetrics, metric: TimeMetric): readonly Timing[] => [incident[metric]].flat()
+const worseOf = (left: Timing, right: Timing): Timing => (isWorse(right, left) ? right : left)
 
 function evaluateIncident(
   incident: IncidentMetrics,
@@ -126,7 +121,7 @@ function evaluateIncident(
   const timings = timingsOf(incident, metric)
   const status = worstStatus(timings.map((each) => evaluateTiming(each, targetMs)))
   const ofStatus = timings.filter((each) => evaluateTiming(each, targetMs) === status)
-  const worst = ofStatus.reduce((left, right) => (isWorse(right, left) ? right : left), ofStatus[0] as Timing)
+  const worst = ofStatus.reduce(worseOf, ofStatus[0] as Timing)
   const isOpen = worst.ms !== null && worst.highMs === Number.POSITIVE_INFINITY
   const isInconclusive = status === 'unknown' && worst.ms !== null && !isOpen
   const rate = meanGapMs === null ? null : Math.ceil((1000 / meanGapMs) * 3)
@@ -172,12 +167,7 @@ function evaluateTimeObjective(
   { none, meanGapMs }: { readonly none: string; readonly meanGapMs: number | null },
 ): readonly ObjectiveResult[] {
   if (targetMs === undefined) return []
-  const worstOfId = new Map(
-    incidents.map(
-      (each) =>
-        [each.id, timingsOf(each, metric).reduce((left, right) => (isWorse(right, left) ? right : left))] as const,
-    ),
-  )
+  const worstOfId = new Map(incidents.map((each) => [each.id, timingsOf(each, metric).reduce(worseOf)] as const))
   const all = withoutRefused(incidents, (each) => evaluateIncident(each, metric, targetMs, meanGapMs))
   const sorted = worstFirst(all, (id) => worstOfId.get(id) as Timing)
   return [combineEvaluations(name, `at most ${formatMs(targetMs)}`, sorted, none)]

@@ -28,10 +28,6 @@ function declaredIn(document: Document): ReadonlyMap<string, ParameterDeclaratio
   )
 }
 
-export function isDeclared(document: Document, name: string): boolean {
-  return declaredIn(document).has(name)
-}
-
 export function declaredNames(document: Document): readonly string[] {
   return [...declaredIn(document).keys()]
 }

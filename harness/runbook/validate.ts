@@ -18,7 +18,6 @@ import {
   declaredNames,
   expansionProblem,
   substituteParameters,
-  isDeclared,
   setParameter,
   referencedParameters,
 } from './parameters.ts'
@@ -331,7 +330,7 @@ function applySettings(document: Document, settings: readonly string[]): Readonl
 function applyOne(document: Document, path: Path, text: string, setting: string): string {
   // Both `name` and `parameters.name` set the parameter's value, even if it is declared as a mapping.
   const [name = '', ...rest] = path.length === 2 && path[0] === 'parameters' ? path.slice(1) : path
-  const isParameter = rest.length === 0 && isDeclared(document, String(name))
+  const isParameter = rest.length === 0 && declaredNames(document).includes(String(name))
   if (path.length === 1 && !isParameter && !Object.hasOwn(runbookFile.shape, name)) {
     const names = declaredNames(document).join(', ') || 'none is declared'
     throw new RunbookInvalid([

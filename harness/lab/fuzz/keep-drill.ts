@@ -1,5 +1,5 @@
 // Fuzzed drills are recorded in a temporary folder. A kept drill moves to the drills folder with a runbook to replay it.
-import { mkdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
+import { mkdir, rename, symlink, writeFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import type { FuzzSchedule } from './schedule.ts'
 
@@ -20,8 +20,4 @@ export async function keepDrill(
   await symlink(name, `${link}.${name}`)
   await rename(`${link}.${name}`, link)
   return destination
-}
-
-export async function dropDrill(folder: string): Promise<void> {
-  await rm(folder, { recursive: true, force: true })
 }

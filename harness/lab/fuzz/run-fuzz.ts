@@ -1,4 +1,5 @@
 // A fuzzing session: generates, runs and evaluates random drills in one world, and keeps those that do not pass.
+import { rm } from 'node:fs/promises'
 import { isWholeTopology, type TopologySettings } from '#harness/runbook/topology-file.ts'
 import { topologyOptions } from '#world/topology-environment.ts'
 import type { Verdict } from '#protocol/journal.ts'
@@ -22,10 +23,11 @@ import { coverageOf, renderCoverage } from './coverage.ts'
 import { generateSchedule, type FuzzSchedule } from './schedule.ts'
 import type { FuzzRun } from './fuzz-run.ts'
 import { highestEpochOf, evaluateRun } from './evaluate.ts'
-import { dropDrill, keepDrill } from './keep-drill.ts'
+import { keepDrill } from './keep-drill.ts'
 import { describeChecks, describeRun, formatFuzzSummary, formatInvariantCounts } from './format.ts'
 import { type DataSetEvidence, type InvariantCheck, type InvariantWatcher, readEvidence } from './invariant.ts'
 import { checkPlannedMoves, moveInvariant } from './planned-moves.ts'
+import { worstVerdict } from '../bench/failover.ts'
 
 export interface FuzzOptions {
   readonly world: RunningWorld
@@ -99,26 +101,17 @@ export async function runFuzz(options: FuzzOptions, ports: FuzzPorts = realPorts
     for (const line of describeRun(ended)) print(line)
     epochKnown = ended.journal === null ? epochKnown : (highestEpochOf(ended.journal) ?? epochKnown)
   }
-  const injected = done.flatMap(({ schedule }) => schedule.faults.map(({ spec }) => spec))
+  const schedules = done.map(({ schedule }) => schedule)
+  const injected = schedules.flatMap(({ faults }) => faults.map(({ spec }) => spec))
   const kinds = [...new Set([...generators, ...injected].map(({ kind }) => kind))]
   const names = [...(scenarios.some((each) => 'script' in each) ? [moveInvariant] : []), ...(invariants?.names ?? [])]
   const checks = done.flatMap((each) => each.checks)
-  const coverage = renderCoverage(
-    coverageOf(
-      kinds,
-      done.map((each) => each.schedule),
-    ),
-  )
+  const coverage = renderCoverage(coverageOf(kinds, schedules))
   const wallMs = performance.now() - beganMs
   const summary = [...formatInvariantCounts(names, checks), ...formatFuzzSummary(done, runs.length, wallMs, maxRunMs)]
   for (const line of ['', coverage, '', ...summary]) print(line)
-  return {
-    runs: done,
-    verdict: verdictOf(
-      done.map((each) => each.verdict),
-      done.length === runs.length,
-    ),
-  }
+  const verdict = worstVerdict(done)
+  return { runs: done, verdict: verdict === 'pass' && done.length < runs.length ? 'unknown' : verdict }
 }
 
 /**
@@ -140,11 +133,6 @@ async function worldFor(
   world = await ports.ready(await options.recreate(shortfalls.join('; ')), options)
   await requireCapacity(world, runbook, ports)
   return world
-}
-
-function verdictOf(verdicts: readonly Verdict[], complete: boolean): Verdict {
-  if (verdicts.includes('fail')) return 'fail'
-  return verdicts.includes('unknown') || !complete ? 'unknown' : 'pass'
 }
 
 interface Task {
@@ -222,7 +210,7 @@ async function keepOrDrop(
 ): Promise<string | null> {
   const { seed, world, signal } = options
   if (signal.aborted || (verdict === 'pass' && !options.keepAll)) {
-    await dropDrill(folder)
+    await rm(folder, { recursive: true, force: true })
     return null
   }
   const selection = topologyOptions(world.topology)

@@ -7,6 +7,7 @@ import type { Estimate, NextNine } from './estimates.ts'
 import { isUnknown, type SoakMetrics, type UnknownSoakMetric } from './metrics.ts'
 import type { Outage } from './outages.ts'
 import type { SoakResult } from './soak.ts'
+import { alignColumns } from '#harness/report/distribution.ts'
 
 type Format = (value: number) => string
 
@@ -66,8 +67,7 @@ function metricLines(metrics: SoakMetrics | UnknownSoakMetric, slo: number): rea
     ['', `by requests: ${formatNumber(metrics.budgetSpentByRequests, spent)}`],
     ['one more nine', formatNextNine(metrics.nineMore)],
   ]
-  const width = Math.max(...rows.map(([title]) => title.length))
-  return rows.map(([title, text]) => `${title.padEnd(width)}  ${text}`)
+  return alignColumns(rows)
 }
 
 export function renderSoak(soak: SoakResult): string {

@@ -1,10 +1,8 @@
 // Generates a soak's runbook from a seed: one fault at a time, with exponentially distributed up and repair times.
 import { stringify } from 'yaml'
-import type { z } from 'zod'
 import { describeStack, stackOf } from '#harness/stack.ts'
 import { isWholeTopology, type TopologySettings, withoutRunbookDefaults } from '#harness/runbook/topology-file.ts'
 import { faultSpec } from '#protocol/faults.ts'
-import type { runbook as runbookShape } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { maxDrillMs } from '#protocol/values.ts'
 import { faultSemanticProblems } from '#harness/runbook/semantics.ts'
@@ -13,6 +11,7 @@ import { SeededRandom } from '#runtime/seeded-random.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { type GeneratedFault, withRoleTarget } from '../fuzz/faults.ts'
+import type { StepInput } from '../fuzz/scenario.ts'
 import { type FuzzProfile, fuzzProfileOf, longRunHypothesis } from '../stack-lab.ts'
 
 export interface SoakPlan {
@@ -34,9 +33,6 @@ export interface GeneratedSoak extends LoadedRunbook {
   /** The runbook as YAML. The executed runbook is parsed from this text. */
   readonly text: string
 }
-
-type RunbookInput = z.input<typeof runbookShape>
-type StepInput = RunbookInput['method'][number]
 
 /** Limit on the expected count. A fault uses four of a runbook's 1000 steps, and the margin allows for random variation. */
 const maxFaults = 150

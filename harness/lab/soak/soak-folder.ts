@@ -9,6 +9,7 @@ import { dataSetFolder, readJournal } from '#harness/report/past-drill.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import type { GeneratedSoak } from './generate.ts'
 import { type SoakResult, evaluateSoak } from './soak.ts'
+import { parseJson } from '#runtime/parse-json.ts'
 
 export const defaultSlo = 0.999
 
@@ -65,11 +66,7 @@ export async function recomputeSoak(folder: string, slo?: number): Promise<Recom
 async function readStored(file: string): Promise<{ readonly text: string; readonly slo: number } | null> {
   if (!existsSync(file)) return null
   const text = await readFile(file, 'utf8')
-  try {
-    return { text, slo: storedSlo.parse(JSON.parse(text)).slo }
-  } catch (error) {
-    throw new EnvironmentError(`${file} is not JSON with a valid "slo" field. Remove it and try again`, {
-      cause: error,
-    })
-  }
+  const { data } = storedSlo.safeParse(parseJson(text))
+  if (data) return { text, slo: data.slo }
+  throw new EnvironmentError(`${file} is not JSON with a valid "slo" field. Remove it and try again`)
 }

@@ -71,15 +71,11 @@ export const approvalRequest = z.strictObject({ id: z.string(), approved: z.bool
 
 export class DashboardActions {
   readonly #watch: WorldWatcher
-  readonly #docker: Engine['docker']
-  readonly #environment: Readonly<Record<string, string | undefined>>
-  readonly #beforeFault: () => Promise<void>
+  readonly #context: ActionsContext
 
-  constructor(watch: WorldWatcher, { docker, environment, beforeFault }: ActionsContext) {
+  constructor(watch: WorldWatcher, context: ActionsContext) {
     this.#watch = watch
-    this.#docker = docker
-    this.#environment = environment
-    this.#beforeFault = beforeFault
+    this.#context = context
   }
 
   get #name(): string {
@@ -93,7 +89,7 @@ export class DashboardActions {
     const { spec } = read
     const problems = checkFaultSemantics(this.#watch.observed.topology, spec)
     if (problems.length > 0) throw new ActionRefused('the fault is not valid in this world', problems)
-    await this.#beforeFault()
+    await this.#context.beforeFault()
     const { world } = this.#watch
     const { entry, proven } = await injectManualFault(world, spec)
     this.#watch.note('fault', `${spec.kind} of ${entry.target}, injected from the dashboard`)
@@ -116,9 +112,9 @@ export class DashboardActions {
   async healAll(): Promise<string> {
     await using lock = await this.#lock('heal from the dashboard')
     if (!lock.isHeld) await lock.claim()
-    const woken = await startWan(this.#docker, this.#name)
+    const woken = await startWan(this.#context.docker, this.#name)
     if (!lock.isHeld) await lock.attach()
-    await using world = await openWorldOn(this.#docker, this.#name)
+    await using world = await openWorldOn(this.#context.docker, this.#name)
     const { healed, left } = await healWorld(world)
     for (const line of healed) this.#watch.note('healed', line)
     if (left.length > 0) throw new ActionRefused(`not healed: ${left.join('; ')}`)
@@ -126,7 +122,7 @@ export class DashboardActions {
   }
 
   #lock(doing: string): Promise<WorldLock> {
-    return lockWorld({ docker: this.#docker, world: this.#name, doing, say: () => {} })
+    return lockWorld({ docker: this.#context.docker, world: this.#name, doing, say: () => {} })
   }
 
   async move(request: z.infer<typeof moveRequest>): Promise<string> {
@@ -172,7 +168,7 @@ export class DashboardActions {
         'remakeWorld',
         `this world has a different topology (${differing.join('; ')}). Allow it to be recreated to run this runbook`,
       )
-    const { state, holder } = await inspectWorldLock(this.#docker, this.#name, this.#watch.world)
+    const { state, holder } = await inspectWorldLock(this.#context.docker, this.#name, this.#watch.world)
     if (state === 'held') throw new ActionRefused(worldLockedError(this.#name, holder).message)
     const topology = await inheritedTopology(runbook, present)
     const approves = await requiresApproval(runbook, { topology, set })
@@ -190,7 +186,7 @@ export class DashboardActions {
       ],
       cwd: process.cwd(),
       logFile,
-      environment: this.#environment,
+      environment: this.#context.environment,
     })
     const { observed } = this.#watch
     const launch = { runbook, sinceMs: Date.now(), ended: null }

@@ -7,6 +7,7 @@ import { startDetached } from '#world/host/detached.ts'
 import { dashboardFile, dashboardLockFile, dashboardLogFile } from '#world/host/world-files.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { inspectFileLock } from '#world/host/process-lock.ts'
+import { parseJson } from '#runtime/parse-json.ts'
 
 export const dashboardAddress = z.object({ pid: z.number(), port: z.number(), token: z.string() })
 export type DashboardAddress = z.infer<typeof dashboardAddress>
@@ -23,12 +24,9 @@ export function urlOf({ port, token }: DashboardAddress): string {
 async function running(world: string): Promise<DashboardAddress | null> {
   const { state, holder } = await inspectFileLock(dashboardLockFile(world))
   if (state !== 'held') return null
-  try {
-    const address = dashboardAddress.parse(JSON.parse(await readFile(dashboardFile(world), 'utf8')))
-    return address.pid === holder.pid ? address : null
-  } catch {
-    return null
-  }
+  const text = await readFile(dashboardFile(world), 'utf8').catch(() => null)
+  const { data: address } = dashboardAddress.safeParse(parseJson(text))
+  return address?.pid === holder.pid ? address : null
 }
 
 /**

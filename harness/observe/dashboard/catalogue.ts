@@ -1,7 +1,4 @@
 // Lists the built-in runbooks for the dashboard, with their parameters and their differences from this world's topology.
-import { readFile } from 'node:fs/promises'
-import { parse } from 'yaml'
-import { z } from 'zod'
 import type { Topology } from '#protocol/topology.ts'
 import {
   loadRunbook,
@@ -13,24 +10,6 @@ import {
 } from '#harness/runbook/validate.ts'
 import { topologyDifferences } from '#world/topology-difference.ts'
 import type { RunbookEntry, RunbookParameter } from './model/catalogue.ts'
-
-const parameterValue = z.union([z.string(), z.number(), z.boolean()])
-/** Parses only the fields that the dashboard shows. `loadRunbook` does the full validation. */
-const declared = z.object({
-  parameters: z
-    .record(
-      z.string(),
-      z.union([
-        parameterValue,
-        z.object({
-          default: parameterValue,
-          description: z.string().default(''),
-          'one-of': z.array(parameterValue).default([]),
-        }),
-      ]),
-    )
-    .default({}),
-})
 
 export async function runbookCatalogue(topology: Topology): Promise<readonly RunbookEntry[]> {
   const names = await shippedRunbooks()
@@ -53,31 +32,24 @@ async function entryOf(name: string, world: Topology): Promise<RunbookEntry | nu
     title: loaded.runbook.title,
     steps: loaded.runbook.method.length,
     asksForApproval: await requiresApproval(name, { topology, set: [] }),
-    parameters: await parametersOf(loaded.file),
+    parameters: parametersOf(loaded),
     otherTopology: describeTopologyMismatch(loaded, world),
   }
 }
 
 /** Whether the runbook has a step that waits for a person's approval. */
 export async function requiresApproval(name: string, options: Omit<ValidateOptions, 'canApprove'>): Promise<boolean> {
-  try {
-    await loadRunbook(name, { ...options, canApprove: false })
-    return false
-  } catch (error) {
-    if (error instanceof RunbookInvalid) return true
-    throw error
-  }
+  return (await loadRunbook(name, { ...options, canApprove: false }).catch(ignoreInvalid)) === null
 }
 
-async function parametersOf(file: string): Promise<readonly RunbookParameter[]> {
-  const { parameters } = declared.parse(parse(await readFile(file, 'utf8')))
-  return Object.entries(parameters).map(([name, each]) => {
+function parametersOf({ runbook }: LoadedRunbook): readonly RunbookParameter[] {
+  return Object.entries(runbook.parameters).map(([name, each]) => {
     if (typeof each !== 'object') return { name, initial: String(each), description: '', choices: [] }
     return {
       name,
       initial: String(each.default),
-      description: each.description,
-      choices: each['one-of'].map(String),
+      description: each.description ?? '',
+      choices: each['one-of']?.map(String) ?? [],
     }
   })
 }

@@ -12,7 +12,7 @@ export class FileFollower {
 
   /** Returns the complete lines added since the last read, or none if the file is missing. Starts over if the file shrinks. */
   async read(): Promise<readonly string[]> {
-    const file = await open(this.path).catch((error: NodeJS.ErrnoException) => {
+    await using file = await open(this.path).catch((error: NodeJS.ErrnoException) => {
       if (error.code === 'ENOENT') return null
       throw error
     })
@@ -20,22 +20,13 @@ export class FileFollower {
       this.#offset = 0
       return []
     }
-    try {
-      const { size } = await file.stat()
-      if (size < this.#offset) [this.#offset, this.#rest] = [0, '']
-      if (size === this.#offset) return []
-      const { bytesRead, buffer } = await file.read(
-        Buffer.alloc(size - this.#offset),
-        0,
-        size - this.#offset,
-        this.#offset,
-      )
-      this.#offset += bytesRead
-      const lines = (this.#rest + buffer.subarray(0, bytesRead).toString()).split('\n')
-      this.#rest = lines.pop() ?? ''
-      return lines.filter((line) => line !== '')
-    } finally {
-      await file.close()
-    }
+    const { size } = await file.stat()
+    if (size < this.#offset) [this.#offset, this.#rest] = [0, '']
+    if (size === this.#offset) return []
+    const { bytesRead, buffer } = await file.read(Buffer.alloc(size - this.#offset), { position: this.#offset })
+    this.#offset += bytesRead
+    const lines = (this.#rest + buffer.subarray(0, bytesRead).toString()).split('\n')
+    this.#rest = lines.pop() ?? ''
+    return lines.filter((line) => line !== '')
   }
 }

@@ -2,11 +2,12 @@
 import { loadStatus, type LoadStatus, type Operation } from '#protocol/operation.ts'
 import type { Area } from '#protocol/sites.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
-import { clockReply, counters, ledgerReply, linksReply, type LedgerEntry, type LinksReply } from '#protocol/wan.ts'
+import { counters, ledgerReply, linksReply, type LedgerEntry, type LinksReply } from '#protocol/wan.ts'
 import type { RunningWorld, Target } from '#world/running-world.ts'
 import { fetchOperations } from '#harness/drill/load.ts'
 import { dormantTargets } from '#world/deployment.ts'
 import { HostClocks } from '#world/host-clocks.ts'
+import { clockNs } from '#world/wan-calls.ts'
 
 export const probeTimeoutMs = 1500
 
@@ -39,14 +40,9 @@ export async function probeWan(world: RunningWorld): Promise<WanObservation> {
 
 async function readClock(world: RunningWorld): Promise<{ readonly clockOffsetMs: number }> {
   const beforeMs = Date.now()
-  const { monotonicNs } = await world.gateway.wan({
-    method: 'GET',
-    path: '/clock',
-    reply: clockReply,
-    timeoutMs: probeTimeoutMs,
-  })
+  const nowNs = await clockNs(world, probeTimeoutMs)
   const middleMs = (beforeMs + Date.now()) / 2
-  return { clockOffsetMs: middleMs - Number(BigInt(monotonicNs) / 1000n) / 1000 }
+  return { clockOffsetMs: middleMs - Number(nowNs / 1000n) / 1000 }
 }
 
 export function probeLoad(world: RunningWorld, area: Area, port: number): Promise<LoadStatus> {

@@ -43,7 +43,7 @@ export class WorldWatcher {
   #viewers = 0
   #idling = new AbortController()
   #wake: () => void = () => {}
-  #lastBytes: { readonly bytes: WanObservation['bytes']; readonly nowNs: bigint } | null = null
+  #lastBytes: WanObservation | null = null
 
   constructor(docker: Engine['docker'], observed: WorldObservations, monitor: StackMonitor, onChange: () => void) {
     this.#docker = docker
@@ -233,15 +233,16 @@ export class WorldWatcher {
 
   async #pollWan(world: RunningWorld): Promise<void> {
     try {
-      const { links, dormant, ledger, bytes, nowNs, clockOffsetMs } = await probeWan(world)
+      const wan = await probeWan(world)
+      const { links, dormant, ledger, clockOffsetMs } = wan
       const { observed } = this
       observed.links = links
       observed.dormant = dormant
       // Ignore small changes in the offset, which are measurement noise.
       if (observed.clockOffsetMs === null || Math.abs(observed.clockOffsetMs - clockOffsetMs) > 50)
         observed.clockOffsetMs = clockOffsetMs
-      observed.traffic = traffic(this.#lastBytes, { bytes, nowNs })
-      this.#lastBytes = { bytes, nowNs }
+      observed.traffic = traffic(this.#lastBytes, wan)
+      this.#lastBytes = wan
       observed.unreachable = null
       trackFaults(observed, ledger, Date.now())
       if (world.topology.swarm) observed.hostEstimates = (await readHostEstimates(world)).hosts
@@ -263,10 +264,7 @@ export class WorldWatcher {
   }
 }
 
-function traffic(
-  before: { readonly bytes: WanObservation['bytes']; readonly nowNs: bigint } | null,
-  now: { readonly bytes: WanObservation['bytes']; readonly nowNs: bigint },
-): ReadonlyMap<string, number> {
+function traffic(before: WanObservation | null, now: WanObservation): ReadonlyMap<string, number> {
   if (before === null) return new Map()
   const seconds = Number(now.nowNs - before.nowNs) / 1e9
   return new Map(

@@ -2,7 +2,7 @@
 import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Registry } from 'prom-client'
-import { type Incident, incidentCauses, type Journal, verdicts } from '#protocol/journal.ts'
+import { incidentCauses, type Journal, verdicts } from '#protocol/journal.ts'
 import type { LiveDrill } from '#protocol/live-drill.ts'
 import { registerGauge, registerGauges } from '#runtime/metrics.ts'
 import { readJournal } from '#harness/report/past-drill.ts'
@@ -85,10 +85,8 @@ export function createDrillMetrics(
 }
 
 /** Converts ms to seconds. Unknown values are omitted instead of being reported as zero. */
-function seconds(
-  labelled: Readonly<Record<string, number | null | undefined>>,
-): readonly (readonly [string, number])[] {
-  return Object.entries(labelled).flatMap(([label, ms]) => (ms == null ? [] : [[label, ms / 1000] as const]))
+function seconds<Labels>(labels: Labels, ms: number | null): readonly (readonly [Labels, number])[] {
+  return ms == null ? [] : [[labels, ms / 1000]]
 }
 
 function describeResults(registry: Registry, journal: Journal, firstDataSet: string): void {
@@ -112,27 +110,19 @@ function describeResults(registry: Registry, journal: Journal, firstDataSet: str
     name: 'firedrill_drill_last_area_rto_seconds',
     help: 'RTO of the last drill by client area: until service was restored there.',
     labels: ['area'],
-    values: () =>
-      seconds(Object.fromEntries(Object.entries(rto.areas).map(([area, each]) => [area, each.restoredMs]))).map(
-        ([area, value]) => [{ area }, value],
-      ),
+    values: () => Object.entries(rto.areas).flatMap(([area, each]) => seconds({ area }, each.restoredMs)),
   })
   registerGauges(registry, {
     name: 'firedrill_drill_last_phase_seconds',
     help: 'Phases of the last drill: detect, decide, fence, promote (or elect), steer, recover; together they are the RTO.',
     labels: ['phase'],
-    values: () => seconds(rto.phases).map(([phase, value]) => [{ phase: phase.replace(/Ms$/, '') }, value]),
+    values: () => Object.entries(rto.phases).flatMap(([key, ms]) => seconds({ phase: key.replace(/Ms$/, '') }, ms)),
   })
-  const stores = Object.entries(rpo)
   registerGauges(registry, {
     name: 'firedrill_drill_last_rpo_seconds',
     help: 'RPO of the last drill: the largest window of lost writes of any incident, by store.',
     labels: ['store'],
-    values: () =>
-      seconds(Object.fromEntries(stores.map(([store, loss]) => [store, loss.windowMs]))).map(([store, value]) => [
-        { store },
-        value,
-      ]),
+    values: () => Object.entries(rpo).flatMap(([store, loss]) => seconds({ store }, loss.windowMs)),
   })
   registerGauges(registry, {
     name: 'firedrill_drill_last_lost_items',
@@ -149,13 +139,7 @@ function describeResults(registry: Registry, journal: Journal, firstDataSet: str
 
 function describeIncidents(registry: Registry, { incidents }: Journal): void {
   const labels = ['incident', 'cause'] as const
-  const each = (
-    of: (incident: Incident) => number | null,
-  ): readonly (readonly [Readonly<Record<(typeof labels)[number], string>>, number])[] =>
-    incidents.slice(0, maxIncidents).flatMap((incident) => {
-      const ms = of(incident)
-      return ms === null ? [] : [[{ incident: incident.id, cause: incident.cause }, ms / 1000] as const]
-    })
+  const shown = incidents.slice(0, maxIncidents)
   registerGauges(registry, {
     name: 'firedrill_drill_last_incidents',
     help: 'Incidents of the last drill, by cause.',
@@ -166,13 +150,13 @@ function describeIncidents(registry: Registry, { incidents }: Journal): void {
     name: 'firedrill_drill_last_incident_rto_seconds',
     help: 'RTO of each incident of the last drill: until service was restored; the first 50.',
     labels,
-    values: () => each(({ restoredMs }) => restoredMs),
+    values: () => shown.flatMap(({ id, cause, restoredMs }) => seconds({ incident: id, cause }, restoredMs)),
   })
   registerGauges(registry, {
     name: 'firedrill_drill_last_incident_outage_seconds',
     help: 'Longest gap without an ack in each incident of the last drill; the first 50.',
     labels,
-    values: () => each(({ longestGapMs }) => longestGapMs),
+    values: () => shown.flatMap(({ id, cause, longestGapMs }) => seconds({ incident: id, cause }, longestGapMs)),
   })
 }
 

@@ -4,7 +4,7 @@ import type { TimelineEvent } from '#protocol/timeline.ts'
 import { unknownReason } from '#harness/report/format-metrics.ts'
 import { describeEarlyEnd, faultEndNs } from '#harness/report/measurement-warnings.ts'
 import { phaseSpans } from '#harness/report/format.ts'
-import { type SpanPlan, withEvents } from './span-plan.ts'
+import { type SpanPlan, withEvents, drillAttributes } from './span-plan.ts'
 
 export function drillSpan(journal: Journal, events: readonly TimelineEvent[], originNs: bigint): SpanPlan {
   const toNs = originNs + BigInt(Math.round(journal.durationMs * 1e6))
@@ -20,9 +20,7 @@ export function drillSpan(journal: Journal, events: readonly TimelineEvent[], or
     fromNs: originNs,
     toNs,
     attributes: {
-      'firedrill.drill': journal.drill,
-      'firedrill.runbook': journal.runbook,
-      'firedrill.world': journal.world,
+      ...drillAttributes(journal),
       'firedrill.stack': journal.stack.label,
       'firedrill.seed': journal.seed,
       'firedrill.verdict': journal.verdict,
@@ -123,12 +121,7 @@ function incidentSpan(journal: Journal, incident: Incident, index: number): Span
 export function failoverSpans(journal: Journal, events: readonly TimelineEvent[]): readonly SpanPlan[] {
   return journal.incidents.flatMap(({ id, t0, phases }) => {
     const at = (ms: number): bigint => BigInt(t0.ns) + BigInt(Math.round(ms * 1e6))
-    const attributes = {
-      'firedrill.drill': journal.drill,
-      'firedrill.runbook': journal.runbook,
-      'firedrill.world': journal.world,
-      'firedrill.incident.id': id,
-    }
+    const attributes = { ...drillAttributes(journal), 'firedrill.incident.id': id }
     const common = { attributes, events: [], error: null, children: [] }
     const children = phaseSpans(phases).map(({ name, fromMs, toMs }) => ({
       ...common,

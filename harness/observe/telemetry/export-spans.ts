@@ -1,17 +1,9 @@
 // Converts span plans to OpenTelemetry spans and exports them over OTLP/HTTP.
-import {
-  type Attributes as OtelAttributes,
-  type HrTime,
-  ROOT_CONTEXT,
-  SpanStatusCode,
-  trace,
-  type Context,
-  type Tracer,
-} from '@opentelemetry/api'
+import { type HrTime, ROOT_CONTEXT, SpanStatusCode, trace, type Context, type Tracer } from '@opentelemetry/api'
 import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-http'
 import { resourceFromAttributes } from '@opentelemetry/resources'
 import { type ReadableSpan, TracerProvider } from '@opentelemetry/sdk-trace'
-import type { Attributes, SpanPlan } from './span-plan.ts'
+import type { SpanPlan } from './span-plan.ts'
 
 const timeoutMs = 5000
 const maxPerSpan = 100_000
@@ -62,7 +54,7 @@ export async function exportSpans(plans: readonly SpanPlan[], options: ExportOpt
 
 function record(tracer: Tracer, plan: SpanPlan, parent: Context, offsetNs: bigint): void {
   const at = (ns: bigint): HrTime => hrTime(ns + offsetNs)
-  const span = tracer.startSpan(plan.name, { startTime: at(plan.fromNs), attributes: otel(plan.attributes) }, parent)
+  const span = tracer.startSpan(plan.name, { startTime: at(plan.fromNs), attributes: plan.attributes }, parent)
   for (const event of plan.events) {
     const { kind, reason, source, site, epoch } = event
     const attributes = { 'firedrill.reason': reason, 'firedrill.source': source, 'firedrill.site': site }
@@ -76,12 +68,6 @@ function record(tracer: Tracer, plan: SpanPlan, parent: Context, offsetNs: bigin
   const context = trace.setSpan(parent, span)
   for (const child of plan.children) record(tracer, child, context, offsetNs)
   span.end(at(plan.toNs))
-}
-
-function otel(attributes: Attributes): OtelAttributes {
-  return Object.fromEntries(
-    Object.entries(attributes).map(([name, value]) => [name, typeof value === 'object' ? [...value] : value]),
-  )
 }
 
 function hrTime(ns: bigint): HrTime {

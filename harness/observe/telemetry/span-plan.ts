@@ -1,7 +1,8 @@
 // A plain description of a span, timed on the world's monotonic clock, that can be built and tested without the SDK.
+import type { Journal } from '#protocol/journal.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 
-export type Attributes = Readonly<Record<string, string | number | boolean | readonly string[]>>
+export type Attributes = Readonly<Record<string, string | number | boolean | string[]>>
 
 export interface SpanPlan {
   readonly name: string
@@ -27,4 +28,8 @@ export function withEvents(parent: SpanPlan, events: readonly TimelineEvent[]): 
   }
   const children = parent.children.map((child) => ({ ...child, events: byChild.get(child) ?? [] }))
   return { ...parent, events: own, children }
+}
+
+export function drillAttributes({ drill, runbook, world }: Journal): Attributes {
+  return { 'firedrill.drill': drill, 'firedrill.runbook': runbook, 'firedrill.world': world }
 }

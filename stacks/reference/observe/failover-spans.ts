@@ -2,7 +2,7 @@
 import type { ObservedEpoch, Journal, Phases } from '#protocol/journal.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { faultEndNs } from '#harness/report/measurement-warnings.ts'
-import { type SpanPlan, withEvents } from '#harness/observe/telemetry/span-plan.ts'
+import { type SpanPlan, withEvents, drillAttributes } from '#harness/observe/telemetry/span-plan.ts'
 
 const phaseNames = ['detect', 'decide', 'fence', 'promote', 'steer', 'recover'] as const
 type PhaseName = (typeof phaseNames)[number]
@@ -115,9 +115,7 @@ function planOf(move: MoveContext, fromNs: bigint, marks: Marks): SpanPlan {
   const epochEntry = journal.epochs.find((each) => each.epoch === epoch)
   const isPlanned = beginning(move)?.kind === 'switchover'
   const attributes = {
-    'firedrill.drill': journal.drill,
-    'firedrill.runbook': journal.runbook,
-    'firedrill.world': journal.world,
+    ...drillAttributes(journal),
     'firedrill.epoch': epoch,
     'firedrill.cause': epochEntry?.cause ?? 'unknown',
     'firedrill.region.from': regionBefore(journal.epochs, epoch) ?? regionOf(before) ?? '',

@@ -243,13 +243,7 @@ function stepView(step: Step, index: number, nowMs: number): ComponentChild {
     h(
       'span',
       { class: 'soft time' },
-      step.state === 'waiting'
-        ? ''
-        : step.state === 'skipped'
-          ? 'skipped'
-          : spanMs === null
-            ? step.state
-            : formatSpan(spanMs),
+      step.state === 'waiting' ? '' : step.state === 'skipped' || spanMs === null ? step.state : formatSpan(spanMs),
     ),
   )
 }
@@ -341,13 +335,7 @@ function regionDetail(state: DashboardState, region: string, each: RegionState):
         ` ${each.role}${region === state.home && state.commands.includes('failback') ? ', home' : ''}`,
       ),
     ),
-    h(
-      'dl',
-      {},
-      ...each.facts.map(([name, value, bad]) =>
-        h('div', bad ? { class: 'bad' } : {}, h('dt', {}, name), h('dd', {}, value)),
-      ),
-    ),
+    h('dl', {}, ...each.facts.map((fact) => metricView(...fact))),
     each.warning === undefined ? null : h('p', { class: 'suspects' }, each.warning),
   )
 }

@@ -43,7 +43,5 @@ export function formatRatio(ratio: number | null): string {
 
 /** Formats a time as HH:MM:SS in the browser's time zone. */
 export function formatClock(ms: number): string {
-  const date = new Date(ms)
-  const two = (value: number): string => String(value).padStart(2, '0')
-  return `${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}`
+  return new Date(ms).toTimeString().slice(0, 8)
 }
