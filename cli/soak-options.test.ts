@@ -1,4 +1,5 @@
 // `soak` rejects invalid options before it contacts Docker.
+import './stacks.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { CommanderError } from 'commander'
