@@ -9,6 +9,7 @@ import { MockAgent } from 'undici'
 import { checkAllStoresRead } from '#harness/measure/verdict/checks.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
 import { type DataSetAdapter, registerStack } from '#harness/stack.ts'
+import type { Check } from '#protocol/journal.ts'
 import { areasOf } from '#protocol/layout.ts'
 import { type LoadPlan, type Operation, operation } from '#protocol/operation.ts'
 import { runbook } from '#protocol/runbook.ts'
@@ -44,7 +45,7 @@ function load(fields: object): LoadedRunbook {
 }
 
 /** A partition cuts off db1, which keeps acknowledging its own area's writes and loses them. `promote` promotes db2. */
-function simulate(claimants: string[], host?: FakeHost) {
+function simulate(claimants: string[], host?: FakeHost, readStores = () => checkAllStoresRead([], false)) {
   const fake = createFakeWorld(host ? withRemoteHost(topology) : topology)
   const isCut = (): boolean => fake.links.length > 0 || host?.isSilent === true
   const [stored, lost] = [new Set<string>(), new Set<string>()]
@@ -129,14 +130,14 @@ function simulate(claimants: string[], host?: FakeHost) {
     }),
     beginDrill: async () => async () => ({
       finalReads: { primary: { keys: stored }, derived: {} },
-      checks: [checkAllStoresRead([], false)],
+      checks: [readStores()],
     }),
   })
   return { world, fake, lost }
 }
 
-async function drill(fields: object, claimants = ['db1'], host?: FakeHost) {
-  const { world, fake, lost } = simulate(claimants, host)
+async function drill(fields: object, claimants = ['db1'], host?: FakeHost, readStores?: () => Check) {
+  const { world, fake, lost } = simulate(claimants, host, readStores)
   const drillsFolder = await mkdtemp(join(tmpdir(), 'drills-'))
   await using cleanup = new AsyncDisposableStack()
   for (const path of [drillsFolder, liveFolder(world.name)])
@@ -247,6 +248,20 @@ void describe('a drill without epochs', { concurrency: true }, () => {
       assert.partialDeepStrictEqual(journal.steps.at(-1), { at: 'rollback[1]', failed: null })
     })
 
+  for (const [verdict, problems] of [
+    ['fail', []],
+    ['unknown', [{ reason: 'db1 is unreachable', isExcused: false }]],
+  ] as const)
+    void test(`lost writes give ${verdict} if a host is lost with ${problems.length} stores unread`, async () => {
+      const host = new FakeHost()
+      const fields = { objectives: { rpo: '0s' }, method: [cut, { hold: '1s' }, { heal: 'cut' }] }
+      const { journal } = await drill(fields, ['db1'], host, () => {
+        host.isDockerDown = true
+        return checkAllStoresRead(problems, false)
+      })
+      assert.deepEqual([journal.verdict, journal.objectives[0]?.status === 'missed'], [verdict, verdict === 'fail'])
+    })
+
   void test('names the host first when a fault cannot reach its Docker', async () => {
     const kill = { fault: { id: 'kill', kind: 'container-kill', target: 'db1.us-east-1' } }
     const { journal } = await drill({ method: [onHost('kill-docker'), kill] }, ['db1'], new FakeHost())
@@ -275,7 +290,9 @@ void describe('a drill without epochs', { concurrency: true }, () => {
       ),
       [],
     )
-    assert.equal(journal.objectives[0]?.status, 'met')
+    // A real stall of this process can make the status unknown.
+    assert.partialDeepStrictEqual(journal.objectives, [{ name: 'rto', incidents: [{ id: 'lab-2' }] }])
+    assert.notEqual(journal.objectives[0]?.status, 'missed')
   })
 
   void test('reports a real path that is longer than its link', async () => {

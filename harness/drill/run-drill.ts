@@ -2,6 +2,7 @@
 // has its own lane and its own record.
 import { basename, join, resolve } from 'node:path'
 import { type DrillRecord, emptyFinalReads } from '#harness/measure/record/record.ts'
+import { everyStoreRead } from '#harness/measure/verdict/checks.ts'
 import { mapSteps } from '#harness/runbook/method.ts'
 import { spanOfSteps } from '#harness/runbook/spans.ts'
 import { type DataSetAdapter, describeStack, type FinalState } from '#harness/stack.ts'
@@ -379,13 +380,17 @@ async function writeLane(
 /** Used when the final reads are skipped, e.g. after Ctrl-C. */
 const unread: FinalState = { finalReads: emptyFinalReads, checks: [] }
 
-/** Discards the final reads if a host was lost, because its unreachable stores would look like data loss. */
+/** Discards incomplete final reads if a host was lost, because its unreachable stores would look like data loss. */
 async function performOnHosts(run: Run): Promise<Outcome> {
   const [outcome, ...own] = await run.hosts.during(() => perform(run))
   const checks = [...outcome.checks, ...own]
   if (!run.hosts.signal.aborted) return { ...outcome, checks }
   const reasons = new Set([messageOf(run.hosts.signal.reason), ...(outcome.interruption?.split('; ') ?? [])])
-  return { ...outcome, checks, finalStates: [], interruption: [...reasons].join('; ') }
+  const finalStates = outcome.finalStates.map((state) => {
+    const isComplete = state.checks.some(({ name, status }) => name === everyStoreRead && status === 'pass')
+    return isComplete ? { ...state, checks: state.checks.filter(({ kind }) => kind !== 'liveness') } : unread
+  })
+  return { ...outcome, checks, finalStates, interruption: [...reasons].join('; ') }
 }
 
 async function perform(run: Run): Promise<Outcome> {

@@ -182,6 +182,14 @@ void test('a script starts an incident only if clients notice it', () => {
   assertNear(journal.rto.restoredMs, 7000)
 })
 
+void test('an isolated area does not notice a script', () => {
+  const exec = [20_000, { exec: { command: 'true', in: 'db1', within: '5s' } }] as const
+  const plan = [...cutPlan, exec].toSorted(([left], [right]) => left - right)
+  const record = plainRecord((ms, isLocal) => outage(10_000, isLocal ? 41_000 : 16_000)(ms, isLocal), plan)
+  assert.deepEqual(causes(measure(record)), ['fault'])
+  assert.deepEqual(causes(measure(withoutIsolation(record))), ['fault', 'exec'])
+})
+
 void test('the objectives of a skipped optional step are not applicable', () => {
   const record = plainRecord(outage(10_000, 16_000), [...cutPlan, [70_000, { action: 'failback' }]])
   const steps = record.steps.map((step) => ({ ...step, action: null }))

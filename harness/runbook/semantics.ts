@@ -4,6 +4,7 @@ import { regionsAffectedBy } from '#chaos/affected-regions.ts'
 import { claimsOf } from '#chaos/conflicts.ts'
 import { handlerOf } from '#chaos/library.ts'
 import { servicesOf, parseOrDefault } from '#chaos/proof/targets.ts'
+import { deploymentOf } from '#world/deployment.ts'
 import { targetName } from '#world/running-world.ts'
 import { stackOf } from '#harness/stack.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
@@ -154,6 +155,8 @@ function stepProblems(
     if (state.ids.has(host)) refuse(`an earlier fault already has the id ${host}. Lose each host only once.`)
     if (topology.hosts !== 'auto' && !Object.values(topology.hosts ?? {}).includes(host))
       refuse(`no region runs on ${host}. Use a Docker context from the topology's "hosts".`)
+    if (deploymentOf(topology).tmpfsBytes?.(topology))
+      refuse('losing the host would erase its database, because topology.disk is kept in memory. Remove "disk".')
     for (const ids of [state.ids, state.injected, state.regionFaults]) ids.add(host)
   }
   if (step.fault !== undefined) {

@@ -38,7 +38,7 @@ export const statements = {
     json_build_object('count', (SELECT count(*) FROM unmerged),
       'latest', ARRAY(SELECT summary FROM unmerged ORDER BY id DESC LIMIT 10)) AS unmerged,
     json_build_object('backlog', (SELECT count(*) FROM outbox),
-      'lagMs', coalesce((SELECT $1 - (change->>'atMs')::float8 FROM outbox ORDER BY seq LIMIT 1), 0)) AS outbox
+      'lagMs', greatest((SELECT $1 - (change->>'atMs')::float8 FROM outbox ORDER BY seq LIMIT 1), 0)) AS outbox
     FROM replica`,
   report: `WITH drill AS (SELECT * FROM merge_log WHERE strpos(key, $1) > 0) SELECT
     json_build_object('count', count(conflict), 'examples', ARRAY(

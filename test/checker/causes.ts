@@ -114,7 +114,12 @@ export function causesOf({ record }: DrillFiles, loadEnd: number, operations: re
   const bad = operations.filter((op) => !op.shed && isFailedOrSlow(op, thresholds))
   const noticed = scripts.filter(({ t0, end }) => {
     const limit = Math.min(end + inEffectNs, ...limits.filter((at) => at > t0))
-    return bad.some((op) => op.intended >= t0 && outcomeTime(op, thresholds) < limit)
+    const isolated = new Set(
+      record.faults
+        .filter((fault) => nanoseconds(fault.firstNs, origin) <= t0 && healOf(fault, origin) > t0)
+        .flatMap(({ isolatedAreas = [] }) => isolatedAreas),
+    )
+    return bad.some((op) => !isolated.has(op.area) && op.intended >= t0 && outcomeTime(op, thresholds) < limit)
   })
   const causes = certain.length + noticed.length === 0 ? scripts.slice(0, 1) : [...certain, ...noticed]
   return causes.filter(({ t0 }) => t0 < loadEnd).sort((left, right) => left.t0 - right.t0)

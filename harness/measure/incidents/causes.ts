@@ -114,7 +114,9 @@ function scriptCauses({ record, operations }: History, others: readonly Cause[])
   const bad = operations.filter((each) => !each.shed && isBadOperation(each, p99))
   const noticed = scripts.filter(({ t0Ms, endMs }) => {
     const untilMs = Math.min(endMs + healAftermathMs, ...changes.filter((at) => at > t0Ms))
-    return bad.some((each) => each.intendedMs >= t0Ms && outcomeTimeMs(each, p99) < untilMs)
+    const active = faultSpans(record, true).filter(({ fromMs, toMs }) => fromMs <= t0Ms && t0Ms < toMs)
+    const isolated = new Set(active.flatMap(({ fault }) => fault.isolatedAreas))
+    return bad.some((each) => !isolated.has(each.area) && each.intendedMs >= t0Ms && outcomeTimeMs(each, p99) < untilMs)
   })
   return noticed.length + others.length === 0 ? scripts.slice(0, 1) : noticed
 }

@@ -12,7 +12,7 @@ export function machineLoadOf(samples: readonly Sample[], starvation: Starvation
   }
   const hosts = [...new Set(samples.flatMap(({ machine }) => Object.keys(machine.hosts ?? {})))]
   const late = samples.map(({ machine }) => machine.lateMs)
-  const wait = load.toMs > load.fromMs ? starvation.longestWait(load, true) : null
+  const wait = load.toMs > load.fromMs ? starvation.longestWait(load) : null
   return {
     samples: samples.length,
     busyShare: meanBusy(),

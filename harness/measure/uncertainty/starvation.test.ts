@@ -105,7 +105,7 @@ void test('the journal and the warning report CPU wait, whatever the busy percen
   assert.equal(measure(goodRecord()).machineLoad?.cpuWait, null)
 })
 
-void test('delay on a remote host is named, and does not excuse a primary on another host', () => {
+void test('delay on a remote host is named, and counts even if the primary is on another host', () => {
   const environment = { hosts: [{ name: 'lab-2', sites: ['b'] }] } as DrillRecord['environment']
   const excuse = (primary: string) => {
     const samples = starvedSamples(0, 30_000).map((each) => ({
@@ -115,5 +115,5 @@ void test('delay on a remote host is named, and does not excuse a primary on ano
     return new Starvation({ ...switchover, environment, samples }).excuse({ fromMs: 6000, toMs: 16_000 }, 8000)
   }
   assert.match(excuse('b') ?? '', /gate.b waited .* for a CPU of host lab-2/)
-  assert.equal(excuse('a'), null)
+  assert.equal(excuse('a'), excuse('b'))
 })

@@ -41,15 +41,6 @@ function overlapMs(left: Span, right: Span): number {
   return Math.max(0, Math.min(left.toMs, right.toMs) - Math.max(left.fromMs, right.fromMs))
 }
 
-/** False if a primary on another host served throughout the span. A failover involves every host. */
-function isInvolved({ samples, originNs }: DrillRecord, sites: readonly string[], { fromMs, toMs }: Span): boolean {
-  const after = (ms: number): number => firstAfter(samples, ms, ({ atNs }) => sinceMs(originNs, atNs))
-  return samples.slice(Math.max(0, after(fromMs) - 1), after(toMs) + 1).some(({ nodes }) => {
-    const primaries = Object.entries(nodes).filter(([, { role }]) => role === 'primary')
-    return primaries.length === 0 || primaries.some(([site]) => sites.includes(site))
-  })
-}
-
 export const cpuOf = ({ remoteHost }: CpuWait): string => (remoteHost ? `a CPU of host ${remoteHost}` : 'a CPU')
 
 export class Starvation {
@@ -71,13 +62,12 @@ export class Starvation {
   }
 
   /** The process that waited longest in `span`; null without data. Processes wait concurrently, so their delays are never added. */
-  longestWait(span: Span, onAnyHost = false): CpuWait | null {
+  longestWait(span: Span): CpuWait | null {
     let longest: CpuWait | null = null
     for (const { host, intervals } of this.#hosts) {
       const [service, site] = host.split('.')
       const remotes = service === 'client' ? [] : this.#record.environment?.hosts
       const remote = remotes?.find(({ sites }) => sites.some((each) => each === site))
-      if (remote && !onAnyHost && !isInvolved(this.#record, remote.sites, span)) continue
       const inside = intervals.slice(
         firstAfter(intervals, span.fromMs, ({ toMs }) => toMs),
         firstAfter(intervals, span.toMs, ({ fromMs }) => fromMs),

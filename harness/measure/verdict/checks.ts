@@ -74,7 +74,7 @@ function endedEarly(fault: FaultRecord, record: DrillRecord): string | null {
 }
 
 const nothingFromOutside = 'nothing from outside'
-const everyStoreRead = 'every store was read'
+export const everyStoreRead = 'every store was read'
 
 export function checkAllStoresRead(problems: readonly Failure[], isInterrupted: boolean): Check {
   const passed = 'the primary, and any other stores in every region that has them'
