@@ -8,6 +8,7 @@ import { referenceTopology } from '#protocol/reference/topology.ts'
 import { FakeHost, withRemoteHost } from '#test/fixtures/fake-host.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
+import { clockNs } from '#world/wan-calls.ts'
 import { watchHosts } from './host-watch.ts'
 
 const topology = withRemoteHost(referenceTopology.parse({}))
@@ -75,3 +76,57 @@ void test('loses-host must name a host of a topology with persistent disks', asy
   assert.throws(() => parse('lab-3'), /no region runs on lab-2/)
   assert.throws(() => parse('lab-2', { disk: '512MiB' }), /kept in memory/)
 })
+
+/** Each reading of the clock advances it by 10 s. */
+function watch() {
+  const [host, fake] = [new FakeHost(), createFakeWorld(topology)]
+  fake.wan.tickNs = 10_000_000_000n
+  const world = host.attach(fake)
+  return { host, world, hosts: watchHosts(world, { note: () => clockNs(world) }) }
+}
+
+void test('an outage between two polls is a loss, but one before the drill is not', async () => {
+  const { host, world, hosts } = watch()
+  host.outage = { fromMs: -2000, toMs: 0 }
+  await hosts.poll()
+  assert.equal(hosts.signal.aborted, false)
+  const fromNs = await clockNs(world)
+  host.outage = { fromMs: Number(fromNs) / 1e6, toMs: Number(fromNs) / 1e6 + 2000 }
+  await hosts.poll()
+  await hosts.poll()
+  assert.deepEqual(
+    hosts.faults.map(({ outside, firstNs }) => [outside, firstNs]),
+    [[true, `${fromNs}`]],
+  )
+})
+
+void test('the loss of Docker alone dates from its last listing', async () => {
+  const { host, world, hosts } = watch()
+  await hosts.poll()
+  const beforeNs = await clockNs(world)
+  await hosts.poll()
+  const afterNs = await clockNs(world)
+  host.isDockerDown = true
+  await hosts.poll()
+  const firstNs = BigInt(hosts.faults[0]!.firstNs)
+  assert.ok(beforeNs < firstNs && firstNs < afterNs)
+})
+
+for (const isExpected of [false, true])
+  void test(`a host that returns ${isExpected ? 'after a script does not end' : 'unprompted ends'} its loss early`, async () => {
+    const { host, world, hosts } = watch()
+    await hosts.poll()
+    const verify = hosts.expectLoss('lab-2', await clockNs(world))
+    await world.exec({ site: null, service: 'wan' }, ['power-off'])
+    await verify(hosts.signal, () => {})
+    await hosts.poll()
+    if (isExpected) hosts.allowReturn()
+    Object.assign(host, { isSilent: false, isDockerDown: false })
+    await hosts.poll()
+    await hosts.heal('lab-2', () => {})
+    await hosts.poll()
+    assert.deepEqual(
+      hosts.faults.map(({ endedNs }) => endedNs === null),
+      [isExpected],
+    )
+  })

@@ -2,7 +2,7 @@
 import { claimsOfOtherFaults } from '#chaos/conflicts.ts'
 import { startStoppedContainers } from '#chaos/proof/containers.ts'
 import type { FaultSnapshot } from '#chaos/proof/snapshot.ts'
-import { findShortLinks, remoteHostsOf } from '#protocol/hosts.ts'
+import { clockRequestIntervalMs, findShortLinks, maxSilenceMs, remoteHostsOf } from '#protocol/hosts.ts'
 import { type Check, faultRecord, type FaultRecord } from '#protocol/journal.ts'
 import { areasOf } from '#protocol/layout.ts'
 import { messageOf } from '#runtime/message-of.ts'
@@ -14,7 +14,8 @@ import { clockNs, readHostEstimates, readLedger } from '#world/wan-calls.ts'
 import type { Collector } from './collector.ts'
 import type { Note } from './progress.ts'
 
-const timesMs = { poll: 2000, silence: 3000, verify: 30_000, boot: 300_000 }
+const timesMs = { poll: 2000, verify: 30_000, boot: 300_000 }
+const toNs = (ms: number): bigint => BigInt(Math.round(ms * 1e6))
 const lastsUntil = ({ healedNs }: FaultRecord, ns: bigint): boolean => ns <= BigInt(healedNs ?? ns)
 
 export async function readHosts(world: RunningWorld) {
@@ -22,13 +23,15 @@ export async function readHosts(world: RunningWorld) {
   const { atNs, hosts } = await readHostEstimates(world)
   const containers = await withTimeout(world.containers(), timesMs.poll, 'Docker did not respond').catch(() => [])
   return world.topology.swarm.hosts.map(({ name }) => {
-    const { silentMs = timesMs.silence, roundTripMs = 0 } = hosts[name] ?? {}
-    const isDockerDown = containers.some(({ host, state }) => host === name && state === 'unreachable')
-    const repliedNs = BigInt(atNs) - BigInt(Math.round(silentMs * 1e6))
-    return { name, atNs: BigInt(atNs), repliedNs, roundTripMs, isDockerDown, isSilent: silentMs >= timesMs.silence }
+    const { silentMs = maxSilenceMs, roundTripMs = 0, outage } = hosts[name] ?? {}
+    const own = containers.filter(({ host }) => host === name)
+    const isDockerDown = own.some(({ state }) => state === 'unreachable')
+    const uplink = { roundTripMs, outage, repliedNs: BigInt(atNs) - toNs(silentMs), isSilent: silentMs >= maxSilenceMs }
+    return { name, atNs: BigInt(atNs), isDockerDown, isListed: own.length > 0 && !isDockerDown, ...uplink }
   })
 }
 
+type HostReading = Awaited<ReturnType<typeof readHosts>>[number]
 export type HostWatch = ReturnType<typeof watchHosts>
 
 export function watchHosts(world: RunningWorld, collector: Pick<Collector, 'note'>, ...interrupts: AbortSignal[]) {
@@ -36,9 +39,15 @@ export function watchHosts(world: RunningWorld, collector: Pick<Collector, 'note
   const faults: FaultRecord[] = []
   const [lost, stopping] = [new AbortController(), new AbortController()]
   const links: Check = { name: 'link delays', kind: 'validity', status: 'pass', reason: 'no real path was too long' }
-  const wasSilent = new Map<string, boolean>()
+  const lastListedNs = new Map<string, bigint>()
+  /** Planned losses that no later script or heal can have ended, by host. */
+  const mustStayDown = new Map<string, FaultRecord>()
+  let firstPollNs: bigint | undefined
+
   const servicesOn = (host: string) => listServices(topology).filter((each) => hostOfTarget(topology, each) === host)
   const lostAt = (ns: bigint) => faults.filter((own) => ns >= BigInt(own.firstNs) && lastsUntil(own, ns))
+  const isKnownLost = (host: string, ns: bigint) => faults.some((own) => own.id === host && lastsUntil(own, ns))
+
   const record = (id: string, atNs: bigint, fields: Partial<FaultRecord>): FaultRecord => {
     const regions: readonly string[] = remoteHostsOf(topology).find(({ name }) => name === id)?.sites ?? []
     const isolatedAreas = areasOf(topology).filter((area) => regions.includes(area))
@@ -47,21 +56,36 @@ export function watchHosts(world: RunningWorld, collector: Pick<Collector, 'note
     collector.note(fields.outside ? 'fault-outside' : 'fault', `host-loss of ${id}`, { id }, atNs).catch(() => {})
     return faults.at(-1)!
   }
+  const recordUnplanned = (host: string, atNs: bigint, proof: string): void => {
+    record(host, atNs, { outside: true, proof })
+    lost.abort(new Error(`host ${host} became unreachable: ${proof}`))
+  }
+
+  const detectLoss = ({ name, atNs, repliedNs, outage, isDockerDown, isListed }: HostReading): void => {
+    firstPollNs ??= atNs
+    if (isListed) lastListedNs.set(name, atNs)
+    const listedNs = lastListedNs.get(name) ?? firstPollNs
+    if (isDockerDown) recordUnplanned(name, listedNs < repliedNs ? listedNs : repliedNs, 'its Docker does not respond')
+    else if (outage && toNs(outage.toMs) > firstPollNs && !isKnownLost(name, toNs(outage.toMs)))
+      recordUnplanned(name, toNs(outage.fromMs), 'its uplink does not respond')
+  }
+
+  const detectEarlyReturn = ({ name, repliedNs, isSilent }: HostReading): void => {
+    const fault = mustStayDown.get(name)
+    if (fault?.endedNs === null && !isSilent && repliedNs > BigInt(fault.lastNs))
+      Object.assign(fault, { endedNs: `${repliedNs}`, endedBy: 'its uplink responds again' })
+  }
+
   const poll = async (): Promise<void> => {
     const all = await readHosts(world).catch(() => [])
-    const hosts = all.filter(({ name, atNs }) => !faults.some((each) => each.id === name && lastsUntil(each, atNs)))
-    for (const { name, repliedNs, isDockerDown, isSilent } of stopping.signal.aborted ? [] : hosts) {
-      // One reading is not enough, because every host seems silent just after a stall of the hub.
-      if (isDockerDown || (isSilent && wasSilent.get(name))) {
-        const proof = `its ${isDockerDown ? 'Docker' : 'uplink'} does not respond`
-        record(name, repliedNs, { outside: true, proof })
-        lost.abort(new Error(`host ${name} became unreachable: ${proof}`))
-      }
-      wasSilent.set(name, isSilent)
-    }
+    if (stopping.signal.aborted) return
+    const hosts = all.filter(({ name, atNs }) => !isKnownLost(name, atNs))
+    for (const host of hosts) detectLoss(host)
+    for (const host of all) detectEarlyReturn(host)
     const [reason] = findShortLinks(topology, new Map(hosts.map(({ name, roundTripMs }) => [name, roundTripMs])))
     if (reason !== undefined) Object.assign(links, { status: 'unknown', reason })
   }
+
   return {
     faults,
     poll,
@@ -80,14 +104,16 @@ export function watchHosts(world: RunningWorld, collector: Pick<Collector, 'note
       const others = events.filter(({ name, atNs }) => !namesAt(atNs).includes(name))
       return { ...rest, events: others, containers: containers ?? (lostAt(rest.atNs).length > 0 ? new Map() : null) }
     },
+    /** Call it before any script, because a script may restore a host. */
+    allowReturn: () => mustStayDown.clear(),
     /** Call it before the command that takes the host down. @returns a function that verifies the loss, or throws */
     expectLoss(host: string, atNs: bigint) {
       const fault = record(host, atNs, { proof: 'none', endedNs: `${atNs}`, endedBy: 'the loss was not verified' })
+      mustStayDown.set(host, fault)
       const verify = async (): Promise<bigint> => {
         const { isSilent, isDockerDown, repliedNs } = (await readHosts(world)).find(({ name }) => name === host)!
         if (!isSilent || !isDockerDown) throw new Error(`host ${host} still responds; the command must take it down`)
-        // The first unanswered request follows the last reply by a second.
-        const lastNs = `${(repliedNs > atNs ? repliedNs : atNs) + 1_000_000_000n}`
+        const lastNs = `${(repliedNs > atNs ? repliedNs : atNs) + toNs(clockRequestIntervalMs)}`
         Object.assign(fault, { proof: 'its Docker and uplink do not respond', lastNs, endedNs: null, endedBy: null })
         return BigInt(lastNs)
       }
@@ -97,6 +123,7 @@ export function watchHosts(world: RunningWorld, collector: Pick<Collector, 'note
     async heal(host: string, note: Note): Promise<void> {
       const fault = faults.find(({ id, outside, healedNs }) => id === host && !outside && healedNs === null)
       if (fault === undefined) return
+      mustStayDown.delete(host)
       const attempt = async (): Promise<void> => {
         fault.healBeganNs ??= `${await clockNs(world)}`
         const dormant = await dormantTargets(world)
@@ -105,6 +132,7 @@ export function watchHosts(world: RunningWorld, collector: Pick<Collector, 'note
         if ((await readHosts(world)).find(({ name }) => name === host)?.isSilent) throw new Error('its uplink is down')
         fault.healProof = `host ${host} responds and its containers were started`
         fault.healedNs = `${await collector.note('healed', fault.healProof, { id: host })}`
+        lastListedNs.set(host, BigInt(fault.healedNs))
       }
       const giveUp = (error: unknown) => lost.abort(new Error(`host ${host} did not return: ${messageOf(error)}`))
       await retryUntilSuccess(attempt, timesMs.boot, AbortSignal.any([...interrupts, lost.signal]), note).catch(giveUp)

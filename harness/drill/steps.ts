@@ -419,6 +419,7 @@ export class StepRunner {
     const custom = await prepare()
     const [kind, title, detail] = [kindOf(step), titleOf(redactStep(step, redact)), { at, target: custom.target }]
     this.#startedNs.set(at, await collector.note(kind, title, detail))
+    hosts.allowReturn()
     const verifyLoss = host === undefined ? null : hosts.expectLoss(host, this.#startedNs.get(at)!)
     const { output, failed } = await runCustomStep(custom, redact, branch.signal)
     const excerpt = output.replaceAll(/[\s\p{Cc}]+/gu, ' ').slice(-200)
