@@ -293,7 +293,8 @@ export function commandOf(loaded: LoadedRunbook, options: RunSettings, seed: num
   const isStated = options.topology !== undefined || setsSites(options)
   // Include the sites explicitly, because a different world may be running when the command is repeated.
   const { topology: used } = loaded.runbook
-  const sites = isStated || !isReference(used) ? [] : siteSettings(used)
+  const isSet = (each: string) => settingsOf(options).some((own) => own.split('=')[0] === each.split('=')[0])
+  const sites = isStated || !isReference(used) ? [] : siteSettings(used).filter((each) => !isSet(each))
   const inherited = isReference(used) ? [] : deploymentOf(used).commandOptions(used)
   const topology = options.topology === undefined ? inherited : ['--topology', options.topology]
   const argv = ['./firedrill', 'run', isShipped ? loaded.name : loaded.file, ...topology, '--seed', String(seed)]
