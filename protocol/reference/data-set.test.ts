@@ -16,6 +16,7 @@ const shared: readonly (keyof Ports)[] = [
   'gateway',
   'readiness',
   'steering',
+  'uplink',
 ]
 
 void test('each data set has unique ports, except for shared services', () => {

@@ -118,6 +118,7 @@ function podWorld(
         return {
           HostConfig: { CpuShares: cpuShares.client },
           Id: id,
+          Config: { Labels: {} },
           Image: `image-of-${id}`,
           State: { Status, StartedAt, Running: Status !== 'exited' },
         }

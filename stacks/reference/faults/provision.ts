@@ -89,7 +89,10 @@ async function drainGate({ gateway }: ReferenceWorld, gate: Target, forMs: numbe
   await gateway.control(targetName(gate), call).catch(() => {})
 }
 
-const deferIfUnreachable = (error: Error) => (error instanceof HostUnreachable ? false : Promise.reject(error))
+function deferIfUnreachable(error: unknown): false {
+  if (error instanceof HostUnreachable) return false
+  throw error
+}
 
 /** Executes provisioner requests until one fails. Returns immediately if the world's pattern never scales. */
 export async function serveProvisioner(world: ReferenceWorld, log: (line: string) => void): Promise<void> {

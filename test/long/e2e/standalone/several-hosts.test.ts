@@ -54,7 +54,7 @@ net.connect(5555, 'gate.a').end(Buffer.alloc(10_000_000)).resume()`
 test('with a real delay of 5 ms and a small MTU, a round trip takes 80 ms and 10 MB arrive', async (context) => {
   await rig.delay('lab-2', 5)
   context.after(() => rig.delay('lab-2', 0))
-  assert.ok(await pollFor(async () => (await status()).hosts[0]!.estimate!.roundTripMs >= 10, 60_000))
+  assert.ok(await pollFor(async () => (await status()).hosts![0]!.estimate!.roundTripMs >= 10, 60_000))
   for (const from of ['gate.b', 'gate.c']) {
     const [bytes, roundTripMs] = await Promise.all([
       succeed('connect', 'gate.a', '--', 'node', '-e', server),
