@@ -22,7 +22,6 @@ export type LinkSetting = z.infer<typeof linkSetting>
 
 /** A flapping schedule: the change is alternately active for `onMs` and inactive for `offMs`. */
 export const flapSchedule = z.strictObject({ onMs: flapPhaseMs, offMs: flapPhaseMs })
-export type FlapSchedule = z.infer<typeof flapSchedule>
 
 /** Applies a setting to every link from a site in `from` to a different site in `to`. */
 export const linkChange = z.strictObject({

@@ -6,7 +6,7 @@ import { pause } from '#runtime/wait.ts'
 import { worldsFolder } from './host/checkout.ts'
 import { EnvironmentError } from './host/environment-error.ts'
 import { containersOf, ownNetworks, recordedHosts, siteLabel, worldFilter } from './docker/world-containers.ts'
-import { requireHost } from './swarm/host-client.ts'
+import { dockerAt, readHost, requireHost } from './swarm/host-client.ts'
 
 const removalTimeoutMs = 60_000
 /** How long after the last removal to wait for Docker to notice that a network is unused. */
@@ -47,8 +47,11 @@ export async function removeWorld(hub: Dockerode, world: string, settleMs = 0): 
   const problems: string[] = []
   const remote = recordedHosts([...networks, ...(await containersOf(hub, world))]).map(async (host) => {
     try {
-      const part = { docker: await requireHost(hub, host), world, creationId: host.creationId, keepsOverlays: true }
-      await removePart(part, settleMs, removed)
+      const { name, creationId } = host
+      // A host that has rejoined the Swarm has a new node ID, but its containers identify it.
+      const found = await readHost(hub, name, (docker) => containersOf(docker, world, creationId))
+      await removePart({ docker: dockerAt(hub, name), world, creationId, keepsOverlays: true }, settleMs, removed)
+      if (found.length === 0) await requireHost(hub, host)
     } catch (error) {
       if ((await hub.listNodes().catch(() => null))?.every(({ ID }) => ID !== host.nodeId)) return
       problems.push(
@@ -57,8 +60,10 @@ export async function removeWorld(hub: Dockerode, world: string, settleMs = 0): 
     }
   })
   await Promise.all(remote)
+  // Swarm removes an overlay from its nodes asynchronously.
+  const hubSettleMs = Math.max(settleMs, remote.length > 0 ? 1000 : 0)
   // The labels of the overlay networks lead a later attempt to the hosts that remain.
-  await removePart({ docker: hub, world, keepsOverlays: problems.length > 0 }, settleMs, removed)
+  await removePart({ docker: hub, world, keepsOverlays: problems.length > 0 }, hubSettleMs, removed)
   if (problems.length > 0)
     throw new EnvironmentError(
       `world ${world} was only partly removed. The containers and volumes of ${problems.join('; those of ')}. Then run: ./firedrill down --world ${world}`,

@@ -43,6 +43,7 @@ import { startWan } from './wan-start.ts'
 import { containerHandle, listContainers, parseTarget, readInventory, worldFilter } from './docker/world-containers.ts'
 import { prepareHosts } from './swarm/compose-hosts.ts'
 import { allEngines, dockerAt, requireReachable } from './swarm/host-client.ts'
+import { requireHosts } from './swarm/host-status.ts'
 import { placeWorld } from './swarm/placement.ts'
 import { topologyDifferences } from './topology-difference.ts'
 import { deploymentOf, type PrepareContext, type StartContext } from './deployment.ts'
@@ -197,6 +198,7 @@ async function resumeWorld(options: UpOptions, inputs: WorldInputs, found: Exist
     const repairs = [...(woken === null ? [] : [woken]), ...(plan.does === 'repair' ? describeRepairs(plan) : [])]
     say(repairs.length === 0 ? `world ${name} is already running` : `world ${name} was repaired: ${repairs.join(', ')}`)
     await options.startWatchdog?.()
+    await requireHosts(world, signal)
     await deploymentOf(topology).waitUntilReady(world, { isNew: false, signal: AbortSignal.any([signal, lock.lost]) })
     await markCreationFinished(name)
     return world

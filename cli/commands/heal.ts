@@ -20,6 +20,7 @@ import { reconnect } from '#world/reconnect.ts'
 import { hasVolumes, describeRecreated, recreateMissingContainers } from '#world/recreate-containers.ts'
 import { findContainer, listContainers } from '#world/docker/world-containers.ts'
 import { convergeOverrides, newestOverrides, readAgents } from '#world/steering/traffic.ts'
+import { requireHosts } from '#world/swarm/host-status.ts'
 import { startWan } from '#world/wan-start.ts'
 import { ensureWatchdog } from '../watchdog.ts'
 import { hostConfig, printEntry, printNotice, worldOption } from '../shared.ts'
@@ -96,11 +97,9 @@ async function findReadinessProblems(world: DockerWorld): Promise<readonly strin
     waitNoticeIntervalMs,
   )
   try {
-    await deploymentOf(world.topology).waitUntilReady(world, {
-      note,
-      isNew: false,
-      signal: AbortSignal.any([]),
-    })
+    const signal = AbortSignal.any([])
+    await requireHosts(world, signal)
+    await deploymentOf(world.topology).waitUntilReady(world, { note, isNew: false, signal })
     await markCreationFinished(world.name)
     return isReference(world.topology) ? await waitForWatchdogOperations(asReference(world), note) : []
   } catch (error) {

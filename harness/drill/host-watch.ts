@@ -18,7 +18,7 @@ const timesMs = { poll: 2000, verify: 30_000, boot: 300_000 }
 const toNs = (ms: number): bigint => BigInt(Math.round(ms * 1e6))
 const lastsUntil = ({ healedNs }: FaultRecord, ns: bigint): boolean => ns <= BigInt(healedNs ?? ns)
 
-export async function readHosts(world: RunningWorld) {
+async function readHosts(world: RunningWorld) {
   if (world.topology.swarm === undefined) return []
   const { atNs, hosts } = await readHostEstimates(world)
   const containers = await withTimeout(world.containers(), timesMs.poll, 'Docker did not respond').catch(() => [])

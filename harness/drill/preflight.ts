@@ -11,7 +11,7 @@ import { labelledConditions, waitUntil } from '#runtime/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { topologyDifferences } from '#world/topology-difference.ts'
 import { linkCounters, readLinksState, readLedger } from '#world/wan-calls.ts'
-import { readHosts } from './host-watch.ts'
+import { requireHosts } from '#world/swarm/host-status.ts'
 import { loadedAreas } from './load.ts'
 import { checkSharedClock } from './one-clock.ts'
 
@@ -45,13 +45,6 @@ const readyWithinMs = 120_000
 export async function readWanTraffic(world: RunningWorld): Promise<WanTraffic> {
   const [{ links }, { sinceNs }] = await Promise.all([linkCounters(world), readLinksState(world)])
   return { bytes: links.reduce((sum, link) => sum + link.bytes, 0), sinceNs }
-}
-
-/** Allows a few seconds for the first reply of an uplink that has just started. @throws DrillRefused */
-export async function requireHosts(world: RunningWorld, signal: AbortSignal): Promise<void> {
-  const down = async () => (await readHosts(world)).flatMap((it) => (it.isSilent || it.isDockerDown ? it.name : []))
-  const [host] = await waitUntil(down, 10_000, signal)
-  if (host) throw new DrillRefused(`host ${host} is unreachable. Restore it, then run the drill again`)
 }
 
 /** @throws DrillRefused, or Interrupted */

@@ -5,7 +5,7 @@ import { EnvironmentError } from '#world/host/environment-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { healWorld } from './heal-world.ts'
-import { requireHosts } from './preflight.ts'
+import { requireHosts } from '#world/swarm/host-status.ts'
 import type { Note, Progress } from './progress.ts'
 import { labelledConditions, waitUntil } from '#runtime/wait.ts'
 

@@ -22,15 +22,16 @@ export async function swarmWorld(name: string, variables: Readonly<Record<string
     assert.equal(exitCode, 0, `${command}: ${stderr}${stdout.slice(0, 2000)}`)
     return stdout
   }
-  /** The names of all containers, networks and volumes on all engines, labeled or not. */
-  const resources = async (): Promise<string> => {
-    const list = `for host in lab-1 lab-2 lab-3; do export DOCKER_CONTEXT=$host; echo $host
-      docker ps -a --format '{{.Names}}'; docker network ls --format '{{.Name}}'; docker volume ls -q; done`
-    const { exitCode, stdout, stderr } = await runProcess(['sh', '-ec', list], {
+  const shell = async (script: string): Promise<string> => {
+    const { exitCode, stdout, stderr } = await runProcess(['sh', '-ec', script], {
       environment: { ...process.env, ...env },
     })
     assert.equal(exitCode, 0, stderr)
     return stdout
   }
-  return { rig, attempt, succeed, resources }
+  /** The names of all containers, networks and volumes on all engines, labeled or not. */
+  const resources = () =>
+    shell(`for host in lab-1 lab-2 lab-3; do export DOCKER_CONTEXT=$host; echo $host
+      docker ps -a --format '{{.Names}}'; docker network ls --format '{{.Name}}'; docker volume ls -q; done`)
+  return { rig, attempt, succeed, shell, resources }
 }

@@ -128,7 +128,9 @@ power_off() {
   router ip link delete "$1" || true
   kill -KILL "$(init_pid "$1")"
   # With cgroup v1, a paused container cannot exit until it is thawed.
-  for file in /sys/fs/cgroup/freezer/"$name-$1"/*/freezer.state; do echo THAWED >"$file"; done
+  for file in /sys/fs/cgroup/freezer/{"$name-$1"/,}*/freezer.state; do
+    if [[ -d $state/$1/var/lib/docker/containers/$(basename "${file%/*}") ]]; then echo THAWED >"$file" || true; fi
+  done
   wait_for has_exited "$1"
   find /sys/fs/cgroup -depth -type d -path "*/$name-$1*" -delete 2>/dev/null || true
 }

@@ -66,6 +66,8 @@ export async function composeEnvironment(
   { host, certificates, options }: Pick<Endpoint, 'host' | 'certificates' | 'options'>,
 ): Promise<Readonly<Record<string, string | undefined>>> {
   return {
+    // Compose 1.29's default of 60 s is too short for starting seven regions on two cores.
+    COMPOSE_HTTP_TIMEOUT: '240',
     ...Object.fromEntries(Object.entries(callers).filter(([name]) => !conflictingVariables.test(name))),
     DOCKER_HOST: options.ssh ? `unix://${await forwardOverSsh(options.ssh)}` : host,
     ...(certificates === null ? {} : { DOCKER_CERT_PATH: certificates, DOCKER_TLS_VERIFY: '1' }),

@@ -2,6 +2,7 @@
 import { type Duplex, PassThrough } from 'node:stream'
 import type Dockerode from 'dockerode'
 import { toPrintable } from '#protocol/names.ts'
+import { UserError } from '#runtime/user-error.ts'
 import { onLines } from '#runtime/lines.ts'
 import type { Redact } from '#runtime/secrets.ts'
 
@@ -59,10 +60,9 @@ export async function followLogs(docker: Dockerode, id: string, redact: Redact, 
   }
   if (isUnframed) stream.pipe(printer(process.stdout))
   else docker.modem.demuxStream(stream, printer(process.stdout), printer(process.stderr))
-  await new Promise<void>((resolve) => {
+  await new Promise<void>((resolve, reject) => {
     stream.once('end', resolve)
-    // The connection to Docker was lost.
-    stream.once('close', resolve)
+    stream.once('close', () => reject(new UserError("the connection to the container's Docker host was lost")))
     signal.addEventListener('abort', () => resolve())
   })
 }

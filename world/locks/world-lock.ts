@@ -189,7 +189,7 @@ export class WorldLock implements AsyncDisposable {
       if (holder.doing !== watchdogActivity || performance.now() > watchdogDeadline)
         throw worldLockedError(world, holder)
       if (!waits && onWatchdog !== undefined) await onWatchdog()
-      else if (!waits) say(`waiting for the watchdog of world ${world} to heal the faults of a killed drill`)
+      else if (!waits) say(`waiting for the watchdog of world ${world} to finish healing`)
       waits = true
       await sleep(pollIntervalMs)
     }

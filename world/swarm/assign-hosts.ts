@@ -46,8 +46,14 @@ export function assignHosts(topology: Topology, hub: Host, contexts: readonly Ho
   )
   if (setting !== 'auto') return { remotes, hosts, findings }
   const create = 'run: docker context create NAME --docker host=ssh://USER@HOST'
-  for (const { Description } of usable.filter(({ ID }) => hostOf(ID) === undefined))
-    findings.push(finding('warning', `Swarm node ${Description.Hostname} has no reachable Docker context`, create))
+  for (const { Description } of nodes.filter(({ ID, Spec }) => Spec.Availability === 'active' && !hostOf(ID)))
+    findings.push(
+      finding(
+        'warning',
+        `Swarm node ${Description.Hostname} has no reachable Docker context, so it is not used`,
+        `start its Docker, or if it has no context, ${create}`,
+      ),
+    )
   const none = '`hosts: auto` found no other active Swarm node with a Docker context'
   if (remotes.length === 0) findings.push(finding('problem', none, `${create}; then ${joinSwarm(hub, 'NAME')}`))
   return { remotes, hosts, findings }

@@ -51,7 +51,7 @@ async function readInTime<Value>(hub: Dockerode, host: string, read: (docker: Do
     outages.delete(host)
     return value
   } catch (cause) {
-    const error = new HostUnreachable(host, cause)
+    const error = cause instanceof HostUnreachable ? cause : new HostUnreachable(host, cause)
     outages.set(host, { error, recheck: null })
     if (clients.has(host)) abortRequests(dockerAt(hub, host), error)
     throw error
@@ -77,11 +77,13 @@ export async function nodeIdOf(docker: Dockerode): Promise<string> {
   return ((await docker.info()) as { Swarm: { NodeID: string } }).Swarm.NodeID
 }
 
-/** @throws HostUnreachable also if the context leads to another node than it did when the world was created */
-export async function requireHost(hub: Dockerode, { name, nodeId }: RemoteHost): Promise<Dockerode> {
+/** @throws EnvironmentError if the host is unreachable, or its context leads to another node than at the world's creation */
+export async function requireHost(hub: Dockerode, { name, nodeId }: RemoteHost): Promise<void> {
   const actual = await readHost(hub, name, nodeIdOf)
-  if ([nodeId, ''].includes(actual)) return dockerAt(hub, name)
-  throw new HostUnreachable(name, `its context leads to Swarm node ${actual} instead of ${nodeId}`)
+  if ([nodeId, ''].includes(actual)) return
+  throw new EnvironmentError(
+    `context ${name} leads to Swarm node ${actual}, but the world is on ${nodeId}; correct the context`,
+  )
 }
 
 /** @throws HostUnreachable for the first container whose host did not respond */

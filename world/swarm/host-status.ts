@@ -1,7 +1,10 @@
-// The state of a world's remote hosts, for `status` and the dashboard. Pure.
-import { type HostEstimate, maxSilenceMs, type RemoteHost, remoteHostsOf } from '#protocol/hosts.ts'
+// The state of a world's remote hosts.
+import { findShortLinks, type HostEstimate, maxSilenceMs, type RemoteHost, remoteHostsOf } from '#protocol/hosts.ts'
 import type { Topology } from '#protocol/topology.ts'
-import type { ContainerFacts } from '../running-world.ts'
+import { waitUntil } from '#runtime/wait.ts'
+import { EnvironmentError } from '../host/environment-error.ts'
+import type { ContainerFacts, RunningWorld } from '../running-world.ts'
+import { readHostEstimates } from '../wan-calls.ts'
 
 /** `problem` includes a fix, and is null if the host works. */
 export type HostStatus = RemoteHost & Readonly<{ estimate: HostEstimate | null; problem: string | null }>
@@ -17,8 +20,29 @@ export function hostStatuses(
     if (containers.some((each) => each.host === host.name && each.state === 'unreachable'))
       return { ...status, problem: `Docker does not respond; check docker --context ${host.name} info, ${heal}` }
     if (estimates === undefined || (status.estimate?.silentMs ?? Infinity) < maxSilenceMs) return status
-    return { ...status, problem: `its uplink does not answer the WAN; check that UDP port 4789 is open, ${heal}` }
+    const fix = `if the host has ever left the Swarm, recreate the world; otherwise check that UDP port 4789 is open, ${heal}`
+    return { ...status, problem: `its uplink does not answer the WAN; ${fix}` }
   })
+}
+
+/**
+ * Allows a few seconds for the first reply of an uplink that has just started.
+ * @throws EnvironmentError if a remote host is unreachable, or too distant for the delay of a link
+ */
+export async function requireHosts(world: RunningWorld, signal: AbortSignal): Promise<void> {
+  const { name, topology } = world
+  if (topology.swarm === undefined) return
+  const findProblems = async (): Promise<readonly string[]> => {
+    const containers = await world.containers()
+    const hosts = hostStatuses({ world: name, topology, containers }, (await readHostEstimates(world)).hosts)
+    const roundTripsMs = new Map(hosts.map((each) => [each.name, each.estimate?.roundTripMs ?? 0]))
+    return [
+      ...hosts.flatMap((each) => (each.problem === null ? [] : `host ${each.name} is unreachable: ${each.problem}`)),
+      ...findShortLinks(topology, roundTripsMs).map((each) => `${each}; raise the delay in "links"`),
+    ]
+  }
+  const [problem] = await waitUntil(findProblems, 15_000, signal)
+  if (problem !== undefined) throw new EnvironmentError(problem)
 }
 
 export function describeHost({ estimate, problem }: HostStatus): string {

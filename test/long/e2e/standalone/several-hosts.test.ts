@@ -7,7 +7,7 @@ import { assertPassed } from '#test/rigs/assert-passed.ts'
 import { swarmWorld } from '#test/rigs/swarm-world.ts'
 import type { WorldStatus } from '#world/status.ts'
 
-const { rig, attempt, succeed, resources } = await swarmWorld('hosts')
+const { rig, attempt, succeed, shell, resources } = await swarmWorld('hosts')
 const placement = ['--set', 'topology.hosts={ a: lab-2, b: lab-3 }', '--set', 'topology.failover-region=[b, c, a]']
 const drill = ['region-loss', '--json', '--no-dashboard', ...placement]
 const status = async () => JSON.parse(await succeed('status', '--json')) as WorldStatus
@@ -85,12 +85,21 @@ test('a killed dockerd makes the verdict unknown, and heal restores the world', 
   assert.deepEqual([faults, containers.filter(({ state }) => state !== 'running')], [[], []])
 })
 
-test('down names an unreachable host, and removes the rest when it has returned', async () => {
+test('heal names a host whose overlay traffic is blocked', async (context) => {
+  await rig.block('lab-3', 4789)
+  context.after(() => rig.unblock('lab-3', 4789))
+  assert.ok(await pollFor(async () => (await status()).hosts![1]!.problem, 30_000))
+  assert.match((await attempt('heal')).stdout, /host lab-3 is unreachable: .*4789/)
+})
+
+test('down names an unreachable host, and removes the rest even if it returns as a new Swarm node', async () => {
   await rig.kill('lab-3')
   const { exitCode, stderr } = await attempt('down')
   await rig.start('lab-3')
   assert.equal(exitCode, 3)
   assert.match(stderr, /of b may remain on lab-3/)
+  await shell(`docker --context lab-3 swarm leave
+    docker --context lab-3 swarm join --token "$(docker swarm join-token -q worker)" "$(docker info -f '{{.Swarm.NodeAddr}}')"`)
   await succeed('down')
   assert.deepEqual(await resources(), before)
 })
