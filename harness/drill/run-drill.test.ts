@@ -295,9 +295,8 @@ void describe('a drill without epochs', { concurrency: true }, () => {
     assert.notEqual(journal.objectives[0]?.status, 'missed')
   })
 
-  void test('reports a real path that is longer than its link', async () => {
-    const host = Object.assign(new FakeHost(), { roundTripMs: 900 })
-    const { journal } = await drill({ method: [{ hold: '1ms' }] }, ['db1'], host)
+  void test('reports a real path that becomes longer than its link', async () => {
+    const { journal } = await drill({ method: [onHost('delay')] }, ['db1'], new FakeHost())
     assert.partialDeepStrictEqual(journal.checks, [{ name: 'link delays', status: 'unknown' }])
   })
 
