@@ -29,6 +29,7 @@ void test("passes firedrill's own TLS certificates to compose", async () => {
   const remote = { host: 'tcp://docker:2376', certificates: '/certificates', options: {} }
   assert.deepEqual(await composeEnvironment({ DOCKER_CERT_PATH: '/theirs' }, remote), {
     ...own,
+    COMPOSE_HTTP_TIMEOUT: '240',
     DOCKER_HOST: remote.host,
     DOCKER_CERT_PATH: '/certificates',
     DOCKER_TLS_VERIFY: '1',

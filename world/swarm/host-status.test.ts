@@ -3,8 +3,9 @@ import { test } from 'node:test'
 import type { HostEstimate } from '#protocol/hosts.ts'
 import { referenceTopology } from '#protocol/reference/topology.ts'
 import { b } from '#test/fixtures/layouts.ts'
-import type { ContainerFacts } from '../running-world.ts'
-import { describeHost, hostStatuses } from './host-status.ts'
+import { skipPauses } from '#test/fixtures/skip-pauses.ts'
+import type { ContainerFacts, RunningWorld } from '../running-world.ts'
+import { describeHost, hostStatuses, requireHosts } from './host-status.ts'
 
 const swarm = { hosts: [{ name: 'lab', nodeId: 'n', sites: [b] }], underlayMtu: 1500, mtu: 1450 }
 const topology = { ...referenceTopology.parse({}), swarm }
@@ -21,3 +22,15 @@ for (const [name, down, estimates, expected] of [
     const containers = [{ host: down, state: 'unreachable' } as ContainerFacts]
     assert.match(describeHost(hostStatuses({ world: 'w', topology, containers }, estimates)[0]!), expected)
   })
+
+test('a world is refused while a host is silent or farther away than a link allows', async (context) => {
+  skipPauses(context)
+  const check = (changes: Partial<HostEstimate>): Promise<void> => {
+    const gateway = { wan: async () => ({ hosts: { lab: { ...lab, ...changes } } }) }
+    const world = { name: 'w', topology, gateway, containers: async () => [] }
+    return requireHosts(world as unknown as RunningWorld, context.signal)
+  }
+  await check({ roundTripMs: 20 })
+  await assert.rejects(check({ roundTripMs: 21 }), /the link b -> eu has a delay of 10 ms.* takes 10.5 ms/)
+  await assert.rejects(check({ silentMs: 60_000 }), /host lab is unreachable/)
+})
