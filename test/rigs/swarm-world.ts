@@ -29,9 +29,10 @@ export async function swarmWorld(name: string, variables: Readonly<Record<string
     assert.equal(exitCode, 0, stderr)
     return stdout
   }
-  /** The names of all containers, networks and volumes on all engines, labeled or not. */
+  /** The names of all containers, networks and volumes on all engines, except the two that Swarm creates after a join. */
   const resources = () =>
     shell(`for host in lab-1 lab-2 lab-3; do export DOCKER_CONTEXT=$host; echo $host
-      docker ps -a --format '{{.Names}}'; docker network ls --format '{{.Name}}'; docker volume ls -q; done`)
+      docker ps -a --format '{{.Names}}'; docker network ls --format '{{.Name}}' | grep -vxE 'ingress|docker_gwbridge'
+      docker volume ls -q; done`)
   return { rig, attempt, succeed, shell, resources }
 }

@@ -38,7 +38,10 @@ test('auto spreads the sites over usable nodes, with the hub last', () => {
 })
 
 test('auto warns about nodes without a context, and requires a remote node', () => {
-  assert.match(assign('auto', [host('one')]).report, /^warning Swarm node two has no reachable Docker context.*\nwarning Swarm node lost .*$/)
+  assert.match(
+    assign('auto', [host('one')]).report,
+    /^warning Swarm node two has no reachable Docker context.*\nwarning Swarm node lost .*$/,
+  )
   assert.match(assign('auto', []).report, /problem `hosts: auto` found no other/)
 })
 
