@@ -47,7 +47,7 @@ export async function readWanTraffic(world: RunningWorld): Promise<WanTraffic> {
   return { bytes: links.reduce((sum, link) => sum + link.bytes, 0), sinceNs }
 }
 
-/** @throws DrillRefused, or Interrupted */
+/** @throws DrillRefused, EnvironmentError for an unusable remote host, or Interrupted */
 export async function runPreflight(
   world: RunningWorld,
   loaded: LoadedRunbook,

@@ -151,7 +151,7 @@ export interface WorldInventory {
   readonly topology: Topology | null
 }
 
-/** Covers all hosts. @param known saves reading the topology */
+/** Covers all hosts. @param known the world's topology, if the caller already has it */
 export async function readInventory(
   docker: Dockerode,
   world: string,
