@@ -39,6 +39,8 @@ export interface StackDescription {
   readonly routesWrites?: boolean
   /** The regions to which steering can send clients. Default: all. */
   readonly entryRegions?: readonly Region[]
+  /** A sentence for each part of the stack that no drill of this topology tests. */
+  readonly notCovered?: readonly string[]
   /** The supported operator commands. */
   readonly commands: readonly ActionSpec['kind'][]
   /** Values for the settings that a runbook omits. */

@@ -311,7 +311,16 @@ export const stackEvidence = z.object({
 })
 export type StackEvidence = Readonly<z.infer<typeof stackEvidence>>
 
+/** In order of importance. */
+export const findingKinds = ['lost-writes', 'two-primaries', 'not-covered', 'default-objective'] as const
+
+/** A fact that qualifies the verdict without affecting it. `message` consists of whole sentences. */
+const finding = z.object({ kind: z.enum(findingKinds), message: z.string() })
+export type Finding = z.infer<typeof finding>
+
 const metrics = {
+  /** At the top level, this includes the findings of all data sets. */
+  findings: z.array(finding).default([]),
   epochs: z.array(observedEpoch),
   rto: z.object({
     firstWriteMs: ms,
@@ -387,8 +396,6 @@ export const journal = z.object({
   rpoIsLowerBound: z.boolean().default(false),
   /** For a stack without epochs, each time that a member began to claim the primary role. */
   promotions: z.array(z.object({ atNs: z.string(), service: z.string(), region: z.string() })).default([]),
-  /** Observations that do not affect the verdict, such as two members that claimed to be primary. */
-  notes: z.array(z.string()).default([]),
   /** Absent if no client was steered. */
   steering: steeringResults.optional(),
   tables: z.array(resultTable).readonly().optional(),

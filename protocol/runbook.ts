@@ -377,6 +377,8 @@ export const parameterName = /^[a-z][a-z0-9-]*$/
 /** Values for the settings that a runbook omits. Durations are in ms. */
 export interface RunbookDefaults {
   readonly objectives: Objectives
+  /** The names of the objectives that nobody chose for this stack. */
+  readonly genericObjectives?: readonly string[]
   readonly 'steady-state-hypothesis': z.infer<typeof hypothesis>
   readonly within: Readonly<Record<AwaitedEvent, number>>
   readonly timeout: number
@@ -396,6 +398,7 @@ export function mergeRunbookDefaults(base: RunbookDefaults, stated: StatedDefaul
   const { p99 = steady.p99, 'success-rate': rate = steady['success-rate'] } = stated['steady-state-hypothesis'] ?? {}
   return {
     objectives: { ...base.objectives, ...stated.objectives },
+    genericObjectives: (base.genericObjectives ?? []).filter((name) => !(name in (stated.objectives ?? {}))),
     'steady-state-hypothesis': { 'success-rate': rate, p99 },
     within: { ...base.within, ...stated.within },
     timeout: stated.timeout ?? base.timeout,
@@ -468,6 +471,7 @@ export type RunbookFile = Omit<z.infer<typeof runbookFile>, 'topology'>
 /** A runbook that leaves nothing for the loader to fill in or unroll. */
 export const runbook = runbookFile.omit({ stacks: true }).extend({
   objectives: objectives.default({}),
+  genericObjectives: z.array(z.string()).readonly().optional(),
   'steady-state-hypothesis': hypothesis,
   method: stepList(step),
   rollback: z.array(stepOf({ ...rollbackKeys, ...loadedKeys }, rollbackKinds)).default([]),

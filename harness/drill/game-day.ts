@@ -81,7 +81,8 @@ export function renderSummary(outcomes: readonly GameDayOutcome[]): string {
   const folders = outcomes.flatMap(({ loaded, result, refused }) => {
     if (refused !== null) return [`  ${loaded.name}: ${refused}`]
     const why = result?.journal.interruption ?? null
-    return [`  ${loaded.name}: ${result?.folder}${why === null ? '' : ` (ended early: ${why})`}`]
+    const findings = result?.journal.findings.map(({ message }) => `    ! ${message}`) ?? []
+    return [`  ${loaded.name}: ${result?.folder}${why === null ? '' : ` (ended early: ${why})`}`, ...findings]
   })
   const totalMs = outcomes.reduce((sum, each) => sum + each.tookMs, 0)
   return [table, '', ...folders, '', `${outcomes.length} runbooks in ${formatMs(totalMs)}`].join('\n')

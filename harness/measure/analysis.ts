@@ -9,7 +9,7 @@ import type { DrillRecord } from './record/record.ts'
 import type { DrillMetrics } from './uncertainty/uncertainty.ts'
 import type { Reasons } from './verdict/reasons.ts'
 
-export interface Findings {
+export interface StackResults {
   readonly checks: readonly Check[]
   readonly journal: Pick<Journal, 'epochs' | 'falseFailovers' | 'duplicates' | 'duplicated' | 'divergent' | 'exports'>
 }
@@ -25,5 +25,5 @@ export interface Analysis<T extends Topology = Topology> {
   durableFromEpoch(topology: T, record: DrillRecord): number | null
   /** The phases of a failover up to the promotion, in place of `elect`. */
   phaseEnds(record: DrillRecord, cause: Cause, firstAck: AckedWrite): PhaseEnds
-  findings(topology: T, metrics: DrillMetrics, reasons: Reasons): Findings
+  results(topology: T, metrics: DrillMetrics, reasons: Reasons): StackResults
 }

@@ -202,7 +202,7 @@ void test('the objectives of a skipped optional step are not applicable', () => 
   assert.deepEqual([journal.verdict, journal.objectives[0]?.measured], ['pass', 'not applicable: no failback command'])
 })
 
-void test('a promotion and two claimed primaries are only notes', () => {
+void test('two claimed primaries are a finding', () => {
   const samples = [15, 16, 17, 18].map((second) => ({
     atNs: ns(second * 1000),
     nodes: {
@@ -212,11 +212,11 @@ void test('a promotion and two claimed primaries are only notes', () => {
     cut: [],
     machine: { busyShare: 0, lateMs: 0 },
   }))
-  const { notes, verdict } = measure({ ...plainRecord(outage(10_000, 16_000)), samples })
-  assert.deepEqual(notes, [
-    'db2 in eu-central-1 became primary 15.50 s into the load.',
-    'Members in eu-central-1 and us-east-1 each claimed to be primary from 16.00 s to 17.00 s into the load.',
-  ])
+  const { findings, verdict } = measure({ ...plainRecord(outage(10_000, 16_000)), samples })
+  assert.deepEqual(
+    findings.filter(({ kind }) => kind === 'two-primaries').map(({ message }) => message),
+    ['Members in eu-central-1 and us-east-1 each claimed to be primary from 16.00 s to 17.00 s into the load.'],
+  )
   assert.equal(verdict, 'pass')
 })
 

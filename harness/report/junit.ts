@@ -1,4 +1,4 @@
-// Renders junit.xml: one suite per drill, with a test case for each objective, per-incident objective, check and skipped step.
+// Renders junit.xml: one suite per drill, with a test case for each objective (also per incident), check, finding and skipped step.
 import type { Journal, ObjectiveResult } from '#protocol/journal.ts'
 import { resultLines } from './consistency.ts'
 import { escapeMarkup } from './escape.ts'
@@ -43,6 +43,8 @@ export function suiteOf(journal: Journal): Suite {
         : each.incidents.map(({ id, ...result }) => objectiveCase(`incident ${id}: `, { ...each, ...result })),
     ),
     ...journal.checks.map(({ name, status, reason }): Case => ({ name, outcome: outcomes[status], message: reason })),
+    // JUnit has no warnings. CI systems show a skipped case without failing the build.
+    ...journal.findings.map(({ kind, message }): Case => ({ name: `finding ${kind}`, outcome: 'skipped', message })),
     ...journal.steps.flatMap(({ at, title, skipped }): Case[] =>
       skipped === undefined ? [] : [{ name: `${at}: ${title}`, outcome: 'skipped', message: skipped }],
     ),

@@ -155,6 +155,7 @@ function lines(journal: Journal, changed: readonly string[]): readonly string[] 
     ...(journal.description === null ? [] : [escapeParagraph(journal.description), '']),
     ...changed.flatMap((each) => [`**Changed:** ${escapeMarkdown(each)}`, '']),
     ...(journal.interruption === null ? [] : [`**Ended early:** ${escapeMarkdown(journal.interruption)}`, '']),
+    ...journal.findings.flatMap(({ message }) => [`**Finding:** ${escapeMarkdown(message)}`, '']),
     ...describeContainerExits(journal).flatMap((exit) => [
       `**Exit:** ${escapeMarkdown(exit.text)}. Last log lines:`,
       ...exit.lines.map((line) => `> ${escapeParagraph(line)}  `),

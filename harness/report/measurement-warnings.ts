@@ -113,11 +113,14 @@ export function describeStalls(journal: Journal): readonly string[] {
   ]
 }
 
-/** Sentences that qualify the results without affecting the verdict. */
-export function describeNotes({ notes, faults, steps, rpoIsLowerBound }: Journal): readonly string[] {
+/** Background for the full reports. Anything that must be read with the verdict is a finding instead. */
+export function describeNotes({ promotions, loadNs, faults, steps, rpoIsLowerBound }: Journal): readonly string[] {
+  const at = (ns: string): string => formatMs(sinceMs(BigInt(loadNs?.from ?? ns), ns))
   const isolated = [...new Set(faults.flatMap(({ isolatedAreas }) => isolatedAreas))].join(', ')
   return [
-    ...notes,
+    ...promotions.map(
+      ({ atNs, service, region }) => `${service} in ${region} became primary ${at(atNs)} into the load.`,
+    ),
     ...(isolated === ''
       ? []
       : [

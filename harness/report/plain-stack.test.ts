@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { measure } from '#harness/measure/measure.ts'
+import { summarizeDataSet, withDataSets } from '#harness/measure/verdict/data-sets.ts'
 import { tracesOf } from '#harness/observe/telemetry/send-traces.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { goodRecord, ns } from '#test/fixtures/histories.ts'
@@ -73,7 +74,7 @@ void test('reports show metadata, resolved roles, custom and skipped steps, and 
     /lower bound.*page cache/,
   ]
   for (const text of await reports(full)) for (const pattern of expected) assert.match(text, pattern)
-  assert.match(renderTerminalSummary(full, 'x'), /lower bound.*\n +Isolated .*us-east-1.*\n +Skipped +Go home/)
+  assert.match(renderTerminalSummary(full, 'x'), /lower bound.*\n +Isolated .*us-east-1/)
   assert.match(renderJunit(full), /Go home"><skipped message="no such command"/)
 })
 
@@ -97,4 +98,11 @@ void test('a fault that expires after its stated duration is not reported as hav
   const faults = record.faults.map((fault) => ({ ...fault, endedNs: fault.healedNs, expired: true }))
   assert.equal(faults.length, 1)
   assert.deepEqual(faults.map(describeEarlyEnd), [null])
+})
+
+void test('every report shows tolerated loss, also that of a further data set', async () => {
+  const tolerant = measure({ ...record, runbook: { ...record.runbook, objectives: {} } })
+  const both = withDataSets(measure(plainRecord(() => 'db1')), { second: summarizeDataSet(tolerant) }, 'first')
+  for (const text of [...(await reports(both)), renderTerminalSummary(both, 'x'), renderJunit(both)])
+    assert.match(text, /Data set second: Acknowledged writes were lost \(database 320\)/)
 })

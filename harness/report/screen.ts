@@ -101,6 +101,12 @@ function objectiveAndCheckRows(journal: Journal): readonly string[] {
   ]
 }
 
+/** One row for each kind. */
+function findingRows({ findings }: Journal): readonly string[] {
+  const kinds = Map.groupBy(findings, ({ kind }) => kind)
+  return [...kinds.values()].map((ofKind) => row('! finding', ofKind.map(({ message }) => message).join(' ')))
+}
+
 function rtoRows(journal: Journal): readonly string[] {
   const { thresholds, rto } = journal
   const hypothesis = `success ${formatExactPercent(thresholds.successRate)}, p99 ${formatMs(thresholds.p99Ms)}, over ${thresholds.windowMs / 1000} s, sustained for ${stableRecoveryMs / 1000} s or until the next heal or command`
@@ -229,6 +235,7 @@ export function renderTerminalReport(journal: Journal, folder: string, changed: 
     ...(journal.interruption === null ? [] : [row('Ended early', journal.interruption)]),
     '',
     ...objectiveAndCheckRows(journal),
+    ...findingRows(journal),
     '',
     ...rtoRows(journal),
     ...incidentLines(journal),
@@ -310,7 +317,6 @@ function summaryMetricRows(journal: Journal): readonly string[] {
   const isolated = Object.entries(journal.rto.areas).flatMap(([area, each]) =>
     each.isolated === undefined ? [] : area,
   )
-  const skipped = new Set(journal.steps.flatMap((step) => (step.skipped === undefined ? [] : step.title)))
   return [
     row(`RTO${scope}`, `${restored.text}${source}${reason}${firstWrite}`),
     row(`RPO${scope}`, `${losses.join('; ')}${conflictCaveat(journal)}${bound}`),
@@ -318,12 +324,11 @@ function summaryMetricRows(journal: Journal): readonly string[] {
     ...summarizeSteering(journal).map((text) => row('Steering', text)),
     ...summarizeTables(journal).map(([label, text]) => row(label, text)),
     ...(isolated.length === 0 ? [] : [row('Isolated', `clients in ${isolated.join(', ')} (not part of the RTO)`)]),
-    ...(skipped.size === 0 ? [] : [row('Skipped', truncate([...skipped].join('; '), maxSummaryDetailLength))]),
   ]
 }
 
 /**
- * Renders the verdict, objectives, RTO, RPO and report path in at most 15 lines, without a trailing newline.
+ * Renders the verdict, objectives, RTO, RPO and report path in at most 15 lines plus the findings, without a trailing newline.
  * @param changed warnings about files that were modified after the drill
  */
 export function renderTerminalSummary(journal: Journal, folder: string, changed: readonly string[] = []): string {
@@ -334,17 +339,11 @@ export function renderTerminalSummary(journal: Journal, folder: string, changed:
     ...(journal.interruption === null ? [] : [row('Ended early', journal.interruption)]),
     ...summaryExitRows(journal),
   ]
-  const tail = [
-    ...(journal.checks.every(({ status }) => status === 'pass')
-      ? [row('+ checks', `all ${journal.checks.length} passed`)]
-      : []),
-    '',
-    ...summaryMetricRows(journal),
-    row('Report', `${folder}/report.html`),
-  ]
-  return [...head, ...summaryResultRows(journal, maxSummaryLines - head.length - tail.length), ...tail]
-    .map(sanitizeLine)
-    .join('\n')
+  const hasPassedChecks = journal.checks.every(({ status }) => status === 'pass')
+  const checks = hasPassedChecks ? [row('+ checks', `all ${journal.checks.length} passed`)] : []
+  const tail = ['', ...summaryMetricRows(journal), row('Report', `${folder}/report.html`)]
+  const results = summaryResultRows(journal, maxSummaryLines - head.length - checks.length - tail.length)
+  return [...head, ...results, ...checks, ...findingRows(journal), ...tail].map(sanitizeLine).join('\n')
 }
 
 function verdictLine({ verdict, title, runbook, seed, world }: Journal): string {

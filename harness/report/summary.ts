@@ -33,6 +33,7 @@ function alerts({ journal, integrity, additions }: ReportInput): readonly string
   return [
     ...integrity.changed.map((each) => ({ kind: 'bad', text: `${each}. This page shows the files as they are now.` })),
     ...(journal.interruption === null ? [] : [{ kind: 'bad', text: `Ended early: ${journal.interruption}` }]),
+    ...journal.findings.map(({ message }) => ({ kind: '', text: `Finding: ${message}` })),
     ...ended.map((text) => ({ kind: 'bad', text: `A fault ended early: ${text}.` })),
     ...describeExternalFaults(journal).map((text) => ({ kind: 'bad', text: `External interference: ${text}.` })),
     ...(operations.length === 0

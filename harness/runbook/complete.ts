@@ -123,9 +123,9 @@ export function completeRunbook(
 ): { readonly runbook: Runbook; readonly pathInFile: (path: Path) => Path } {
   const { stacks, ...shared } = file
   const defaults = [
-    { within: stacks[topology.stack]?.within },
+    stacks[topology.stack] ?? {},
     stated,
-    { 'steady-state-hypothesis': file['steady-state-hypothesis'] },
+    { 'steady-state-hypothesis': file['steady-state-hypothesis'], objectives: file.objectives },
   ].reduce<RunbookDefaults>((base, each) => mergeRunbookDefaults(base, each), describeStack(topology).defaults)
   const skippedFaults = new Map<string | undefined, string>()
   const completeStep = (step: FileStep, isInOptional = false): Step => {
@@ -146,6 +146,7 @@ export function completeRunbook(
     ...shared,
     topology,
     'steady-state-hypothesis': defaults['steady-state-hypothesis'],
+    genericObjectives: defaults.genericObjectives ?? [],
     method: unrolled.method.map(({ step }) => completeStep(step)),
     rollback: unrolled.rollback.map(({ step }) => completeStep(step)),
   }

@@ -4,6 +4,7 @@ import { globSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import type { RunbookInvalid } from '#harness/runbook/problems.ts'
+import { loadTopology } from '#harness/runbook/topology-file.ts'
 import { loadRunbooks } from '#harness/runbook/validate.ts'
 import { threeDatabases, threeRegions, writeProject } from '#test/fixtures/compose-project.ts'
 import { checkout } from '#world/host/checkout.ts'
@@ -204,8 +205,43 @@ test('reads an include with several paths', async (context) => {
   assert.equal((await readOutline([join(folder, 'all.yml')], {})).services.size, 3)
 })
 
-test('the summary names the services whose traffic bypasses the WAN', async (context) => {
+test('a finding names the services whose traffic bypasses the WAN', async (context) => {
   const folder = writeProject(context, { ...compose('  lb: {}'), ...topology(url, 'postgres://lb\noutside: [lb]') })
   const definition = await loadDefinition(join(folder, 'topology.yaml'), {})
-  assert.match(composeStack.describe(definition.topology).summary, /traffic through lb bypasses the WAN/)
+  assert.match(
+    String(composeStack.describe(definition.topology).notCovered),
+    /through lb, outside the regions, bypasses the WAN/,
+  )
+})
+
+const throughApp = '{ write: { put: "http://app/{key}" }, read: { get: "http://app/{key}" } }'
+for (const [workload, bypassed] of [
+  ['postgres://u@db1,db2,db3/app', ['haproxy', 'app', 'nginx']],
+  ['postgres://u@haproxy/app', ['app']],
+  ['{ service: app, command: [run, "{local:db1,db2}"] }', ['haproxy', 'app', 'nginx']],
+  [throughApp, ['nginx']],
+  [throughApp.replaceAll('app', 'nginx'), []],
+] as const)
+  test(`${workload} bypasses [${bypassed.join()}]`, async (context) => {
+    const placed = threeRegions.replace('[db3]', '[db3, etcd, haproxy, app, nginx]')
+    const folder = writeProject(context, {
+      ...compose('  etcd: {}\n  haproxy: {}\n  app: {}\n  nginx: { depends_on: [app] }'),
+      'topology.yaml': placed.replace(url, `${workload}\nprimary: none\nmembers: [db1, db2, db3]`),
+    })
+    assert.deepEqual((await loadDefinition(join(folder, 'topology.yaml'))).topology.bypassed, bypassed)
+  })
+
+test('an objective is generic unless the topology or the runbook sets it', async (context) => {
+  const genericWith = async (objectives: string, ...set: string[]) => {
+    const folder = writeProject(context, { 'topology.yaml': `${threeRegions}\nobjectives: ${objectives}` })
+    const { valid } = await loadRunbooks(['region-loss'], {
+      topology: await loadTopology(join(folder, 'topology.yaml')),
+      set,
+      canApprove: true,
+    })
+    return valid[0]?.runbook.genericObjectives
+  }
+  assert.deepEqual(await genericWith('{ rpo: 0s }'), ['rto'])
+  assert.deepEqual(await genericWith('{ rto: 120s }'), [])
+  assert.deepEqual(await genericWith('{}', 'objectives.rto=5s'), [])
 })

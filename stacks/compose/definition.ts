@@ -37,6 +37,7 @@ export interface Definition {
 /** Generous enough for Patroni's default timers, with which a failover takes up to 45 s. Milliseconds. */
 const defaults: RunbookDefaults = {
   objectives: { rto: 120_000 },
+  genericObjectives: ['rto'],
   'steady-state-hypothesis': { 'success-rate': 0.99, p99: 2500 },
   within: {
     suspected: 120_000,

@@ -36,12 +36,18 @@ function adapterFor(world: ComposeWorld): DataSetAdapter {
 
 function summarize(topology: ComposeTopology): string {
   const members = membersOf(topology).map(({ service }) => service)
-  const outside = topology.instances.flatMap(({ site, role, service }) => (site || role === 'job' ? [] : service))
-  const caveat = outside.length === 0 ? '' : `; traffic through ${outside.join(', ')} bypasses the WAN`
   const steering = topology.steering ? `; steering ${modeOf(topology.steering)}` : ''
   const hosts = formatSettingValue(topology.hosts ?? {})
   const placement = hosts && `; hosts ${hosts}${topology.encrypted ? '; encrypted' : ''}`
-  return `${topology.label}, ${topology.driver} driver, members ${members.join(', ')}${steering}${placement}${caveat}`
+  return `${topology.label}, ${topology.driver} driver, members ${members.join(', ')}${steering}${placement}`
+}
+
+function describeNotCovered({ instances, bypassed = [] }: ComposeTopology): readonly string[] {
+  const outside = instances.flatMap(({ site, role, service }) => (site || role === 'job' ? [] : service)).join(', ')
+  const messages: string[] = []
+  if (bypassed.length > 0) messages.push(`The workload bypasses ${bypassed.join(', ')}, whose recovery was not tested.`)
+  if (outside !== '') messages.push(`Traffic through ${outside}, outside the regions, bypasses the WAN and its faults.`)
+  return messages
 }
 
 async function definitionOf(topology: ComposeTopology): Promise<Definition> {
@@ -87,6 +93,7 @@ export const composeStack: Stack<ComposeTopology> = {
     hasPrimary: topology.roleProbe !== 'none',
     hasEpochs: false,
     entryRegions: servingRegions(topology),
+    notCovered: describeNotCovered(topology),
     commands: [],
     defaults: topology.defaults,
   }),

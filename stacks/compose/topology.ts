@@ -32,6 +32,8 @@ export type ComposeTopology = Topology &
     instances: readonly Instance[]
     /** A database URL's scheme, `http` or `command`. */
     driver: string
+    /** The proxies and apps that the workload does not pass through. */
+    bypassed?: readonly string[]
     workloads: readonly WorkloadName[]
     consistencyLevels: readonly string[]
     /** How a member's role is determined: by the load client in its region, by a command, or not at all. */

@@ -108,6 +108,11 @@ function databaseUrlOf(driver: DriverSettings): string | undefined {
   return driver.kind === 'url' ? driver.url : driver.kind === 'http' ? driver.verify?.url : undefined
 }
 
+function kindOf({ services }: Outline, { source }: Instance): string | undefined {
+  const service = services.get(source)
+  return service && recognize(source, service)
+}
+
 /** The stated members; otherwise the hosts of the database URLs; otherwise the services that look like that database. */
 function findMembers(context: Context, urls: readonly string[]): readonly Member[] {
   const { file, settings, outline, instances } = context
@@ -124,21 +129,38 @@ function findMembers(context: Context, urls: readonly string[]): readonly Member
         reject(file, ['members', index], `${host} is not in a region. Place it in one.`)
       return found.map((instance) => ({ instance, port: port === undefined ? portOf(instance) : Number(port) }))
     })
-  const kindOf = ({ source }: Instance): string | undefined => {
-    const service = outline.services.get(source)
-    return service && recognize(source, service)
-  }
-  const listed = hosts.filter(({ instance }) => instance.site !== null && kindOf(instance) !== 'balancer')
+  const listed = hosts.filter(({ instance }) => instance.site !== null && kindOf(outline, instance) !== 'balancer')
   const distinct = [...new Map(listed.map((each) => [each.instance, each])).values()]
   if (distinct.length > 1) return distinct
   const kind = parsed[0]?.scheme.split('+')[0] ?? 'database'
-  const similar = instances.filter((each) => each.site !== null && kindOf(each) === kind)
+  const similar = instances.filter((each) => each.site !== null && kindOf(outline, each) === kind)
   if (similar.length > 0) return similar.map((instance) => ({ instance }))
   return reject(
     file,
     ['workload'],
     'cannot determine which services store the data. List them, as in "members: [db1, db2, db3]".',
   )
+}
+
+/** The words of a workload that may name its hosts: all but credentials, schemes and paths. */
+function hostNamesIn(workload: TopologySettings['workload']): readonly string[] {
+  const text = JSON.stringify(typeof workload === 'string' ? workload : { ...workload, verify: null, service: null })
+  return text.replaceAll(/[\w+]+:\/\/([^/"]*@)?|\/[^"]*/g, ' ').split(/[^\w.-]+/)
+}
+
+/** The proxies and apps in front of the workload's hosts. Those that may be behind a host are presumed to be in use. */
+function findBypassed({ settings: { workload }, outline, instances }: Context, members: readonly Member[]): string[] {
+  const isUrl = typeof workload === 'string'
+  const hosts = hostNamesIn(workload).flatMap((name) => findInstances(outline, instances, name))
+  const relays = instances
+    .filter((instance) => instance.role !== 'job' && members.every((member) => member.instance !== instance))
+    .filter((instance) => [undefined, 'balancer'].includes(kindOf(outline, instance)))
+  const isDirect = hosts.length > 0 && hosts.every((host) => !relays.includes(host))
+  const isInFront = (relay: Instance): boolean =>
+    isDirect ||
+    (isUrl && kindOf(outline, relay) !== 'balancer') ||
+    hosts.some(({ source }) => source in (outline.services.get(relay.source)?.depends_on ?? {}))
+  return relays.filter((relay) => !hosts.includes(relay) && isInFront(relay)).map(({ service }) => service)
 }
 
 /** Every driver runs `set`, because the readiness check uses it. */
@@ -205,6 +227,7 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
     driver: first?.kind === 'url' ? parseDatabaseUrl(first.url).scheme : String(first?.kind),
     ...capabilitiesOf(context.settings),
     ...findEntryPoints(context, layout.regions),
+    bypassed: findBypassed(context, members),
     roleProbe,
   }
 }

@@ -13,17 +13,20 @@ export function promotionTimes(record: DrillRecord): readonly number[] {
   return promotedEvents(record).map(({ atNs }) => sinceMs(record.originNs, atNs))
 }
 
-export function describeRoles({ record, stack, load }: History): Pick<Journal, 'promotions' | 'notes'> {
-  if (stack.hasEpochs || !stack.hasPrimary) return { promotions: [], notes: [] }
-  const at = (ns: string): string => formatMs(sinceMs(record.originNs, ns) - load.fromMs)
-  const promotions = promotedEvents(record).map(({ atNs, detail = {} }) => ({
+export function promotionsOf({ record, stack }: History): Journal['promotions'] {
+  if (stack.hasEpochs || !stack.hasPrimary) return []
+  return promotedEvents(record).map(({ atNs, detail = {} }) => ({
     atNs,
     service: String(detail['service']),
     region: String(detail['region']),
   }))
-  const notes = promotions.map(
-    ({ atNs, service, region }) => `${service} in ${region} became primary ${at(atNs)} into the load.`,
-  )
+}
+
+/** Returns a sentence for each run of samples in which several regions claimed the primary role. */
+export function describeRivalPrimaries({ record, stack, load }: History): readonly string[] {
+  if (stack.hasEpochs || !stack.hasPrimary) return []
+  const at = (ns: string): string => formatMs(sinceMs(record.originNs, ns) - load.fromMs)
+  const messages: string[] = []
   const claims = record.samples.map(({ nodes }) =>
     siteEntries(nodes)
       .flatMap(([region, { role }]) => (role === 'primary' ? region : []))
@@ -35,10 +38,10 @@ export function describeRoles({ record, stack, load }: History): Pick<Journal, '
     since ??= at(atNs)
     if (isDeepStrictEqual(regions, claims[index + 1])) continue
     if (regions.length > 1)
-      notes.push(
+      messages.push(
         `Members in ${regions.join(' and ')} each claimed to be primary from ${since} to ${at(atNs)} into the load.`,
       )
     since = null
   }
-  return { promotions, notes }
+  return messages
 }

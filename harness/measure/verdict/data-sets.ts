@@ -1,5 +1,12 @@
 // A drill is measured separately for each data set. The journal of the first data set also holds the combined result.
-import { dataSetMetrics, exitCodes, type Check, type DataSetMetrics, type Journal } from '#protocol/journal.ts'
+import {
+  dataSetMetrics,
+  exitCodes,
+  findingKinds,
+  type Check,
+  type DataSetMetrics,
+  type Journal,
+} from '#protocol/journal.ts'
 import { verdictOf } from '#harness/runbook/objectives.ts'
 
 /** Extracts the part of a data set's journal that is embedded in the drill's main journal. */
@@ -31,8 +38,17 @@ export function withDataSets(own: Journal, others: Readonly<Record<string, DataS
   if (Object.keys(others).length === 0) return own
   const checks = [...own.checks, ...Object.entries(others).map(([name, metrics]) => checkOf(name, metrics))]
   const verdict = verdictOf(own.objectives, checks)
+  // Findings about the runbook or the topology are the same for every data set.
+  const findings = Object.entries(others).flatMap(([name, metrics]) =>
+    metrics.findings
+      .filter(({ kind }) => kind !== 'not-covered' && kind !== 'default-objective')
+      .map(({ kind, message }) => ({ kind, message: `Data set ${name}: ${message}` })),
+  )
   return {
     ...own,
+    findings: [...own.findings, ...findings].toSorted(
+      (left, right) => findingKinds.indexOf(left.kind) - findingKinds.indexOf(right.kind),
+    ),
     verdict,
     exitCode: exitCodes[verdict],
     checks,

@@ -18,7 +18,7 @@ import { mapAreas } from '../incidents/recovery.ts'
 import { windowMs } from '../incidents/service.ts'
 import type { LossReport } from '../metrics/loss.ts'
 import { phaseEnds, phasesOf } from '../metrics/phases.ts'
-import { describeRoles } from '../metrics/roles.ts'
+import { promotionsOf } from '../metrics/roles.ts'
 import { measureSteering } from '../steering/steering.ts'
 import { machineLoadOf } from '../uncertainty/machine.ts'
 import { adjustLoss, type DrillMetrics, type MeasuredIncident } from '../uncertainty/uncertainty.ts'
@@ -257,7 +257,7 @@ export function journalMetrics(metrics: DrillMetrics, reasons: Reasons) {
     collection: collectionOf(account, record.originNs),
     stalls: [...record.stalls],
     ...containerExitsOf(context),
-    ...describeRoles(context),
+    promotions: promotionsOf(context),
     ...measureSteering(context),
     ...(context.consistency && { consistency: context.consistency }),
     ...(record.tables && { tables: record.tables }),

@@ -2,7 +2,7 @@
 import { exitCodes, type Check, type Journal } from '#protocol/journal.ts'
 import { allLeaves } from '#harness/runbook/method.ts'
 import { checkZeroCount, verdictOf } from '#harness/runbook/objectives.ts'
-import type { Findings } from '../analysis.ts'
+import type { StackResults } from '../analysis.ts'
 import { noisyAreas } from '../incidents/breakdowns.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
 import {
@@ -19,11 +19,12 @@ import {
 import { consistencyObjectives, workloadChecks } from './consistency.ts'
 import { withDataSets } from './data-sets.ts'
 import { evaluateExpectations } from './expectations.ts'
+import { findingsOf } from './findings.ts'
 import { journalMetrics, reportDetails } from './journal.ts'
 import { objectiveResults } from './objectives.ts'
 import { Reasons, countAmongAcks } from './reasons.ts'
 
-const noFindings: Findings = {
+const noResults: StackResults = {
   checks: [],
   journal: {
     epochs: [],
@@ -41,7 +42,7 @@ function checkNoSplitBrain({ context, split }: DrillMetrics): readonly Check[] {
   return [checkZeroCount('no split brain', countAmongAcks(context, split.length), `writes acked ${where}`)]
 }
 
-function checksOf(metrics: DrillMetrics, findings: Findings): Check[] {
+function checksOf(metrics: DrillMetrics, results: StackResults): Check[] {
   const { context, incidents, losses, excuses } = metrics
   const { record, account, acks, thresholds } = context
   const healed = new Set(allLeaves(record.runbook).flatMap(({ step }) => step.heal ?? []))
@@ -56,7 +57,7 @@ function checksOf(metrics: DrillMetrics, findings: Findings): Check[] {
     checkNoDuplicateOperations(account),
     ...checkNoSplitBrain(metrics),
     ...workloadChecks(context),
-    ...findings.checks,
+    ...results.checks,
     checkFaultsStayedActive(record, healed),
     checkNoUnexplainedOutage(metrics),
     checkSteadyState(noisyAreas(context, incidents, excuses.starvation), thresholds),
@@ -72,13 +73,13 @@ function checksOf(metrics: DrillMetrics, findings: Findings): Check[] {
 export function reachVerdict(metrics: DrillMetrics): Journal {
   const { record, analysis, stack } = metrics.context
   const reasons = new Reasons()
-  const findings = analysis?.findings(record.runbook.topology, metrics, reasons) ?? noFindings
+  const results = analysis?.results(record.runbook.topology, metrics, reasons) ?? noResults
   const objectives = [
     ...objectiveResults(metrics),
     ...consistencyObjectives(metrics.context),
     ...evaluateExpectations(metrics),
   ]
-  const checks = excuseHostLoss(record, checksOf(metrics, findings))
+  const checks = excuseHostLoss(record, checksOf(metrics, results))
   const verdict = verdictOf(objectives, checks)
   const journal: Journal = {
     schemaVersion: 1,
@@ -88,8 +89,9 @@ export function reachVerdict(metrics: DrillMetrics): Journal {
     seed: record.seed,
     world: record.world,
     objectives,
+    findings: findingsOf(metrics, objectives),
     ...journalMetrics(metrics, reasons),
-    ...findings.journal,
+    ...results.journal,
     unknown: reasons.unknown,
     atLeast: reasons.atLeast,
     checks,

@@ -5,7 +5,7 @@ import { regionsWith } from '#protocol/reference/hosts.ts'
 import { patterns } from '#protocol/reference/patterns/patterns.ts'
 import { eventFedStores, storeLabels } from '#protocol/reference/stores.ts'
 import type { ReferenceTopology } from '#protocol/reference/topology.ts'
-import type { Analysis, Findings } from '#harness/measure/analysis.ts'
+import type { Analysis, StackResults } from '#harness/measure/analysis.ts'
 import type { History } from '#harness/measure/history/history.ts'
 import type { AckedWrite } from '#harness/measure/history/operations.ts'
 import type { DrillMetrics } from '#harness/measure/uncertainty/uncertainty.ts'
@@ -36,7 +36,7 @@ function checkAcksSurvive({ context, stores }: DrillMetrics, accepted: number): 
 
 const idsOf = (writes: readonly AckedWrite[]): readonly string[] => writes.flatMap(({ id }) => id ?? [])
 
-function findings(topology: ReferenceTopology, metrics: DrillMetrics, reasons: Reasons): Findings {
+function results(topology: ReferenceTopology, metrics: DrillMetrics, reasons: Reasons): StackResults {
   const { context } = metrics
   const { record, acks, lost } = context
   const epochs = epochsOf(topology, record)
@@ -85,5 +85,5 @@ export const referenceAnalysis: Analysis<ReferenceTopology> = {
   throttledServices: ({ pattern }) => Object.keys(patterns[pattern].standby?.cpus ?? {}),
   durableFromEpoch: ({ commit }, record) => (commit === 'quorum' ? lastAcceptedLossEpoch(record) : null),
   phaseEnds: controllerPhaseEnds,
-  findings,
+  results,
 }

@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { Finding } from '#protocol/journal.ts'
+import { ns } from '#test/fixtures/histories.ts'
+import { plainRecord } from '#test/fixtures/plain-histories.ts'
+import { measure } from '../measure.ts'
+import type { DrillRecord } from '../record/record.ts'
+
+const clean = plainRecord(() => 'db1')
+
+function messagesOf(kind: Finding['kind'], record: DrillRecord, runbook: Partial<DrillRecord['runbook']> = {}): string {
+  const { findings } = measure({ ...record, runbook: { ...record.runbook, ...runbook } })
+  return findings.flatMap((finding) => (finding.kind === kind ? finding.message : [])).join('\n')
+}
+
+void test('lost writes are a finding unless they miss the objective', () => {
+  assert.match(messagesOf('lost-writes', plainRecord(), { objectives: {} }), /database 320/)
+  assert.match(messagesOf('lost-writes', plainRecord(), { objectives: { rpo: 600_000 } }), /database 320/)
+  assert.equal(messagesOf('lost-writes', plainRecord(), { objectives: { rpo: 0 } }), '')
+  assert.equal(messagesOf('lost-writes', clean, { objectives: {} }), '')
+})
+
+void test('only a generic objective that applies is reported as a default', () => {
+  const objectives = { rto: 120_000 }
+  assert.match(messagesOf('default-objective', clean, { objectives, genericObjectives: ['rto'] }), /rto .*120/)
+  assert.equal(messagesOf('default-objective', clean, { objectives }), '')
+  assert.equal(messagesOf('default-objective', clean, { objectives: {}, genericObjectives: ['rto'] }), '')
+})
+
+void test('a skipped fault is a finding, and its heal is not', () => {
+  const step = { at: 'method[9]', fromNs: ns(1), toNs: ns(1), failed: null, action: null, skipped: 'unsupported' }
+  const steps = [...clean.steps, ...['fault', 'heal', 'wait-for'].map((kind) => ({ ...step, kind, title: kind }))]
+  assert.equal(messagesOf('not-covered', { ...clean, steps }), 'The step "fault" was skipped.')
+})
+
+void test('a fault on one of several standbys is a finding', () => {
+  const faults = clean.faults.map((fault) => ({ ...fault, requestedTarget: 'region of a standby' }))
+  assert.match(messagesOf('not-covered', { ...clean, faults }), /Only one standby/)
+})

@@ -1,0 +1,54 @@
+// Findings: facts that do not affect the verdict, but that a reader needs in order to interpret it.
+import { type Finding, findingKinds, type ObjectiveResult } from '#protocol/journal.ts'
+import { methodLeaves } from '#harness/runbook/method.ts'
+import type { History } from '../history/history.ts'
+import { describeRivalPrimaries } from '../metrics/roles.ts'
+import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
+
+function toleratedLosses({ stores, context }: DrillMetrics, objectives: readonly ObjectiveResult[]): readonly string[] {
+  const rpo = objectives.find(({ name }) => name === 'rpo')
+  const messages: string[] = []
+  const counts = Object.entries(stores).map(([name, loss]) => ({ name, count: loss.lostCount ?? loss.atLeast }))
+  const lost = counts.filter(({ count }) => count > 0).map(({ name, count }) => `${name} ${count}`)
+  if (lost.length > 0 && rpo?.status !== 'missed')
+    messages.push(`Acknowledged writes were lost (${lost.join(', ')}). To forbid that, set the objective rpo: 0s.`)
+  const conflicts = (context.consistency?.lostUpdates.count ?? 0) - (counts[0]?.count ?? 0)
+  if (conflicts > 0 && !objectives.some(({ name, status }) => name === 'lost-updates' && status === 'missed'))
+    messages.push(`Acknowledged updates were lost in conflicts (${conflicts}), which the RPO does not include.`)
+  return messages
+}
+
+function defaultObjectives({ record }: History, objectives: readonly ObjectiveResult[]): readonly string[] {
+  return objectives
+    .filter(({ name }) => record.runbook.genericObjectives?.includes(name))
+    .map(({ name, demanded }) => `The ${name} objective (${demanded}) is only a default. Set your own in the topology.`)
+}
+
+/** Waits, heals and the failback only follow up on other steps, so skipping them leaves no scenario untested. */
+function skippedSteps({ record }: History): readonly string[] {
+  const failbacks = methodLeaves(record.runbook).flatMap(({ at, step }) => (step.action?.kind === 'failback' ? at : []))
+  return record.steps
+    .filter(
+      ({ at, kind }) => at.startsWith('method') && !failbacks.includes(at) && !['wait-for', 'heal'].includes(kind),
+    )
+    .flatMap(({ title, skipped }) => (skipped === undefined ? [] : `The step "${title}" was skipped.`))
+}
+
+function untriedStandbys({ record: { faults, runbook }, stack }: History): readonly string[] {
+  const targets = faults.flatMap(({ requestedTarget, target }) =>
+    requestedTarget?.endsWith('a standby') ? target : [],
+  )
+  if (new Set(targets).size !== 1 || !stack.hasPrimary || runbook.topology.regions.length < 3) return []
+  return [`Only one standby was tried (${targets[0]}). Another may behave differently, for example a synchronous one.`]
+}
+
+export function findingsOf(metrics: DrillMetrics, objectives: readonly ObjectiveResult[]): Finding[] {
+  const { context } = metrics
+  const messages: Record<Finding['kind'], readonly string[]> = {
+    'lost-writes': toleratedLosses(metrics, objectives),
+    'two-primaries': describeRivalPrimaries(context),
+    'not-covered': [...skippedSteps(context), ...(context.stack.notCovered ?? []), ...untriedStandbys(context)],
+    'default-objective': defaultObjectives(context, objectives),
+  }
+  return findingKinds.flatMap((kind) => [...new Set(messages[kind])].map((message) => ({ kind, message })))
+}
