@@ -43,7 +43,7 @@ export const clientSettings = z.object({
    * the server is queried; with `http:`, status 200 means primary and any other status means standby.
    */
   members: servers,
-  /** With a database URL as the driver, the servers of all regions, each with a URL that bypasses proxies. */
+  /** With a database URL as the driver or in `verify`, the servers of all regions. Their URLs bypass proxies. */
   replicas: servers,
   /** Strings to remove from every message that the client emits. */
   secrets: z.array(z.string()),
@@ -62,6 +62,9 @@ export const rolesReply = z.object({
   members: z.array(z.object({ service: z.string(), role: z.enum(memberRoles), problem: z.string().nullable() })),
 })
 
+const writtenKey = z.object({ key: z.string(), id: z.string().nullable() })
+export type WrittenKey = z.infer<typeof writtenKey>
+
 /** Health checks omit the setup, because its DDL can abort concurrent writes, for example in Galera. */
 export const verifyRequest = z.object({ withSetup: z.boolean() })
 export type VerifyRequest = z.infer<typeof verifyRequest>
@@ -77,6 +80,17 @@ export type VerifyProblem = NonNullable<z.infer<typeof verifyReply>['problem']>
 
 /** POST /final-read returns the keys that the primary has, or 503 if the presence of any key cannot be determined. */
 export const finalReadRequest = z.object({
-  writes: z.array(z.object({ key: z.string(), id: z.string().nullable() })).max(1000),
+  writes: z.array(writtenKey.extend({ value: z.number().optional() })).max(1000),
+  /** One of `replicas`, to read directly. The reply is 503 unless it accepts writes. */
+  member: z.string().optional(),
+  /** Requests `listed`. */
+  prefix: z.string().optional(),
 })
-export const finalReadReply = z.object({ present: z.array(z.string()) })
+export const finalReadReply = z.object({
+  /** A key appears once for each of its rows. */
+  present: z.array(z.string()),
+  /** The keys whose stored value differs from the written one, if the driver reads values. */
+  altered: z.array(z.string()).optional(),
+  /** All stored keys that start with `prefix`, if the driver can list keys. */
+  listed: z.array(z.string()).optional(),
+})

@@ -101,7 +101,7 @@ export const operation = z.object({
   /** With DNS steering, the client's behavior and its group, from 0. The clients of a group share one cache entry. */
   population: z.enum(populationNames).optional(),
   group: z.int().optional(),
-  /** In a shared workload, the argument of a write or the result of a successful read. */
+  /** The argument of a write or, in a shared workload, the result of a successful read. */
   value: z.json().optional(),
   /** The values that the replica held just before it accepted a put, if the driver knows them. */
   replaced: z.array(z.number()).optional(),

@@ -15,7 +15,7 @@ async function read(withinMs: number, ...regions: (string | null)[][]): Promise<
   const context = { progress, signal: AbortSignal.any([]), operations: [{ kind: 'write', key: 'x', sentNs: '1' }] }
   const { finalReads, checks } = await readFinalKeys(
     world as unknown as RunningWorld,
-    'client',
+    { service: 'client' },
     context as unknown as FinalStateContext,
     withinMs,
   )

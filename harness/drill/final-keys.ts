@@ -1,9 +1,10 @@
-// Reads the keys of the `set` workload back in every region.
+// Reads the keys of the `set` workload back in every region, and from every member that accepts writes.
+import type { FinalReads } from '#harness/measure/record/record.ts'
 import { checkAllStoresRead } from '#harness/measure/verdict/checks.ts'
-import type { FinalState, FinalStateContext } from '#harness/stack.ts'
+import type { FinalState, FinalStateContext, Member } from '#harness/stack.ts'
 import { finalReadReply } from '#protocol/driver.ts'
 import type { Check } from '#protocol/journal.ts'
-import type { Operation } from '#protocol/operation.ts'
+import type { Region } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { throwIfInterrupted, waitUntil } from '#runtime/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
@@ -11,87 +12,165 @@ import type { RunningWorld } from '#world/running-world.ts'
 const intervalMs = 1000
 const batchSize = 500
 const batchTimeoutMs = 60_000
+/** Two primaries do not converge, so their reads only need to be stable. */
+const splitWithinMs = 4000
 
-/** The keys that a region found, or the reason why it could not read them. */
-type Reading = ReadonlySet<string> | string
-
-async function readKeys(
-  world: RunningWorld,
-  host: string,
-  writes: readonly Operation[],
-  signal: AbortSignal,
-): Promise<Reading> {
-  const keys = new Set<string>()
-  for (let from = 0; from < writes.length; from += batchSize) {
-    throwIfInterrupted(signal)
-    const body = { writes: writes.slice(from, from + batchSize).map(({ key, id }) => ({ key, id })) }
-    try {
-      const call = {
-        method: 'POST',
-        path: '/final-read',
-        body,
-        reply: finalReadReply,
-        timeoutMs: batchTimeoutMs,
-      } as const
-      for (const key of (await world.gateway.control(host, call)).present) keys.add(key)
-    } catch (error) {
-      return messageOf(error)
-    }
-  }
-  return keys
+interface KeySource {
+  /** The service that answers POST /final-read in each region. */
+  readonly service: string
+  /** Default: all regions. */
+  readonly regions?: readonly Region[]
+  /** The members with their current roles. Omit them if the stack has no primary. */
+  readonly members?: readonly Member[]
 }
 
-function areEqual(left: Reading | undefined, right: Reading | undefined): boolean {
-  return typeof left === 'object' && typeof right === 'object' && left.symmetricDifference(right).size === 0
+/** A region's view through its driver, or one of its members. */
+type Place = Readonly<{ region: Region; member?: string }>
+type Reading = Place & NonNullable<FinalReads['badRows']> & { readonly keys: ReadonlySet<string> }
+
+/** @throws if the place is unreadable, or is a member that does not accept writes */
+async function readKeys(
+  world: RunningWorld,
+  service: string,
+  place: Place,
+  context: FinalStateContext,
+): Promise<Reading> {
+  const writes = context.operations.map(({ key, id, value }) => ({ key, id, value }))
+  const call = { method: 'POST', path: '/final-read', reply: finalReadReply, timeoutMs: batchTimeoutMs } as const
+  const replies = []
+  for (let from = 0; from < writes.length; from += batchSize) {
+    throwIfInterrupted(context.signal)
+    const prefix = from === 0 ? `${context.drill}-` : undefined
+    const body = { writes: writes.slice(from, from + batchSize), member: place.member, prefix }
+    replies.push(await world.gateway.control(`${service}.${place.region}`, { ...call, body }))
+  }
+  const rows = Map.groupBy(
+    replies.flatMap(({ present }) => present),
+    String,
+  )
+  return {
+    ...place,
+    keys: new Set(rows.keys()),
+    duplicated: [...rows].flatMap(([key, copies]) => (copies.length > 1 ? key : [])),
+    altered: replies.flatMap(({ altered = [] }) => altered),
+    unexpected: [...new Set(replies[0]?.listed).difference(new Set(writes.map(({ key }) => key)))],
+  }
+}
+
+/** A string is the reason why a read failed. */
+function areEqual(left: Reading | string | undefined, right: Reading | string | undefined): boolean {
+  return typeof left === 'object' && typeof right === 'object' && left.keys.symmetricDifference(right.keys).size === 0
+}
+
+const differ = (readings: readonly Reading[]): boolean => readings.some((reading) => !areEqual(reading, readings[0]))
+
+/** The source of truth is the side that was promoted last or, if no promotion was observed, the one with the most keys. */
+function splitReads(
+  readings: readonly Reading[],
+  { events }: FinalStateContext,
+): Pick<FinalReads, 'primary' | 'sides'> {
+  const promotionIndex = ({ member, region }: Place): number =>
+    events.findLastIndex(
+      ({ kind, detail }) => kind === 'promoted' && detail?.[member ? 'service' : 'region'] === (member ?? region),
+    )
+  const [successor] = readings.toSorted(
+    (left, right) => promotionIndex(right) - promotionIndex(left) || right.keys.size - left.keys.size,
+  )
+  const nameOf = (side: Reading): string =>
+    readings.flatMap((other) => (areEqual(side, other) ? (other.member ?? other.region) : [])).join(' and ')
+  return { primary: { keys: successor!.keys }, sides: new Map(readings.map((side) => [nameOf(side), side.keys])) }
+}
+
+/** Whether the keys may be those of an old primary: they lack a write that was sent and acked after the last promotion. */
+function mayBeSuperseded({ keys }: Reading, { events, operations }: FinalStateContext): boolean {
+  const promotedNs = BigInt(events.findLast(({ kind }) => kind === 'promoted')?.atNs ?? 0)
+  return operations.some(
+    ({ key, outcome, sentNs }) => outcome === 'ok' && BigInt(sentNs ?? 0) > promotedNs && !keys.has(key),
+  )
+}
+
+/** Reads until two consecutive rounds agree, because a member that rejoins may still roll writes back. */
+async function readUntilStable(
+  world: RunningWorld,
+  { service, regions, members }: Required<KeySource>,
+  context: FinalStateContext,
+  withinMs: number,
+): Promise<{ readonly stable: readonly Reading[]; readonly errors: readonly string[] }> {
+  const places: Place[] = [
+    ...regions.map((region) => ({ region })),
+    ...members.map(({ site, service: member }) => ({ region: site, member })),
+  ]
+  const readAll = () => Promise.all(places.map((place) => readKeys(world, service, place, context).catch(messageOf)))
+  let stable: readonly Reading[] = []
+  let errors: readonly string[] = []
+  await context.progress.step('Final reads', async (note) => {
+    let latest = await readAll()
+    const poll = async (): Promise<readonly string[]> => {
+      await world.sleep(intervalMs)
+      const previous = latest
+      latest = await readAll()
+      throwIfInterrupted(context.signal)
+      stable = latest.filter((reading, index): reading is Reading => areEqual(reading, previous[index]))
+      errors = regions.flatMap((region, index) => {
+        const reason = typeof latest[index] === 'string' ? latest[index] : 'the data is still changing'
+        return areEqual(latest[index], previous[index]) ? [] : `${region}: ${reason}`
+      })
+      return errors.length > 0 || differ(stable) ? ['waiting for the reads to agree'] : []
+    }
+    await waitUntil(poll, withinMs, context.signal, note, 0)
+  })
+  return { stable, errors }
 }
 
 /**
- * Reads until two consecutive rounds agree in all regions, because a member that rejoins may still roll writes back.
- * If the regions still differ after `withinMs`, a key counts as present only if every readable region has it.
- * @param service the service that answers POST /final-read in each region
+ * Primaries with different keys become the `sides` of a split brain. If regions with at most one primary still differ
+ * after `withinMs`, a key counts as present only if every readable region has it.
+ * @throws Interrupted
  */
 export async function readFinalKeys(
   world: RunningWorld,
-  service: string,
-  { operations, progress, signal }: FinalStateContext,
+  { service, regions = world.topology.regions, members: all = [] }: KeySource,
+  context: FinalStateContext,
   withinMs = 30_000,
 ): Promise<FinalState> {
-  const { regions } = world.topology
-  const writes = operations.filter(
+  const members = all.filter(({ site }) => regions.includes(site))
+  const primaries = members.flatMap((member) => (member.role === 'primary' ? member.service : []))
+  const sides = primaries.length > 1 ? new Map(primaries.map((name) => [name, null])) : undefined
+  const operations = context.operations.filter(
     ({ kind, sentNs, outcome }) => kind === 'write' && (sentNs !== null || outcome === 'ok'),
   )
+  const checkRead = (reasons: readonly string[]): Check =>
+    checkAllStoresRead(
+      reasons.map((reason) => ({ reason, isExcused: true })),
+      false,
+    )
   if (operations.length === 0)
-    return { finalReads: { primary: { keys: new Set() }, derived: {} }, checks: [checkAllStoresRead([], false)] }
-  const readAll = (): Promise<readonly Reading[]> =>
-    Promise.all(regions.map((region) => readKeys(world, `${service}.${region}`, writes, signal)))
-  let previous: readonly Reading[] = []
-  let latest: readonly Reading[] = []
-  await progress.step('Final reads', async (note) => {
-    latest = await readAll()
-    const poll = async (): Promise<readonly string[]> => {
-      await world.sleep(intervalMs)
-      ;[previous, latest] = [latest, await readAll()]
-      return [...previous, ...latest].every((each) => areEqual(each, latest[0]))
-        ? []
-        : ['waiting for the reads to agree']
-    }
-    await waitUntil(poll, withinMs, signal, note, 0)
-  })
+    return { finalReads: { primary: { keys: new Set() }, sides, derived: {} }, checks: [checkRead([])] }
+  const written = { ...context, operations }
+  const limitMs = sides ? Math.min(withinMs, splitWithinMs) : withinMs
+  const { stable, errors } = await readUntilStable(world, { service, regions, members }, written, limitMs)
 
-  const stable = latest.filter((each, index): each is ReadonlySet<string> => areEqual(each, previous[index]))
-  const failures = latest.flatMap((each, index) => {
-    const reason = typeof each === 'string' ? each : 'the data is still changing'
-    return areEqual(each, previous[index]) ? [] : [{ reason: `${regions[index]}: ${reason}`, isExcused: true }]
-  })
-  const read = checkAllStoresRead(failures, false)
-  if (stable.length === 0) return { finalReads: { primary: null, derived: {} }, checks: [read] }
-  const keys = stable.reduce((all, each) => all.intersection(each))
-  const differing = stable.reduce((all, each) => all.union(each)).size - keys.size
+  const inAny = (kind: keyof NonNullable<FinalReads['badRows']>) => [
+    ...new Set(stable.flatMap((reading) => reading[kind])),
+  ]
+  const badRows = { duplicated: inAny('duplicated'), altered: inAny('altered'), unexpected: inAny('unexpected') }
+  const reads: FinalReads = { primary: null, sides, badRows, derived: {} }
+  const { direct = [], views = [] } = Object.groupBy(stable, ({ member }) => (member ? 'direct' : 'views'))
+  if (differ(direct)) return { finalReads: { ...reads, ...splitReads(direct, context) }, checks: [checkRead([])] }
+  const read = checkRead(errors)
+  if (sides && differ(views)) return { finalReads: { ...reads, ...splitReads(views, context) }, checks: [read] }
+  if (views.length === 0) return { finalReads: reads, checks: [read] }
+  if (sides && direct.length < primaries.length && mayBeSuperseded(views[0]!, written))
+    return { finalReads: reads, checks: [checkRead([`the driver reads only one of ${primaries.join(' and ')}`])] }
+
+  const keySets = views.map(({ keys }) => keys)
+  const keys = keySets.reduce((common, next) => common.intersection(next))
+  const differing = keySets.reduce((any, next) => any.union(next)).size - keys.size
   const agree: Check = {
     name: 'regions agree',
     kind: 'safety',
     status: differing > 0 ? 'fail' : read.status,
     reason: `${differing} keys are visible in some regions only`,
   }
-  return { finalReads: { primary: { keys }, derived: {} }, checks: [read, agree] }
+  return { finalReads: { ...reads, primary: { keys } }, checks: [read, agree] }
 }

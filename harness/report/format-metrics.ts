@@ -47,7 +47,7 @@ export function formatMetric(
   if (value !== null) return { text: format(value), why: null }
   const why = unknownReason(journal, path)
   if (why === null && path.includes('splitBrain.'))
-    return { text: 'not measured', why: 'the history shows none, but cannot rule it out' }
+    return { text: 'not measured', why: 'without epochs, only lost or diverged writes can be counted' }
   if (why === null) return notApplicable
   const lowerBound = journal.atLeast[path]
   return { text: lowerBound === undefined ? 'unknown' : `unknown, at least ${format(lowerBound)}`, why }

@@ -102,7 +102,7 @@ function losses(journal: Journal): string {
       ([reason, stores]) => `Data loss in ${stores.map((store) => store.label).join(', ')} ${reason}`,
     ),
     (splitBrain.count ?? 0) > 0
-      ? `${splitBrain.count} writes were acknowledged ${epochs.length > 0 ? 'in a superseded epoch' : 'by a second primary'}.`
+      ? `${splitBrain.count} writes were acknowledged ${epochs.length > 0 ? 'in a superseded epoch' : 'by only one of two primaries'}.`
       : '',
   ]
   return sentences.filter((each) => each !== '').join(' ')

@@ -30,7 +30,10 @@ function adapterFor(world: ComposeWorld): DataSetAdapter {
       return own.length > 0 ? own.map(({ message }) => message) : steeringProblems(world, servingRegions(topology))
     },
     roles: async () => ({ members: await readMembers(world) }),
-    beginDrill: () => Promise.resolve((context) => readFinalKeys(world, 'client', context)),
+    beginDrill: async () => async (context) => {
+      const members = topology.roleProbe === 'none' ? [] : await readMembers(world)
+      return readFinalKeys(world, { service: 'client', members }, context)
+    },
   }
 }
 

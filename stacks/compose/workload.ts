@@ -210,7 +210,7 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
       : memberUrl(url ?? '', host, port)
   const [first] = drivers
   const replicas = members.flatMap(({ instance: { service, networkOwner }, port }) =>
-    first?.kind === 'url' ? [{ service, url: memberUrl(first.url, networkOwner, port) }] : [],
+    url === undefined ? [] : [{ service, url: memberUrl(url, networkOwner, port) }],
   )
   const clientOf = (area: Area) => ({
     replicas,

@@ -71,7 +71,7 @@ function tablesOf(results: readonly RegionResult[], topology: World['topology'])
 export async function beginDrill(world: World, { load }: Runbook): ReturnType<DataSetAdapter['beginDrill']> {
   const [statuses, readDelivery] = await Promise.all([readStatuses(world), beginDelivery(world)])
   return async (context) => {
-    const keys = load.workload === 'set' ? await readFinalKeys(world, 'app', context) : null
+    const keys = load.workload === 'set' ? await readFinalKeys(world, { service: 'app' }, context) : null
     const delivery = await readDelivery(context)
     const read = await Promise.all(statuses.map((each) => readRegion(world, each, context.drill).catch(messageOf)))
     const results = read.filter((each) => typeof each !== 'string')

@@ -7,8 +7,8 @@ import type { Log } from '#runtime/log.ts'
 import { expectShape } from '#runtime/malformed.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { redactor } from '#runtime/secrets.ts'
-import { type Driver, finalReadTimeoutMs } from './drivers/driver.ts'
-import { createDriver, createReplicaReader } from './drivers/drivers.ts'
+import { type ConfiguredDriver, type Driver, finalReadTimeoutMs } from './drivers/driver.ts'
+import { createDriver, createMemberDriver, createReplicaReader } from './drivers/drivers.ts'
 import { createRoleMonitor } from './roles.ts'
 import { createVerifier } from './verify.ts'
 
@@ -61,11 +61,20 @@ export async function configuredClient(
         return { problem: problem && { ...problem, message: redact(problem.message) } }
       })
       control.post('/final-read', async (incoming, reply) => {
-        const { writes } = expectShape(finalReadRequest, incoming.body)
+        const { writes, member, prefix } = expectShape(finalReadRequest, incoming.body)
+        let direct: ConfiguredDriver | undefined
         try {
-          return { present: writes.length === 0 ? [] : await driver.finalRead(writes, finalReadTimeoutMs) }
+          if (member !== undefined) direct = await createMemberDriver(settings, member)
+          const source = direct ?? driver
+          const rows = writes.length === 0 ? [] : await source.finalRead(writes, finalReadTimeoutMs)
+          const written = new Map(writes.map(({ key, value }) => [key, value?.toString()]))
+          const altered = rows.filter(([key, value]) => value !== undefined && value !== (written.get(key) ?? value))
+          const listed = prefix === undefined ? undefined : await source.list?.(prefix, finalReadTimeoutMs)
+          return { present: rows.map(([key]) => key), altered: altered.map(([key]) => key), listed }
         } catch (error) {
           return reply.code(503).send({ error: 'unavailable', reason: redact(messageOf(error)) })
+        } finally {
+          direct?.close()
         }
       })
     },

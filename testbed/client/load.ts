@@ -63,7 +63,7 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
         ...unreported,
         ...result,
         ...(isShared(invocation) && { type: invocation.type }),
-        ...(isShared(invocation) && invocation.kind === 'write' && { value: invocation.value }),
+        ...(invocation.kind === 'write' && { value: invocation.value }),
       })
     }
     if (inFlight >= plan.maxInFlight)

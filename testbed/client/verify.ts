@@ -10,6 +10,7 @@ import { type Completion, type ConfiguredDriver, DriverError, type Invocation, i
 /** The harness waits 15 s. */
 const timeLimitMs = 12_000
 
+const testValue = 7
 /** Too large for 32 bits. */
 const amount = 2 ** 50 + 1
 /** A write of each workload, and the value that it gives a new key. */
@@ -59,7 +60,7 @@ export function createVerifier(
     const missing = { cause: hasPassed ? 'unavailable' : 'contract' } as const
     const [written, unwritten] = [`verify-${randomUUID()}`, `verify-${randomUUID()}`]
     if (withSetup) await driver.setup?.(deadline.remainingMs)
-    const { id = null } = await invoke({ kind: 'write', type: 'add', key: written, value: 0, seq: 0 })
+    const { id = null } = await invoke({ kind: 'write', type: 'add', key: written, value: testValue, seq: 0 })
     const has = async (key: string): Promise<boolean> =>
       !(await invoke({ kind: 'read', type: 'contains', key, id })).stale
     const visibility = new Attempt(visibleWithinMs)
@@ -74,11 +75,14 @@ export function createVerifier(
     if (hasPassed) return
     if (await has(unwritten))
       throw new DriverError('the workload found a key that it never wrote; make its read report missing keys', missing)
-    if (!(await driver.finalRead([{ key: written, id }], deadline.remainingMs)).includes(written))
+    const [row] = await driver.finalRead([{ key: written, id }], deadline.remainingMs)
+    if (row === undefined)
       throw new DriverError(
         'the final read cannot find a written key; check that verify.query returns the keys',
         missing,
       )
+    if (row[1] !== undefined && row[1] !== String(testValue))
+      throw new DriverError('the final read returns a `value` that was not written; correct or omit it', missing)
     const shared = driver.declaredWorkloads?.filter((name) => name !== 'set') ?? []
     await Promise.all(shared.map((name) => verifyShared(name, invoke, visibleWithinMs)))
     hasPassed = true

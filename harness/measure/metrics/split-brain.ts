@@ -1,4 +1,6 @@
-// Split brain: writes that an old primary acknowledged although they were sent after its successor's first ack.
+// Split brain: writes that an old primary acknowledged although they were sent after its successor's first ack, or
+// that only some of several remaining primaries have.
+import type { History } from '../history/history.ts'
 import type { AckedWrite } from '../history/operations.ts'
 import type { Cause } from '../incidents/causes.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
@@ -51,11 +53,20 @@ function provenAcks(
   })
 }
 
+/** For each primary that was read separately, the acked writes that it has and another one lacks. */
+export function acksBySide({ record, acks }: History): readonly (readonly [string, readonly AckedWrite[]])[] {
+  const sides = [...(record.finalReads.sides ?? [])]
+  const disputed = acks.filter(({ key }) => sides.some(([, keys]) => keys?.has(key) === false))
+  return sides.flatMap(([name, keys]) => (keys ? [[name, disputed.filter(({ key }) => keys.has(key))] as const] : []))
+}
+
 /** Returns the acks sorted by completion time. Without epochs, absence cannot be proven, so it is null instead of empty. */
 export function splitBrain(context: MeasurementContext): readonly AckedWrite[] | null {
   const { stack, acks, lostByCause } = context
   if (stack.hasEpochs) return supersededAcks(acks)
   if (!stack.hasPrimary) return null
+  const diverged = new Set(acksBySide(context).flatMap(([, own]) => own))
+  if (diverged.size > 0) return acks.filter((ack) => diverged.has(ack))
   const proven = [...lostByCause].flatMap(([cause, writes]) =>
     cause === null ? [] : provenAcks(context, cause, writes),
   )

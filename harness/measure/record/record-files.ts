@@ -95,6 +95,8 @@ const mapOf = <Value>(value: z.ZodType<Value>) =>
 /** final-reads.json: `FinalReads`, with arrays in read order in place of sets. */
 const finalReadsFile = z.object({
   primary: rowsRead.nullable(),
+  sides: mapOf(ids.transform((keys) => new Set(keys)).nullable()).optional(),
+  badRows: z.object({ duplicated: ids, altered: ids, unexpected: ids }).optional(),
   derived: z.record(z.string(), byRegion.nullable()),
   replicas: mapOf(mapOf(readValue).nullable()).optional(),
 })

@@ -34,6 +34,10 @@ export interface StoreContents {
 export interface FinalReads {
   /** The source of truth. With `ids`, writes are looked up by ID; otherwise by key. */
   readonly primary: { readonly keys: ReadonlySet<string>; readonly ids?: ReadonlySet<string> } | null
+  /** Present if several primaries remained: the keys of each, or null if it could not be read separately. */
+  readonly sides?: ReadonlyMap<string, ReadonlySet<string> | null> | undefined
+  /** The keys that have several rows, that have a wrong value, and that no collected write sent. */
+  readonly badRows?: Readonly<Record<'duplicated' | 'altered' | 'unexpected', readonly string[]>> | undefined
   /** The other stores, by name. An omitted store was not read. */
   readonly derived: Readonly<Record<string, ReadonlyMap<Region, StoreContents> | null>>
   /** For a shared workload, the value of each written key by replica. */

@@ -72,7 +72,11 @@ function splitBrainOf(
   path: string,
   reasons: Reasons,
 ): Journal['splitBrain'] {
-  if (split.length === 0 && !history.stack.hasEpochs) return { count: null, ms: null }
+  if (split.length === 0 && !history.stack.hasEpochs) {
+    const primaries = [...(history.record.finalReads.sides?.keys() ?? [])].join(' and ')
+    if (primaries !== '') reasons.unknown[`${path}.count`] = `${primaries} were all primary at the end`
+    return { count: null, ms: null }
+  }
   const count = reasons.count(`${path}.count`, countAmongAcks(history, split.length))
   return { count, ms: count === null ? null : (split.at(-1)?.doneMs ?? 0) - (split[0]?.doneMs ?? 0) }
 }

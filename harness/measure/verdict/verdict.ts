@@ -4,6 +4,7 @@ import { allLeaves } from '#harness/runbook/method.ts'
 import { checkZeroCount, verdictOf } from '#harness/runbook/objectives.ts'
 import type { StackResults } from '../analysis.ts'
 import { noisyAreas } from '../incidents/breakdowns.ts'
+import { acksBySide } from '../metrics/split-brain.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
 import {
   checkFaultsStayedActive,
@@ -38,6 +39,16 @@ const noResults: StackResults = {
 
 function checkNoSplitBrain({ context, split }: DrillMetrics): readonly Check[] {
   if (split === null) return []
+  const sides = acksBySide(context).map(([name, own]) => `${own.length} acked writes only on ${name}`)
+  if (sides.length > 0)
+    return [
+      {
+        name: 'no split brain',
+        kind: 'safety',
+        status: 'fail',
+        reason: `the primaries have diverged: ${sides.join(', ')}`,
+      },
+    ]
   const where = context.stack.hasEpochs ? 'in a superseded epoch' : 'by a superseded primary'
   return [checkZeroCount('no split brain', countAmongAcks(context, split.length), `writes acked ${where}`)]
 }

@@ -42,7 +42,7 @@ void test('a correct command passes verification and serves final reads', async 
     )
   assert.equal(await createVerifier(driver)(), null)
   await add(driver, 'one')
-  assert.deepEqual(await read('one', 'two'), ['one'])
+  assert.deepEqual(await read('one', 'two'), [['one']])
   await assert.rejects(read('one', 'broken'), /cannot read broken: down/)
 })
 
@@ -87,7 +87,7 @@ for (const [name, count, expected] of counters) {
     const stored = new Map<string, number>()
     const program: Program = ({ op, key, value }, print) => {
       if (op === 'write' || op === 'increment') stored.set(key, value)
-      print({ found: stored.has(key), value: count(stored.get(key)) })
+      print({ found: stored.has(key), value: op === 'count' ? count(stored.get(key)) : undefined })
     }
     const problem = await createVerifier(await start(context, program, ['counter']), 0)()
     assert.match(problem === null ? 'passed' : `${problem.cause}: ${problem.message}`, expected)

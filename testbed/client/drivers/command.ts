@@ -9,7 +9,8 @@ import { onLines } from '#runtime/lines.ts'
 import { maxOutputBytes } from '#runtime/output-limit.ts'
 import { parseJson } from '#runtime/parse-json.ts'
 import { Attempt, invokeWith } from './attempt.ts'
-import { type ConfiguredDriver, DriverError, readEach, readResult, type Result } from './driver.ts'
+import { type ConfiguredDriver, DriverError, readResult, type Result } from './driver.ts'
+import { readEach } from './read-each.ts'
 
 const restartAfterMs = 1000
 
@@ -98,8 +99,11 @@ export function createCommandDriver(port: number, declaredWorkloads: readonly Wo
       const { node = null } = await session().request(attempt, { op: 'write', key, value, consistency })
       return { outcome: 'ok', node }
     },
-    contains: async ({ key, consistency, final }, attempt) =>
-      readResult((await session().request(attempt, { op: 'read', key, consistency, final })).found!),
+    async contains({ key, consistency, final }, attempt) {
+      const { found, value } = await session().request(attempt, { op: 'read', key, consistency, final })
+      if (!final || value === undefined) return readResult(found!)
+      return { ...readResult(found!), value: JSON.stringify(value) }
+    },
     async shared(invocation, attempt) {
       const { kind: _, type: op, ...fields } = invocation
       const current = session()
@@ -114,7 +118,7 @@ export function createCommandDriver(port: number, declaredWorkloads: readonly Wo
     invoke,
     declaredWorkloads,
     setup: async (timeoutMs) => void (await session().request(new Attempt(timeoutMs), { op: 'setup' })),
-    finalRead: (writes, timeoutMs) => readEach({ invoke }, writes, timeoutMs),
+    finalRead: readEach(invoke),
     close: () => void latest?.fail('was stopped'),
   }
 }

@@ -121,7 +121,7 @@ void describe('a database driver', { concurrency: true }, () => {
     const [one, other] = [await fakeRedis(context), await fakeRedis(context, 'slave')]
     const driver = await connect(context, `redis://${one.address},${other.address}`)
     const writes = ['first', 'unwritten'].map((key) => ({ key, id: null }))
-    assert.deepEqual(await driver.finalRead(writes, 10_000), ['first'])
+    assert.deepEqual(await driver.finalRead(writes, 10_000), [['first', '7']])
     other.role = 'master'
     await assert.rejects(driver.finalRead(writes, 10_000), /have different keys/)
   })

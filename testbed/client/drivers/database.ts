@@ -2,18 +2,19 @@
 import type { DatabaseHost } from '#protocol/database-url.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { Attempt, invokeWith } from './attempt.ts'
-import { type ConfiguredDriver, DriverError, type Invocation, readResult, type Result } from './driver.ts'
+import { type ConfiguredDriver, DriverError, type Invocation, readResult, type Result, type Row } from './driver.ts'
 import { byPreference, type Connection, Endpoint, type ServerStatus } from './endpoint.ts'
 import { invokeOnItems, type Items } from './items.ts'
 
 export interface DatabaseConnection extends Connection<ServerStatus> {
   setup?(attempt: Attempt): Promise<void>
   add(key: string, value: number, attempt: Attempt): Promise<Result>
-  /** Returns the keys that exist. */
-  find(keys: readonly string[], attempt: Attempt, isLocal?: boolean): Promise<readonly string[]>
+  find(keys: readonly string[], attempt: Attempt, isLocal?: boolean): Promise<readonly Row[]>
+  /** Returns the keys that start with `prefix`. */
+  list(prefix: string, attempt: Attempt): Promise<readonly string[]>
   items(key: string): Items
   /** Runs a user's `verify.query`, which lists the stored keys. */
-  query(text: string, attempt: Attempt): Promise<readonly string[]>
+  query(text: string, attempt: Attempt): Promise<readonly Row[]>
 }
 
 export type Server = Endpoint<ServerStatus, DatabaseConnection>
@@ -121,10 +122,11 @@ export function createDatabaseDriver(discovery: Discovery, query?: string): Conf
     }
   }
 
-  async function readFrom(link: DatabaseConnection, keys: readonly string[], attempt: Attempt): Promise<string[]> {
-    const stored = new Set(await (query === undefined ? link.find(keys, attempt) : link.query(query, attempt)))
+  async function readFrom(link: DatabaseConnection, keys: readonly string[], attempt: Attempt): Promise<Row[]> {
+    const rows = await (query === undefined ? link.find(keys, attempt) : link.query(query, attempt))
     if (!(await link.status(attempt)).acceptsWrites) throw new Error('the primary was demoted during the final read')
-    return keys.filter((key) => stored.has(key))
+    const byKey = Map.groupBy(rows, ([key]) => key)
+    return keys.flatMap((key) => byKey.get(key) ?? [])
   }
 
   return {
@@ -153,6 +155,13 @@ export function createDatabaseDriver(discovery: Discovery, query?: string): Conf
       )
       if (new Set(results.map(String)).size === 1) return results[0]!
       throw new Error(`${servers.map(({ name }) => name).join(' and ')} accept writes but have different keys`)
+    },
+    async list(prefix, timeoutMs) {
+      const attempt = new Attempt(timeoutMs)
+      return writable()[0].use(attempt, async (link) => {
+        if (query === undefined) return link.list(prefix, attempt)
+        return (await link.query(query, attempt)).map(([key]) => key).filter((key) => key.startsWith(prefix))
+      })
     },
     close() {
       clearInterval(timer)

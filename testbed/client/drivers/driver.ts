@@ -1,5 +1,5 @@
 // A driver makes one attempt at one operation on the system under test. It never retries.
-import type { VerifyProblem } from '#protocol/driver.ts'
+import type { VerifyProblem, WrittenKey } from '#protocol/driver.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { SharedInvocation, WorkloadName } from '#protocol/workload.ts'
 import type { AttemptOutcome, AttemptRequest } from '#runtime/attempt.ts'
@@ -47,7 +47,8 @@ export interface Driver {
   replicas?(): Promise<ReadonlyMap<string, Driver['invoke']>>
 }
 
-export type WrittenKey = Readonly<{ key: string; id: string | null }>
+/** A stored key, with its value as text if the driver reads values. */
+export type Row = readonly [key: string, value?: string]
 
 /** A driver that a topology file selects. It also serves POST /verify and POST /final-read. */
 export interface ConfiguredDriver extends Driver {
@@ -55,8 +56,10 @@ export interface ConfiguredDriver extends Driver {
   readonly declaredWorkloads?: readonly WorkloadName[]
   /** Idempotent, and safe to run in several clients at once. @throws if the system is not ready */
   setup?(timeoutMs: number): Promise<void>
-  /** Returns the keys that exist. @throws if that cannot be determined for every key */
-  finalRead(writes: readonly WrittenKey[], timeoutMs: number): Promise<readonly string[]>
+  /** Returns every row of these keys. @throws if that cannot be determined for every key */
+  finalRead(writes: readonly WrittenKey[], timeoutMs: number): Promise<readonly Row[]>
+  /** Returns the stored keys that start with `prefix`. */
+  list?(prefix: string, timeoutMs: number): Promise<readonly string[]>
   close(): void
 }
 
@@ -72,16 +75,6 @@ export class DriverError extends Error {
 
 export function readResult(isFound: boolean): Result {
   return isFound ? { outcome: 'ok' } : { outcome: 'failed', stale: true, reason: 'key not found' }
-}
-
-/** Final reads for a driver that has no batch read. `timeoutMs` applies to each key. */
-export async function readEach(driver: Driver, writes: readonly WrittenKey[], timeoutMs: number): Promise<string[]> {
-  const present = await inBatches(writes, async ({ key, id }) => {
-    const result = await driver.invoke({ kind: 'read', type: 'contains', key, id, final: true }, timeoutMs)
-    if (result.outcome !== 'ok' && !result.stale) throw new DriverError(`cannot read ${key}: ${result.reason}`, result)
-    return result.stale ? [] : [key]
-  })
-  return present.flat()
 }
 
 /** Maps with limited concurrency, and stops at the first error. */

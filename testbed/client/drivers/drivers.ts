@@ -36,6 +36,13 @@ export async function createDriver(settings: DriverSettings, clients: number): P
   return (await import('./http.ts')).createHttpDriver(settings, database)
 }
 
+/** A driver that bypasses proxies, Sentinels and the app. @throws if the workload has no database URL */
+export function createMemberDriver({ driver, replicas }: ClientSettings, member: string): Promise<ConfiguredDriver> {
+  const url = replicas.find(({ service }) => service === member)?.url
+  if (url === undefined) throw new Error('the workload has no database URL')
+  return createUrlDriver(url, 1, driver.kind === 'http' ? driver.verify?.query : undefined)
+}
+
 /** Returns a function that connects to the member at `text`. */
 export async function loadRoleProbe(text: string): Promise<() => Connection<ServerStatus>> {
   if (/^https?:/.test(text)) return (await import('./http.ts')).connectHttpProbe.bind(null, text)

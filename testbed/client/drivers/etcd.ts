@@ -3,21 +3,20 @@ import type { DatabaseHost, DatabaseUrl } from '#protocol/database-url.ts'
 import { createConnectionPool } from '#runtime/attempt.ts'
 import { Attempt, connectTimeoutMs } from './attempt.ts'
 import type { DatabaseConnection } from './database.ts'
-import { DriverError } from './driver.ts'
+import { DriverError, type Row } from './driver.ts'
 import type { Items } from './items.ts'
 
 /** The default of etcd's --max-txn-ops. */
 const keysPerTransaction = 128
 const maxSwapAttempts = 10
 
-type KeyValue = Readonly<{ key: string; value: string; mod_revision: string }>
+type KeyValue = Readonly<{ key: string; value?: string; mod_revision: string }>
 
 /** The gateway omits fields that are zero or empty. */
 interface Reply {
   readonly header: { readonly member_id: string }
   readonly leader?: string
   readonly token?: string
-  readonly count?: string
   readonly kvs?: readonly KeyValue[]
   readonly prev_kv?: KeyValue
   readonly succeeded?: true
@@ -25,7 +24,9 @@ interface Reply {
 }
 
 const encodeKey = (key: string): string => btoa(`firedrill/${key}`)
-const numberIn = (stored?: KeyValue): number => (stored === undefined ? 0 : Number(atob(stored.value)))
+const rowsIn = ({ kvs = [] }: Reply): Row[] =>
+  kvs.map(({ key, value }) => [atob(key).slice('firedrill/'.length), atob(value ?? '')])
+const numberIn = (stored?: KeyValue): number => Number(atob(stored?.value ?? ''))
 
 function itemsOf(post: (attempt: Attempt, path: string, request: object) => Promise<Reply>, name: string): Items {
   const keyOf = (id: number): string => encodeKey(`${name}/${id}`)
@@ -77,14 +78,14 @@ export function connectEtcd({ user, password }: DatabaseUrl, { host, port }: Dat
     throw new DriverError(message, isRejected ? { outcome: 'failed', cause: 'credentials' } : {})
   }
 
-  async function find(keys: readonly string[], attempt: Attempt, serializable = false): Promise<string[]> {
+  async function find(keys: readonly string[], attempt: Attempt, serializable = false): Promise<Row[]> {
     if (keys.length > keysPerTransaction) {
       const parts = [keys.slice(0, keysPerTransaction), keys.slice(keysPerTransaction)]
       return (await Promise.all(parts.map((part) => find(part, attempt, serializable)))).flat()
     }
-    const success = keys.map((key) => ({ request_range: { key: encodeKey(key), count_only: true, serializable } }))
+    const success = keys.map((key) => ({ request_range: { key: encodeKey(key), serializable } }))
     const { responses } = await post(attempt, 'kv/txn', { success })
-    return keys.filter((_, index) => responses![index]!.response_range.count === '1')
+    return responses!.flatMap(({ response_range: reply }) => rowsIn(reply))
   }
 
   return {
@@ -104,6 +105,10 @@ export function connectEtcd({ user, password }: DatabaseUrl, { host, port }: Dat
       return { outcome: 'ok' }
     },
     find,
+    async list(prefix, attempt) {
+      const range = { key: encodeKey(prefix), range_end: encodeKey(`${prefix}\u00FF`), keys_only: true }
+      return rowsIn(await post(attempt, 'kv/range', range)).map(([key]) => key)
+    },
     items: (key) => itemsOf(post, key),
     query: () => Promise.reject(new DriverError('verify.url must be a Postgres or Redis URL', { cause: 'contract' })),
     isClosed: () => isTokenExpired,

@@ -60,9 +60,9 @@ void test('a write fills the template, and is failed only with a listed status',
 
 void test('the final read detects a reused ID, and does not mistake an error for loss', async (context) => {
   const { app, driver, post } = await start(context)
-  const writes = ['lost', 'kept'].map((key) => ({ key, id }))
-  for (const { key } of writes) await add(driver, key)
-  assert.deepEqual((await post('/final-read', { writes })).json(), { present: ['kept'] })
+  const writes = ['kept', 'lost'].map((key) => ({ key, id }))
+  for (const { key } of writes.toReversed()) await add(driver, key)
+  assert.deepEqual((await post('/final-read', { writes })).json(), { present: ['kept'], altered: [] })
   app.status = 500
   assert.equal((await post('/final-read', { writes })).statusCode, 503)
 })
@@ -76,7 +76,7 @@ void test('a steered request keeps its Host header and reports its region, and f
   })
   const steered = steer(driver, proxyLocator(`http://127.0.0.1:${await listen(context, proxy)}`, context.signal))
   assert.partialDeepStrictEqual(await add(steered, 'key'), { outcome: 'failed', status: 503, region: 'b' })
-  assert.deepEqual((await post('/final-read', { writes: [{ key: 'key', id }] })).json(), { present: [] })
+  assert.deepEqual((await post('/final-read', { writes: [{ key: 'key', id }] })).json(), { present: [], altered: [] })
   assert.deepEqual(hosts, [new URL(url).host])
 })
 

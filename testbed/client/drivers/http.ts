@@ -3,8 +3,9 @@ import type { DriverSettings } from '#protocol/driver.ts'
 import { createConnectionPool } from '#runtime/attempt.ts'
 import { parseJson } from '#runtime/parse-json.ts'
 import { type Attempt, connectTimeoutMs, invokeWith } from './attempt.ts'
-import { type ConfiguredDriver, DriverError, readEach, readResult, type Result } from './driver.ts'
+import { type ConfiguredDriver, DriverError, readResult, type Result } from './driver.ts'
 import type { Connection, ServerStatus } from './endpoint.ts'
+import { readEach } from './read-each.ts'
 
 type Settings = Extract<DriverSettings, { kind: 'http' }>
 type Variables = Readonly<Record<string, string | number | null>>
@@ -65,7 +66,8 @@ export function createHttpDriver({ write, read }: Settings, database?: Configure
   })
   return {
     invoke,
-    finalRead: (writes, timeoutMs) => database?.finalRead(writes, timeoutMs) ?? readEach({ invoke }, writes, timeoutMs),
+    finalRead: database?.finalRead.bind(database) ?? readEach(invoke),
+    list: async (prefix, timeoutMs) => database?.list?.(prefix, timeoutMs) ?? [],
     close() {
       void pool.destroy()
       database?.close()

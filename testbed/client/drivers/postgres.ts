@@ -3,7 +3,7 @@ import { Client, DatabaseError } from 'pg'
 import type { DatabaseHost, DatabaseUrl } from '#protocol/database-url.ts'
 import type { Attempt } from './attempt.ts'
 import type { DatabaseConnection } from './database.ts'
-import { DriverError } from './driver.ts'
+import { DriverError, type Row } from './driver.ts'
 import type { Item, Items } from './items.ts'
 
 /** The receiver's status is null for a user without pg_read_all_stats. */
@@ -79,10 +79,13 @@ export function connectPostgres(url: DatabaseUrl, address: DatabaseHost): Databa
       await open(true).catch((second: unknown) => rethrow(second instanceof DriverError ? second : error))
     }
   }
-  const run = async (attempt: Attempt, text: string, values: unknown[] = []): Promise<unknown[][]> =>
-    (await attempt.send(() => client.query({ text, values, rowMode: 'array' })).catch(rethrow)).rows
-  const firstColumn = async (...statement: Parameters<typeof run>): Promise<string[]> =>
-    (await run(...statement)).map(([first]) => String(first))
+  const execute = (attempt: Attempt, text: string, values: unknown[] = []) =>
+    attempt.send(() => client.query<unknown[]>({ text, values, rowMode: 'array' })).catch(rethrow)
+  const run = async (...statement: Parameters<typeof execute>) => (await execute(...statement)).rows
+  async function select(...statement: Parameters<typeof execute>): Promise<Row[]> {
+    const { rows, fields } = await execute(...statement)
+    return rows.map(([key, value]) => (fields[1]?.name === 'value' ? [String(key), String(value)] : [String(key)]))
+  }
 
   return {
     open: () => open(sslmode === 'require'),
@@ -96,9 +99,11 @@ export function connectPostgres(url: DatabaseUrl, address: DatabaseHost): Databa
       const [[node] = []] = await run(attempt, insert, [key, value])
       return { outcome: 'ok', node: node as string | null }
     },
-    find: (keys, attempt) => firstColumn(attempt, 'SELECT key FROM firedrill_set WHERE key = ANY($1)', [keys]),
+    find: (keys, attempt) => select(attempt, 'SELECT key, value FROM firedrill_set WHERE key = ANY($1)', [keys]),
+    list: async (prefix, attempt) =>
+      (await select(attempt, 'SELECT key FROM firedrill_set WHERE strpos(key, $1) = 1', [prefix])).map(([key]) => key),
     items: (key) => itemsOf(run, key),
-    query: (text, attempt) => firstColumn(attempt, text),
+    query: (text, attempt) => select(attempt, text),
     isClosed: () => isClosed,
     close,
   }

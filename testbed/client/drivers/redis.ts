@@ -3,7 +3,7 @@ import { Redis } from 'ioredis'
 import type { DatabaseHost, DatabaseUrl } from '#protocol/database-url.ts'
 import type { Attempt } from './attempt.ts'
 import type { DatabaseConnection } from './database.ts'
-import { DriverError } from './driver.ts'
+import { DriverError, type Row } from './driver.ts'
 import type { Items } from './items.ts'
 
 interface RedisConnection extends DatabaseConnection {
@@ -85,11 +85,17 @@ export function connectRedis(url: DatabaseUrl, address: DatabaseHost): RedisConn
       return { outcome: 'ok', node }
     },
     async find(keys, attempt) {
-      const values = await call<unknown[]>(attempt, 'MGET', ...keys.map((key) => `firedrill:${key}`))
-      return keys.filter((_, index) => values[index] !== null)
+      const values = await call<(string | null)[]>(attempt, 'MGET', ...keys.map((key) => `firedrill:${key}`))
+      return keys.flatMap((key, index): Row[] => (values[index] === null ? [] : [[key, values[index]!]]))
+    },
+    async list(prefix, attempt) {
+      const options = ['MATCH', `firedrill:${prefix}*`, 'COUNT', '100000']
+      const pages: [cursor: string, keys: string[]][] = []
+      while (pages.at(-1)?.[0] !== '0') pages.push(await call(attempt, 'SCAN', pages.at(-1)?.[0] ?? '0', ...options))
+      return pages.flatMap(([, keys]) => keys.map((key) => key.slice('firedrill:'.length)))
     },
     items: (key) => itemsOf(redis, `firedrill:${key}`, node),
-    query: (text, attempt) => call(attempt, ...text.trim().split(/\s+/)),
+    query: async (text, attempt) => (await call<string[]>(attempt, ...text.trim().split(/\s+/))).map((key) => [key]),
     isClosed: () => redis.status !== 'ready',
     close: () => redis.disconnect(),
   }
