@@ -2,12 +2,27 @@
 import { z } from 'zod'
 import { workloadNames } from './workload.ts'
 
+/** The values that a response's body must have, by JSON Pointer (RFC 6901). Null also matches a missing value or `[]`. */
+export const bodyCondition = z
+  .record(z.string(), z.json())
+  .refine((values) => Object.keys(values).length > 0, 'expected at least one JSON Pointer')
+  .refine((values) => Object.keys(values).every((key) => /^(\/|$)/.test(key)), 'expected JSON Pointers such as /status')
+/** A response matches if it has one of the statuses, or meets one of the conditions. */
+export const responsePatterns = z.array(
+  z.union([z.int().min(100).max(599), bodyCondition], {
+    error: 'expected a status, or a condition such as { /code: BUSY }',
+  }),
+)
+export type ResponsePattern = z.infer<typeof responsePatterns>[number]
+
 /** The URL, the headers and the strings of `json` may use `{key}`, and `{value}` in a write or `{id}` in a read. */
 const httpTemplate = z.object({
   method: z.enum(['GET', 'POST', 'PUT', 'PATCH']),
   url: z.string(),
   headers: z.record(z.string(), z.string()),
   json: z.json().optional(),
+  /** A 2xx response is successful if it meets this condition. By default, its body must not report an error. */
+  ok: bodyCondition.optional(),
 })
 
 export const driverSettings = z.discriminatedUnion('kind', [
@@ -15,10 +30,14 @@ export const driverSettings = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('url'), url: z.string() }),
   z.object({
     kind: z.literal('http'),
-    /** `id` is a JSON Pointer (RFC 6901) into the response. `failed` lists statuses that guarantee no effect. */
-    write: httpTemplate.extend({ id: z.string().optional(), failed: z.array(z.number()) }),
-    /** The key is present if a successful response contains it. `absent` lists statuses for a missing key. */
-    read: httpTemplate.extend({ absent: z.array(z.number()) }),
+    /** `id` is a JSON Pointer (RFC 6901) into the response. `failed` lists responses that guarantee no effect. */
+    write: httpTemplate.extend({ id: z.string().optional(), failed: responsePatterns }),
+    /** The key is present if a successful response meets `found`, or by default contains it. `value` is a JSON Pointer. */
+    read: httpTemplate.extend({
+      absent: responsePatterns,
+      found: bodyCondition.optional(),
+      value: z.string().optional(),
+    }),
     /** Final reads bypass the app and its caches. `query` returns the stored keys in its first column. */
     verify: z.object({ url: z.string(), query: z.string() }).optional(),
   }),
@@ -75,6 +94,8 @@ export type VerifyRequest = z.infer<typeof verifyRequest>
  */
 export const verifyReply = z.object({
   problem: z.object({ cause: z.enum(['unavailable', 'credentials', 'contract']), message: z.string() }).nullable(),
+  /** The key of the latest successful test, which the other clients must be able to read. */
+  written: writtenKey.optional(),
 })
 export type VerifyProblem = NonNullable<z.infer<typeof verifyReply>['problem']>
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { FinalStateContext } from '#harness/stack.ts'
+import type { FinalStateContext, Member } from '#harness/stack.ts'
 import { readFinalKeys } from './final-keys.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 
@@ -33,4 +33,54 @@ test('regions that keep different data fail a check, and only their common keys 
 test('an unreadable region is not mistaken for an empty one', async () => {
   assert.deepEqual(await read(-1, ['xy', 'xy'], [null, null]), ['xy', 'unknown', 'unknown'])
   assert.deepEqual(await read(-1, ['xy', 'x'], [null, null]), [null, 'unknown'])
+})
+
+/** `old` in east and the promoted `new` in west are both primary. `stored` has the rows by member or by region. */
+async function readTwoPrimaries(stored: Record<string, string>) {
+  const control = async (host: string, { body }: { body: { member?: string } }) => {
+    const rows = stored[body.member ?? host.replace('client.', '')]!.split('')
+    return { present: rows.filter((key) => key !== '?'), listed: rows }
+  }
+  const world = { topology: { regions: ['east', 'west'] }, gateway: { control }, sleep: () => Promise.resolve() }
+  const members = Object.entries({ old: 'east', new: 'west' }).map(
+    ([service, site]) => ({ service, site, role: 'primary' }) as Member,
+  )
+  const progress: FinalStateContext['progress'] = { step: (_title, work) => work(() => {}) }
+  const operations = ['a', 'b', 'c', 'z'].map((key, index) => ({
+    kind: 'write',
+    key,
+    outcome: 'ok',
+    sentNs: `${index}`,
+  }))
+  const events = [{ kind: 'promoted', atNs: '2', detail: { region: 'west', service: 'new' } }]
+  const context = { progress, signal: AbortSignal.any([]), operations, events } as unknown as FinalStateContext
+  return (await readFinalKeys(world as unknown as RunningWorld, { service: 'client', members }, context, -1)).finalReads
+}
+
+for (const [title, stored, names] of [
+  ['the driver refuses to read', { old: 'abc', new: 'az' }, ['old', 'new']],
+  ['a proxy shows only the old one', { old: 'abc', new: 'az', east: 'abc', west: 'abc' }, ['old', 'new']],
+  ['only the apps can be read', { east: 'abc', west: 'az' }, ['east', 'west']],
+] as const)
+  test(`the promoted one of two primaries is the source of truth if ${title}`, async () => {
+    const { primary, sides } = await readTwoPrimaries(stored)
+    assert.deepEqual(primary?.keys, new Set('az'))
+    assert.deepEqual(
+      [...sides!],
+      [
+        [names[0], new Set('abc')],
+        [names[1], new Set('az')],
+      ],
+    )
+  })
+
+test('apps that all read the old primary do not prove that the new one lost its writes', async () => {
+  const { primary, sides } = await readTwoPrimaries({ east: 'abc', west: 'abc' })
+  assert.deepEqual([primary, Object.fromEntries(sides!)], [null, { old: null, new: null }])
+  assert.deepEqual((await readTwoPrimaries({ east: 'az', west: 'az' })).primary?.keys, new Set('az'))
+})
+
+test('repeated rows and rows that nobody sent are recorded', async () => {
+  const { badRows } = await readTwoPrimaries({ old: 'aaa', new: 'az?' })
+  assert.deepEqual(badRows, { duplicated: ['a'], altered: [], unexpected: ['?'] })
 })

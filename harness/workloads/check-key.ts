@@ -1,6 +1,6 @@
 // Checks the history of one key, for any data type. The session guarantees are from Terry et al., "Session Guarantees
 // for Weakly Consistent Replicated Data", 1994.
-import { type AckedWrite, isAcked } from '#harness/measure/history/operations.ts'
+import { isAcked } from '#harness/measure/history/operations.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
 import { precedes } from './model.ts'
 import type { Answer, Fate, Finding, KeyHistory, Model, Read, Write } from './model.ts'
@@ -16,7 +16,8 @@ export interface Sample {
 interface KeyResult {
   readonly findings: readonly Finding[]
   readonly staleAgesMs: readonly number[]
-  readonly fates: readonly { readonly write: AckedWrite; readonly fate: Fate }[]
+  /** For the acknowledged writes, and for lost writes with an unknown outcome that a client had read. */
+  readonly fates: readonly { readonly write: Write; readonly fate: Fate }[]
   /** Here `lacked` has only acknowledged writes that a final read reflects, because the others never arrive. */
   readonly samples: readonly Sample[]
 }
@@ -56,11 +57,20 @@ export function checkKey(history: KeyHistory, model: Model, unreadable: string |
     const fate = finals.length > 0 ? model.fate(write, inFinals(write)) : null
     return typeof fate === 'string' ? fate : { doubt: unreadable }
   }
+  const vanished = writes.flatMap((write) => {
+    // An absent element does not prove that a remove took effect.
+    if (write.outcome !== 'unknown' || write.type === 'remove') return []
+    const witness = samples.find(({ reflected }) => reflected.includes(write))?.read
+    const fate = witness && fateOf(write)
+    if (witness === undefined || typeof fate !== 'object' || 'doubt' in fate) return []
+    const summary = `The ${describeWrite(write)} had an unknown outcome and was read, but no final value includes it.`
+    return { write, fate: { ...fate, summary, steps: [witness, ...fate.steps] } }
+  })
   const isLasting = (write: Write): boolean => isAcked(write) && inFinals(write) === 'yes'
   return {
     findings,
     staleAgesMs,
-    fates: writes.filter(isAcked).map((write) => ({ write, fate: fateOf(write) })),
+    fates: [...writes.filter(isAcked).map((write) => ({ write, fate: fateOf(write) })), ...vanished],
     samples: samples.map((each) => ({ ...each, lacked: each.lacked.filter(isLasting) })),
   }
 }

@@ -46,6 +46,7 @@ function check(
 const [causal, earlier, concurrent] = ['causal-order-violated', 'earlier-write-won', 'concurrent-write-won'] as const
 const cases: Record<SharedWorkloadName, [title: string, steps: Step[], finals: ReadValue[], ...AnomalyKind[]][]> = {
   register: [
+    ['an unknown put that was read and vanished', [put(1), unknown(barePut(2)), read([2])], [[1]], earlier],
     ['a chain of overwrites', [put(1), put(2, 1), put(3, 2), read([3])], [[3]]],
     ['a losing branch', [put(1), put(2, 1), remote(put(3))], [[3]], concurrent],
     ['overlapping puts', [slow(put(1)), remote(put(2))], [[1]], concurrent],
@@ -88,6 +89,7 @@ const cases: Record<SharedWorkloadName, [title: string, steps: Step[], finals: R
     ['a failed put that was replaced', [failed(barePut(1)), put(2, 1)], [[2]], 'unexpected-values'],
   ],
   counter: [
+    ['an unknown increment that was read and vanished', [unknown(add(1)), read(1)], [0], 'lost-increments'],
     ['a late unknown increment', [unknown(add(1)), add(4), read(4)], [5]],
     ['overlapping operations of a session', [slow(add(1)), slow(read(1)), read(0)], [1]],
     ['a dropped increment', [add(1), add(4), remote(read(4))], [4], 'lost-increments'],
@@ -98,6 +100,7 @@ const cases: Record<SharedWorkloadName, [title: string, steps: Step[], finals: R
     ['a decreasing total', [unknown(add(1)), read(1), read(0)], [1], 'monotonic-reads'],
   ],
   'or-set': [
+    ['an unknown insert that was read and vanished', [unknown(insert(7)), read([7])], [[]], 'missing-writes'],
     ['an unknown remove', [insert(1), unknown(remove(1)), read([1]), read([])], [[]]],
     ['a remove at a replica without the element', [insert(1), steered(remove(1)), read([1])], [[1]]],
     ['a local remove that is undone', [insert(1), remove(1)], [[1]], 'resurrected-elements'],

@@ -9,7 +9,7 @@ import {
   readKinds,
 } from '#protocol/consistency.ts'
 import type { ReadValue, SharedWorkloadName } from '#protocol/workload.ts'
-import type { AckedWrite, ClientOperation } from '#harness/measure/history/operations.ts'
+import { type ClientOperation, isAcked } from '#harness/measure/history/operations.ts'
 import { percentile } from '#harness/measure/incidents/service.ts'
 import { checkKey } from './check-key.ts'
 import { type Heal, measureConvergence } from './convergence.ts'
@@ -34,9 +34,9 @@ export interface ConsistencyResult {
   readonly consistency: Consistency
   readonly anomalies: readonly Anomaly[]
   /** Writes that are on no replica, sorted by `doneMs`; null if the final reads cannot decide. */
-  readonly lost: readonly AckedWrite[] | null
+  readonly lost: readonly ClientOperation[] | null
   /** Puts that lost against another put, sorted by `doneMs`. */
-  readonly conflicts: readonly AckedWrite[]
+  readonly conflicts: readonly ClientOperation[]
 }
 
 const models: Readonly<Record<SharedWorkloadName, (history: KeyHistory) => Model>> = {
@@ -65,7 +65,7 @@ export function checkConsistency(input: ConsistencyInput): ConsistencyResult {
   const fates = keys.flatMap((each) => each.fates).sort((left, right) => left.write.doneMs - right.write.doneMs)
   const unreadable = keys.find((each) => each.unreadable !== null)?.unreadable ?? null
 
-  const [lost, conflicts, doubts] = [[] as AckedWrite[], [] as AckedWrite[], new Set<string>()]
+  const [lost, conflicts, doubts] = [[] as ClientOperation[], [] as ClientOperation[], new Set<string>()]
   for (const { write, fate } of fates) {
     if (typeof fate === 'string') continue
     if ('doubt' in fate) doubts.add(fate.doubt)
@@ -77,7 +77,7 @@ export function checkConsistency(input: ConsistencyInput): ConsistencyResult {
     missing ?? (lossKindsOf[workload].includes(kind) ? doubt : readKinds.includes(kind) ? null : unreadable)
   const kinds = anomalyKindsOf(workload)
   const diverged = byKind.has('diverged-keys') ? 'the replicas still differed in the final reads' : null
-  const acks = fates.map(({ write }) => write)
+  const acks = fates.map(({ write }) => write).filter(isAcked)
   const consistency: Consistency = {
     counts: Object.fromEntries(
       kinds.map((kind) => [kind, { count: byKind.get(kind)?.length ?? 0, reason: reasonFor(kind) }]),

@@ -1,7 +1,13 @@
 // Determines what became of a drill's writes, by the rules of its workload. testbed/client/ generates the operations.
 import { type Anomaly, type Consistency, lossKindsOf } from '#protocol/consistency.ts'
 import { describeMissingOperations, loadSpan, type OperationAudit } from '#harness/measure/history/collection.ts'
-import { identityOf, sinceMs, toClientOperation, type AckedWrite } from '#harness/measure/history/operations.ts'
+import {
+  identityOf,
+  sinceMs,
+  toClientOperation,
+  type AckedWrite,
+  type ClientOperation,
+} from '#harness/measure/history/operations.ts'
 import { faultEnds, faultSpans } from '#harness/measure/incidents/causes.ts'
 import type { DrillRecord } from '#harness/measure/record/record.ts'
 import { describeStack } from '#harness/stack.ts'
@@ -10,6 +16,8 @@ import { checkConsistency, type ConsistencyInput } from './check.ts'
 export interface WorkloadResult {
   /** Sorted by completion time; null if the final reads cannot decide. */
   readonly lost: readonly AckedWrite[] | null
+  /** Writes with an unknown outcome that a client read, and that the final reads lack. */
+  readonly vanished?: readonly ClientOperation[]
   /** For `set`: the keys of writes that took effect although they were reported as failed, if the primary was read. */
   readonly appliedRejections?: readonly string[]
   /** For a shared workload: the reason why `lost` is null or may be incomplete. */
@@ -45,7 +53,7 @@ function healsOf(record: DrillRecord): ConsistencyInput['heals'] {
  * A rollback also discards the puts that a lost put had overwritten. On a key with a loss, only the ancestors of the
  * final value survived. Returns the other puts, or null if the ancestry has a gap.
  */
-function rolledBack({ operations, replicas }: Evidence, lost: readonly AckedWrite[]) {
+function rolledBack({ operations, replicas }: Evidence, lost: readonly ClientOperation[]) {
   const keys = new Set(lost.map(({ key }) => key))
   const puts = new Map(operations.flatMap((put) => (put.type === 'put' && keys.has(put.key) ? [[put.value, put]] : [])))
   const kept = new Set(
@@ -78,7 +86,10 @@ function checkSet(
   if (finalReads.primary === null) return { lost: null }
   const { keys, ids = keys } = finalReads.primary
   const rejected = operations.filter(({ kind, outcome }) => kind === 'write' && outcome === 'failed')
+  const found = operations.filter(({ kind, outcome, stale }) => kind === 'read' && outcome === 'ok' && !stale)
+  const gone = new Set(found.map(({ key }) => key)).difference(keys)
   return {
+    vanished: operations.filter(({ kind, outcome, key }) => kind === 'write' && outcome === 'unknown' && gone.has(key)),
     lost: acks.filter((ack) => !ids.has(identityOf(ack, finalReads))),
     appliedRejections: rejected.map(({ key }) => key).filter((key) => keys.has(key)),
   }
@@ -96,7 +107,14 @@ export function checkWorkload(
   const consistency = withLinearizability(found.consistency, record)
   const result = (writes: readonly unknown[], doubt: string | null): WorkloadResult => {
     const gone = new Set(writes)
-    return { consistency, anomalies, lost: lost && acks.filter((ack) => gone.has(ack)), lossDoubt: doubt ?? undefined }
+    const vanished = [...(lost ?? []), ...conflicts].filter((write) => write.outcome === 'unknown' && gone.has(write))
+    return {
+      consistency,
+      anomalies,
+      vanished,
+      lost: lost && acks.filter((ack) => gone.has(ack)),
+      lossDoubt: doubt ?? undefined,
+    }
   }
   const { reason } = consistency.lostUpdates
   if (lost === null) return result([], reason)

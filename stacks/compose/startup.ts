@@ -1,8 +1,9 @@
 // Starts a compose stack and waits until it is healthy and its workload works from every client.
 import type Dockerode from 'dockerode'
 import { proveWanPath } from '#chaos/proof/wan-path.ts'
-import { verifyReply, type VerifyRequest } from '#protocol/driver.ts'
+import { finalReadReply, verifyReply, type VerifyRequest, type WrittenKey } from '#protocol/driver.ts'
 import { areasOf, sitesOf } from '#protocol/layout.ts'
+import type { Area } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import { type ReadyOptions, type StartContext, uplinkOf } from '#world/deployment.ts'
@@ -112,13 +113,14 @@ const workloadHints = {
   unavailable: 'a test write failed',
 }
 
-/** Makes every client write a key and read it back. */
+/** Makes every client write a key and read it back. @param keys receives each client's key */
 export async function verifyWorkload(
   world: ComposeWorld,
   body: VerifyRequest,
+  keys?: Map<Area, WrittenKey>,
 ): Promise<readonly (HealthProblem & { readonly isPermanent: boolean })[]> {
   const problems = areasOf(world.topology).map(async (site) => {
-    const { problem } = await world.gateway
+    const reply = await world.gateway
       .control(`client.${site}`, {
         method: 'POST',
         path: '/verify',
@@ -127,6 +129,8 @@ export async function verifyWorkload(
         timeoutMs: verifyTimeoutMs,
       })
       .catch((error: unknown) => ({ problem: { cause: 'unavailable' as const, message: messageOf(error) } }))
+    const { problem } = reply
+    if ('written' in reply && reply.written) keys?.set(site, reply.written)
     if (problem === null) return []
     const target: Target = { site, service: world.topology.driver === 'command' ? 'driver' : 'client' }
     return [
@@ -140,11 +144,26 @@ export async function verifyWorkload(
   return (await Promise.all(problems)).flat()
 }
 
+/** The final read asks each client for the keys of all clients. Returns a message for each client that lacks one. */
+export async function findUnsharedKeys(world: ComposeWorld, keys: ReadonlyMap<Area, WrittenKey>): Promise<string[]> {
+  const body = { writes: [...keys.values()] }
+  const call = { method: 'POST', path: '/final-read', body, reply: finalReadReply, timeoutMs: verifyTimeoutMs } as const
+  const problems = [...keys.keys()].map(async (site) => {
+    const reply = await world.gateway.control(`client.${site}`, call).catch(messageOf)
+    if (typeof reply === 'string') return `the client in ${site} cannot read the other clients' keys (${reply})`
+    const [writer] = [...keys].find(([, { key }]) => !reply.present.includes(key)) ?? []
+    return writer === undefined ? [] : `the client in ${site} does not find a key that the client in ${writer} wrote`
+  })
+  return (await Promise.all(problems)).flat()
+}
+
+/** Returns the key that each client wrote. */
 async function waitUntilUsable(
   world: ComposeWorld,
   definition: Definition,
   { signal, note }: ReadyOptions,
-): Promise<void> {
+): Promise<ReadonlyMap<Area, WrittenKey>> {
+  const keys = new Map<Area, WrittenKey>()
   const withinMs = definition.settings['ready-within']
   let problems: readonly HealthProblem[] = []
   let failingSinceMs: number | null = null
@@ -153,7 +172,7 @@ async function waitUntilUsable(
     problems = await findHealthProblems(world)
     // Jobs and health checks may still be creating users and tables. A failed role probe may mean a wrong password.
     const workload = problems.every(({ isOfContainer }) => isOfContainer !== true)
-      ? await verifyWorkload(world, { withSetup: true })
+      ? await verifyWorkload(world, { withSetup: true }, keys)
       : []
     const permanent = workload.find(({ isPermanent }) => isPermanent)
     failingSinceMs = permanent === undefined ? null : (failingSinceMs ?? performance.now())
@@ -163,7 +182,7 @@ async function waitUntilUsable(
     return problems.map(({ message }) => message)
   }
   const unmet = await waitUntil(poll, withinMs, signal, note, pollIntervalMs)
-  if (unmet.length === 0) return
+  if (unmet.length === 0) return keys
   const message = `the stack is not ready after ${withinMs / 1000} s: ${unmet.join('; ')}. If it needs more time, raise "ready-within".`
   throw await explain(world, definition, { target: problems[0]?.target, message })
 }
@@ -177,6 +196,12 @@ export async function waitUntilReady(
   if (options.isNew) await waitUntilUsable(world, definition, options)
   await removeLinkChange(world, startupChange)
   await proveWanPath(world)
-  await waitUntilUsable(world, definition, options)
+  const keys = await waitUntilUsable(world, definition, options)
+  const lagMs = definition.settings['ready-within'] / 3
+  const [unshared] = await waitUntil(() => findUnsharedKeys(world, keys), lagMs, options.signal, options.note)
+  if (unshared !== undefined) {
+    const message = `the driver was refused: after ${Math.round(lagMs / 1000)} s, ${unshared}. A read must find any client's key in the store, without state in the driver's memory. If replication takes longer, raise "ready-within".`
+    throw new EnvironmentError(definition.file.describe({ path: ['workload'], message }))
+  }
   await waitForSteering(world, servingRegions(world.topology), options)
 }

@@ -1,5 +1,6 @@
 // The schema of a compose stack's topology file. docs/reference/compose-stacks.md describes each key.
 import { z } from 'zod'
+import { bodyCondition, responsePatterns } from '#protocol/driver.ts'
 import { hostSettings } from '#protocol/hosts.ts'
 import { lineOfText } from '#protocol/names.ts'
 import { runbookDefaultsShape } from '#protocol/runbook.ts'
@@ -13,7 +14,8 @@ const names = z.array(z.string())
 const scalar = z.union([z.string(), z.number(), z.boolean()], { error: 'expected text' }).transform(String)
 const texts = z.record(z.string(), scalar).default({})
 const argv = z.array(scalar).min(1, 'expected a program and its arguments')
-const statuses = z.array(z.number().int().min(100).max(599))
+const pointer = z.string().startsWith('/', 'expected a JSON Pointer such as /id').optional()
+const condition = bodyCondition.optional()
 
 export const httpMethods = { get: 'GET', post: 'POST', put: 'PUT', patch: 'PATCH' } as const
 const url = z.string().optional()
@@ -28,12 +30,21 @@ const httpWorkload = z.strictObject({
   write: z
     .strictObject({
       ...request,
-      id: z.string().startsWith('/', 'expected a JSON Pointer such as /id').optional(),
-      failed: statuses.default([]),
+      ok: condition,
+      id: pointer,
+      failed: responsePatterns.default([]),
     })
     .refine(...oneMethod)
     .refine((write) => JSON.stringify(write).includes('{key}'), 'expected a request that contains {key}'),
-  read: z.strictObject({ ...request, absent: statuses.default([404]) }).refine(...oneMethod),
+  read: z
+    .strictObject({
+      ...request,
+      ok: condition,
+      found: condition,
+      value: pointer,
+      absent: responsePatterns.default([404]),
+    })
+    .refine(...oneMethod),
   verify: z.strictObject({ url: z.string(), query: z.string() }).optional(),
 })
 

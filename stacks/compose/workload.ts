@@ -83,11 +83,11 @@ function driverFor(context: Context, region: Region): DriverSettings {
   const template = (name: 'write' | 'read') => {
     const key =
       (Object.keys(httpMethods) as (keyof typeof httpMethods)[]).find((each) => each in workload[name]) ?? 'get'
-    const { [key]: url = '', headers, json } = workload[name]
+    const { [key]: url = '', headers, json, ok } = workload[name]
     const path = ['workload', name, key]
     const host = URL.canParse(url) ? /^https?:\/\/(?:[^/]*@)?([^:/?]+)/.exec(url)?.[1] : undefined
     requireHost(context, host ?? reject(file, path, 'expected a URL such as http://app:8080/notes'), path)
-    return { method: httpMethods[key], url, headers, json }
+    return { method: httpMethods[key], url, headers, json, ok }
   }
   if (write.id === undefined && JSON.stringify(read).includes('{id}'))
     reject(
@@ -99,7 +99,7 @@ function driverFor(context: Context, region: Region): DriverSettings {
   return {
     kind: 'http',
     write: { ...template('write'), id: write.id, failed: write.failed },
-    read: { ...template('read'), absent: read.absent },
+    read: { ...template('read'), absent: read.absent, found: read.found, value: read.value },
     verify,
   }
 }

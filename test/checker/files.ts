@@ -107,6 +107,7 @@ const storeContents = z.object({
 /** final-reads.json */
 const finalReadsFile = z.object({
   primary: z.object({ keys: z.array(text), ids: z.array(text).optional() }).nullable(),
+  sides: z.record(text, z.array(text).nullable()).optional(),
   derived: z.record(text, z.record(text, storeContents).nullable()),
 })
 export type FinalReadsFile = z.infer<typeof finalReadsFile>

@@ -65,6 +65,16 @@ function lostIn(
   return lostWrites(store, acks, finalReads, record.runbook.topology)
 }
 
+/** Unknown writes that were read and are gone, each as an ack at the time when it was sent. */
+function vanishedWrites(operations: readonly Op[], files: DrillFiles): readonly Ack[] {
+  if (hasEpochs(files.record)) return []
+  const seen = new Set(operations.flatMap((op) => (!op.isWrite && op.outcome === 'ok' && !op.isStale ? op.key : [])))
+  const candidates = operations
+    .filter((op) => op.isWrite && op.outcome === 'unknown' && (files.shared !== undefined || seen.has(op.key)))
+    .map((op): Ack => ({ ...op, outcome: 'ok', sent: op.sent ?? op.intended, done: op.sent ?? op.intended }))
+  return lostIn(storesOf(files.record.runbook.topology)[0], candidates, files) ?? []
+}
+
 function attribute(
   { record }: DrillFiles,
   lost: readonly Ack[],
@@ -89,7 +99,7 @@ export function indexDrill(files: DrillFiles): Drill {
   for (const [area, lines] of Map.groupBy(files.operations, (line) => line.area))
     if (planned[area] === undefined) areas.set(area, collectUnplanned(lines.length, load))
   const operations = [...areas.values()].flatMap((area) => area.operations)
-  const acks = operations.filter((op) => isAck(op))
+  const acks = [...operations.filter((op) => isAck(op)), ...vanishedWrites(operations, files)]
   const { topology } = record.runbook
   const lost = lostIn(storesOf(topology)[0], acks, files) ?? []
   const lostIds = new Set(lost.map((ack) => nameOf(ack, files)))
@@ -152,6 +162,9 @@ function splitBrainAcks({ files, acks, causes, lostIds }: Drill): readonly Ack[]
   const { record, timeline } = files
   if (hasEpochs(record)) return splitBrain(acks)
   if (record.runbook.topology.roleProbe === 'none' || record.runbook.topology.stack === 'multi-writer') return []
+  const sides = Object.values(files.finalReads.sides ?? {}).flatMap((keys) => (keys === null ? [] : new Set(keys)))
+  const diverged = acks.filter(({ key }) => new Set(sides.map((keys) => keys.has(key))).size === 2)
+  if (diverged.length > 0) return diverged
   const lost = acks.filter((ack) => lostIds.has(nameOf(ack, files)))
   const promotions = timeline
     .filter(({ kind }) => kind === 'promoted')

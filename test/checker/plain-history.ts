@@ -87,6 +87,16 @@ function asObserved(
   })
 }
 
+/** Takes the ack from each lost write that a read found. It is still lost. */
+function withVanishedWrites(
+  operations: readonly GeneratedOperation[],
+  surviving: ReadonlySet<string>,
+): readonly GeneratedOperation[] {
+  const found = operations.filter((each) => each.outcome === 'ok' && each.status !== 404 && !isGeneratedAck(each))
+  const gone = new Set(found.map(({ key }) => key)).difference(surviving)
+  return operations.map((each) => (isGeneratedAck(each) && gone.has(each.key) ? { ...each, outcome: 'unknown' } : each))
+}
+
 export function generatePlainHistory(seed: number): PlainHistory {
   const plan = generatePlainPlan(seed)
   const random = new SeededRandom(seed, 31)
@@ -97,11 +107,15 @@ export function generatePlainHistory(seed: number): PlainHistory {
   )
   const lost = new Set(pickLost(plan, generated, random))
   const surviving = new Set(generated.filter((each) => isGeneratedAck(each) && !lost.has(each)).map(({ key }) => key))
-  const observed = asObserved(plan, generated, lost, random)
+  const reported = asObserved(plan, generated, lost, random)
+  const observed = !plan.isOrderly && seed % 3 === 0 ? withVanishedWrites(reported, surviving) : reported
   const staleReads = observed.filter(({ status, key }) => status === 404 && surviving.has(key)).length
   const { draft, planted } = plantAnomalies(draftOf(plan, observed, random), kinds, random)
   const record = recordOf(plan, draft, observed, origin)
   const primary = random.chance(0.08) ? null : { keys: surviving.union(draft.refusedKeys) }
+  const hasSides = primary !== null && !plan.isOrderly && plan.cuts.length > 0 && seed % 2 === 0
+  const old = new Set([...lost, ...generated.slice(0, 200)].map(({ key }) => key))
+  const sides = hasSides ? new Map(Object.entries({ old, promoted: primary.keys })) : undefined
   return {
     record: {
       ...record,
@@ -109,7 +123,7 @@ export function generatePlainHistory(seed: number): PlainHistory {
       epochBefore: null,
       events: random.chance(0.8) ? promotionsOf(plan, origin) : [],
       agreement: [],
-      finalReads: { primary, derived: {} },
+      finalReads: { primary, sides, derived: {} },
     },
     plan,
     // The expected result of a stall assumes that no area is isolated.

@@ -1,6 +1,6 @@
 // Connects a load client to the driver in its settings, and serves the routes of protocol/driver.ts.
 import type { FastifyInstance } from 'fastify'
-import { type ClientSettings, finalReadRequest, verifyRequest } from '#protocol/driver.ts'
+import { type ClientSettings, finalReadRequest, verifyRequest, type WrittenKey } from '#protocol/driver.ts'
 import { type Area, ports } from '#protocol/sites.ts'
 import { addEventsRoute, EventLog } from '#runtime/event-log.ts'
 import type { Log } from '#runtime/log.ts'
@@ -36,7 +36,8 @@ export async function configuredClient(
   const driver = await createDriver(settings.driver, clients)
   const events = new EventLog('client', area, undefined, log)
   const roles = await createRoleMonitor(settings.members, redact)
-  const verify = createVerifier(driver)
+  let testKey: WrittenKey | undefined
+  const verify = createVerifier(driver, undefined, (key) => (testKey = key))
   const reader = await createReplicaReader(settings.replicas)
   const redacting =
     (invoke: Driver['invoke']): Driver['invoke'] =>
@@ -58,7 +59,7 @@ export async function configuredClient(
       control.get('/roles', async () => ({ members: await roles.read() }))
       control.post('/verify', async ({ body }) => {
         const problem = await verify(expectShape(verifyRequest, body))
-        return { problem: problem && { ...problem, message: redact(problem.message) } }
+        return { problem: problem && { ...problem, message: redact(problem.message) }, written: testKey }
       })
       control.post('/final-read', async (incoming, reply) => {
         const { writes, member, prefix } = expectShape(finalReadRequest, incoming.body)

@@ -1,7 +1,7 @@
 // Tests a driver before its results are trusted: a written key must be found, and an unwritten key must not.
 import { randomUUID } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
-import type { VerifyProblem, VerifyRequest } from '#protocol/driver.ts'
+import type { VerifyProblem, VerifyRequest, WrittenKey } from '#protocol/driver.ts'
 import { readTypes, type SharedWorkloadName } from '#protocol/workload.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { Attempt } from './drivers/attempt.ts'
@@ -44,6 +44,7 @@ async function verifyShared(
 export function createVerifier(
   driver: ConfiguredDriver,
   visibleWithinMs = 5000,
+  onWritten?: (written: WrittenKey) => void,
 ): (request?: VerifyRequest) => Promise<VerifyProblem | null> {
   let hasPassed = false
 
@@ -72,6 +73,7 @@ export function createVerifier(
         )
       await setTimeout(100)
     }
+    onWritten?.({ key: written, id })
     if (hasPassed) return
     if (await has(unwritten))
       throw new DriverError('the workload found a key that it never wrote; make its read report missing keys', missing)
@@ -83,6 +85,8 @@ export function createVerifier(
       )
     if (row[1] !== undefined && row[1] !== String(testValue))
       throw new DriverError('the final read returns a `value` that was not written; correct or omit it', missing)
+    // A missing permission must not surface only after a drill.
+    await driver.list?.(written, deadline.remainingMs)
     const shared = driver.declaredWorkloads?.filter((name) => name !== 'set') ?? []
     await Promise.all(shared.map((name) => verifyShared(name, invoke, visibleWithinMs)))
     hasPassed = true

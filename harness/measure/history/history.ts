@@ -49,13 +49,24 @@ function lateSpans(operations: readonly ClientOperation[]): readonly Span[] {
     .map(({ intendedMs, startedMs }) => ({ fromMs: intendedMs, toMs: startedMs ?? intendedMs }))
 }
 
+/**
+ * A client that reads a write relies on it as on an ack, so a vanished write counts as acked when it was sent, and as lost.
+ * With epochs it remains only an anomaly, because its epoch is unknown.
+ */
+function checkWrites(record: DrillRecord, account: OperationAudit, { hasEpochs }: StackDescription) {
+  const acks = ackedWrites(account.operations)
+  const result = checkWorkload(record, account, acks)
+  if (hasEpochs || result.lost === null) return { ...result, acks }
+  const added = (result.vanished ?? []).map((write): AckedWrite => ({ ...write, outcome: 'ok', doneMs: write.sentMs }))
+  return { ...result, acks: ackedWrites([...acks, ...added]), lost: ackedWrites([...result.lost, ...added]) }
+}
+
 export function buildHistory(record: DrillRecord): History {
   const { runbook, finalReads } = record
   const { analysis } = stackOf(runbook.topology)
   const account = auditOperations(record)
-  const acks = ackedWrites(account.operations)
-  const result = checkWorkload(record, account, acks)
   const stack = describeStack(runbook.topology)
+  const { acks, ...result } = checkWrites(record, account, stack)
   const lostIds = new Set(result.lost?.map((each) => identityOf(each, finalReads)))
   const stalled = stalledSpans(record.stalls, record.originNs)
   return {

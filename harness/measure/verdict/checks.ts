@@ -65,6 +65,17 @@ function sinceLoadMs({ load, originNs }: DrillRecord, ns: string | bigint): numb
   return sinceMs(load?.fromNs ?? originNs, ns)
 }
 
+/** Appears only if an area's last HTTP response rejected the credentials, which looks like an outage that never ends. */
+export function checkCredentials(record: DrillRecord): readonly Check[] {
+  const answered = record.operations.filter(({ status }) => status !== null)
+  const [first] = [...Map.groupBy(answered, ({ area }) => area).values()].flatMap(
+    (own) => own[own.findLastIndex(({ status, stale }) => stale || (status !== 401 && status !== 403)) + 1] ?? [],
+  )
+  if (first === undefined) return []
+  const reason = `the credentials were rejected (status ${first.status}) from ${formatMs(sinceLoadMs(record, first.doneNs))} into the load until its end; if a token has expired, use one that outlasts the drill`
+  return [{ name: 'credentials accepted', kind: 'validity', status: 'unknown', reason }]
+}
+
 function endedEarly(fault: FaultRecord, record: DrillRecord): string | null {
   const { id, endedNs, endedBy, healBeganNs } = fault
   if (endedNs === null || (healBeganNs !== null && BigInt(healBeganNs) <= BigInt(endedNs))) return null

@@ -27,9 +27,28 @@ export function formatLinearizability(result: Linearizability | undefined): stri
   return `${result?.isLinearizable ?? 'unknown'} (${result?.reason ?? 'the check did not run'})`
 }
 
-export function workloadChecks({ consistency, record, missing, appliedRejections }: History): readonly Check[] {
+/** A check appears only if it finds rows, because not every driver can count rows, read values or list keys. */
+function checkRows({ record, missing }: History): readonly Check[] {
+  const { duplicated = [], altered = [], unexpected = [] } = record.finalReads.badRows ?? {}
+  const check = (name: string, keys: readonly string[], text: string, doubt: string | null = null): Check[] => {
+    const reason = `${keys.length} keys ${text}, such as ${keys[0]}${doubt === null ? '' : `, but ${doubt}`}`
+    return keys.length === 0 ? [] : [{ name, kind: 'safety', status: doubt === null ? 'fail' : 'unknown', reason }]
+  }
+  return [
+    ...check('no duplicate rows', duplicated, 'were written once and have several rows'),
+    ...check('no wrong values', altered, 'have a value that was not written'),
+    ...check('no unexpected rows', unexpected, 'exist that no client sent', missing ?? record.interruption),
+  ]
+}
+
+export function workloadChecks(history: History): readonly Check[] {
+  const { consistency, record, missing, appliedRejections } = history
   const applied = countOrLowerBound(missing, appliedRejections?.length ?? null)
-  if (!consistency) return [checkZeroCount('no rejected write applied', applied, 'rejected writes that were applied')]
+  if (!consistency)
+    return [
+      checkZeroCount('no rejected write applied', applied, 'rejected writes that were applied'),
+      ...checkRows(history),
+    ]
   return corruptions.flatMap((kind) => {
     const tally = consistency.counts[kind]
     if (tally === undefined || record.runbook.objectives.anomalies?.[kind] !== undefined) return []

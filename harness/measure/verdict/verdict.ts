@@ -7,6 +7,7 @@ import { noisyAreas } from '../incidents/breakdowns.ts'
 import { acksBySide } from '../metrics/split-brain.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
 import {
+  checkCredentials,
   checkFaultsStayedActive,
   checkLoadAsPlanned,
   checkNoDuplicateOperations,
@@ -64,6 +65,7 @@ function checksOf(metrics: DrillMetrics, results: StackResults): Check[] {
       status: account.operations.length > 0 ? 'pass' : 'unknown',
       reason: `${account.operations.length} operations, ${acks.length} acked writes`,
     },
+    ...checkCredentials(record),
     checkLoadAsPlanned(account),
     checkNoDuplicateOperations(account),
     ...checkNoSplitBrain(metrics),

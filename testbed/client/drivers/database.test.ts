@@ -2,8 +2,12 @@
 import assert from 'node:assert/strict'
 import { createServer } from 'node:net'
 import { describe, it, type TestContext } from 'node:test'
+import fastify from 'fastify'
+import { createLog } from '#runtime/log.ts'
+import { na } from '#test/fixtures/layouts.ts'
 import { onLines } from '#runtime/lines.ts'
 import { add, listen, until } from '#test/fixtures/drivers.ts'
+import { configuredClient } from '../client-setup.ts'
 import { createRoleMonitor } from '../roles.ts'
 import { createVerifier } from '../verify.ts'
 import { connectTimeoutMs } from './attempt.ts'
@@ -30,6 +34,7 @@ async function fakeRedis(context: TestContext, role = 'master') {
   function execute([name, ...rest]: string[]): unknown {
     if (name === 'SET') return state.keys.add(rest[0]!) && 'OK'
     if (name === 'MGET') return rest.map((key) => (state.keys.has(key) ? '7' : null))
+    if (name === 'SCAN') return rest[0] === '0' ? ['1', []] : ['0', [...state.keys]]
     if (name === 'INFO') return `role:${state.role}`
     if (rest[0] !== 'MASTER') return ['127.0.0.1', state.primary]
     return ['config-epoch', state.epoch, 'num-other-sentinels', state.peers, 'num-slaves', 1, 'quorum', 2]
@@ -115,6 +120,28 @@ void describe('a database driver', { concurrency: true }, () => {
     await until(async () => (await add(driver, 'key', 100)).sentNs === null && server.hung >= 2)
     assert.partialDeepStrictEqual(await add(driver, 'key', 300), { outcome: 'failed', sentNs: null })
     assert.equal(server.hung, 2)
+  })
+
+  void it('reads the keys and values of a writable member directly', async (context) => {
+    const [proxy, member] = [await fakeRedis(context), await fakeRedis(context)]
+    for (const key of ['k1', 'k2', 'k3']) member.keys.add(`firedrill:${key}`)
+    const driver = { kind: 'url', url: `redis://${proxy.address}` } as const
+    const replicas = [{ service: 'db', url: `redis://${member.address}` }]
+    const client = await configuredClient(
+      { driver, replicas, members: [], secrets: [] },
+      na,
+      3,
+      createLog('client', 'silent'),
+    )
+    const control = fastify()
+    client.addRoutes?.(control)
+    context.after(() => control.close())
+    const writes = Object.entries({ k1: 7, k2: 8 }).map(([key, value]) => ({ key, value, id: null }))
+    const read = () =>
+      control.inject({ method: 'POST', url: '/final-read', body: { writes, member: 'db', prefix: 'k' } })
+    assert.deepEqual((await read()).json(), { present: ['k1', 'k2'], altered: ['k2'], listed: ['k1', 'k2', 'k3'] })
+    member.role = 'slave'
+    assert.equal((await read()).statusCode, 503)
   })
 
   void it('refuses the final read while two primaries disagree', async (context) => {

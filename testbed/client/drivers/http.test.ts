@@ -49,7 +49,7 @@ async function start(context: TestContext, pointer = '/note/id') {
 
 void test('a write fills the template, and is failed only with a listed status', async (context) => {
   const { app, driver, post } = await start(context)
-  assert.deepEqual((await post('/verify', { withSetup: true })).json(), { problem: null })
+  assert.partialDeepStrictEqual((await post('/verify', { withSetup: true })).json(), { problem: null, written: { id } })
   assert.partialDeepStrictEqual(await add(driver, 'key'), { outcome: 'ok', id })
   assert.equal(app.note, '{"text":"key=7"}')
   for (const [status, outcome] of Object.entries({ 0: 'unknown', 409: 'unknown', 500: 'unknown', 503: 'failed' })) {

@@ -1,0 +1,61 @@
+// Planted faults in the final reads of a drill that otherwise passes.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { Journal } from '#protocol/journal.ts'
+import type { Operation } from '#protocol/operation.ts'
+import { europe, plainRecord } from '#test/fixtures/plain-histories.ts'
+import { measure } from './measure.ts'
+import type { FinalReads } from './record/record.ts'
+
+const record = plainRecord((ms) => (ms < 10_000 ? 'db1' : ms < 16_000 ? 'timeout' : 'db2'))
+const keys = [...record.finalReads.primary!.keys]
+const withReads = (reads: Partial<FinalReads>) => measure({ ...record, finalReads: { ...record.finalReads, ...reads } })
+const failed = ({ checks }: Journal) => checks.filter(({ status }) => status === 'fail')
+
+test('diverged primaries fail with a count for each side, and keep the RTO and the RPO', () => {
+  const [db1, db2] = [new Set(keys.slice(0, -30)), new Set(keys.toSpliced(98, 2))]
+  const journal = withReads({ primary: { keys: db2 }, sides: new Map(Object.entries({ db1, db2 })) })
+  assert.match(failed(journal)[0]!.reason, /: 2 acked writes only on db1, 30 acked writes only on db2$/)
+  assert.deepEqual([journal.splitBrain.count, journal.rpo['database']?.lostCount], [32, 2])
+  assert.equal(journal.rto.restoredMs, measure(record).rto.restoredMs)
+})
+
+test('primaries that could not be read separately make the split brain unknown', () => {
+  const { unknown } = withReads({ sides: new Map(Object.entries({ db1: null, db2: null })) })
+  assert.match(unknown['splitBrain.count']!, /db1 and db2 were all primary/)
+})
+
+test('duplicate rows, wrong values and unexpected rows each fail a check', () => {
+  const journal = withReads({ badRows: { duplicated: ['a'], altered: ['b'], unexpected: ['c'] } })
+  assert.deepEqual(
+    failed(journal).map(({ name }) => name),
+    ['no duplicate rows', 'no wrong values', 'no unexpected rows'],
+  )
+})
+
+test('an absent write that timed out is lost only if a read had found it, and is never a stale read', () => {
+  const { key } = record.operations.find(({ outcome }) => outcome === 'unknown')!
+  const index = record.operations.findLastIndex(({ area }) => area === europe)
+  const afterRead = (result: Partial<Operation>) => {
+    const operations = record.operations.with(index, { ...record.operations[index]!, kind: 'read', key, ...result })
+    const { rpo, staleReads } = measure({ ...record, operations })
+    return [rpo['database']?.lostCount, staleReads]
+  }
+  assert.deepEqual(afterRead({}), [1, 0])
+  assert.deepEqual(afterRead({ stale: true }), [0, 0])
+})
+
+test('rejected credentials are reported only if they stay rejected', () => {
+  const reasonIf = (isRejected: (seq: number) => boolean) => {
+    const operations = record.operations.map((line) => ({ ...line, status: isRejected(line.seq) ? 401 : 200 }))
+    return measure({ ...record, operations }).checks.find(({ name }) => name === 'credentials accepted')?.reason
+  }
+  assert.match(
+    reasonIf((seq) => seq >= 200)!,
+    /credentials were rejected \(status 401\) from 20\./,
+  )
+  assert.equal(
+    reasonIf((seq) => seq === 200),
+    undefined,
+  )
+})
