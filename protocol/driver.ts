@@ -112,6 +112,6 @@ export const finalReadReply = z.object({
   present: z.array(z.string()),
   /** The keys whose stored value differs from the written one, if the driver reads values. */
   altered: z.array(z.string()).optional(),
-  /** All stored keys that start with `prefix`, if the driver can list keys. */
+  /** The keys that start with `prefix`. A `verify.query` also finds those that were not requested. */
   listed: z.array(z.string()).optional(),
 })

@@ -66,12 +66,12 @@ export async function configuredClient(
         let direct: ConfiguredDriver | undefined
         try {
           if (member !== undefined) direct = await createMemberDriver(settings, member)
-          const source = direct ?? driver
-          const rows = writes.length === 0 ? [] : await source.finalRead(writes, finalReadTimeoutMs)
+          const rows = writes.length === 0 ? [] : await (direct ?? driver).finalRead(writes, finalReadTimeoutMs)
           const written = new Map(writes.map(({ key, value }) => [key, value?.toString()]))
           const altered = rows.filter(([key, value]) => value !== undefined && value !== (written.get(key) ?? value))
-          const listed = prefix === undefined ? undefined : await source.list?.(prefix, finalReadTimeoutMs)
-          return { present: rows.map(([key]) => key), altered: altered.map(([key]) => key), listed }
+          const keys = rows.map(([key]) => key)
+          const listed = prefix === undefined ? undefined : keys.filter((key) => key.startsWith(prefix))
+          return { present: keys.filter((key) => written.has(key)), altered: altered.map(([key]) => key), listed }
         } catch (error) {
           return reply.code(503).send({ error: 'unavailable', reason: redact(messageOf(error)) })
         } finally {

@@ -77,7 +77,7 @@ export function createVerifier(
     if (hasPassed) return
     if (await has(unwritten))
       throw new DriverError('the workload found a key that it never wrote; make its read report missing keys', missing)
-    const [row] = await driver.finalRead([{ key: written, id }], deadline.remainingMs)
+    const row = (await driver.finalRead([{ key: written, id }], deadline.remainingMs)).find(([key]) => key === written)
     if (row === undefined)
       throw new DriverError(
         'the final read cannot find a written key; check that verify.query returns the keys',
@@ -85,8 +85,6 @@ export function createVerifier(
       )
     if (row[1] !== undefined && row[1] !== String(testValue))
       throw new DriverError('the final read returns a `value` that was not written; correct or omit it', missing)
-    // A missing permission must not surface only after a drill.
-    await driver.list?.(written, deadline.remainingMs)
     const shared = driver.declaredWorkloads?.filter((name) => name !== 'set') ?? []
     await Promise.all(shared.map((name) => verifyShared(name, invoke, visibleWithinMs)))
     hasPassed = true

@@ -73,8 +73,8 @@ function splitBrainOf(
   reasons: Reasons,
 ): Journal['splitBrain'] {
   if (split.length === 0 && !history.stack.hasEpochs) {
-    const primaries = [...(history.record.finalReads.sides?.keys() ?? [])].join(' and ')
-    if (primaries !== '') reasons.unknown[`${path}.count`] = `${primaries} were all primary at the end`
+    const unread = [...(history.record.finalReads.sides ?? [])].flatMap(([name, keys]) => (keys ? [] : name))
+    if (unread.length > 0) reasons.unknown[`${path}.count`] = `${unread.join(' and ')} were all primary at the end`
     return { count: null, ms: null }
   }
   const count = reasons.count(`${path}.count`, countAmongAcks(history, split.length))

@@ -41,15 +41,8 @@ const noResults: StackResults = {
 function checkNoSplitBrain({ context, split }: DrillMetrics): readonly Check[] {
   if (split === null) return []
   const sides = acksBySide(context).map(([name, own]) => `${own.length} acked writes only on ${name}`)
-  if (sides.length > 0)
-    return [
-      {
-        name: 'no split brain',
-        kind: 'safety',
-        status: 'fail',
-        reason: `the primaries have diverged: ${sides.join(', ')}`,
-      },
-    ]
+  const reason = `the primaries have diverged: ${sides.join(', ')}`
+  if (sides.length > 0) return [{ name: 'no split brain', kind: 'safety', status: 'fail', reason }]
   const where = context.stack.hasEpochs ? 'in a superseded epoch' : 'by a superseded primary'
   return [checkZeroCount('no split brain', countAmongAcks(context, split.length), `writes acked ${where}`)]
 }

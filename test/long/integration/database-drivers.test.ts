@@ -93,12 +93,11 @@ for (const scheme of ['postgres', 'redis', 'etcd'] as const)
       assert.deepEqual(await read(driver, 'balances', 'b'), [first, -first, 0, 0])
     })
 
-    test('the final read returns values, and lists the keys with a prefix', async (context) => {
+    test('the final read returns values', async (context) => {
       const driver = await connect(context, one.url)
       for (const key of ['d-1', 'd2']) await succeed(driver, { kind: 'write', type: 'add', key, value: 5, seq: 0 })
       const writes = ['d-0', 'd-1'].map((key) => ({ key, id: null }))
       assert.deepEqual(await driver.finalRead(writes, timeoutMs), [['d-1', '5']])
-      assert.deepEqual(await driver.list?.('d-', timeoutMs), ['d-1'])
     })
 
     test('a set has only its own remaining elements', async (context) => {
@@ -112,7 +111,7 @@ for (const scheme of ['postgres', 'redis', 'etcd'] as const)
     if (scheme === 'redis')
       test('a user who can run only `set` passes verification, and refused transactions fail', async (context) => {
         await one.container.exec(
-          'redis-cli acl setuser limited on >secret ~* +set +mget +scan +info +@transaction'.split(' '),
+          'redis-cli acl setuser limited on >secret ~* +set +mget +info +@transaction'.split(' '),
         )
         const driver = await connect(context, one.url.replace('//', '//limited:secret@'))
         const { outcome, reason } = await driver.invoke({ kind: 'write', type: 'put', key: 'n', value: 1 }, timeoutMs)

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { createServer } from 'node:net'
 import { describe, it, type TestContext } from 'node:test'
 import fastify from 'fastify'
+import type { DriverSettings } from '#protocol/driver.ts'
 import { createLog } from '#runtime/log.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import { onLines } from '#runtime/lines.ts'
@@ -34,7 +35,7 @@ async function fakeRedis(context: TestContext, role = 'master') {
   function execute([name, ...rest]: string[]): unknown {
     if (name === 'SET') return state.keys.add(rest[0]!) && 'OK'
     if (name === 'MGET') return rest.map((key) => (state.keys.has(key) ? '7' : null))
-    if (name === 'SCAN') return rest[0] === '0' ? ['1', []] : ['0', [...state.keys]]
+    if (name === 'SMEMBERS') return ['k1', 'k1', 'k9', 'foreign']
     if (name === 'INFO') return `role:${state.role}`
     if (rest[0] !== 'MASTER') return ['127.0.0.1', state.primary]
     return ['config-epoch', state.epoch, 'num-other-sentinels', state.peers, 'num-slaves', 1, 'quorum', 2]
@@ -65,6 +66,17 @@ async function connect(context: TestContext, url: string) {
   context.after(() => driver.close())
   await until(async () => (await add(driver, 'first')).outcome === 'ok')
   return driver
+}
+
+/** Returns a function that sends POST /final-read for the writes k1 = 7 and k2 = 8. */
+async function memberReader(context: TestContext, driver: DriverSettings, address: string) {
+  const settings = { driver, replicas: [{ service: 'db', url: `redis://${address}` }], members: [], secrets: [] }
+  const client = await configuredClient(settings, na, 3, createLog('client', 'silent'))
+  const control = fastify()
+  client.addRoutes?.(control)
+  context.after(() => control.close())
+  const writes = Object.entries({ k1: 7, k2: 8 }).map(([key, value]) => ({ key, value, id: null }))
+  return () => control.inject({ method: 'POST', url: '/final-read', body: { writes, member: 'db', prefix: 'k' } })
 }
 
 void describe('a database driver', { concurrency: true }, () => {
@@ -122,26 +134,21 @@ void describe('a database driver', { concurrency: true }, () => {
     assert.equal(server.hung, 2)
   })
 
-  void it('reads the keys and values of a writable member directly', async (context) => {
+  void it('reads the values of a writable member directly', async (context) => {
     const [proxy, member] = [await fakeRedis(context), await fakeRedis(context)]
-    for (const key of ['k1', 'k2', 'k3']) member.keys.add(`firedrill:${key}`)
-    const driver = { kind: 'url', url: `redis://${proxy.address}` } as const
-    const replicas = [{ service: 'db', url: `redis://${member.address}` }]
-    const client = await configuredClient(
-      { driver, replicas, members: [], secrets: [] },
-      na,
-      3,
-      createLog('client', 'silent'),
-    )
-    const control = fastify()
-    client.addRoutes?.(control)
-    context.after(() => control.close())
-    const writes = Object.entries({ k1: 7, k2: 8 }).map(([key, value]) => ({ key, value, id: null }))
-    const read = () =>
-      control.inject({ method: 'POST', url: '/final-read', body: { writes, member: 'db', prefix: 'k' } })
-    assert.deepEqual((await read()).json(), { present: ['k1', 'k2'], altered: ['k2'], listed: ['k1', 'k2', 'k3'] })
+    member.keys.add('firedrill:k1').add('firedrill:k2')
+    const read = await memberReader(context, { kind: 'url', url: `redis://${proxy.address}` }, member.address)
+    assert.deepEqual((await read()).json(), { present: ['k1', 'k2'], altered: ['k2'], listed: ['k1', 'k2'] })
     member.role = 'slave'
     assert.equal((await read()).statusCode, 503)
+  })
+
+  void it("returns the repeated and unrequested rows of a query, but not the user's own data", async (context) => {
+    const { address } = await fakeRedis(context)
+    const request = { method: 'GET' as const, url: '', headers: {}, failed: [], absent: [] }
+    const verify = { url: `redis://${address}`, query: 'SMEMBERS notes' }
+    const read = await memberReader(context, { kind: 'http', write: request, read: request, verify }, address)
+    assert.deepEqual((await read()).json(), { present: ['k1', 'k1'], altered: [], listed: ['k1', 'k1', 'k9'] })
   })
 
   void it('refuses the final read while two primaries disagree', async (context) => {

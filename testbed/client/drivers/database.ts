@@ -10,8 +10,6 @@ export interface DatabaseConnection extends Connection<ServerStatus> {
   setup?(attempt: Attempt): Promise<void>
   add(key: string, value: number, attempt: Attempt): Promise<Result>
   find(keys: readonly string[], attempt: Attempt, isLocal?: boolean): Promise<readonly Row[]>
-  /** Returns the keys that start with `prefix`. */
-  list(prefix: string, attempt: Attempt): Promise<readonly string[]>
   items(key: string): Items
   /** Runs a user's `verify.query`, which lists the stored keys. */
   query(text: string, attempt: Attempt): Promise<readonly Row[]>
@@ -122,11 +120,14 @@ export function createDatabaseDriver(discovery: Discovery, query?: string): Conf
     }
   }
 
-  async function readFrom(link: DatabaseConnection, keys: readonly string[], attempt: Attempt): Promise<Row[]> {
+  async function readFrom(
+    link: DatabaseConnection,
+    keys: readonly string[],
+    attempt: Attempt,
+  ): Promise<readonly Row[]> {
     const rows = await (query === undefined ? link.find(keys, attempt) : link.query(query, attempt))
     if (!(await link.status(attempt)).acceptsWrites) throw new Error('the primary was demoted during the final read')
-    const byKey = Map.groupBy(rows, ([key]) => key)
-    return keys.flatMap((key) => byKey.get(key) ?? [])
+    return rows
   }
 
   return {
@@ -153,15 +154,9 @@ export function createDatabaseDriver(discovery: Discovery, query?: string): Conf
       const results = await Promise.all(
         servers.map((each) => each.use(attempt, (link) => readFrom(link, keys, attempt))),
       )
-      if (new Set(results.map(String)).size === 1) return results[0]!
+      const found = results.map((rows) => new Set(rows.map(([key]) => key)))
+      if (keys.every((key) => found.every((own) => own.has(key) === found[0]!.has(key)))) return results[0]!
       throw new Error(`${servers.map(({ name }) => name).join(' and ')} accept writes but have different keys`)
-    },
-    async list(prefix, timeoutMs) {
-      const attempt = new Attempt(timeoutMs)
-      return writable()[0].use(attempt, async (link) => {
-        if (query === undefined) return link.list(prefix, attempt)
-        return (await link.query(query, attempt)).map(([key]) => key).filter((key) => key.startsWith(prefix))
-      })
     },
     close() {
       clearInterval(timer)

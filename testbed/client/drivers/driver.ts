@@ -56,10 +56,8 @@ export interface ConfiguredDriver extends Driver {
   readonly declaredWorkloads?: readonly WorkloadName[]
   /** Idempotent, and safe to run in several clients at once. @throws if the system is not ready */
   setup?(timeoutMs: number): Promise<void>
-  /** Returns every row of these keys. @throws if that cannot be determined for every key */
+  /** Returns the rows of these keys, or all rows of a `verify.query`. @throws if any key cannot be read */
   finalRead(writes: readonly WrittenKey[], timeoutMs: number): Promise<readonly Row[]>
-  /** Returns the stored keys that start with `prefix`. */
-  list?(prefix: string, timeoutMs: number): Promise<readonly string[]>
   close(): void
 }
 

@@ -105,10 +105,6 @@ export function connectEtcd({ user, password }: DatabaseUrl, { host, port }: Dat
       return { outcome: 'ok' }
     },
     find,
-    async list(prefix, attempt) {
-      const range = { key: encodeKey(prefix), range_end: encodeKey(`${prefix}\u00FF`), keys_only: true }
-      return rowsIn(await post(attempt, 'kv/range', range)).map(([key]) => key)
-    },
     items: (key) => itemsOf(post, key),
     query: () => Promise.reject(new DriverError('verify.url must be a Postgres or Redis URL', { cause: 'contract' })),
     isClosed: () => isTokenExpired,

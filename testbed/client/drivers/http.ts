@@ -113,7 +113,6 @@ export function createHttpDriver({ write, read }: Settings, database?: Configure
   return {
     invoke,
     finalRead: database?.finalRead.bind(database) ?? readEach(invoke),
-    list: async (prefix, timeoutMs) => database?.list?.(prefix, timeoutMs) ?? [],
     close() {
       void pool.destroy()
       database?.close()

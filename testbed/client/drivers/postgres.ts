@@ -100,8 +100,6 @@ export function connectPostgres(url: DatabaseUrl, address: DatabaseHost): Databa
       return { outcome: 'ok', node: node as string | null }
     },
     find: (keys, attempt) => select(attempt, 'SELECT key, value FROM firedrill_set WHERE key = ANY($1)', [keys]),
-    list: async (prefix, attempt) =>
-      (await select(attempt, 'SELECT key FROM firedrill_set WHERE strpos(key, $1) = 1', [prefix])).map(([key]) => key),
     items: (key) => itemsOf(run, key),
     query: (text, attempt) => select(attempt, text),
     isClosed: () => isClosed,

@@ -88,12 +88,6 @@ export function connectRedis(url: DatabaseUrl, address: DatabaseHost): RedisConn
       const values = await call<(string | null)[]>(attempt, 'MGET', ...keys.map((key) => `firedrill:${key}`))
       return keys.flatMap((key, index): Row[] => (values[index] === null ? [] : [[key, values[index]!]]))
     },
-    async list(prefix, attempt) {
-      const options = ['MATCH', `firedrill:${prefix}*`, 'COUNT', '100000']
-      const pages: [cursor: string, keys: string[]][] = []
-      while (pages.at(-1)?.[0] !== '0') pages.push(await call(attempt, 'SCAN', pages.at(-1)?.[0] ?? '0', ...options))
-      return pages.flatMap(([, keys]) => keys.map((key) => key.slice('firedrill:'.length)))
-    },
     items: (key) => itemsOf(redis, `firedrill:${key}`, node),
     query: async (text, attempt) => (await call<string[]>(attempt, ...text.trim().split(/\s+/))).map((key) => [key]),
     isClosed: () => redis.status !== 'ready',
