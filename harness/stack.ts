@@ -61,8 +61,10 @@ export interface Roles {
 
 export interface FinalStateContext {
   readonly drill: string
-  /** Empty for a shared workload, whose final values the harness reads itself. */
+  /** The markers and the `set` workload's operations. The harness itself reads the values of a shared workload. */
   readonly operations: readonly Operation[]
+  /** The regions that a permanent fault keeps down. They must not be read. */
+  readonly lostRegions: readonly Region[]
   readonly events: DrillRecord['events']
   /** Whether the drill ended early. */
   readonly isInterrupted: boolean
@@ -92,7 +94,7 @@ export interface DataSetAdapter extends DataSetSupport {
   problems(options: { readonly atHome: boolean }): Promise<readonly string[]>
   /** Never rejects. If the stack has no primary, every running member is reported as `primary`. */
   roles(): Promise<Roles>
-  /** Records the initial state, and returns a function that reads the final state once all faults are healed. */
+  /** Records the initial state, and returns a function that reads the final state after the load. */
   beginDrill(runbook: Runbook): Promise<(context: FinalStateContext) => Promise<FinalState>>
 }
 

@@ -172,6 +172,7 @@ export const faultSpec = z.discriminatedUnion(
       ...commonFields,
       kind: z.literal('power-loss'),
       target: regionTarget,
+      permanent: z.boolean().optional().meta({ description: 'Keep the region down until the final reads are done.' }),
     }),
     z.strictObject({
       ...commonFields,
@@ -369,4 +370,8 @@ const serviceList = anyOf(servicesPattern(['a standby', serviceNamePattern]))
 /** Whether the target lists services, by name or by role. A service may have the same name as another kind's keyword. */
 export function targetsServices({ kind, target }: { readonly kind: string; readonly target: string }): boolean {
   return !['link-degrade', 'provisioner-down', 'no-capacity'].includes(kind) && serviceList.test(target)
+}
+
+export function isPermanent(fault: FaultSpec): boolean {
+  return fault.kind === 'power-loss' && fault.permanent === true
 }

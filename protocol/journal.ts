@@ -49,13 +49,25 @@ export const observedEpoch = z.object({
 })
 export type ObservedEpoch = z.infer<typeof observedEpoch>
 
-/** Data loss in one store: acknowledged writes whose row, event, projection or object is missing. */
-export const storeLoss = z.object({ lostCount: count, windowMs: ms })
-export type StoreLoss = z.infer<typeof storeLoss>
-
 /** Bounds that contain the true duration; null if it is unknown. `highMs` is null if the outage had not ended. */
 const range = z.object({ lowMs: z.number(), highMs: ms }).nullable().default(null)
 export type Range = z.infer<typeof range>
+
+/** One continuous loss. `incident` is the ID of its cause, or `heal-of-FAULT`. A null `highMs` marks a lower bound. */
+const lossWindow = z.object({ incident: z.string(), count: z.number().int(), lowMs: z.number(), highMs: ms })
+export type LossWindow = z.infer<typeof lossWindow>
+
+/** Data loss in one store: acknowledged writes whose row, event, projection or object is missing. */
+export const storeLoss = z.object({
+  lostCount: count,
+  /** The longest window. */
+  windowMs: ms,
+  /** Bounds of the RPO. Without loss, `highMs` is the resolution. Absent if the window is unknown. */
+  windowRange: z.object({ lowMs: z.number(), highMs: ms }).optional(),
+  windows: z.array(lossWindow).readonly().optional(),
+})
+export type StoreLoss = z.infer<typeof storeLoss>
+
 const rtoRanges = { firstWriteRange: range, restoredRange: range } as const
 
 /**
@@ -97,6 +109,8 @@ export const faultRecord = z.object({
   /** The local client areas that the fault took down or cut off together with their region. */
   isolatedAreas: z.array(areaName).default([]),
   background: z.boolean(),
+  /** True if the fault was healed only after the final reads. */
+  permanent: z.boolean().optional(),
   /** True if the drill did not inject the fault: it came from another command or from Docker (`docker-kill`). */
   outside: z.boolean().default(false),
   firstNs: z.string(),
@@ -359,6 +373,8 @@ const metrics = {
   incidents: z.array(incident).default([]),
   /** Why a metric is unknown, by its path: `rpo.postgres.lostCount`, `incidents[0].restoredMs`. */
   unknown: z.record(z.string(), z.string()).default({}),
+  /** Times that rest on acks which no final read has confirmed, with the reason, by path. */
+  unverified: z.record(z.string(), z.string()).optional(),
   /** Lower bounds of unknown metrics, by path. */
   atLeast: z.record(z.string(), z.number()).default({}),
 } as const
@@ -394,6 +410,10 @@ export const journal = z.object({
     .optional(),
   /** True after a `power-loss` fault: the host's page cache survives it, so a real power loss could lose more. */
   rpoIsLowerBound: z.boolean().default(false),
+  /** Of the acked writes `checked` before these faults ended, those missing then and in the final read. */
+  beforeHeal: z
+    .array(z.object({ faults: z.array(z.string()), checked: z.number(), missing: z.number(), missingAtEnd: count }))
+    .optional(),
   /** For a stack without epochs, each time that a member began to claim the primary role. */
   promotions: z.array(z.object({ atNs: z.string(), service: z.string(), region: z.string() })).default([]),
   /** Absent if no client was steered. */

@@ -13,6 +13,7 @@ export const defaultKeyCount = 16
  * POST /load starts open-loop load at `startNs`, with Poisson arrivals generated from the seed and the area. It returns
  * 409 if a plan is already running. POST /load/end cancels the arrivals from `untilNs` onwards (409 for a different plan),
  * and DELETE /load cancels all remaining ones. Like GET /load, they all return `loadStatus` immediately.
+ * POST /markers runs a short plan at once, with keys of its own, and returns its operations instead of logging them.
  */
 export const loadPlan = z.strictObject({
   /** The prefix of every key, so it must be unique to the plan. */

@@ -34,6 +34,7 @@ export function pause(ms: number, signal = new AbortController().signal): Promis
 /**
  * Polls until all conditions are met or `withinMs` has passed.
  * @param check returns a message for each unmet condition
+ * @param isHopeless ends the wait early
  * @returns the result of the last check, which is empty on success
  * @throws Interrupted
  */
@@ -43,11 +44,12 @@ export async function waitUntil(
   signal: AbortSignal,
   note: (text: string) => void = () => {},
   intervalMs = 250,
+  isHopeless?: () => Promise<boolean>,
 ): Promise<readonly string[]> {
   const deadline = performance.now() + withinMs
   for (;;) {
     const missing = await check()
-    if (missing.length === 0 || performance.now() > deadline) return missing
+    if (missing.length === 0 || performance.now() > deadline || (await isHopeless?.())) return missing
     note(missing[0] ?? '')
     await pause(Math.min(intervalMs, Math.max(1, deadline - performance.now())), signal)
   }

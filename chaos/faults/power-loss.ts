@@ -80,6 +80,10 @@ export const powerLoss: FaultHandler<'power-loss'> = {
     return [...containersOf(topology, regionOf(topology, spec.target)).map(targetName), ...links]
   },
 
+  validate: (_, spec) =>
+    spec.permanent === true && spec.for !== undefined
+      ? [{ key: 'permanent', expected: 'expected a runbook fault without "for"', found: 'a fault that expires' }]
+      : [],
   affectedRegions: (topology, target) => [regionOf(topology, target)],
   takesRegion: 'dead',
   claims: (topology, target) => containersOf(topology, regionOf(topology, target)).map(claimOn('dead')),

@@ -2,7 +2,7 @@
 import type { Check } from '#protocol/journal.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import type { LoadPlan } from '#protocol/operation.ts'
+import type { LoadPlan, Operation } from '#protocol/operation.ts'
 import type { Area } from '#protocol/sites.ts'
 import { noOverrides } from '#protocol/steering/commands.ts'
 import { countArrivalsBefore } from '#runtime/arrivals.ts'
@@ -11,7 +11,7 @@ import type { Lane } from './awaited-events.ts'
 import type { AreaLoads } from './collector.ts'
 import { checkFromFailures } from '#runtime/failure.ts'
 import type { LiveDrillFile } from './live-drill.ts'
-import { startLoad } from './load.ts'
+import { startLoad, writeMarkers } from './load.ts'
 import { createLoadPlan } from '#harness/runbook/load-plan.ts'
 import type { DrillRecord } from '#harness/measure/record/record.ts'
 import type { Progress } from './progress.ts'
@@ -42,7 +42,8 @@ export interface ExecutionContext {
 }
 
 export interface ExecutionResult {
-  /** `loads` and `abortChecks` have one entry per data set. */
+  /** `markers`, `loads` and `abortChecks` have one entry per data set. */
+  readonly markers: readonly (readonly Operation[])[]
   readonly loads: readonly DrillRecord['load'][]
   readonly abortChecks: readonly (readonly Check[])[]
   readonly checks: readonly Check[]
@@ -67,10 +68,16 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
   const [{ collector }] = lanes
   const checks: Check[] = []
   let interruption: string | null = null
+  let markers: ExecutionResult['markers'] = []
   let laneLoads: readonly LaneLoad[] = []
   let ended: readonly DrillRecord['load'][] = []
   try {
     await steps.startWatching()
+    markers = await Promise.all(
+      lanes.map(({ runbook, dataSet }) =>
+        writeMarkers(world, runbook.load.from, createLoadPlan(runbook, drill, seed, 0n), dataSet.clientPort),
+      ),
+    )
     const fromNs = (await collector.clock.query()) + beginsInNs
     laneLoads = lanes.map((lane, place) => ({
       lane,
@@ -96,6 +103,7 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
         ended = await leaveLoad(run, laneLoads)
         return note('skipped: another command has locked the world')
       }
+      if (interruption === null) await steps.survivors.readNow()
       const healErrors = await steps.healRest(note)
       if (healErrors.length > 0) interruption = [interruption, ...healErrors].filter((each) => each !== null).join('; ')
       await steps.waitForCommands()
@@ -105,10 +113,20 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
       for (const each of ended.flatMap((one) => Object.values(one?.areas ?? {})))
         if (each.reason !== null) note(each.reason)
     })
-    checks.push(await steps.stopWatching())
+    if (!steps.faults.some(({ permanent }) => permanent)) checks.push(await steps.stopWatching())
     live.checking()
   }
-  return { loads: ended, abortChecks: abortWatches.map((each) => each.checks()), checks, interruption }
+  return { markers, loads: ended, abortChecks: abortWatches.map((each) => each.checks()), checks, interruption }
+}
+
+/** Heals the permanent faults, which stayed active and monitored during the final reads. Awaits no recovery. */
+export async function returnLostRegions({ options, steps }: ExecutionContext): Promise<readonly Check[]> {
+  if (!steps.faults.some(({ permanent }) => permanent)) return []
+  if (options.lost?.aborted === true) return [await steps.stopWatching()]
+  const errors = await options.progress.step('Heal the permanent faults', (note) => steps.healRest(note, true))
+  const failures = errors.map((reason) => ({ reason, isExcused: true }))
+  const healed = checkFromFailures('permanent faults healed', failures, { kind: 'validity', passed: 'after the reads' })
+  return [healed, await steps.stopWatching()]
 }
 
 /** Stops the collectors without stopping any load. */

@@ -2,7 +2,7 @@
 import type { FinalReads } from '#harness/measure/record/record.ts'
 import { checkAllStoresRead } from '#harness/measure/verdict/checks.ts'
 import type { FinalState, FinalStateContext, Member } from '#harness/stack.ts'
-import { finalReadReply } from '#protocol/driver.ts'
+import { finalReadReply, type WrittenKey } from '#protocol/driver.ts'
 import type { Check } from '#protocol/journal.ts'
 import type { Region } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
@@ -11,15 +11,13 @@ import type { RunningWorld } from '#world/running-world.ts'
 
 const intervalMs = 1000
 const batchSize = 500
-const batchTimeoutMs = 60_000
+const call = { method: 'POST', path: '/final-read', reply: finalReadReply, timeoutMs: 60_000 } as const
 /** Two primaries do not converge, so their reads only need to be stable. */
 const splitWithinMs = 4000
 
 interface KeySource {
   /** The service that answers POST /final-read in each region. */
   readonly service: string
-  /** Default: all regions. */
-  readonly regions?: readonly Region[]
   /** The members with their current roles. Omit them if the stack has no primary. */
   readonly members?: readonly Member[]
 }
@@ -36,7 +34,6 @@ async function readKeys(
   context: FinalStateContext,
 ): Promise<Reading> {
   const writes = context.operations.map(({ key, id, value }) => ({ key, id, value }))
-  const call = { method: 'POST', path: '/final-read', reply: finalReadReply, timeoutMs: batchTimeoutMs } as const
   const replies = []
   for (let from = 0; from < writes.length; from += batchSize) {
     throwIfInterrupted(context.signal)
@@ -92,7 +89,7 @@ function mayBeSuperseded({ keys }: Reading, { events, operations }: FinalStateCo
 /** Reads until two consecutive rounds agree, because a member that rejoins may still roll writes back. */
 async function readUntilStable(
   world: RunningWorld,
-  { service, regions, members }: Required<KeySource>,
+  { service, regions, members }: Required<KeySource> & { readonly regions: readonly Region[] },
   context: FinalStateContext,
   withinMs: number,
 ): Promise<{ readonly stable: readonly Reading[]; readonly errors: readonly string[] }> {
@@ -129,10 +126,11 @@ async function readUntilStable(
  */
 export async function readFinalKeys(
   world: RunningWorld,
-  { service, regions = world.topology.regions, members: all = [] }: KeySource,
+  { service, members: all = [] }: KeySource,
   context: FinalStateContext,
   withinMs = 30_000,
 ): Promise<FinalState> {
+  const regions = world.topology.regions.filter((region) => !context.lostRegions.includes(region))
   const members = all.filter(({ site }) => regions.includes(site))
   const primaries = members.flatMap((member) => (member.role === 'primary' ? member.service : []))
   const sides = primaries.length > 1 ? new Map(primaries.map((name) => [name, null])) : undefined
@@ -173,4 +171,11 @@ export async function readFinalKeys(
     reason: `${differing} keys are visible in some regions only`,
   }
   return { finalReads: { ...reads, primary: { keys } }, checks: [read, agree] }
+}
+
+/** Reads one batch, and returns the keys that any of the hosts has. @throws Error if one of them cannot read */
+export async function findKeys(world: RunningWorld, hosts: readonly string[], writes: readonly WrittenKey[]) {
+  const body = { writes: writes.map(({ key, id }) => ({ key, id })) }
+  const replies = await Promise.all(hosts.map((host) => world.gateway.control(host, { ...call, body })))
+  return replies.flatMap(({ present }) => present)
 }

@@ -3,7 +3,7 @@ import { checkAllStoresRead, checkWorldIsFresh, type WorldDifferences } from '#h
 import { describeStack, type FinalState, type FinalStateContext, readPrimaries, waitLimitMs } from '#harness/stack.ts'
 import type { Check } from '#protocol/journal.ts'
 import { waitUntil } from '#runtime/wait.ts'
-import { dormantTargets } from '#world/deployment.ts'
+import { dormantTargets, listServices } from '#world/deployment.ts'
 import { listNonRunningContainers } from '#world/docker/world-containers.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { linkChanges, readLedger } from '#world/wan-calls.ts'
@@ -11,13 +11,18 @@ import type { Lane } from './awaited-events.ts'
 import { readFinalValues } from './final-values.ts'
 import { expectsHomePrimary } from './home-again.ts'
 import type { DataSetBaseline } from './preflight.ts'
+import { watchRivalPrimaries } from './recovery-wait.ts'
 import type { Note } from './progress.ts'
 import type { StepRunner } from './steps.ts'
 
 const recoveryTimeoutMs = 90_000
 const minAgreementMs = 30_000
 
-interface Inspection extends Pick<FinalStateContext, 'drill' | 'progress' | 'signal' | 'isInterrupted'> {
+interface Inspection extends Pick<
+  FinalStateContext,
+  'drill' | 'progress' | 'signal' | 'isInterrupted' | 'lostRegions'
+> {
+  readonly markers: FinalStateContext['operations']
   readonly world: RunningWorld
   readonly steps: StepRunner
 }
@@ -26,12 +31,12 @@ interface Inspection extends Pick<FinalStateContext, 'drill' | 'progress' | 'sig
 export async function inspectFinalState(lane: Lane & DataSetBaseline, context: Inspection): Promise<FinalState> {
   const { operations, events, clock } = lane.collector
   const fresh = await context.progress.step('Verify that the world has recovered', (note) =>
-    checkFresh(lane, context, note),
+    context.lostRegions.length > 0 ? checkSurvivors(lane, context) : checkFresh(lane, context, note),
   )
   const shared = await readSharedKeys(lane, context, fresh)
   const state = await lane.readFinalState({
     ...context,
-    operations: shared === null ? operations : [],
+    operations: shared === null ? [...context.markers, ...operations] : context.markers,
     events,
     failureOf: (error) => clock.failureOf(error),
   })
@@ -43,13 +48,29 @@ export async function inspectFinalState(lane: Lane & DataSetBaseline, context: I
   return { ...state, finalReads: { ...state.finalReads, replicas: shared.replicas }, checks }
 }
 
+function lostServices({ world, lostRegions }: Inspection) {
+  return listServices(world.topology).filter(({ site }) => lostRegions.some((region) => region === site))
+}
+
+/** A stack without one of its regions is never healthy, so only the surviving containers and their roles are checked. */
+async function checkSurvivors({ dataSet }: Lane, context: Inspection): Promise<Check> {
+  const { world, steps } = context
+  const stopped = [...(await dormantTargets(world)), ...lostServices(context)]
+  const dead = listNonRunningContainers(dataSet.topology, await world.containers(), stopped)
+  const hasSeveralPrimaries = describeStack(dataSet.topology).hasPrimary && (await readPrimaries(dataSet)).length > 1
+  const state = hasSeveralPrimaries ? ['several surviving members claim to be primary'] : []
+  const check = checkWorldIsFresh({ dead, state, left: [], hasSeveralPrimaries }, steps.faults)
+  return check.status === 'pass' ? { ...check, reason: 'all containers of the surviving regions are running' } : check
+}
+
 async function readSharedKeys({ runbook, dataSet, collector }: Lane, context: Inspection, fresh: Check) {
   const { workload } = runbook.load
   if (workload === 'set') return null
   const keys = new Set(collector.operations.flatMap(({ kind, key }) => (kind === 'write' ? key : [])))
   // A world that has not recovered has already used up the stack's time limit.
   const withinMs = fresh.status === 'pass' ? waitLimitMs(dataSet.topology, 'resynced', minAgreementMs) : minAgreementMs
-  const dormant = (await dormantTargets(context.world)).flatMap(({ site }) => site ?? [])
+  const dormant: string[] = (await dormantTargets(context.world)).flatMap(({ site }) => site ?? [])
+  dormant.push(...context.lostRegions, ...lostServices(context).map(({ service }) => service))
   const source = { ...context, workload, dormant, port: dataSet.clientPort }
   return context.progress.step('Read every replica', (note) => readFinalValues(source, [...keys], withinMs, note))
 }
@@ -82,7 +103,8 @@ async function checkFresh(
     return [...problems.dead, ...state, ...left]
   }
   const isHealed = steps.faults.every(({ healedNs, outside }) => outside || healedNs !== null)
-  await waitUntil(poll, isHealed ? waitLimitMs(topology, 'resynced', recoveryTimeoutMs) : 0, signal, note)
+  const withinMs = isHealed ? waitLimitMs(topology, 'resynced', recoveryTimeoutMs) : 0
+  await waitUntil(poll, withinMs, signal, note, undefined, watchRivalPrimaries(world, dataSet))
   const hasSeveralPrimaries =
     problems.state.length > 0 &&
     describeStack(topology).hasPrimary &&

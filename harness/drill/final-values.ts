@@ -14,13 +14,13 @@ interface Source {
   readonly world: RunningWorld
   readonly port: number
   readonly workload: SharedWorkloadName
-  /** Regions that are scaled down by design. Clients cannot read their replicas. */
+  /** The regions and members that are scaled down by design or permanently lost. They are not read. */
   readonly dormant: readonly string[]
   readonly signal: AbortSignal
 }
 
 /** By replica, the values or the reason why they could not be read. */
-async function readBatch({ world, port, workload, signal }: Source, keys: readonly string[]) {
+async function readBatch({ world, port, workload, dormant, signal }: Source, keys: readonly string[]) {
   const body = { type: readTypes[workload], keys }
   const call = {
     method: 'POST',
@@ -31,7 +31,7 @@ async function readBatch({ world, port, workload, signal }: Source, keys: readon
     timeoutMs: 60_000,
   } as const
   const replicas: Record<string, readonly ReadValue[] | string> = {}
-  for (const area of areasOf(world.topology)) {
+  for (const area of areasOf(world.topology).filter((name) => !dormant.includes(name))) {
     throwIfInterrupted(signal)
     const reply = await world.gateway.control(`client.${area}`, call).catch(messageOf)
     if (typeof reply === 'string') replicas[area] = reply

@@ -2,7 +2,7 @@
 // that occur during the drill.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isolatedAreas } from '#chaos/affected-regions.ts'
-import type { FaultSpec } from '#protocol/faults.ts'
+import { type FaultSpec, isPermanent } from '#protocol/faults.ts'
 import type { Check, FaultRecord } from '#protocol/journal.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { sanitizeLine } from '#protocol/names.ts'
@@ -157,6 +157,7 @@ export class LiveFaults {
       healing: null,
       healsInBackground: isOptional,
     }
+    if (isPermanent(spec)) fault.record.permanent = true
     this.#faults.push(fault)
     this.#watch.begin(entry, effect)
     this.#keepRenewing()
@@ -229,10 +230,12 @@ export class LiveFaults {
   }
 
   /** Heals all remaining faults, newest first but concurrently, as one may wait for another. @returns error messages */
-  async healRest(note: Note): Promise<readonly string[]> {
+  async healRest(note: Note, includesPermanent = false): Promise<readonly string[]> {
     await this.#context.hosts.poll()
     for (const { id } of this.#context.hosts.faults) await this.#context.hosts.heal(id, note)
-    const left = this.#faults.filter(({ record }) => record.healedNs === null).toReversed()
+    const left = this.#faults
+      .filter(({ record }) => record.healedNs === null && (includesPermanent || !record.permanent))
+      .toReversed()
     const errors: string[] = []
     await Promise.all(
       left.map(async (fault) => {

@@ -10,6 +10,8 @@ const statusTimeoutMs = 3000
 const pollMs = 100
 /** Added to the client's operation timeout to allow for slow status responses. */
 const graceMs = 5000
+/** With this seed, every area sends at least one write. */
+const markerPlan = { workload: 'set', reads: 0, rate: 20, ramp: undefined, durationMs: 250, seed: 1 } as const
 
 /** @throws the first client's error if any fails to start, after all requests have settled */
 export async function startLoad(
@@ -22,6 +24,19 @@ export async function startLoad(
   const answers = await Promise.allSettled(from.map((area) => world.gateway.control(`client.${area}`, call)))
   const failed = answers.find((each) => each.status === 'rejected')
   if (failed !== undefined) throw failed.reason
+}
+
+/** Writes a few `set` keys from each area, which represent the data from before the drill. @throws as `startLoad` does */
+export async function writeMarkers(
+  world: RunningWorld,
+  from: readonly Area[],
+  plan: LoadPlan,
+  port: number,
+): Promise<readonly Operation[]> {
+  const body = { ...plan, ...markerPlan }
+  const timeoutMs = plan.timeoutMs + graceMs
+  const call = { method: 'POST', path: '/markers', port, body, reply: operation.array(), timeoutMs } as const
+  return (await Promise.all(from.map((area) => world.gateway.control(`client.${area}`, call)))).flat()
 }
 
 /**

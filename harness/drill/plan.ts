@@ -4,7 +4,7 @@ import { hasRole, nominalTarget } from '#harness/runbook/role-targets.ts'
 import { steeringOf } from '#protocol/steering/settings.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { handlerOf } from '#chaos/library.ts'
-import type { FaultSpec } from '#protocol/faults.ts'
+import { type FaultSpec, isPermanent } from '#protocol/faults.ts'
 import type { AwaitedEvent, Runbook, SingleStep } from '#protocol/runbook.ts'
 import { describeAbortConditions } from './abort-conditions.ts'
 import { redactRunbook, runbookRedactor } from './redaction.ts'
@@ -35,6 +35,7 @@ function formatMinutes(ms: number): string {
 }
 
 function describeFaultDuration(fault: FaultSpec): string {
+  if (isPermanent(fault)) return 'lasts until the final reads are done'
   return fault.for === undefined
     ? 'lasts until healed, or for at most one minute after the drill is killed'
     : `always healed after ${formatExactMs(fault.for)}`

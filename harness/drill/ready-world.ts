@@ -6,6 +6,7 @@ import type { RunningWorld } from '#world/running-world.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { healWorld } from './heal-world.ts'
 import { requireHosts } from '#world/swarm/host-status.ts'
+import { watchRivalPrimaries } from './recovery-wait.ts'
 import type { Note, Progress } from './progress.ts'
 import { labelledConditions, waitUntil } from '#runtime/wait.ts'
 
@@ -69,6 +70,13 @@ export async function restoreHomePrimary(world: RunningWorld, note: Note, signal
   if (drills !== undefined) return drills.reset(world, note, signal)
   const poll = () => labelledConditions(dataSetsIn(world), (each) => each.problems({ atHome: true }))
   const withinMs = waitLimitMs(world.topology, 'resynced', readyWithinMs)
-  const missing = await waitUntil(poll, withinMs, signal, note)
-  if (missing.length > 0) throw new Error(`the world was not ready within ${withinMs / 1000} s: ${missing.join('; ')}`)
+  const missing = await waitUntil(
+    poll,
+    withinMs,
+    signal,
+    note,
+    undefined,
+    watchRivalPrimaries(world, dataSetsIn(world)[0]),
+  )
+  if (missing.length > 0) throw new Error(`the world did not become ready: ${missing.join('; ')}`)
 }

@@ -27,6 +27,7 @@ import {
   type ExecutionContext,
   dataSetSeed,
   describeInterruption,
+  returnLostRegions,
 } from './conduct.ts'
 import { LiveDrillFile, type ConfirmPrompt } from './live-drill.ts'
 import { AbortWatch, type AbortWatchOptions } from './abort-watch.ts'
@@ -320,6 +321,8 @@ async function recordsOf(run: Run, outcome: Outcome, { clock, ...common }: Commo
         exports: (await readExports?.()) ?? [],
         faults: place === 0 ? steps.faults : steps.faults.map((fault) => faultForDataSet(dataSet, fault)),
         steps: steps.takenFor(dataSet.name),
+        markers: outcome.markers[place],
+        survivorReads: steps.survivors.resultsOf(dataSet.name),
         finalReads: finalState.finalReads,
         tables: finalState.tables,
         agreement: finalState.agreement ?? [],
@@ -394,11 +397,16 @@ async function performOnHosts(run: Run): Promise<Outcome> {
 }
 
 async function perform(run: Run): Promise<Outcome> {
-  const { interruption, ...conducted } = await conductWatched(run)
+  const outcome = await inspectLanes(run, await conductWatched(run))
+  return { ...outcome, checks: [...outcome.checks, ...(await returnLostRegions(run))] }
+}
+
+async function inspectLanes(run: Run, conducted: Omit<Outcome, 'finalStates'>): Promise<Outcome> {
+  const { interruption } = conducted
   try {
     throwIfInterrupted(run.signal)
     const finalStates: FinalState[] = []
-    for (const lane of run.lanes) finalStates.push(await inspectLane(run, lane, interruption !== null))
+    for (const lane of run.lanes) finalStates.push(await inspectLane(run, lane, conducted))
     const ended = interruption ?? (run.signal.aborted ? describeInterruption(toInterruptedError(run.signal)) : null)
     return { ...conducted, finalStates, interruption: ended }
   } catch (error) {
@@ -406,13 +414,15 @@ async function perform(run: Run): Promise<Outcome> {
   }
 }
 
-async function inspectLane(run: Run, lane: RecordedLane, isInterrupted: boolean): Promise<FinalState> {
+async function inspectLane(run: Run, lane: RecordedLane, conducted: ExecutionResult): Promise<FinalState> {
   const { world, progress } = run.options
   const { name } = lane.dataSet
   return inspectFinalState(lane, {
     ...run,
     world,
-    isInterrupted,
+    isInterrupted: conducted.interruption !== null,
+    markers: conducted.markers[run.lanes.indexOf(lane)] ?? [],
+    lostRegions: run.steps.faults.flatMap((fault) => (fault.permanent ? regionsAffectedBy(world.topology, fault) : [])),
     progress: run.lanes.length === 1 ? progress : { step: (title, work) => progress.step(`${title}: ${name}`, work) },
   })
 }

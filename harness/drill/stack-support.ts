@@ -1,5 +1,6 @@
 // The optional capabilities of a stack that a drill uses.
 import type { StackEvidence } from '#protocol/journal.ts'
+import type { Operation } from '#protocol/operation.ts'
 import type { ActionSpec, Runbook } from '#protocol/runbook.ts'
 import type { Sample } from '#protocol/sample.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -51,6 +52,10 @@ export interface DataSetSupport {
   epoch?(): Promise<{ readonly epoch: number; readonly region: Region | null; readonly isActive: boolean } | null>
   /** Whether the current primary accepts writes, and whether any other region does. Never rejects. */
   writability?(): Promise<{ readonly primary: boolean; readonly others: boolean }>
+  /** Returns the keys of the `set` writes that these regions can read now. @throws Error if they cannot read */
+  findWrites?(regions: readonly Region[], writes: readonly Operation[]): Promise<readonly string[]>
+  /** True if `findWrites` may send the service one request for each key. */
+  readonly readsKeysSingly?: boolean
   /** More detail than `roles` gives. Never rejects. */
   sampleNodes?(timeoutMs: number): Promise<Sample['nodes']>
   /** Returns a function that reads the transactions discarded since this call. It never rejects. */

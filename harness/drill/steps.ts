@@ -1,7 +1,13 @@
 // Executes a runbook's method and rollback, and records the start and end time of each step.
 import { crc32 } from 'node:zlib'
 import type { ExecutedStep } from '#harness/measure/record/record.ts'
-import { branchesOf, methodLeaves, rollbackLeaves, type LeafStep, trafficCommandOf } from '#harness/runbook/method.ts'
+import {
+  branchesOf,
+  methodLeaves,
+  rollbackLeaves,
+  type LeafStep,
+  trafficCommandOf,
+} from '#harness/runbook/method.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
 import {
   hasRole,
@@ -32,9 +38,11 @@ import { type CountedAreas, trackIsolation } from './isolation.ts'
 import { LiveFaults } from './live-faults.ts'
 import { moveTraffic } from './move-traffic.ts'
 import { type Note, runBranches, type Progress } from './progress.ts'
+import { demotionMs, watchRivalPrimaries } from './recovery-wait.ts'
 import { redactStep } from './redaction.ts'
 import type { OperatorCommand } from './stack-support.ts'
 import { trackStepStatus } from './step-status.ts'
+import { SurvivorReader } from './survivors.ts'
 
 /** An operator command that the method did not wait for. `at` is the step's path in the runbook. */
 interface PendingCommand {
@@ -109,6 +117,7 @@ export interface StepsContext {
 
 export class StepRunner {
   readonly countedAreas: CountedAreas
+  readonly survivors: SurvivorReader
   readonly #context: StepsContext & Lane
   readonly #events: AwaitedEvents
   /** When each command or custom step was sent. The steady-state check before it takes seconds. */
@@ -129,6 +138,7 @@ export class StepRunner {
     const { lanes } = context
     this.#context = { ...lanes[0], ...context }
     this.#faults = new LiveFaults(this.#context)
+    this.survivors = new SurvivorReader(lanes, () => this.faults)
     this.countedAreas = trackIsolation(context.runbook, lanes[0].collector, () => this.#faults.isolating)
     this.#events = new AwaitedEvents(lanes, this.countedAreas)
     const before = { epochs: lanes.map((each) => each.epochBefore), primaries: [], atNs: 0n }
@@ -322,8 +332,8 @@ export class StepRunner {
   }
 
   /** Heals this drill's remaining faults, newest first. @returns one message per failure */
-  healRest(note: Note): Promise<readonly string[]> {
-    return this.#faults.healRest(note)
+  healRest(note: Note, includesPermanent = false): Promise<readonly string[]> {
+    return this.#faults.healRest(note, includesPermanent)
   }
 
   /** Updates agents that were down during a traffic step, or replaces the overrides. Requires an earlier traffic step. */
@@ -362,6 +372,7 @@ export class StepRunner {
     if (traffic !== undefined) await this.#moveTraffic(leaf, traffic, branch, note)
     if (exec !== undefined) await this.#runCustom(leaf, () => prepareExec(this.scopeOf(at), exec), branch, note)
     if (http !== undefined) await this.#runCustom(leaf, () => prepareHttp(this.scopeOf(at), http), branch, note)
+    await this.survivors.beforeStep(leaf, this.#context)
     if (step.hold !== undefined) await pause(step.hold, branch.signal)
     if (step.fault !== undefined) await this.#inject(at, step.fault, branch, note)
     if (step['wait-for'] !== undefined)
@@ -437,13 +448,14 @@ export class StepRunner {
     const { world, dataSet, random } = this.scopeOf(at)
     const roles = hasRole(requested) ? await dataSet.roles() : { members: [] }
     const spec = resolveTarget(world.topology, requested, roles, random)
+    if (spec.for !== undefined) this.survivors.readBefore(spec.for)
     const effect = await this.#faults.inject(spec, note, requested.target)
     // Writes acked during the injection do not show recovery.
     if (effect !== null) branch.disturbedNs = effect.lastNs
   }
 
   async #waitFor(event: AwaitedEvent, withinMs: number, branch: Branch, note: Note): Promise<void> {
-    const { collector } = this.#context
+    const { collector, world, dataSet } = this.#context
     if (branch.rollingBack && branch.disturbedNs === 0n && requiresDisturbance.has(event))
       return note('skipped: no fault or operator command could have caused this event')
     const check = this.#events.checkFor(event, branch.before, branch.disturbedNs)
@@ -453,13 +465,12 @@ export class StepRunner {
         if (error instanceof Interrupted) throw error
         return [messageOf(error)]
       })
-    const missing = await waitUntil(
-      poll,
-      withinMs,
-      branch.signal,
-      note,
-      event === 'resynced' ? resyncPollMs : undefined,
-    )
+    const mayGiveUp = event === 'resynced' && withinMs === waitLimitMs(world.topology, event, 0)
+    const isHopeless = mayGiveUp ? watchRivalPrimaries(world, dataSet, 2 * demotionMs) : undefined
+    const intervalMs = event === 'resynced' ? resyncPollMs : undefined
+    const missing = await waitUntil(poll, withinMs, branch.signal, note, intervalMs, isHopeless)
+    if (missing.length > 0 && (await isHopeless?.()))
+      throw new StepFailed(`nothing demoted the second primary: ${missing.join('; ')}. To wait longer, set "within"`)
     if (missing.length > 0) throw new StepFailed(`timed out after ${formatMs(withinMs)}: ${missing.join('; ')}`)
     if (settling.has(event)) branch.isUnsettled = false
     note(`reached ${event}`)

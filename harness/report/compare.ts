@@ -1,6 +1,6 @@
 // Compares groups of drills: n, min, median and max of each metric, as tables and dot plots.
 import { sanitizeLine } from '#protocol/names.ts'
-import { countUnsuccessfulRequests, type Journal, type StoreLoss } from '#protocol/journal.ts'
+import { countUnsuccessfulRequests, type Journal } from '#protocol/journal.ts'
 import { distribution, renderTable, type Distribution } from './distribution.ts'
 import { formatMs, formatRangeMs } from '#harness/runbook/objectives.ts'
 import { escapeMarkup } from './escape.ts'
@@ -45,7 +45,7 @@ interface MetricDefinition {
 function lossMetrics(drills: readonly Journal[]): readonly MetricDefinition[] {
   const first = [...new Set(drills.map(({ stack }) => stack.stores[0]?.label))].join(' / ')
   const derived = new Map(drills.flatMap(({ stack }) => stack.stores.slice(1).map(({ name, label }) => [name, label])))
-  const metric = (name: string, key: keyof StoreLoss, store?: string): MetricDefinition => ({
+  const metric = (name: string, key: 'lostCount' | 'windowMs', store?: string): MetricDefinition => ({
     name,
     path: ({ stack }) => `rpo.${store ?? stack.stores[0]?.name}.${key}`,
     isMs: key === 'windowMs',

@@ -1,6 +1,6 @@
 // Formats metrics for all reports: a value with its uncertainty, or `unknown` with the reason.
 import type { AreaRto, Incident, Journal, StoreLoss } from '#protocol/journal.ts'
-import { formatMs, formatRangeMs } from '#harness/runbook/objectives.ts'
+import { formatLossWindow, formatMs, formatRangeMs } from '#harness/runbook/objectives.ts'
 import { metricLabel } from './metric-names.ts'
 import { formatEstimate, formatUpperBound } from './uncertainty.ts'
 
@@ -44,7 +44,7 @@ export function formatMetric(
   value: number | null,
   format: (value: number) => string = String,
 ): FormattedMetric {
-  if (value !== null) return { text: format(value), why: null }
+  if (value !== null) return { text: `${format(value)}${journal.unverified?.[path] ? ' (unverified)' : ''}`, why: null }
   const why = unknownReason(journal, path)
   if (why === null && path.includes('splitBrain.'))
     return { text: 'not measured', why: 'without epochs, only lost or diverged writes can be counted' }
@@ -139,15 +139,22 @@ export function lostIds({ lost, stack }: Journal): readonly string[] {
 
 /** Lists the lost writes by store, or gives a single value if all stores have the same result. */
 export function formatLostWrites(journal: Journal, path: string, rpo: Incident['rpo']): FormattedMetric {
-  const each = storeLosses(journal, rpo).map(({ name: store, lostCount, windowMs }) => {
+  const each = storeLosses(journal, rpo).map((loss) => {
+    const { name: store, lostCount, windowMs } = loss
     const format = (value: number): string =>
-      value === 0 || windowMs === null ? String(value) : `${value} (${formatMs(windowMs)})`
+      value === 0 || windowMs === null ? String(value) : `${value} (${formatLossWindow(loss)})`
     return { store, isZero: lostCount === 0, ...formatMetric(journal, `${path}.${store}.lostCount`, lostCount, format) }
   })
   const [first] = each
   const why = each.find((one) => one.why !== null)?.why ?? null
   if (first !== undefined && each.every(({ text }) => text === first.text)) return { text: first.text, why }
   return { text: each.flatMap(({ store, isZero, text }) => (isZero ? [] : [`${store} ${text}`])).join(', '), why }
+}
+
+/** Returns `, resolution 12 ms` if the source of truth lost nothing, because a shorter lag could go unnoticed. */
+export function formatLossResolution(journal: Journal): string {
+  const [{ lostCount, windowRange } = {}] = storeLosses(journal)
+  return lostCount === 0 && windowRange?.highMs ? `, resolution ${formatMs(windowRange.highMs)}` : ''
 }
 
 /** Example: `1200 ok, 3 failed, 1 unknown`. */

@@ -1,6 +1,6 @@
 // Report sections on data loss and the secondary metrics.
 import type { Journal } from '#protocol/journal.ts'
-import { formatMs } from '#harness/runbook/objectives.ts'
+import { formatLossWindow, formatMs } from '#harness/runbook/objectives.ts'
 import {
   lostIds,
   notApplicable,
@@ -18,15 +18,13 @@ import type { ReportInput } from './report-input.ts'
 function lossTable({ journal, additions }: ReportInput): string {
   return table({
     caption:
-      'Acknowledged writes that the final reads did not find. The window runs from the oldest lost ack to the next fault or command, or to the newest lost ack if that is later. The largest window of any incident is shown.',
+      'Acknowledged writes that the final reads did not find. The window runs from the oldest lost ack to the next fault or command, or to the newest lost ack if that is later. Its range extends to the neighboring writes that were not lost.',
     heads: ['store', 'data checked', 'lost', 'window'],
-    rows: storeLosses(journal).map(({ name: store, lostCount, windowMs }) => [
+    rows: storeLosses(journal).map(({ name: store, ...loss }) => [
       textCell(store),
       textCell(additions.losses?.checked[store] ?? 'acknowledged writes'),
-      metricCell(formatMetric(journal, `rpo.${store}.lostCount`, lostCount)),
-      lostCount === 0
-        ? numberCell('none')
-        : metricCell(formatMetric(journal, `rpo.${store}.windowMs`, windowMs, formatMs)),
+      metricCell(formatMetric(journal, `rpo.${store}.lostCount`, loss.lostCount)),
+      metricCell(formatMetric(journal, `rpo.${store}.windowMs`, loss.windowMs, () => formatLossWindow(loss))),
     ]),
   })
 }

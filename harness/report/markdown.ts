@@ -9,6 +9,7 @@ import {
   formatFailbackGap,
   formatMetric,
   formatFirstWrite,
+  formatLossResolution,
   formatLostWrites,
   firstWriteIncidentSuffix,
   formatRequestCounts,
@@ -141,7 +142,7 @@ function metricLines(journal: Journal): readonly string[] {
     ...(failbackPhases === ''
       ? []
       : [`**Failback:** ${failbackPhases}${phaseErrorSuffix(journal)}; gap ${escapeMarkdown(gap.text)}`]),
-    `**RPO (acked writes lost):** ${escapeMarkdown(formatLostWrites(journal, 'rpo', journal.rpo).text)}${escapeMarkdown(conflictCaveat(journal))}; split brain ${escapeMarkdown(split.text)}`,
+    `**RPO (acked writes lost):** ${escapeMarkdown(formatLostWrites(journal, 'rpo', journal.rpo).text)}${formatLossResolution(journal)}${escapeMarkdown(conflictCaveat(journal))}; split brain ${escapeMarkdown(split.text)}`,
     ...(lost === '' ? [] : [`**First lost writes:** ${lost} (details in report.html)`]),
     `**Requests:** ${escapeMarkdown(formatRequestCounts(journal).text)}`,
   ]

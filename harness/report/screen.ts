@@ -2,7 +2,7 @@
 import type { Journal } from '#protocol/journal.ts'
 import { sanitizeLine } from '#protocol/names.ts'
 import { renderTable } from './distribution.ts'
-import { formatMs } from '#harness/runbook/objectives.ts'
+import { formatLossWindow, formatMs } from '#harness/runbook/objectives.ts'
 import { stableRecoveryMs } from '#harness/measure/incidents/service.ts'
 import { describeStack } from '#harness/stack.ts'
 import { clockOf } from './clock.ts'
@@ -11,6 +11,7 @@ import { summarizeSteering } from './steering.ts'
 import { dataSetHeaders, dataSetRows } from './data-set-rows.ts'
 import {
   formatFailbackGap,
+  formatLossResolution,
   formatMetric,
   formatFirstWrite,
   recoveredWithoutFailover,
@@ -83,8 +84,9 @@ function phasesText(journal: Journal): string {
   return formatMetric(journal, 'rto.phases', null).text
 }
 
-function lossText(journal: Journal, { name: store, label, lostCount, windowMs }: NamedLoss): string {
-  const window = formatMetric(journal, `rpo.${store}.windowMs`, windowMs, formatMs).text
+function lossText(journal: Journal, loss: NamedLoss): string {
+  const { name: store, label, lostCount, windowMs } = loss
+  const window = formatMetric(journal, `rpo.${store}.windowMs`, windowMs, () => formatLossWindow(loss)).text
   const format = (count: number): string =>
     count === 0 || lostCount === null ? `${count} lost` : `${count} lost, window ${window}`
   return `${label} ${formatMetric(journal, `rpo.${store}.lostCount`, lostCount, format).text}`
@@ -319,7 +321,7 @@ function summaryMetricRows(journal: Journal): readonly string[] {
   )
   return [
     row(`RTO${scope}`, `${restored.text}${source}${reason}${firstWrite}`),
-    row(`RPO${scope}`, `${losses.join('; ')}${conflictCaveat(journal)}${bound}`),
+    row(`RPO${scope}`, `${losses.join('; ')}${formatLossResolution(journal)}${conflictCaveat(journal)}${bound}`),
     ...summarizeConsistency(journal).map((text) => row('Consistency', `${text}${scope}`)),
     ...summarizeSteering(journal).map((text) => row('Steering', text)),
     ...summarizeTables(journal).map(([label, text]) => row(label, text)),

@@ -4,12 +4,13 @@ import { conflictBetween, claimsOf } from '#chaos/conflicts.ts'
 import { handlerOf } from '#chaos/library.ts'
 import { type Link, parseOrDefault } from '#chaos/proof/targets.ts'
 import { stackOf } from '#harness/stack.ts'
-import type { FaultSpec } from '#protocol/faults.ts'
+import { type FaultSpec, isPermanent } from '#protocol/faults.ts'
 import { sitesOf } from '#protocol/layout.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { type LinkClass, linkClasses, type Region } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
+import { rollbackLeaves } from './method.ts'
 import type { Problem } from './problems.ts'
 import { hasRole } from './role-targets.ts'
 import { spanBetween, isBefore, rowsOf, spanOf, type PlacedStep, type StepRow } from './spans.ts'
@@ -24,6 +25,7 @@ export function faultTimeProblems(runbook: Runbook): readonly Problem[] {
   const all = rows.flat(2)
   const heals = Map.groupBy(all, ({ leaf }) => leaf.step.heal)
   const ends = faultsIn(all).flatMap((each) => endProblems(rows, each, heals.get(each.fault.id) ?? []))
+  ends.push(...faultsIn(all).flatMap((each) => permanenceProblems(runbook, all, each)))
   // A heal step with an unknown ID is reported elsewhere. It makes the set of active faults uncertain.
   const ids = new Set<string | undefined>(faultsIn(all).map(({ fault }) => fault.id))
   const isOpen = [...heals.keys()].some((id) => id !== undefined && !ids.has(id))
@@ -66,6 +68,15 @@ function endProblems(
       message: `the fault lasts ${formatExactMs(plannedMs)}, but its heal step (${heal.leaf.at}) is at least ${formatExactMs(minMs)} later. Make it longer, or ${without}.`,
     },
   ]
+}
+
+function permanenceProblems(runbook: Runbook, all: readonly PlacedStep[], { placed, fault }: PlacedFault): Problem[] {
+  if (!isPermanent(fault)) return []
+  const later = [...all.filter((step) => isBefore(placed, step)).map(({ leaf }) => leaf), ...rollbackLeaves(runbook)]
+  const message = `${fault.id} is permanent, so its region does not return. Remove this step or "permanent".`
+  return later
+    .filter(({ step }) => step.heal === fault.id || step['wait-for']?.event === 'resynced')
+    .map(({ path }) => ({ path, message }))
 }
 
 function healedIn(branch: readonly PlacedStep[]): ReadonlySet<string | undefined> {

@@ -1,7 +1,7 @@
 // Evaluates a drill's metrics against its objectives and computes the verdict.
 import type { Check, IncidentCause, ObjectiveResult, StoreLoss, Verdict } from '#protocol/journal.ts'
 import type { Objectives } from '#protocol/runbook.ts'
-import { isWorse, evaluateTiming, resolutionOf, type ObjectiveStatus, type Timing } from './timing.ts'
+import { isWorse, evaluateTiming, measuredTiming, resolutionOf, type ObjectiveStatus, type Timing } from './timing.ts'
 
 /** A count that may be unknown. In that case `unknown` gives the reason and `atLeast` a lower bound. */
 export interface MeasuredCount {
@@ -69,7 +69,8 @@ export function formatMs(value: number | null): string {
 }
 
 /** Formats a timing as a range, as one value if the uncertainty is below 1 %, or as the reason why it has no value. */
-export function formatTiming(timing: Timing): string {
+export function formatTiming({ unverified, ...timing }: Timing): string {
+  if (unverified !== undefined) return `${formatTiming(timing)}, unverified: ${unverified}`
   const { ms, lowMs, highMs, stillOutMs, unknown } = timing
   if (unknown !== null) return `unknown: ${unknown}`
   if (ms === null) return `not recovered when the load ended, after ${formatMs(stillOutMs)}`
@@ -123,7 +124,7 @@ function evaluateIncident(
   const ofStatus = timings.filter((each) => evaluateTiming(each, targetMs) === status)
   const worst = ofStatus.reduce(worseOf, ofStatus[0] as Timing)
   const isOpen = worst.ms !== null && worst.highMs === Number.POSITIVE_INFINITY
-  const isInconclusive = status === 'unknown' && worst.ms !== null && !isOpen
+  const isInconclusive = status === 'unknown' && worst.ms !== null && !isOpen && worst.unverified === undefined
   const rate = meanGapMs === null ? null : Math.ceil((1000 / meanGapMs) * 3)
   const hint = isInconclusive
     ? `; the load is too low to resolve this objective, so raise load.rate${rate === null ? '' : ` to at least ${rate}/s per area`}`
@@ -202,10 +203,22 @@ function evaluateCountObjective(
   return [combineEvaluations(name, `at most ${max}`, all, none)]
 }
 
-/** A target of 0 allows no loss. Otherwise the oldest lost write may be at most that old when the fault begins. */
+/** Formats the RPO of a store whose loss is known: its range, and the longest of any separate windows. */
+export function formatLossWindow({ windowMs, windowRange, windows = [] }: StoreLoss): string {
+  if (windowRange === undefined) return formatMs(windowMs)
+  const { lowMs, highMs } = windowRange
+  if (highMs === null) return `at least ${formatMs(lowMs)} (a lower bound: the loss reaches the first or last write)`
+  if (windows.length < 2) return formatRangeMs(lowMs, highMs)
+  const longest = windows.toSorted((left, right) => right.lowMs - left.lowMs).slice(0, 3)
+  const parts = longest.map((window) => `${window.count} in ${formatMs(window.lowMs)} at ${window.incident}`)
+  return `${formatRangeMs(lowMs, highMs)} (longest of ${windows.length} windows: ${parts.join(', ')})`
+}
+
+/** A target of 0 allows no loss. Any other is compared with the bounds of the longest loss window. */
 function rpo(targetMs: number | undefined, stores: ObjectiveMetrics['stores']): readonly ObjectiveResult[] {
   if (targetMs === undefined) return []
-  const results = Object.entries(stores).map(([name, { lostCount, windowMs, atLeast, unknown }]) => {
+  const results = Object.entries(stores).map(([name, loss]) => {
+    const { lostCount, windowMs, windowRange, atLeast, unknown } = loss
     if (lostCount === null) {
       const found = atLeast > 0 ? `, at least ${atLeast} lost` : ''
       const status = atLeast > 0 && targetMs === 0 ? ('missed' as const) : ('unknown' as const)
@@ -216,9 +229,10 @@ function rpo(targetMs: number | undefined, stores: ObjectiveMetrics['stores']): 
         text: `${name} ${lostCount} lost outside any incident`,
         status: targetMs === 0 ? ('missed' as const) : ('unknown' as const),
       }
-    const met = lostCount === 0 || (targetMs > 0 && (windowMs ?? 0) <= targetMs)
-    const text = lostCount === 0 ? `${name} 0` : `${name} ${lostCount} lost, ${formatMs(windowMs)}`
-    return { text, status: met ? ('met' as const) : ('missed' as const) }
+    if (lostCount === 0 && windowRange?.highMs !== null) return { text: `${name} 0`, status: 'met' as const }
+    const bounds = measuredTiming(windowMs ?? 0, windowRange?.lowMs, windowRange?.highMs ?? Infinity)
+    const status = targetMs === 0 ? 'missed' : evaluateTiming(bounds, targetMs)
+    return { text: `${name} ${lostCount} lost, ${formatLossWindow(loss)}`, status }
   })
   // If all stores are unknown for the same reason, report it once.
   const reasons = new Set(Object.values(stores).map((each) => (each.lostCount === null ? each.unknown : undefined)))

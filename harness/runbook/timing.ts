@@ -10,6 +10,8 @@ export interface Timing {
   readonly stillOutMs: number | null
   /** The reason why the duration is unknown; null if it was measured. */
   readonly unknown: string | null
+  /** The reason why the acks that ended the outage may have been lost. Such a time cannot meet an objective. */
+  readonly unverified?: string
 }
 
 export function measuredTiming(ms: number, lowMs = ms, highMs = ms): Timing {
@@ -82,6 +84,6 @@ export type ObjectiveStatus = 'met' | 'missed' | 'unknown'
 
 /** Returns `unknown` if the target is between the bounds. An unknown timing can still miss by its lower bound. */
 export function evaluateTiming(timing: Timing, targetMs: number): ObjectiveStatus {
-  if (timing.highMs <= targetMs) return 'met'
+  if (timing.highMs <= targetMs && timing.unverified === undefined) return 'met'
   return timing.lowMs > targetMs ? 'missed' : 'unknown'
 }

@@ -6,7 +6,7 @@ import { steeringProblems } from '#world/steering/agents.ts'
 import { steeringContainers } from '#world/steering/modes.ts'
 import { formatSettingValue, topologyDifferences } from '#world/topology-difference.ts'
 import { type Definition, loadDefinition } from './definition.ts'
-import { readFinalKeys } from '#harness/drill/final-keys.ts'
+import { findKeys, readFinalKeys } from '#harness/drill/final-keys.ts'
 import { type ComposeWorld, findHealthProblems, readMembers } from './health.ts'
 import { checkHosts } from './hosts.ts'
 import { displayPath, reject } from './source-file.ts'
@@ -30,6 +30,8 @@ function adapterFor(world: ComposeWorld): DataSetAdapter {
       return own.length > 0 ? own.map(({ message }) => message) : steeringProblems(world, servingRegions(topology))
     },
     roles: async () => ({ members: await readMembers(world) }),
+    findWrites: ([region], writes) => findKeys(world, [`client.${region}`], writes),
+    readsKeysSingly: ['http', 'command'].includes(topology.driver),
     beginDrill: async () => async (context) => {
       const members = topology.roleProbe === 'none' ? [] : await readMembers(world)
       return readFinalKeys(world, { service: 'client', members }, context)

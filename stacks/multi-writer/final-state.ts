@@ -5,7 +5,6 @@ import type { DataSetAdapter } from '#harness/stack.ts'
 import type { ResultTable } from '#protocol/consistency.ts'
 import type { Check } from '#protocol/journal.ts'
 import { reportReply } from '#protocol/multi-writer/api.ts'
-import type { Runbook } from '#protocol/runbook.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { beginDelivery } from './bus/bus.ts'
 import { readStatus, readStatuses, type Status, type World } from './health.ts'
@@ -68,17 +67,18 @@ function tablesOf(results: readonly RegionResult[], topology: World['topology'])
 }
 
 /** @throws if a region or the consumer groups are not ready */
-export async function beginDrill(world: World, { load }: Runbook): ReturnType<DataSetAdapter['beginDrill']> {
+export async function beginDrill(world: World): ReturnType<DataSetAdapter['beginDrill']> {
   const [statuses, readDelivery] = await Promise.all([readStatuses(world), beginDelivery(world)])
   return async (context) => {
-    const keys = load.workload === 'set' ? await readFinalKeys(world, { service: 'app' }, context) : null
+    const keys = await readFinalKeys(world, { service: 'app' }, context)
     const delivery = await readDelivery(context)
-    const read = await Promise.all(statuses.map((each) => readRegion(world, each, context.drill).catch(messageOf)))
+    const surviving = statuses.filter(({ region }) => !context.lostRegions.includes(region))
+    const read = await Promise.all(surviving.map((each) => readRegion(world, each, context.drill).catch(messageOf)))
     const results = read.filter((each) => typeof each !== 'string')
     const errors = read.filter((each) => typeof each === 'string')
     return {
-      finalReads: keys?.finalReads ?? { primary: null, derived: {} },
-      checks: [...(keys?.checks ?? []), checkMerged(results, errors), ...delivery.checks],
+      finalReads: keys.finalReads,
+      checks: [...keys.checks, checkMerged(results, errors), ...delivery.checks],
       tables: [...tablesOf(results, world.topology), ...delivery.tables],
     }
   }

@@ -1,6 +1,7 @@
 // The multi-writer stack: every region accepts every write, and merge rules resolve the conflicts.
 import { clockSkew } from '#chaos/faults/clock-skew.ts'
 import { servicesOf } from '#chaos/proof/targets.ts'
+import { findKeys } from '#harness/drill/final-keys.ts'
 import type { DataSetAdapter, Member, Stack, StackDescription } from '#harness/stack.ts'
 import { areasOf, isRegion } from '#protocol/layout.ts'
 import { supportedWorkloads } from '#protocol/multi-writer/rules.ts'
@@ -96,7 +97,13 @@ function adapterFor(world: World): DataSetAdapter {
     eventSources: [],
     problems: () => findProblems(world),
     roles: async () => ({ members: await Promise.all(world.topology.regions.map(memberIn)) }),
-    beginDrill: (runbook) => beginDrill(world, runbook),
+    beginDrill: () => beginDrill(world),
+    findWrites: (regions, writes) =>
+      findKeys(
+        world,
+        regions.map((region) => `app.${region}`),
+        writes,
+      ),
   }
 }
 

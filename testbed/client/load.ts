@@ -12,7 +12,7 @@ export interface LoadOptions {
   readonly layout: Layout
   readonly area: Area
   readonly plan: LoadPlan
-  readonly log: OperationLog
+  readonly log: Pick<OperationLog, 'append'>
   readonly driver: Driver
 }
 

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import type { FastifyInstance } from 'fastify'
 import { areasOf } from '#protocol/layout.ts'
-import { loadEnd, loadPlan, type LoadPlan, type LoadStatus } from '#protocol/operation.ts'
+import { loadEnd, loadPlan, type LoadPlan, type LoadStatus, type Operation } from '#protocol/operation.ts'
 import { finalValuesRequest } from '#protocol/workload.ts'
 import { monotonicNs } from '#runtime/clock.ts'
 import { loadClientConfig, loadSecrets, loadSteeringConfig } from '#runtime/config.ts'
@@ -43,6 +43,17 @@ async function loadClients(): Promise<readonly ClientSetup[]> {
 
 function addDriverRoutes(control: FastifyInstance, client: ClientSetup): void {
   client.addRoutes?.(control)
+  control.post('/markers', async ({ body }) => {
+    const stated = expectShape(loadPlan, body)
+    const [direct, ending] = [await client.prepare(), new AbortController()]
+    const driver = steer?.(direct, ending.signal, client.dataSet) ?? direct
+    const plan = { ...stated, drill: `${stated.drill}-marker`, startNs: `${monotonicNs()}` }
+    const writes: Operation[] = []
+    await startLoad({ layout: topology, area: site, plan, driver, log: { append: (write) => writes.push(write) } })
+      .ended
+    ending.abort()
+    return writes
+  })
   control.post('/final-values', async ({ body }) =>
     readReplicas(await client.prepare(), site, expectShape(finalValuesRequest, body)),
   )

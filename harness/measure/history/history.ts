@@ -1,5 +1,6 @@
 // Stage 1: the operations that clients performed, and the acknowledged writes that were lost.
 import type { Stall } from '#protocol/journal.ts'
+import type { Operation } from '#protocol/operation.ts'
 import { describeStack, stackOf, type StackDescription } from '#harness/stack.ts'
 import { checkWorkload, type WorkloadResult } from '#harness/workloads/workloads.ts'
 import type { Analysis } from '../analysis.ts'
@@ -20,6 +21,8 @@ export interface History extends WorkloadResult {
   readonly operations: readonly ClientOperation[]
   /** Sorted by completion time, like `lost`. */
   readonly acks: readonly AckedWrite[]
+  /** The acked markers that the final read did not find. */
+  readonly lostMarkers: readonly Operation[]
   /** See `Analysis.durableFromEpoch`. */
   readonly durableFromEpoch: number | null
   /** Stalls of the machine or the WAN, in chronological order. */
@@ -80,6 +83,9 @@ export function buildHistory(record: DrillRecord): History {
     operations: account.operations.filter(({ stale, key }) => !(stale && lostIds.has(key))),
     acks,
     ...result,
+    lostMarkers: (record.markers ?? []).filter(
+      ({ outcome, key }) => outcome === 'ok' && finalReads.primary?.keys.has(key) === false,
+    ),
     durableFromEpoch: analysis?.durableFromEpoch(runbook.topology, record) ?? null,
     stalled,
     disturbed: inOrder([...stalled, ...lateSpans(account.operations)]),

@@ -1,11 +1,11 @@
 // Measures RPO: acknowledged writes that are missing after the drill. Writes with an unknown outcome never count as lost.
-import type { Journal, StoreLoss } from '#protocol/journal.ts'
+import type { Journal, LossWindow, StoreLoss } from '#protocol/journal.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { StackDescription } from '#harness/stack.ts'
-import { identityOf, type AckedWrite } from '../history/operations.ts'
-import type { Cause } from '../incidents/causes.ts'
-import type { MeasurementContext } from '../incidents/context.ts'
+import { identityOf, type AckedWrite, type ClientOperation } from '../history/operations.ts'
+import { writesOf, type MeasurementContext } from '../incidents/context.ts'
 import { attributeLoss, type LossByCause } from '../incidents/lost-writes.ts'
+import { lossWindows } from './loss-windows.ts'
 
 export interface LossReport {
   /** The store's name. */
@@ -19,38 +19,37 @@ export interface LossReport {
   readonly byIncident: ReadonlyMap<string, StoreLoss>
 }
 
-/**
- * Returns the RPO window: from the oldest lost ack to the newest one or to the fault that stopped writes, whichever is
- * later. `t0Ms` alone is not enough, because it may belong to a manual failover long after that fault.
- */
-function windowOf(
-  lost: readonly AckedWrite[],
-  t0Ms: number,
-  causes: readonly Cause[],
-  survivingWrites: readonly AckedWrite[],
-): number {
-  const times = lost.map(({ doneMs }) => doneMs)
-  const oldestMs = times.reduce((min, each) => Math.min(min, each), Number.POSITIVE_INFINITY)
-  const newestMs = times.reduce((max, each) => Math.max(max, each), Number.NEGATIVE_INFINITY)
-  const firstMs = causes.find((each) => each.t0Ms >= oldestMs)?.t0Ms ?? t0Ms
-  const writesContinued = survivingWrites.some(({ doneMs }) => doneMs > newestMs && doneMs <= firstMs)
-  return Math.max(newestMs, writesContinued ? t0Ms : Math.min(firstMs, t0Ms)) - oldestMs
+function totalOf(windows: readonly LossWindow[]) {
+  const lowMs = Math.max(0, ...windows.map((window) => window.lowMs))
+  const highMs = Math.max(0, ...windows.map((window) => window.highMs ?? Infinity))
+  const lostCount = windows.reduce((sum, { count }) => sum + count, 0)
+  return { lostCount, windowMs: lowMs, windowRange: { lowMs, highMs: highMs === Infinity ? null : highMs } }
 }
 
-function summarize(
-  { acks, causes }: MeasurementContext,
-  groups: LossByCause | null,
-): Pick<LossReport, 'loss' | 'byIncident'> {
-  const byIncident = new Map<string, StoreLoss>()
+/** The longest replication lag that could have lost none of the writes. A fault during an outage can lose nothing. */
+function resolutionOf({ causes }: MeasurementContext, writes: readonly ClientOperation[]): number {
+  const ages = causes.map(({ kind, t0Ms }) => {
+    const last = writes.findLast(({ doneMs }) => doneMs <= t0Ms)
+    return kind === 'fault' && last?.outcome === 'ok' ? t0Ms - last.sentMs : 0
+  })
+  return Math.max(0, ...ages)
+}
+
+function summarize(context: MeasurementContext, groups: LossByCause | null): Pick<LossReport, 'loss' | 'byIncident'> {
+  const { acks, operations, lostMarkers } = context
   // Without acknowledged writes, a loss of zero would be meaningless.
-  if (groups === null || acks.length === 0) return { loss: { lostCount: null, windowMs: null }, byIncident }
-  const lost = new Set([...groups.values()].flat())
-  const surviving = acks.filter((each) => !lost.has(each))
-  for (const [cause, writes] of groups)
-    if (cause !== null)
-      byIncident.set(cause.id, { lostCount: writes.length, windowMs: windowOf(writes, cause.t0Ms, causes, surviving) })
-  const windows = [...byIncident.values()].map((each) => each.windowMs ?? 0)
-  return { loss: { lostCount: lost.size, windowMs: groups.has(null) ? null : Math.max(0, ...windows) }, byIncident }
+  if (groups === null || acks.length === 0) return { loss: { lostCount: null, windowMs: null }, byIncident: new Map() }
+  const lost = new Set<ClientOperation>([...groups.values()].flat())
+  const others = writesOf(operations).sent.filter((write) => !lost.has(write))
+  const windows = [...groups].flatMap(([cause, writes]) => (cause ? lossWindows(context, cause, writes, others) : []))
+  const byIncident = new Map(
+    [...Map.groupBy(windows, ({ incident }) => incident)].map(([id, own]) => [id, totalOf(own)]),
+  )
+  if (groups.has(null)) return { loss: { lostCount: lost.size, windowMs: null }, byIncident }
+  const loss = { ...totalOf(windows), windows }
+  if (lost.size === 0) loss.windowRange.highMs = resolutionOf(context, others)
+  if (lostMarkers.length > 0) loss.windowRange.highMs = null
+  return { loss, byIncident }
 }
 
 type Store = StackDescription['stores'][number]
@@ -89,4 +88,14 @@ export function measureLoss(context: MeasurementContext): readonly LossReport[] 
     const regions = context.analysis?.regionsWith(topology, store.name) ?? topology.regions
     return derivedLoss(context, store, regions)
   })
+}
+
+export function compareSurvivorReads({ record, lost }: MeasurementContext): NonNullable<Journal['beforeHeal']> {
+  const gone = new Set(lost?.map(({ key }) => key))
+  return (record.survivorReads ?? []).map(({ faults, present, absent }) => ({
+    faults: [...faults],
+    checked: present.length + absent.length,
+    missing: absent.length,
+    missingAtEnd: lost && [...present, ...absent].filter((key) => gone.has(key)).length,
+  }))
 }

@@ -6,6 +6,7 @@ import { linearizability, resultTable } from '#protocol/consistency.ts'
 import { check, dataSetMetrics, environment, faultRecord, stackEvidence, stall, stepRecord } from '#protocol/journal.ts'
 import { siteEntries } from '#protocol/layout.ts'
 import { nanoseconds } from '#protocol/nanoseconds.ts'
+import { operation } from '#protocol/operation.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { areaName, regionName } from '#protocol/sites.ts'
 import { storedTopology } from '#protocol/topology.ts'
@@ -16,6 +17,7 @@ import type { DrillRecord, FinalReads } from './record.ts'
 
 /** Allowance for waits and the rollback, on top of the maximum drill duration. */
 const endsWithinMs = 24 * 3_600_000
+const ids = z.array(z.string())
 const natural = z.number().int().nonnegative()
 
 /** A parsed runbook (durations in ms) no longer matches the input schema, so check only the fields that metrics use. */
@@ -62,6 +64,8 @@ const recordFile = z.object({
   epochBefore: z.object({ epoch: z.number(), region: z.string().nullable() }).nullable(),
   faults: z.array(faultRecord),
   steps: z.array(stepRecord.extend({ action: z.enum(['switchover', 'failover', 'failback']).nullable() })),
+  markers: z.array(operation).optional(),
+  survivorReads: z.array(z.object({ faults: ids, present: ids, absent: ids })).optional(),
   ...stackEvidence.shape,
   linearizability: linearizability.optional(),
   tables: z.array(resultTable).optional(),
@@ -73,7 +77,6 @@ const recordFile = z.object({
   interruption: z.string().nullable(),
 })
 
-const ids = z.array(z.string())
 const rowsRead = z
   .object({ ids: ids.optional(), keys: ids })
   .refine((read) => (read.ids ?? read.keys).length === read.keys.length, 'expected as many keys as IDs')

@@ -46,6 +46,9 @@ export interface FinalReads {
 
 export const emptyFinalReads: FinalReads = { primary: null, derived: {} }
 
+/** The keys of acked writes that were looked up in the surviving regions shortly before these faults ended. */
+export type SurvivorRead = Readonly<Record<'faults' | 'present' | 'absent', readonly string[]>>
+
 /** Planned and actual load of a client area. */
 export interface AreaLoad {
   /** Number of operations scheduled before the load ended. Computed from the seed, independently of the client. */
@@ -84,6 +87,9 @@ export interface DrillRecord extends StackEvidence {
   readonly faults: readonly FaultRecord[]
   /** Executed steps in start order, including the rollback. */
   readonly steps: readonly ExecutedStep[]
+  /** The `set` writes that preceded the load. */
+  readonly markers?: readonly Operation[] | undefined
+  readonly survivorReads?: readonly SurvivorRead[] | undefined
   readonly finalReads: FinalReads
   /** Recorded because the check needs Docker and has a time limit. */
   readonly linearizability?: Linearizability | undefined

@@ -82,7 +82,7 @@ function unlessUnverified(context: MeasurementContext, timing: Timing): Timing {
   const { lost, lossDoubt, durableFromEpoch, causes } = context
   const doubt = lossDoubt ?? (lost === null ? 'there was no final read to show which acked writes survived' : null)
   if (doubt === null || durableFromEpoch !== null || causes.length === 0 || timing.ms === null) return timing
-  return { ...unknownTiming(doubt), lowMs: timing.lowMs }
+  return { ...timing, unverified: doubt }
 }
 
 function adjustIncident(context: MeasurementContext, incident: PlainIncident): MeasuredIncident {
@@ -121,7 +121,7 @@ function adjustIncident(context: MeasurementContext, incident: PlainIncident): M
 export function adjustLoss(history: History, { unread }: LossReport, loss: StoreLoss): StoreLossMetrics {
   const doubt = history.missing ?? history.lossDoubt ?? null
   const { count, atLeast, unknown } = countOrLowerBound(doubt, loss.lostCount, unread ?? 'no write was acked')
-  return { lostCount: count, windowMs: count === null ? null : loss.windowMs, atLeast, unknown }
+  return count === null ? { lostCount: null, windowMs: null, atLeast, unknown } : { ...loss, atLeast, unknown }
 }
 
 export function addUncertainty(plain: PlainMetrics): DrillMetrics {

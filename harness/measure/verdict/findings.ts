@@ -2,6 +2,7 @@
 import { type Finding, findingKinds, type ObjectiveResult } from '#protocol/journal.ts'
 import { methodLeaves } from '#harness/runbook/method.ts'
 import type { History } from '../history/history.ts'
+import { compareSurvivorReads } from '../metrics/loss.ts'
 import { describeRivalPrimaries } from '../metrics/roles.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
 
@@ -16,6 +17,14 @@ function toleratedLosses({ stores, context }: DrillMetrics, objectives: readonly
   if (conflicts > 0 && !objectives.some(({ name, status }) => name === 'lost-updates' && status === 'missed'))
     messages.push(`Acknowledged updates were lost in conflicts (${conflicts}), which the RPO does not include.`)
   return messages
+}
+
+function changesByHeal({ context }: DrillMetrics): readonly string[] {
+  return compareSurvivorReads(context).flatMap(({ faults, checked, missing, missingAtEnd }) => {
+    if (checked === 0 || missing === missingAtEnd) return []
+    const after = missingAtEnd === null ? 'the final read failed' : `after it, ${missingAtEnd} of those were missing`
+    return `Before the heal of ${faults.join(', ')}, the survivors lacked ${missing} of ${checked} checked writes; ${after}.`
+  })
 }
 
 function defaultObjectives({ record }: History, objectives: readonly ObjectiveResult[]): readonly string[] {
@@ -45,7 +54,7 @@ function untriedStandbys({ record: { faults, runbook }, stack }: History): reado
 export function findingsOf(metrics: DrillMetrics, objectives: readonly ObjectiveResult[]): Finding[] {
   const { context } = metrics
   const messages: Record<Finding['kind'], readonly string[]> = {
-    'lost-writes': toleratedLosses(metrics, objectives),
+    'lost-writes': [...toleratedLosses(metrics, objectives), ...changesByHeal(metrics)],
     'two-primaries': describeRivalPrimaries(context),
     'not-covered': [...skippedSteps(context), ...(context.stack.notCovered ?? []), ...untriedStandbys(context)],
     'default-objective': defaultObjectives(context, objectives),

@@ -16,7 +16,7 @@ import type { History } from '../history/history.ts'
 import { sinceMs, type AckedWrite, type ClientOperation } from '../history/operations.ts'
 import { mapAreas } from '../incidents/recovery.ts'
 import { windowMs } from '../incidents/service.ts'
-import type { LossReport } from '../metrics/loss.ts'
+import { compareSurvivorReads, type LossReport } from '../metrics/loss.ts'
 import { phaseEnds, phasesOf } from '../metrics/phases.ts'
 import { promotionsOf } from '../metrics/roles.ts'
 import { measureSteering } from '../steering/steering.ts'
@@ -254,6 +254,7 @@ export function journalMetrics(metrics: DrillMetrics, reasons: Reasons) {
     },
     failback: failbackOf(metrics, reasons),
     rpo: Object.fromEntries(Object.entries(stores).map(([name, loss]) => [name, reasons.store(`rpo.${name}`, loss)])),
+    beforeHeal: compareSurvivorReads(context),
     rpoIsLowerBound: record.faults.some(({ kind }) => kind === 'power-loss'),
     splitBrain: splitBrainOf(context, split ?? [], 'splitBrain', reasons),
     requests: requestsOf(context, reasons),

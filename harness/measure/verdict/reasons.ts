@@ -11,10 +11,12 @@ export function countAmongAcks({ acks, missing }: History, found: number): Measu
 
 export class Reasons {
   readonly unknown: Record<string, string> = {}
+  readonly unverified: Record<string, string> = {}
   readonly atLeast: Record<string, number> = {}
 
   timing(path: string, timing: Timing): number | null {
     if (timing.unknown !== null) this.unknown[path] = timing.unknown
+    if (timing.unverified !== undefined) this.unverified[path] = timing.unverified
     return timing.ms
   }
 
@@ -35,10 +37,11 @@ export class Reasons {
     return count
   }
 
-  store(path: string, { lostCount, windowMs, atLeast, unknown }: StoreLossMetrics): StoreLoss {
+  store(path: string, { atLeast, unknown, ...loss }: StoreLossMetrics): StoreLoss {
+    const { lostCount, windowMs } = loss
     this.count(`${path}.lostCount`, { count: lostCount, atLeast, unknown })
     if (lostCount !== null && windowMs === null)
       this.unknown[`${path}.windowMs`] = 'the loss cannot be attributed to a fault or an operator command'
-    return { lostCount, windowMs }
+    return loss
   }
 }

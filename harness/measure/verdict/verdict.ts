@@ -20,6 +20,7 @@ import {
 } from './checks.ts'
 import { consistencyObjectives, workloadChecks } from './consistency.ts'
 import { withDataSets } from './data-sets.ts'
+import { checkEarlierData } from './earlier-data.ts'
 import { evaluateExpectations } from './expectations.ts'
 import { findingsOf } from './findings.ts'
 import { journalMetrics, reportDetails } from './journal.ts'
@@ -62,6 +63,7 @@ function checksOf(metrics: DrillMetrics, results: StackResults): Check[] {
     checkLoadAsPlanned(account),
     checkNoDuplicateOperations(account),
     ...checkNoSplitBrain(metrics),
+    ...checkEarlierData(context),
     ...workloadChecks(context),
     ...results.checks,
     checkFaultsStayedActive(record, healed),
@@ -99,6 +101,7 @@ export function reachVerdict(metrics: DrillMetrics): Journal {
     ...journalMetrics(metrics, reasons),
     ...results.journal,
     unknown: reasons.unknown,
+    unverified: reasons.unverified,
     atLeast: reasons.atLeast,
     checks,
     ...reportDetails(metrics, reasons),

@@ -34,7 +34,7 @@ function checkAcksSurvive({ context, stores }: DrillMetrics, accepted: number): 
   return checkZeroCount('acked writes survive', lost, `acked writes lost${beyond}`)
 }
 
-const idsOf = (writes: readonly AckedWrite[]): readonly string[] => writes.flatMap(({ id }) => id ?? [])
+const idsOf = (writes: readonly Pick<AckedWrite, 'id'>[]): readonly string[] => writes.flatMap(({ id }) => id ?? [])
 
 function results(topology: ReferenceTopology, metrics: DrillMetrics, reasons: Reasons): StackResults {
   const { context } = metrics
@@ -66,7 +66,7 @@ function results(topology: ReferenceTopology, metrics: DrillMetrics, reasons: Re
         ),
         kind: 'liveness',
       },
-      ...checkStoresAgree(topology, record, new Set(gone)),
+      ...checkStoresAgree(topology, record, new Set([...gone, ...idsOf(context.lostMarkers)])),
     ],
     journal: {
       epochs: [...epochs],

@@ -92,6 +92,18 @@ function adapterFor(view: DataSetView): DataSetAdapter {
     watchExports: () => watchExports(view),
     // The stores' client libraries are slow to load.
     beginDrill: async () => (await import('./final-state.ts')).prepareFinalReads(view),
+    async findWrites(regions, writes) {
+      const nodes = await readNodes(
+        view,
+        dataSet.replicas.filter((site) => regions.includes(site)),
+        queryTimeoutMs,
+      )
+      const primary = regions.find((region) => nodes[region]?.role === 'primary')
+      if (primary === undefined) throw new Error('no surviving region is primary')
+      await using postgres = new (await import('../final-reads/region-postgres.ts')).RegionPostgres(view, primary)
+      const text = 'SELECT idempotency_key AS key FROM orders WHERE id = ANY($1::uuid[])'
+      return (await postgres.query(text, [writes.map(({ id }) => id)])).map(({ key }) => String(key))
+    },
   }
 }
 

@@ -1,6 +1,7 @@
 // Reads and compares one data set's stores after a drill.
 import { checkAllStoresRead } from '#harness/measure/verdict/checks.ts'
 import type { DataSetAdapter } from '#harness/stack.ts'
+import { storeNames } from '#protocol/reference/stores.ts'
 import { includesTarget } from '#world/deployment.ts'
 import { lastAcceptedLossEpoch } from '../analysis/accepted-loss.ts'
 import { storesForEntity } from '../final-reads/entity.ts'
@@ -19,9 +20,10 @@ export async function prepareFinalReads(view: DataSetView): ReturnType<DataSetAd
     storesForEntity(view, orderEntity, await readDormantTargets(world)),
     topology.home,
   )
-  return async ({ drill, operations, events, progress, signal, isInterrupted, failureOf }) => {
+  return async ({ drill, operations, lostRegions, events, progress, signal, isInterrupted, failureOf }) => {
     const snapshot = await readWorldView(view)
-    const { dormant } = snapshot.sizes
+    const lost = lostRegions.flatMap((site) => storeNames.map((service) => ({ site, service })))
+    const dormant = [...snapshot.sizes.dormant, ...lost]
     const running = (await world.containers()).filter(({ state }) => state === 'running').map(({ site }) => site)
     const acked = operations.filter(({ kind, outcome }) => kind === 'write' && outcome === 'ok')
     await using stores = new FinalStores({

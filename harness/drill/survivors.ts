@@ -1,0 +1,87 @@
+// Reads the surviving regions shortly before a fault ends, because a region that returns can add or remove writes.
+import { regionsAffectedBy } from '#chaos/affected-regions.ts'
+import { sinceMs } from '#harness/measure/history/operations.ts'
+import type { SurvivorRead } from '#harness/measure/record/record.ts'
+import { allLeaves, type LeafStep } from '#harness/runbook/method.ts'
+import type { FaultRecord } from '#protocol/journal.ts'
+import type { Runbook } from '#protocol/runbook.ts'
+import { pause, withTimeout } from '#runtime/wait.ts'
+import type { Lane } from './awaited-events.ts'
+
+/** Under other faults, such as a slow link, a missing write may still be on its way. */
+const severingKinds = new Set(['power-loss', 'region-freeze', 'partition', 'container-kill', 'container-pause'])
+const readMs = 4000
+/** Newer writes may still be replicating between the survivors. */
+const settleMs = 2000
+const lookBackNs = 60_000_000_000n
+/** The load is still being measured, so single reads are limited to 80 per second. */
+const page = { batchedKeys: 500, singleKeys: 4, pauseMs: 50 }
+
+export class SurvivorReader {
+  readonly #lanes: readonly Lane[]
+  readonly #faults: () => readonly FaultRecord[]
+  readonly #results: { readonly dataSet: string; readonly read: SurvivorRead }[] = []
+
+  constructor(lanes: readonly Lane[], faults: () => readonly FaultRecord[]) {
+    this.#lanes = lanes.filter(({ runbook }) => runbook.load.workload === 'set')
+    this.#faults = faults
+  }
+
+  resultsOf(name: string): readonly SurvivorRead[] {
+    return this.#results.filter(({ dataSet }) => dataSet === name).map(({ read }) => read)
+  }
+
+  /** Delays a heal only if the runbook has not fixed its time. */
+  async beforeStep({ step, before }: LeafStep, drill: { runbook: Runbook; signal: AbortSignal }): Promise<void> {
+    const next = allLeaves(drill.runbook).find((leaf) => leaf.before === step)
+    if (step.hold !== undefined && next?.step.heal !== undefined) this.readBefore(step.hold)
+    const isTimed = (before?.hold ?? before?.heal ?? before?.fault) !== undefined
+    if (step.heal !== undefined && !isTimed && !drill.signal.aborted) await this.readNow()
+  }
+
+  /** Reads in the background, in the last seconds before a fault ends in `endsInMs`. */
+  readBefore(endsInMs: number): void {
+    const withinMs = Math.min(readMs, endsInMs / 2)
+    setTimeout(() => void this.readNow(withinMs), endsInMs - withinMs).unref()
+  }
+
+  /** Never rejects: before a failover, the survivors often cannot be read. The result has the keys that were read. */
+  async readNow(withinMs = readMs): Promise<void> {
+    const deadlineMs = performance.now() + withinMs
+    await Promise.allSettled(this.#lanes.map((lane) => withTimeout(this.#read(lane, deadlineMs), withinMs, 'no reply')))
+  }
+
+  #active(): readonly FaultRecord[] {
+    return this.#faults().filter(
+      ({ kind, outside, healBeganNs, endedNs }) => severingKinds.has(kind) && !outside && !(healBeganNs ?? endedNs),
+    )
+  }
+
+  async #read({ dataSet, collector }: Lane, deadlineMs: number): Promise<void> {
+    const active = this.#active()
+    const faults = active.filter(({ background, permanent }) => !background && !permanent)
+    if (faults[0] === undefined || dataSet.findWrites === undefined) return
+    const read = { faults: faults.map(({ id }) => id), present: [] as string[], absent: [] as string[] }
+    this.#results.push({ dataSet: dataSet.name, read })
+    const { topology } = dataSet
+    const affected = new Set(
+      active.flatMap<string>((fault) =>
+        fault.isolatedAreas.length > 0 ? fault.isolatedAreas : regionsAffectedBy(topology, fault),
+      ),
+    )
+    const regions = topology.regions.filter((region) => !affected.has(region))
+    const [t0Ns, { atNs: nowNs }] = [BigInt(faults[0].firstNs), await collector.clock.now()]
+    // Time may run out, and the writes nearest to the fault are the most likely to be missing.
+    const pending = collector
+      .endedSince(t0Ns - lookBackNs)
+      .filter(({ kind, outcome, doneNs }) => kind === 'write' && outcome === 'ok' && sinceMs(nowNs, doneNs) < -settleMs)
+      .toSorted((left, right) => Math.abs(sinceMs(t0Ns, left.doneNs)) - Math.abs(sinceMs(t0Ns, right.doneNs)))
+    while (pending.length > 0 && regions.length > 0) {
+      const writes = pending.splice(0, dataSet.readsKeysSingly ? page.singleKeys : page.batchedKeys)
+      const found = new Set(await dataSet.findWrites(regions, writes))
+      if (performance.now() > deadlineMs || this.#active().length !== active.length) return
+      for (const { key } of writes) read[found.has(key) ? 'present' : 'absent'].push(key)
+      await pause(page.pauseMs)
+    }
+  }
+}
