@@ -66,7 +66,7 @@ async function run(
   })
   const fake = createFakeWorld()
   spoil(fake)
-  fake.responses.set('client.na', [{ running: true, planned: 0, inFlight: 0, done: 0 }])
+  fake.responses.set('client.na', [[], { running: true, planned: 0, inFlight: 0, done: 0 }])
   const world = fake
   const collector = new StubCollector(world, dataSetsIn(world)[0], [na], {
     timeline: () => {},

@@ -12,7 +12,12 @@ async function read(withinMs: number, ...regions: (string | null)[][]): Promise<
   }
   const world = { topology: { regions: Object.keys(regions) }, gateway: { control }, sleep: () => Promise.resolve() }
   const progress: FinalStateContext['progress'] = { step: (_title, work) => work(() => {}) }
-  const context = { progress, signal: AbortSignal.any([]), operations: [{ kind: 'write', key: 'x', sentNs: '1' }] }
+  const context = {
+    progress,
+    lostRegions: [],
+    signal: AbortSignal.any([]),
+    operations: [{ kind: 'write', key: 'x', sentNs: '1' }],
+  }
   const { finalReads, checks } = await readFinalKeys(
     world as unknown as RunningWorld,
     { service: 'client' },
@@ -53,7 +58,13 @@ async function readTwoPrimaries(stored: Record<string, string>) {
     sentNs: `${index}`,
   }))
   const events = [{ kind: 'promoted', atNs: '2', detail: { region: 'west', service: 'new' } }]
-  const context = { progress, signal: AbortSignal.any([]), operations, events } as unknown as FinalStateContext
+  const context = {
+    progress,
+    lostRegions: [],
+    signal: AbortSignal.any([]),
+    operations,
+    events,
+  } as unknown as FinalStateContext
   return (await readFinalKeys(world as unknown as RunningWorld, { service: 'client', members }, context, -1)).finalReads
 }
 

@@ -16,6 +16,7 @@ import { runbook } from '#protocol/runbook.ts'
 import { arrivals } from '#runtime/arrivals.ts'
 import { FakeHost, withRemoteHost } from '#test/fixtures/fake-host.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
+import { plainRecord } from '#test/fixtures/plain-histories.ts'
 import { plainStack, plainTopology } from '#test/fixtures/plain-stack.ts'
 import { liveFolder } from '#world/host/world-files.ts'
 import { redactor } from '#runtime/secrets.ts'
@@ -102,6 +103,10 @@ function simulate(claimants: string[], host?: FakeHost, readStores = () => check
     .reply(200, { data: { result: [{ value: [1, '0'] }] } })
     .persist()
   const control: RunningWorld['gateway']['control'] = async (host, { method, path, body, reply }) => {
+    if (path === '/markers') {
+      stored.add(`marker-${host}`)
+      return reply.parse([{ ...plainRecord().operations[0], key: `marker-${host}` }])
+    }
     if (method === 'POST' && path === '/load') state.plan = body as LoadPlan
     if (path === '/load/end') state.untilNs = BigInt((body as { untilNs: string }).untilNs)
     if (state.untilNs !== null) fake.wan.onTick?.(state.untilNs)
@@ -128,10 +133,13 @@ function simulate(claimants: string[], host?: FakeHost, readStores = () => check
     roles: async () => ({
       members: members.map((each) => ({ ...each, role: claimants.includes(each.service) ? 'primary' : 'standby' })),
     }),
-    beginDrill: async () => async () => ({
-      finalReads: { primary: { keys: stored }, derived: {} },
-      checks: [readStores()],
-    }),
+    findWrites: async (regions) => (isCut() && !regions.includes(topology.home) ? [...stored] : [...stored, ...lost]),
+    beginDrill:
+      async () =>
+      async ({ lostRegions }) => {
+        assert.deepEqual(lostRegions, fake.ledger.some(({ kind }) => kind === 'power-loss') ? [topology.home] : [])
+        return { finalReads: { primary: { keys: stored }, derived: {} }, checks: [readStores()] }
+      },
   })
   return { world, fake, lost }
 }
@@ -184,9 +192,20 @@ void describe('a drill without epochs', { concurrency: true }, () => {
     ])
     assert.equal(journal.command, 'firedrill run redis.yaml --topology redis/ha.yaml --set login=***')
     assert.ok(lost.size > 0)
+    const [read] = journal.beforeHeal ?? []
+    assert.ok(read !== undefined && read.missing > 0 && read.missing === read.missingAtEnd, JSON.stringify(read))
+    assert.partialDeepStrictEqual(journal.checks, [{ name: 'earlier data survives', status: 'pass' }])
     assert.deepEqual(new Set(journal.lost['database']?.map(({ id }) => id)), lost)
     assert.equal(journal.steps.at(-1)?.skipped, 'unsupported')
     assert.match(timeline, /completed on db2.eu-central-1: promoted with \*\*\*/)
+  })
+
+  void test('heals a permanent fault only after the load and the final reads', async () => {
+    const fault = { ...cut.fault, kind: 'power-loss', permanent: true }
+    const { journal } = await drill({ method: [{ fault }, promote, waitFor('failover-complete')] })
+    assert.equal(journal.interruption, null)
+    assert.ok(BigInt(journal.faults[0]!.healBeganNs!) > BigInt(journal.steps.at(-1)!.toNs))
+    assert.partialDeepStrictEqual(journal.checks, [{ name: 'permanent faults healed', status: 'pass' }])
   })
 
   void test('counts neither the claim nor the acks of a primary that is cut off', async () => {

@@ -39,7 +39,7 @@ void test('a healthy record passes with exact metrics', () => {
     steerMs: 150,
     recoverMs: 0,
   })
-  assert.deepEqual(journal.rpo['postgres'], { lostCount: 0, windowMs: 0 })
+  assert.partialDeepStrictEqual(journal.rpo['postgres'], { lostCount: 0, windowMs: 0 })
   assert.equal(journal.rpo['objects'], undefined)
   assert.deepEqual(journal.splitBrain, { count: 0, ms: 0 })
   assert.deepEqual(journal.failback, {
@@ -115,7 +115,7 @@ void test('an acknowledged write missing from Postgres is reported by ID', () =>
   }
   const journal = measure(spoiled)
   assert.equal(journal.verdict, 'fail')
-  assert.deepEqual(journal.rpo['postgres'], { lostCount: 1, windowMs: t0Ms - 3050 })
+  assert.partialDeepStrictEqual(journal.rpo['postgres'], { lostCount: 1, windowMs: t0Ms - 3050 })
   assert.deepEqual(journal.lost['postgres'], [{ id: lostId, region: null }])
   assert.equal(statusOf(journal, 'acked writes survive'), 'fail')
   assert.equal(statusOf(journal, 'rpo'), 'missed')

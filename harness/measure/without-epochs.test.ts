@@ -62,7 +62,7 @@ void test('a record and its journal survive serialization', () => {
 
 void test('a cut-off primary loses its acks until it is demoted, and its area is reported separately', () => {
   const journal = measure(plainRecord())
-  assert.deepEqual(
+  assert.partialDeepStrictEqual(
     journal.incidents.map(({ rpo }) => rpo),
     [{ database: { lostCount: 320, windowMs: 31_900 } }],
   )
@@ -138,14 +138,15 @@ void test('a flapping primary, or one server that drops writes, proves no split 
   assert.equal(measure(plainRecord((ms) => (isDropped(ms) ? 'db1 lost' : 'db1'))).splitBrain.count, null)
 })
 
-void test('without a final read, the RTO is unknown unless its lower bound misses the objective', () => {
+void test('without a final read, the RTO is unverified, and can miss its objective but not meet it', () => {
   const unread = (fate: Fate): Journal => measure({ ...plainRecord(fate), finalReads: emptyFinalReads })
-  const { rto, outage: gap, objectives, unknown } = unread(cutOffPrimary)
+  const { rto, outage: gap, objectives, unverified } = unread(cutOffPrimary)
   assert.deepEqual(
     [rto.firstWriteMs, rto.restoredMs, gap.longestMs, objectives[0]?.status],
-    [null, null, null, 'unknown'],
+    [6052, 6053, 6099, 'unknown'],
   )
-  assert.match(unknown['rto.restoredMs'] ?? '', /no final read/)
+  assert.match(unverified?.['rto.restoredMs'] ?? '', /no final read/)
+  assert.match(objectives[0]?.measured ?? '', /^5.90-6.06 s, unverified/)
   assert.equal(unread(outage(10_000, 35_000)).objectives[0]?.status, 'missed')
 })
 

@@ -22,5 +22,5 @@ void test('the worked example gives the documented RTO and RPO', () => {
   const measured = Object.fromEntries(objectives.map((each) => [each.name, each.measured]))
   assert.equal(measured['rto-first-write'], '0.8-2.0 s')
   assert.equal(measured['rto'], '1.8-2.3 s')
-  assert.deepEqual(rpo['postgres'], { lostCount: 2, windowMs: 600 })
+  assert.partialDeepStrictEqual(rpo['postgres'], { lostCount: 2, windowMs: 600 })
 })

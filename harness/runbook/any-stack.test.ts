@@ -22,7 +22,7 @@ void test('exactly the runbooks tagged any-stack run on another stack, with or w
   const tagged = (await loadRunbooks(names, base)).valid
     .filter(({ runbook }) => runbook.tags.includes('any-stack'))
     .map(({ name }) => name)
-  assert.equal(tagged.length, 15)
+  assert.equal(tagged.length, 16)
   for (const hasPrimary of [true, false]) {
     const description = { ...plainStack.describe(plainTopology), hasPrimary }
     const { mock } = context.mock.method(plainStack, 'describe', () => description)

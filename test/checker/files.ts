@@ -84,6 +84,7 @@ const recordFile = z.object({
     .nullable(),
   epochBefore: z.object({ epoch: z.number() }).nullable(),
   faults: z.array(fault),
+  markers: z.array(z.object({ key: text, outcome: text })).optional(),
   steps: z.array(
     z.object({
       at: text.optional(),

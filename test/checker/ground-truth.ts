@@ -67,7 +67,7 @@ export function* findings(history: PlainHistory, reported: ReportedMetrics): Gen
   const splitBrain = values['splitBrain.count'] ?? atLeast['splitBrain.count'] ?? null
   if (plan.cuts.length === 0) yield ['no split brain', splitBrain === null]
   if (record.finalReads.primary === null) {
-    const names = Object.keys(values).filter((name) => /(restoredMs|firstWriteMs|lostCount)$/.test(name))
+    const names = Object.keys(values).filter((name) => name.endsWith('lostCount'))
     yield ['no final read', splitBrain === null && names.every((name) => values[name] === null)]
     return
   }

@@ -260,14 +260,6 @@ function isolatedAreas(drill: Drill, periods: ReadonlyMap<string, Span>): Incide
 }
 
 export function computeIncidentMetrics(drill: Drill, cause: Cause): IncidentMetrics {
-  const metrics = metricsIfAcksSurvived(drill, cause)
-  if (!lacksFinalRead(drill) || (hasEpochs(drill.files.record) && metrics.hasNewAck)) return metrics
-  const ifDown = (each: RecoveryResult | null): RecoveryResult | null => (each?.kind === 'out' ? each : null)
-  const areas = new Map([...metrics.areas].map(([name, each]) => [name, ifDown(each)]))
-  return { ...metrics, areas, restored: ifDown(metrics.restored), firstWrite: null, gap: null }
-}
-
-function metricsIfAcksSurvived(drill: Drill, cause: Cause): IncidentMetrics {
   const { t0 } = cause
   const change = changeOf(drill, cause)
   const until = drill.causes.find((other) => other.t0 > t0)?.t0 ?? drill.load.to

@@ -20,6 +20,7 @@ void test('the checker imports no product code', () => {
     'isolation',
     'interruption',
     'loss',
+    'loss-windows',
     'incidents',
     'metrics',
     'journal-metrics',

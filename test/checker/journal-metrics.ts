@@ -4,7 +4,12 @@ import { incidentName, type CheckerMetrics } from './metrics.ts'
 
 const count = z.number().nullable()
 const text = z.string()
-const loss = z.object({ lostCount: count, windowMs: count })
+const loss = z.object({
+  lostCount: count,
+  windowMs: count,
+  windowRange: z.object({ highMs: count }).optional(),
+  windows: z.array(z.unknown()).optional(),
+})
 const losses = z.record(text, loss)
 type Losses = z.infer<typeof losses>
 const restored = z.object({
@@ -51,6 +56,7 @@ export const journalFile = z.object({
     }),
   ),
   unknown: z.record(text, text),
+  unverified: z.record(text, text).optional(),
   atLeast: z.record(text, z.number()),
   lost: z.record(text, z.array(z.object({ region: text.nullable(), id: text }))),
   staleReads: count,
@@ -123,6 +129,13 @@ export function journalValues(journal: JournalFile): Values {
     'requests.failed': journal.requests.failed,
     'requests.unknown': journal.requests.unknown,
     ...lossValues(journal.rpo, ''),
+    ...Object.fromEntries(
+      Object.entries(journal.rpo).flatMap(([store, { windows, windowRange }]) => [
+        [`rpo.${store}.windows`, windows?.length ?? null],
+        [`rpo.${store}.highMs`, windowRange?.highMs ?? null],
+      ]),
+    ),
+    'outage.unverified': Number(journal.unverified?.['outage.longestMs'] !== undefined),
     'splitBrain.count': journal.splitBrain.count,
     'splitBrain.ms': journal.splitBrain.ms,
     staleReads: journal.staleReads,

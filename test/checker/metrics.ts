@@ -22,9 +22,9 @@ import {
   countDuplicateIds,
   splitBrain,
   storesOf,
-  lossWindowOf,
   type Attribution,
 } from './loss.ts'
+import { upperBoundOf, windowsOf } from './loss-windows.ts'
 import { isExcluded, isolationsOf } from './isolation.ts'
 import { thresholdsOf } from './restored.ts'
 
@@ -139,21 +139,19 @@ function lossValues(
     }
     const byCause = attribute(drill.files, lost ?? [], drill.acks, drill.causes)
     const isKnown = isComplete && lost !== null
-    const gone = new Set(lost)
-    const survivingAcks = drill.acks.filter((each) => !gone.has(each))
+    const windows = windowsOf(drill, byCause)
+    const longest = (some: typeof windows): number => ms(Math.max(0, ...some.map(({ low }) => low)))
     for (const cause of drill.causes) {
       const name = incidentName(cause.cause, cause.t0Ns)
-      const mine = byCause.get(cause) ?? []
-      values[`${name} rpo.${store}.lostCount`] = isKnown ? mine.length : null
-      values[`${name} rpo.${store}.windowMs`] = isKnown
-        ? ms(lossWindowOf(mine, cause.t0, survivingAcks, drill.causes))
-        : null
+      const mine = windows.filter(({ owner }) => owner === cause)
+      values[`${name} rpo.${store}.lostCount`] = isKnown ? mine.reduce((sum, { count }) => sum + count, 0) : null
+      values[`${name} rpo.${store}.windowMs`] = isKnown ? longest(mine) : null
     }
-    const windows = [...byCause].map(([cause, mine]) =>
-      cause === undefined ? null : ms(lossWindowOf(mine, cause.t0, survivingAcks, drill.causes)),
-    )
-    values[`rpo.${store}.windowMs`] =
-      !isKnown || windows.includes(null) ? null : Math.max(0, ...windows.map((each) => each ?? 0))
+    const hasWindow = isKnown && !byCause.has(undefined)
+    const high = upperBoundOf(drill, windows)
+    values[`rpo.${store}.windowMs`] = hasWindow ? longest(windows) : null
+    values[`rpo.${store}.windows`] = hasWindow ? windows.length : null
+    values[`rpo.${store}.highMs`] = hasWindow && high < Infinity ? ms(high) : null
   }
   return { values, atLeast }
 }
@@ -233,10 +231,11 @@ function incidentValues({ cause, areas, restored, firstWrite, gap, failed, until
 
 function outageValues(drill: Drill): Values {
   const gap = longestGap(drill.counted, drill.load, drill.load.to)
-  const known = gap === null || lacksFinalRead(drill) ? null : gapWithUncertainty(drill, gap)
+  const known = gap === null ? null : gapWithUncertainty(drill, gap)
   return {
     'outage.longestMs': known === null ? null : ms(known.to - known.from),
     'outage.resolutionMs': known === null ? null : ms(known.resolution),
+    'outage.unverified': Number(known !== null && lacksFinalRead(drill)),
     'outage.open': known === null ? null : Number(known.isOpen),
   }
 }

@@ -33,7 +33,7 @@ function cutOf({ cuts }: PlainPlan, { area, started, sent }: GeneratedOperation)
   return cuts.find((cut) => cut.area === area && isInSpan(sent ?? started, cut))
 }
 
-/** The writes of cut-off primaries, and the last writes of some replaced ones. */
+/** The writes of cut-off primaries, the last writes of some replaced ones, and sometimes two stray writes. */
 function pickLost(
   plan: PlainPlan,
   operations: readonly GeneratedOperation[],
@@ -49,7 +49,10 @@ function pickLost(
         return [epoch, (last?.sent ?? 0) - random.between(0, 2) * nsPerSecond]
       }),
   )
-  return acks.filter((each) => cutOf(plan, each) !== undefined || each.sent > (tails.get(each.epoch) ?? Infinity))
+  const strays = new Set(!plan.isOrderly && tails.size === 0 && random.chance(0.4) ? random.some(acks, 2) : [])
+  return acks.filter(
+    (each) => strays.has(each) || cutOf(plan, each) !== undefined || each.sent > (tails.get(each.epoch) ?? Infinity),
+  )
 }
 
 /** Roles are polled, so each event is a little late. */
@@ -123,6 +126,9 @@ export function generatePlainHistory(seed: number): PlainHistory {
       epochBefore: null,
       events: random.chance(0.8) ? promotionsOf(plan, origin) : [],
       agreement: [],
+      markers: random.chance(0.05)
+        ? record.operations.slice(0, 1).map((each) => ({ ...each, key: 'lost' }))
+        : undefined,
       finalReads: { primary, sides, derived: {} },
     },
     plan,

@@ -78,7 +78,7 @@ void test('consecutive lost writes form one window, even across another fault an
     [9000, 10_000],
     [29_000, 30_000],
   ])
-  assert.deepEqual(
+  assert.partialDeepStrictEqual(
     twice.incidents.map(({ rpo }) => rpo['postgres']),
     [
       { lostCount: 30, windowMs: 950 },

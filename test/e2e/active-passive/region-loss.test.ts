@@ -30,7 +30,7 @@ void test('region-loss fails over and back, loses nothing and has one primary at
   assert.equal(exitCode, journal.exitCode)
   assertPassed(journal)
   assertRto(journal, 15_000)
-  assert.deepEqual(journal.rpo.postgres, { lostCount: 0, windowMs: 0 })
+  assert.partialDeepStrictEqual(journal.rpo.postgres, { lostCount: 0, windowMs: 0 })
   assert.equal(journal.splitBrain.count, 0)
   // Without this metric, a missed objective could never be attributed to machine overload.
   assert.equal(typeof journal.machineLoad?.busyShare, 'number')
