@@ -1,6 +1,7 @@
 // Finds the regions and client areas that a fault or an external Docker action affects.
 import { regionInTarget } from '#protocol/fault-target.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
+import type { FaultRecord } from '#protocol/journal.ts'
 import { areasOf, electorateOf, isRemoteArea, majorityOf } from '#protocol/layout.ts'
 import type { Area, Region, Site } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
@@ -24,6 +25,11 @@ export function regionsAffectedBy(
     [each, namespaceOwner(each)].some((container) => names.includes(targetName(container))),
   )
   return regionsDependingOn(topology, affected)
+}
+
+/** The regions that permanent faults have taken down. */
+export function lostRegionsOf(topology: Topology, faults: readonly FaultRecord[]): readonly Region[] {
+  return faults.flatMap((fault) => (fault.permanent ? regionsAffectedBy(topology, fault) : []))
 }
 
 /**

@@ -111,7 +111,10 @@ export class Collector {
    * are retried until a timeout.
    * @returns per area, the planned and sent operation counts, and the reason if any operations are missing
    */
-  async finish(end: { readonly plan: LoadPlan; readonly untilNs: bigint } | null): Promise<AreaLoads> {
+  async finish(
+    end: { readonly plan: LoadPlan; readonly untilNs: bigint } | null,
+    lostRegions: readonly string[] = [],
+  ): Promise<AreaLoads> {
     const loads = end === null ? {} : await this.#finishLoad(end.plan, end.untilNs)
     this.#stopping.abort()
     await this.#running
@@ -120,9 +123,10 @@ export class Collector {
     this.#machine.stop()
     const giveUpAtMs = performance.now() + this.#patienceMs.events
     const unheard = await Promise.all(
-      [...this.#eventReaders].map(async ([{ isRequired }, reader]) => {
-        const reason = await reader.finish(giveUpAtMs)
-        return isRequired ? reason : null
+      [...this.#eventReaders].map(async ([{ host, isRequired }, reader]) => {
+        const isLost = lostRegions.some((region) => host.endsWith(`.${region}`))
+        const reason = await reader.finish(isLost ? 0 : giveUpAtMs)
+        return isRequired && !isLost ? reason : null
       }),
     )
     this.#unheard = unheard.filter((each) => each !== null)

@@ -1,4 +1,5 @@
 // Runs the part of a drill that is under load: the method, the abort conditions, the rollback and the cleanup.
+import { lostRegionsOf } from '#chaos/affected-regions.ts'
 import type { Check } from '#protocol/journal.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { RunningWorld } from '#world/running-world.ts'
@@ -141,6 +142,7 @@ async function endLoad(run: ExecutionContext, laneLoads: readonly LaneLoad[]): P
   const [{ collector }] = run.lanes
   const { atNs, errorNs } = await collector.clock.now()
   const toNs = atNs + endsInNs
+  const lostRegions = lostRegionsOf(run.options.world.topology, run.steps.faults)
   if (errorNs > 0n)
     await collector.note(
       'clock-lost',
@@ -148,7 +150,7 @@ async function endLoad(run: ExecutionContext, laneLoads: readonly LaneLoad[]): P
     )
   return Promise.all(
     laneLoads.map(async ({ lane, plan }) => {
-      const areas: AreaLoads = await lane.collector.finish({ plan, untilNs: toNs })
+      const areas: AreaLoads = await lane.collector.finish({ plan, untilNs: toNs }, lostRegions)
       return { fromNs: BigInt(plan.startNs), toNs, areas }
     }),
   )

@@ -11,7 +11,7 @@ import { allDataSetRows } from '#harness/report/data-set-rows.ts'
 import type { Check, DataSetMetrics, FaultRecord, Journal, Stall } from '#protocol/journal.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { expectedOperations } from '#protocol/runbook-load.ts'
-import { regionsAffectedBy } from '#chaos/affected-regions.ts'
+import { lostRegionsOf, regionsAffectedBy } from '#chaos/affected-regions.ts'
 import { parseOrDefault } from '#chaos/proof/targets.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import type { Redact } from '#runtime/secrets.ts'
@@ -422,7 +422,7 @@ async function inspectLane(run: Run, lane: RecordedLane, conducted: ExecutionRes
     world,
     isInterrupted: conducted.interruption !== null,
     markers: conducted.markers[run.lanes.indexOf(lane)] ?? [],
-    lostRegions: run.steps.faults.flatMap((fault) => (fault.permanent ? regionsAffectedBy(world.topology, fault) : [])),
+    lostRegions: lostRegionsOf(world.topology, run.steps.faults),
     progress: run.lanes.length === 1 ? progress : { step: (title, work) => progress.step(`${title}: ${name}`, work) },
   })
 }

@@ -36,6 +36,8 @@ test("etcd survives the loss of its leader's region", async () => {
   assert.ok((journal.rto.firstWriteMs ?? 0) > 500, 'an election takes at least one timeout')
   assert.deepEqual([journal.rpo['database']?.lostCount, journal.splitBrain.count], [0, null])
   assert.equal(journal.faults[0]?.requestedTarget, 'region of primary')
+  assert.partialDeepStrictEqual(journal.checks, [{ name: 'earlier data survives', status: 'pass' }])
+  assert.partialDeepStrictEqual(journal.beforeHeal, [{ faults: ['outage'], missing: 0 }])
 })
 
 test('a register stays linearizable while a follower is partitioned', async () => {
