@@ -12,3 +12,4 @@ method:
     optional: true
   - wait-for: { event: steady }
   - hold: 10s
+  - wait-for: { event: steady }

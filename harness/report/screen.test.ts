@@ -12,7 +12,10 @@ void test('the summary shows the verdict, objectives, RTO, RPO and report path',
   assert.match(summary, /^PASS /)
   for (const { name } of journal.objectives) assert.ok(summary.includes(`+ ${name} `), name)
   assert.match(summary, /RTO +0\.90-1\.05 s; first write: 0\.90-1\.05 s\n/)
-  assert.match(summary, /RPO +Postgres 0 lost; Kafka 0 lost; Redis 0 lost \(a lower bound: .*power-loss\)\n/)
+  assert.match(
+    summary,
+    /RPO +Postgres 0 lost; Kafka 0 lost; Redis 0 lost, resolution 100 ms \(a lower bound: .*power-loss\)\n/,
+  )
   assert.match(summary, /Report +drills\/x\/report\.html$/)
 })
 
