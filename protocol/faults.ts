@@ -120,6 +120,9 @@ const commonFields = {
     description:
       'How long the fault lasts, even if the drill crashes. By default it lasts until the drill heals it, or up to a minute after a crash.',
   }),
+  'wait-out': z.boolean().optional().meta({
+    description: 'No failover is expected, so an outage that lasts until this fault ends can still meet the RTO.',
+  }),
   background: z
     .boolean()
     .default(false)

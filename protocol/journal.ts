@@ -49,7 +49,7 @@ export const observedEpoch = z.object({
 })
 export type ObservedEpoch = z.infer<typeof observedEpoch>
 
-/** Bounds that contain the true duration; null if it is unknown. `highMs` is null if the outage had not ended. */
+/** Bounds that contain the true duration; null if it is unknown. A null `highMs` marks a lower bound. */
 const range = z.object({ lowMs: z.number(), highMs: ms }).nullable().default(null)
 export type Range = z.infer<typeof range>
 
@@ -326,7 +326,14 @@ export const stackEvidence = z.object({
 export type StackEvidence = Readonly<z.infer<typeof stackEvidence>>
 
 /** In order of importance. */
-export const findingKinds = ['lost-writes', 'two-primaries', 'not-covered', 'default-objective'] as const
+export const findingKinds = [
+  'lost-writes',
+  'two-primaries',
+  'availability',
+  'not-covered',
+  'small-sample',
+  'default-objective',
+] as const
 
 /** A fact that qualifies the verdict without affecting it. `message` consists of whole sentences. */
 const finding = z.object({ kind: z.enum(findingKinds), message: z.string() })
@@ -367,6 +374,11 @@ const metrics = {
   requests: z.object({ ok: count, failed: count, unknown: count }),
   duplicates: z.object({ delivered: count, appliedTwice: count }),
   falseFailovers: count,
+  /** The sample after recovery, and the 95 % interval of its error rate as ratios from 0 to 1. */
+  errorRate: z
+    .object({ failed: z.int(), operations: z.int(), low: z.number(), high: z.number() })
+    .nullable()
+    .default(null),
   /** Absent for the `set` workload. */
   consistency: consistency.optional(),
   /** Sorted by start time. */

@@ -35,10 +35,15 @@ export const loadPlan = z.strictObject({
   /** The load stops automatically after this time. */
   durationMs: z.number().positive().max(maxDrillMs),
   timeoutMs: clientTimeoutMs.default(3000),
+  /** Whether to send probe writes: during outages, and in a burst after POST /load/burst. */
+  probes: z.boolean().optional(),
   /** Concurrency limit. Arrivals above it are shed and count as failures. */
   maxInFlight: z.number().int().positive().default(1000),
 })
 export type LoadPlan = z.infer<typeof loadPlan>
+
+/** Probe writes are numbered from here, which is beyond the arrivals of any plan. */
+export const firstProbeSeq = 1e9
 
 export const loadEnd = z.strictObject({
   /** Identifies the plan to end. */
@@ -75,6 +80,8 @@ export const operation = z.object({
   area: areaName,
   /** Number of the arrival in its plan, from 0. */
   seq: z.number().int(),
+  /** Marks a write that was sent in addition to the plan. It counts towards the RTO and the RPO only. */
+  probe: z.literal(true).optional(),
   /** In `set`, a planned read becomes a write if the area has no acknowledged write to read yet. */
   kind: z.enum(['write', 'read']),
   /** Absent in `set`. */

@@ -51,6 +51,14 @@ export const load = z
       description: "The consistency level of every operation, such as `QUORUM`. By default, the stack's first level.",
     }),
     reads: fraction.default(0.5).meta({ description: 'Fraction of operations that are reads, from 0 to 1.' }),
+    'probe-writes': z.boolean().optional().meta({
+      description:
+        'Whether the `set` workload sends extra writes around faults and during outages, which it does by default. Disable them for a service with a tight rate limit.',
+    }),
+    sample: z.number().int().min(20).max(100_000).optional().meta({
+      description:
+        'The number of operations over which the error rate is judged after recovery. By default, 700 for a success rate of 99 %, at most 1,000, and at most 30 s of load.',
+    }),
     from: areaList
       .default([...areasOf(standardLayout)])
       .meta({ description: 'The client areas that generate load. By default, all areas of the topology.' }),

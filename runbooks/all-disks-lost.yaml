@@ -7,7 +7,7 @@ objectives: { lost-writes: '>= 1' }
 load: { rate: 50/s, reads: 0.5 }
 method:
   - hold: 10s
-  - fault: { id: disks, kind: disk-loss, target: 'postgres.*' }
+  - fault: { id: disks, kind: disk-loss, target: 'postgres.*', wait-out: true }
   - hold: 5s
   - heal: disks
   - hold: 5s

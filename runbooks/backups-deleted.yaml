@@ -7,8 +7,8 @@ objectives: { rto: 60s, rpo: 0s }
 load: { rate: 50/s, reads: 0.5 }
 method:
   - hold: 10s
-  - fault: { id: backups, kind: backups-deleted, target: objects.primary, background: true }
-  - fault: { id: delete, kind: bad-delete, target: table orders }
+  - fault: { id: backups, kind: backups-deleted, target: objects.primary, background: true, wait-out: true }
+  - fault: { id: delete, kind: bad-delete, target: table orders, wait-out: true }
   - hold: 5s
   - heal: backups
   - heal: delete

@@ -7,7 +7,7 @@ objectives: { rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }
 method:
   - hold: 10s
-  - fault: { id: control-plane, kind: container-kill, target: 'controller.*, etcd.*', background: true }
+  - fault: { id: control-plane, kind: container-kill, target: 'controller.*, etcd.*', background: true, wait-out: true }
   - hold: 15s
     expect: { failed: 0 }
   - fault: { id: postgres, kind: container-kill, target: postgres.home }

@@ -11,7 +11,7 @@ method:
   - hold: 15s
     expect: { failed: 0 }
   - heal: near
-  - fault: { id: silence, kind: dns-fail, target: 'dns.*', mode: silent }
+  - fault: { id: silence, kind: dns-fail, target: 'dns.*', mode: silent, wait-out: true }
   - hold: 15s
   - heal: silence
   - wait-for: { event: steady, within: 60s }

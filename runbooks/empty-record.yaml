@@ -11,7 +11,7 @@ load: { rate: 45/s, reads: 0.5 }
 steady-state-hypothesis: { success-rate: '>= 99%', p99: '<= 1s' }
 method:
   - hold: 3s
-  - fault: { id: empty, kind: dns-fail, target: 'dns.*', mode: empty }
+  - fault: { id: empty, kind: dns-fail, target: 'dns.*', mode: empty, wait-out: true }
   - hold: 5s
   - heal: empty
   - wait-for: { event: steady, within: 60s }

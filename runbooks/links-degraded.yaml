@@ -12,11 +12,19 @@ stacks:
 load: { rate: 50/s, reads: 0.5 }
 method:
   - hold: 10s
-  - fault: { id: jitter, kind: link-degrade, target: all, jitter: 0.3, loss: 0.005, reorder: 0.01 }
+  - fault: { id: jitter, kind: link-degrade, target: all, jitter: 0.3, loss: 0.005, reorder: 0.01, wait-out: true }
   - hold: 20s
   - heal: jitter
   - fault:
-      { id: narrow, kind: link-degrade, target: primary <-> standby, delay: 150ms, bandwidth: 2Mbit, background: true }
+      {
+        id: narrow,
+        kind: link-degrade,
+        target: primary <-> standby,
+        delay: 150ms,
+        bandwidth: 2Mbit,
+        background: true,
+        wait-out: true,
+      }
   - hold: 20s
   - heal: narrow
   - wait-for: { event: steady }

@@ -11,7 +11,7 @@ stacks:
 load: { rate: 50/s, reads: 0.5 }
 method:
   - hold: 10s
-  - fault: { id: flapping, kind: partition, target: region of primary, flap: { down: 1s, up: 4s } }
+  - fault: { id: flapping, kind: partition, target: region of primary, flap: { down: 1s, up: 4s }, wait-out: true }
   - hold: 40s
   - heal: flapping
   - wait-for: { event: steady }

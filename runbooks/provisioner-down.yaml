@@ -7,7 +7,7 @@ objectives: { rto: 8s, rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }
 method:
   - hold: 10s
-  - fault: { id: cloud, kind: provisioner-down, target: provisioner, background: true }
+  - fault: { id: cloud, kind: provisioner-down, target: provisioner, background: true, wait-out: true }
   - fault: { id: outage, kind: power-loss, target: region of primary }
   - wait-for: { event: suspected, within: 30s }
   - hold: 15s

@@ -7,6 +7,6 @@ objectives: { rto: 60s, rpo: 0s }
 load: { rate: 50/s, reads: 0.5 }
 method:
   - hold: 15s
-  - fault: { id: outage, kind: power-loss, target: region a, for: 10s }
+  - fault: { id: outage, kind: power-loss, target: region a, for: 10s, wait-out: true }
   - wait-for: { event: steady, within: 120s }
   - hold: 10s

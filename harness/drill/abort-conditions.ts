@@ -15,8 +15,6 @@ export interface AbortView {
   readonly areas: readonly Area[]
   /** Returns the loaded areas, except those that were isolated at any time since `sinceNs`. */
   readonly countedAreas: (sinceNs: bigint) => readonly Area[]
-  /** Clients keep reading keys that were lost in a failover, which is data loss and not an outage. */
-  readonly ignoresStaleReads?: boolean
   /** True if `areas` includes every area. `no-acks-for` cannot be evaluated otherwise. */
   readonly isComplete: boolean
   /** When the load began. */
@@ -97,7 +95,6 @@ function recentWindows(view: AbortView, forMs: number, oldMs: number): readonly 
   const [sinceNs, untilNs] = [before(forMs + oldMs), before(oldMs)]
   const ended = view
     .endedSince(sinceNs)
-    .filter(({ stale }) => !(stale && view.ignoresStaleReads))
     .filter(({ intendedNs }) => BigInt(intendedNs) >= sinceNs && BigInt(intendedNs) < untilNs)
   const counted = view.countedAreas(sinceNs).filter((area) => areas.includes(area))
   return counted.map((area) => {

@@ -1,12 +1,13 @@
 // Evaluates the events of `wait-for` steps across all data sets.
-import { allLeaves } from '#harness/runbook/method.ts'
-import { type DataSetAdapter, describeStack, readPrimaries } from '#harness/stack.ts'
+import { allLeaves, expectsFinalOutage } from '#harness/runbook/method.ts'
+import { type DataSetAdapter, describeStack, readPrimaries, waitLimitMs } from '#harness/stack.ts'
 import type { AwaitedEvent, Runbook } from '#protocol/runbook.ts'
-import { labelledConditions } from '#runtime/wait.ts'
+import { labelledConditions, waitUntil } from '#runtime/wait.ts'
 import { targetName } from '#world/running-world.ts'
 import type { Collector } from './collector.ts'
 import type { CountedAreas } from './isolation.ts'
-import { unmetSteadyStateConditions } from './steadiness.ts'
+import type { Note } from './progress.ts'
+import { sampleDurationMs, unmetSampleConditions, unmetSteadyStateConditions } from './steadiness.ts'
 
 /** A drill's state for one data set. */
 export interface Lane {
@@ -26,6 +27,8 @@ export interface Baseline {
   /** Without epochs, the members that claimed to be primary. */
   readonly primaries: readonly string[]
 }
+
+const samplePollMs = 500
 
 type Unmet = Promise<readonly string[]>
 
@@ -84,22 +87,35 @@ export class AwaitedEvents {
     return checks[event]
   }
 
-  async missingForSteadyState(disturbedNs: bigint | null): Unmet {
-    const missing = this.#lanes.map(async ({ dataSet, collector, runbook }) => {
+  async missingForSteadyState(disturbedNs: bigint | null, conditions = unmetSteadyStateConditions): Unmet {
+    const missing = this.#lanes.map(async ({ collector, runbook }) => {
       // Read the time first. Catching up takes seconds when hosts are down, and misses operations completed meanwhile.
       const { atNs: nowNs } = await collector.clock.now()
       await collector.catchUp()
-      return unmetSteadyStateConditions({
+      return conditions({
         endedSince: (ns) => collector.endedSince(ns),
         hangingIn: (...span) => collector.hangingIn(...span),
-        countedAreas: (sinceNs) => this.#counted(runbook.load.from, sinceNs),
-        forbidsStaleReads: dataSet.forbidsStaleReads === true,
+        areas: this.#counted(runbook.load.from),
         runbook,
         nowNs,
         disturbedNs,
       })
     })
     return (await Promise.all(missing)).flat()
+  }
+
+  /**
+   * Waits until every area has recovered from the last change and the error rate has been sampled. A timeout is not an
+   * error, because the verdict judges the operations.
+   */
+  async waitForSample(changesNs: readonly bigint[], signal: AbortSignal, note: Note): Promise<void> {
+    const [{ runbook }] = this.#lanes
+    if (expectsFinalOutage(runbook)) return
+    const sinceNs = changesNs.reduce((latest, ns) => (ns > latest ? ns : latest))
+    const sampleMs = sampleDurationMs(runbook, this.#counted(runbook.load.from).length)
+    const withinMs = sampleMs + waitLimitMs(runbook.topology, 'steady', 0)
+    const poll = () => this.missingForSteadyState(sinceNs, unmetSampleConditions)
+    await waitUntil(poll, withinMs, signal, note, samplePollMs)
   }
 
   async #primaries(): Promise<readonly string[]> {

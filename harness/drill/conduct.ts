@@ -108,6 +108,7 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
       const healErrors = await steps.healRest(note)
       if (healErrors.length > 0) interruption = [interruption, ...healErrors].filter((each) => each !== null).join('; ')
       await steps.waitForCommands()
+      interruption ??= await steps.waitForSample(note).then(() => null, describeInterruption)
       ended = await endLoad(run, laneLoads)
       // Only now, so that the returning traffic is not measured.
       await steps.syncTraffic(note, noOverrides)

@@ -1,6 +1,6 @@
 // Tracks the client areas that a fault has cut off together with their region, until they recover after its heal.
 import { toClientOperation } from '#harness/measure/history/operations.ts'
-import { meetsThresholds } from '#harness/measure/incidents/service.ts'
+import { meetsThresholds, thresholdsOf } from '#harness/measure/incidents/service.ts'
 import { steadyWindow } from '#harness/runbook/spans.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { Area } from '#protocol/sites.ts'
@@ -10,17 +10,21 @@ import type { Collector } from './collector.ts'
 export interface IsolatingFault {
   readonly areas: readonly Area[]
   readonly endNs: string | null
+  readonly background?: boolean
 }
 
-/** Returns the areas that have not been isolated since `sinceNs`, or all areas if there are none. */
-export type CountedAreas = (areas: readonly Area[], sinceNs: bigint) => readonly Area[]
+/**
+ * Returns the areas that have not been isolated since `sinceNs`, or all areas if there are none. Without `sinceNs`, an
+ * area counts as soon as its fault has ended.
+ */
+export type CountedAreas = (areas: readonly Area[], sinceNs?: bigint) => readonly Area[]
 
 export function trackIsolation(
-  { 'steady-state-hypothesis': hypothesis }: Runbook,
+  runbook: Runbook,
   collector: Pick<Collector, 'endedSince' | 'hangingIn'>,
   faults: () => readonly IsolatingFault[],
 ): CountedAreas {
-  const thresholds = { successRate: hypothesis['success-rate'], p99Ms: hypothesis.p99 }
+  const thresholds = thresholdsOf(runbook)
   const windowNs = BigInt(steadyWindow.lengthMs * 1e6)
   /** The latest window that was evaluated, by area and heal. */
   const searches = new Map<string, { fromNs: bigint; isRecovered: boolean }>()
@@ -29,7 +33,7 @@ export function trackIsolation(
     searches.set(`${area} ${endNs}`, search)
     const { fromNs } = search
     const pending = search.isRecovered ? [] : collector.endedSince(fromNs)
-    const own = pending.filter((each) => each.area === area && BigInt(each.intendedNs) >= fromNs && each.stale !== true)
+    const own = pending.filter((each) => each.area === area && BigInt(each.intendedNs) >= fromNs)
     const windows = Map.groupBy(own, ({ intendedNs }) => (BigInt(intendedNs) - fromNs) / windowNs)
     for (const [index, operations] of [...windows].toSorted(([left], [right]) => Number(left - right))) {
       search.fromNs = fromNs + index * windowNs
@@ -42,7 +46,7 @@ export function trackIsolation(
   }
   return (areas, sinceNs) => {
     const isolated = faults().flatMap(({ areas: cut, endNs }) =>
-      cut.filter((area) => endNs === null || !hasRecovered(area, endNs, sinceNs)),
+      cut.filter((area) => endNs === null || (sinceNs !== undefined && !hasRecovered(area, endNs, sinceNs))),
     )
     const counted = areas.filter((area) => !isolated.includes(area))
     return counted.length === 0 ? areas : counted

@@ -86,8 +86,9 @@ export class LiveFaults {
   /** Includes the faults that are still being injected. */
   get isolating(): readonly IsolatingFault[] {
     const all: readonly (FaultIdentity & Partial<FaultRecord>)[] = [...this.#injecting, ...this.records]
-    return all.map(({ isolatedAreas: areas, backNs, expired, endedNs, healedNs }) => ({
+    return all.map(({ isolatedAreas: areas, background, backNs, expired, endedNs, healedNs }) => ({
       areas,
+      background,
       endNs: backNs ?? (expired === true ? endedNs : healedNs) ?? null,
     }))
   }

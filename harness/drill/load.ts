@@ -5,13 +5,15 @@ import { type Area, ports } from '#protocol/sites.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { getFromSite } from '#world/site-http.ts'
+import type { Lane } from './awaited-events.ts'
 
 const statusTimeoutMs = 3000
 const pollMs = 100
+const burstLeadMs = 150
 /** Added to the client's operation timeout to allow for slow status responses. */
 const graceMs = 5000
 /** With this seed, every area sends at least one write. */
-const markerPlan = { workload: 'set', reads: 0, rate: 20, ramp: undefined, durationMs: 250, seed: 1 } as const
+const markerPlan = { workload: 'set', reads: 0, rate: 20, ramp: undefined, durationMs: 250, seed: 1, probes: false } as const
 
 /** @throws the first client's error if any fails to start, after all requests have settled */
 export async function startLoad(
@@ -37,6 +39,22 @@ export async function writeMarkers(
   const timeoutMs = plan.timeoutMs + graceMs
   const call = { method: 'POST', path: '/markers', port, body, reply: operation.array(), timeoutMs } as const
   return (await Promise.all(from.map((area) => world.gateway.control(`client.${area}`, call)))).flat()
+}
+
+/** Starts the probe writes around a fault. A client that does not respond is reported through its missing operations. */
+export async function startBurst(
+  { world, lanes }: { readonly world: RunningWorld; readonly lanes: readonly Lane[] },
+  followsFault: boolean,
+): Promise<void> {
+  const call = { method: 'POST', path: '/load/burst', body: {}, reply: loadStatus, timeoutMs: statusTimeoutMs } as const
+  const requests = lanes.flatMap(({ runbook, dataSet }) =>
+    runbook.load.from.map(async (area) =>
+      world.gateway.control(`client.${area}`, { ...call, port: dataSet.clientPort }),
+    ),
+  )
+  await Promise.allSettled(requests)
+  // Consecutive faults must stay close together.
+  if (!followsFault) await world.sleep(burstLeadMs)
 }
 
 /**

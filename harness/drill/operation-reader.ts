@@ -88,7 +88,7 @@ export class OperationReader {
     return this.#repeated
   }
 
-  /** Returns the operations that completed at or after `ns`. */
+  /** Returns the operations that completed at or after `ns`, without probe writes. */
   endedSince(ns: bigint): readonly Operation[] {
     let [low, high] = [0, this.#ended.length]
     while (low < high) {
@@ -203,7 +203,7 @@ export class OperationReader {
     })
     this.#repeated += operations.length - fresh.length
     if (fresh.length === 0) return
-    for (const each of fresh) this.#ended.push(each)
+    for (const each of fresh) if (!each.probe) this.#ended.push(each)
     this.#options.keep(fresh)
   }
 }

@@ -5,7 +5,7 @@ import { type DrillRecord, emptyFinalReads } from '#harness/measure/record/recor
 import { everyStoreRead } from '#harness/measure/verdict/checks.ts'
 import { mapSteps } from '#harness/runbook/method.ts'
 import { spanOfSteps } from '#harness/runbook/spans.ts'
-import { type DataSetAdapter, describeStack, type FinalState } from '#harness/stack.ts'
+import { type DataSetAdapter, type FinalState } from '#harness/stack.ts'
 import type { Failure } from '#runtime/failure.ts'
 import { allDataSetRows } from '#harness/report/data-set-rows.ts'
 import type { Check, DataSetMetrics, FaultRecord, Journal, Stall } from '#protocol/journal.ts'
@@ -266,7 +266,6 @@ function createAbortWatch(
         events: collector.events,
         areas,
         countedAreas: (sinceNs) => counted(runbook.load.from, sinceNs),
-        ignoresStaleReads: !describeStack(runbook.topology).hasEpochs,
         isComplete: areas.length === runbook.load.from.length,
         fromNs: collector.loadBeganNs,
         nowNs,

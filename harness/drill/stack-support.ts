@@ -44,8 +44,6 @@ export interface DrillSupport<T extends Topology = Topology> {
 }
 
 export interface DataSetSupport {
-  /** True if a read that misses an acknowledged write violates the steady state. */
-  readonly forbidsStaleReads?: boolean
   /** This data set's part of the load. Default: all of it. */
   loadOf?(runbook: Runbook): Runbook['load']
   /** The highest known epoch and its primary. Required if the stack has epochs. Never rejects. */

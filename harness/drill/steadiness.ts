@@ -2,8 +2,11 @@
 import type { Operation } from '#protocol/operation.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { Area } from '#protocol/sites.ts'
-import { toClientOperation } from '#harness/measure/history/operations.ts'
-import { meetsThresholds, percentile } from '#harness/measure/incidents/service.ts'
+import { sinceMs, toClientOperation } from '#harness/measure/history/operations.ts'
+import { observeService, type AreaService } from '#harness/measure/incidents/area-service.ts'
+import { minWindowOperations, percentile } from '#harness/measure/incidents/service.ts'
+import { takeSample } from '#harness/measure/metrics/error-rate.ts'
+import { lowestRate, sampleSize } from '#harness/runbook/load-plan.ts'
 import { steadyWindow } from '#harness/runbook/spans.ts'
 
 const { lengthMs: windowMs, inFlightMs } = steadyWindow
@@ -24,57 +27,43 @@ export function hangThresholdMs({
 export interface SteadyStateInput {
   readonly endedSince: CompletedOperationsQuery
   readonly hangingIn: PendingOperationCounter
-  /** Returns the loaded areas, except those that were isolated at any time since `sinceNs`. */
-  readonly countedAreas: (sinceNs: bigint) => readonly Area[]
-  readonly forbidsStaleReads: boolean
+  /** The loaded areas, except those that a fault isolates now. */
+  readonly areas: readonly Area[]
   readonly runbook: Runbook
   readonly nowNs: bigint
   /** Time of the last fault or operator command. The evaluated window must start after it. */
   readonly disturbedNs: bigint | null
 }
 
-const groupLookbackMs = 20_000
+/** Long enough to include the latest operation of every DNS client group. */
+const lookbackMs = 20_000
 
-/** A DNS client group may send nothing during a window, so its latest read and write must have succeeded as well. */
-function lastFailures(operations: readonly Operation[]): readonly Operation[] {
-  const steered = operations.filter(({ group }) => group !== undefined).toSorted((left, right) => left.seq - right.seq)
-  const latest = new Map(steered.map((each) => [[each.area, each.population, each.group, each.kind].join(), each]))
-  return [...latest.values()].filter(({ outcome }) => outcome !== 'ok')
+const atNs = ({ nowNs }: SteadyStateInput, ms: number): bigint => nowNs + BigInt(Math.round(ms * 1e6))
+
+/** An area's service as the verdict will see it. Times are relative to now, and so negative. */
+function serviceSince(input: SteadyStateInput, area: Area, fromMs: number): AreaService {
+  const { endedSince, runbook, nowNs, disturbedNs } = input
+  const own = endedSince(atNs(input, fromMs)).filter((operation) => operation.area === area)
+  const operations = own.sort((left, right) => left.seq - right.seq).map((line) => toClientOperation(line, nowNs))
+  const t0Ms = disturbedNs === null ? -Infinity : sinceMs(nowNs, disturbedNs)
+  return observeService(operations, runbook, [{ t0Ms, lastMs: t0Ms }])
 }
 
-/** @returns one message for each area that is not in steady state */
-export function unmetSteadyStateConditions({
-  endedSince,
-  hangingIn,
-  countedAreas,
-  forbidsStaleReads,
-  runbook,
-  nowNs,
-  disturbedNs,
-}: SteadyStateInput): readonly string[] {
-  const { 'steady-state-hypothesis': hypothesis } = runbook
-  const untilMs = -inFlightMs
-  const fromMs = untilMs - windowMs
-  const atNs = (ms: number): bigint => nowNs + BigInt(ms) * 1_000_000n
-  if (disturbedNs !== null && disturbedNs > atNs(fromMs))
+/** @returns one message for each area whose latest window is not good */
+export function unmetSteadyStateConditions(input: SteadyStateInput): readonly string[] {
+  const { hangingIn, areas, runbook, disturbedNs } = input
+  const fromMs = -inFlightMs - windowMs
+  if (disturbedNs !== null && disturbedNs > atNs(input, fromMs))
     return [`${windowMs / 1000} s of operations since the last fault or operator command`]
-  // Clients keep reading keys that were lost in a failover. The final reads count each such loss once.
-  const isCounted = ({ stale }: Operation): boolean => forbidsStaleReads || stale !== true
-  const ended = endedSince(atNs(fromMs)).filter(isCounted)
-  const failing = ended.some(({ group }) => group !== undefined)
-    ? lastFailures(endedSince(atNs(-groupLookbackMs)).filter(isCounted))
-    : []
-  return countedAreas(atNs(fromMs)).flatMap((area) => {
-    const stuck = failing.find((each) => each.area === area)
-    if (stuck) return [`${area}: the last ${stuck.kind} of ${stuck.population} client group ${stuck.group} failed`]
-    const since = ended.filter((each) => each.area === area && BigInt(each.intendedNs) >= atNs(fromMs))
-    const recent = since.filter((each) => BigInt(each.intendedNs) < atNs(untilMs))
-    const hanging = hangingIn(area, atNs(fromMs), atNs(-hangThresholdMs(runbook)))
-    const operations = recent.map((each) => toClientOperation(each, nowNs))
-    const succeeded = operations.filter((each) => each.outcome === 'ok')
-    const all = operations.length + hanging
-    const thresholds = { successRate: hypothesis['success-rate'], p99Ms: hypothesis.p99 }
-    if (meetsThresholds(operations, thresholds) && succeeded.length >= thresholds.successRate * all) return []
+  return areas.flatMap((area) => {
+    const { service, runs } = serviceSince(input, area, -lookbackMs)
+    if (runs.some(({ nextMs }) => nextMs === Infinity))
+      return [`${area}: the last request of a DNS client group failed`]
+    const end = service.operations.length
+    const first = Math.max(0, Math.min(service.indexAt(fromMs), end - minWindowOperations))
+    const succeeded = service.operations.slice(first).filter(({ outcome }) => outcome === 'ok')
+    const all = end - first + hangingIn(area, atNs(input, fromMs), atNs(input, -hangThresholdMs(runbook)))
+    if (service.meetsBetween(first, end) && succeeded.length >= service.thresholds.successRate * all) return []
     const p99 = percentile(
       succeeded.map((each) => each.doneMs - each.intendedMs),
       0.99,
@@ -83,4 +72,28 @@ export function unmetSteadyStateConditions({
       `${area}: ${succeeded.length} of ${all} operations succeeded, p99 ${p99 === null ? 'none' : `${Math.round(p99)} ms`}`,
     ]
   })
+}
+
+/** The time that `areas` client areas need for the error-rate sample, on average. */
+export function sampleDurationMs(runbook: Runbook, areas: number): number {
+  return (1000 * sampleSize(runbook, areas)) / lowestRate(runbook, areas)
+}
+
+/**
+ * The load can end once service is steady and a full error-rate sample has followed the last outage. Single errors do not
+ * restart the sample, because waiting for a good one would bias it.
+ */
+export function unmetSampleConditions(input: SteadyStateInput): readonly string[] {
+  const { areas, runbook, nowNs, disturbedNs } = input
+  if (disturbedNs === null) return []
+  const oldestMs = Math.max(sinceMs(nowNs, disturbedNs), -lookbackMs - 2 * sampleDurationMs(runbook, areas.length))
+  const services = areas.map((area) => serviceSince(input, area, oldestMs))
+  const outageEnds = services.map(({ service }) => {
+    const times = service.operations.filter(({ outcome }) => outcome !== 'ok').map(({ intendedMs }) => intendedMs)
+    return times.findLast((atMs, index) => atMs - (times[index - 1] ?? -Infinity) < windowMs) ?? oldestMs
+  })
+  const size = sampleSize(runbook, areas.length)
+  const { length } = takeSample(services, { fromMs: Math.max(oldestMs, ...outageEnds), toMs: 0 }, size)
+  const unsteady = unmetSteadyStateConditions(input)
+  return length < size ? [...unsteady, `waiting for ${size} operations without an outage`] : unsteady
 }

@@ -37,6 +37,8 @@ import { redactStep } from './redaction.ts'
 import type { OperatorCommand } from './stack-support.ts'
 import { trackStepStatus } from './step-status.ts'
 import { SurvivorReader } from './survivors.ts'
+import { commandKind } from '#harness/measure/incidents/causes.ts'
+import { startBurst } from './load.ts'
 
 /** An operator command that the method did not wait for. `at` is the step's path in the runbook. */
 interface PendingCommand {
@@ -315,6 +317,14 @@ export class StepRunner {
     }
   }
 
+  /** Keeps the load running for the error-rate sample, unless nothing was disturbed. @throws Interrupted */
+  async waitForSample(note: Note): Promise<void> {
+    const faults = this.#faults.isolating.filter(({ areas, background }) => !background || areas.length > 0)
+    const commands = [...this.#taken.values()].filter((step) => commandKind(step) !== null)
+    const ends = [...faults.map(({ endNs }) => endNs ?? this.#last.disturbedNs), ...commands.map(({ toNs }) => toNs)]
+    if (ends.length > 0) await this.#events.waitForSample(ends.map(BigInt), this.#context.signal, note)
+  }
+
   /** Starts monitoring the world for external faults. */
   startWatching(): Promise<void> {
     return this.#faults.start()
@@ -422,6 +432,7 @@ export class StepRunner {
     const host = step.exec?.['loses-host']
     await this.#beforeDisturbance(branch, host === undefined ? branch.isUnsettled : branch.followsFault, note)
     const custom = await prepare()
+    await startBurst(this.#context, branch.followsFault)
     const [kind, title, detail] = [kindOf(step), titleOf(redactStep(step, redact)), { at, target: custom.target }]
     this.#startedNs.set(at, await collector.note(kind, title, detail))
     hosts.allowReturn()
@@ -443,6 +454,7 @@ export class StepRunner {
     const roles = hasRole(requested) ? await dataSet.roles() : { members: [] }
     const spec = resolveTarget(world.topology, requested, roles, random)
     if (spec.for !== undefined) this.survivors.readBefore(spec.for)
+    if (!spec.background) await startBurst(this.#context, branch.followsFault)
     const effect = await this.#faults.inject(spec, note, requested.target)
     // Writes acked during the injection do not show recovery.
     if (effect !== null) branch.disturbedNs = effect.lastNs
@@ -507,6 +519,7 @@ export class StepRunner {
     const { world, collector, lanes } = this.#context
     const { drills } = stackOf(world.topology)
     if (drills === undefined) throw new StepFailed(`this stack has no ${action.kind} command; use an exec or http step`)
+    if (action.kind === 'failover') await startBurst(this.#context, branch.followsFault)
     const progress = new Map<string, CommandProgress>()
     this.#commandProgress.set(at, progress)
     this.#startedNs.set(at, branch.disturbedNs)

@@ -70,6 +70,7 @@ export function formatRestored(
       text: `not recovered ${isShort ? '' : 'when the load ended, '}after ${formatMs(stillOutMs)}`,
       why: null,
     }
+  if (range?.highMs === null) return { text: `at least ${formatMs(range.lowMs)}`, why: null }
   // Objectives are judged by the stored range, which can be narrower than the symmetric `resolutionMs`.
   const format = (value: number): string =>
     range?.highMs == null ? formatEstimate(value, resolutionMs) : formatRangeMs(range.lowMs, range.highMs)
@@ -91,10 +92,11 @@ export function recoveredWithoutFailover({ phases, firstWriteMs, longestGapMs, .
 }
 
 export function formatFirstWrite(journal: Journal): FormattedMetric {
-  const { firstWriteMs, firstWriteResolutionMs, firstWriteIncident } = journal.rto
+  const { firstWriteMs, firstWriteResolutionMs, firstWriteRange: range, firstWriteIncident } = journal.rto
   const incident = journal.incidents.find(({ id }) => id === firstWriteIncident)
   const format = (value: number): string => {
-    const text = formatUpperBound(value, firstWriteResolutionMs)
+    const text =
+      range?.highMs === null ? `at least ${formatMs(range.lowMs)}` : formatUpperBound(value, firstWriteResolutionMs)
     const description =
       incident !== undefined && recoveredWithoutFailover(incident) ? `${text} without an ack; no failover` : text
     return `${description}${firstWriteIncidentSuffix(journal)}`

@@ -60,7 +60,7 @@ export async function reportInput({ operations, ...data }: RawReport): Promise<R
   const lostKeys = new Set(lostIds(journal))
   const lostWrites = new Map<string, Operation>()
   for await (const each of operations) {
-    tally.add(each)
+    if (!each.probe) tally.add(each)
     const name = nameOfWrite(each)
     if (each.kind === 'write' && each.outcome === 'ok' && lostKeys.has(name)) lostWrites.set(name, each)
   }

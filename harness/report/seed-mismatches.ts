@@ -10,7 +10,10 @@ const stopGraceNs = 10_000_000_000n
 export function findSeedMismatches({ load, runbook, drill, seed, operations }: DrillRecord): readonly string[] {
   if (load === null) return []
   const plan = createLoadPlan(runbook, drill, seed, load.fromNs)
-  const byArea = Map.groupBy(operations, ({ area }) => area)
+  const byArea = Map.groupBy(
+    operations.filter(({ probe }) => !probe),
+    ({ area }) => area,
+  )
   return runbook.load.from.flatMap((area) => {
     const generated: Arrival[] = []
     for (const arrival of arrivals(runbook.topology, plan, area)) {

@@ -79,10 +79,9 @@ function* workloadProblems({ topology, load, objectives }: Runbook): Generator<P
     yield misfit(['objectives', 'linearizable'], 'Use workload: register')
   if (workload === 'set') {
     if (load.keys !== undefined) yield misfit(['load', 'keys'])
-    for (const name of ['anomalies', 'convergence']) if (name in objectives) yield misfit(['objectives', name])
-    return
+    if ('convergence' in objectives) yield misfit(['objectives', 'convergence'])
   }
-  const kinds = ['lost-updates', ...anomalyKindsOf(workload)]
+  const kinds = workload === 'set' ? ['stale-reads'] : ['lost-updates', ...anomalyKindsOf(workload)]
   for (const kind of Object.keys(objectives.anomalies ?? {}))
     if (!kinds.includes(kind)) yield misfit(['objectives', 'anomalies', kind], `Use one of ${kinds.join(', ')}`)
     else if (load.reads === 0 && ['stale-reads', 'read-your-writes', 'monotonic-reads'].includes(kind))

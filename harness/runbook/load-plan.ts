@@ -15,6 +15,26 @@ function inFlightLimit(ratePerSecond: number, timeoutMs: number): number {
   return Math.min(maxInFlight, Math.max(minInFlight, Math.ceil((ratePerSecond * timeoutMs * 1.5) / 1000)))
 }
 
+/** Extra writes to the shared keys of the other workloads would change the conflicts that they count. */
+export function sendsProbes({ load }: Runbook): boolean {
+  return load.workload === 'set' && load.reads < 1 && load['probe-writes'] !== false
+}
+
+/** With 7 errors allowed, half the allowed rate passes 97 % of the time, and twice that rate 3 %. */
+const sampleLimits = { allowedErrors: 7, maxOperations: 1000, maxSeconds: 30 }
+
+/** Operations per second from `areas` of the loaded client areas, at the lowest point of any ramp. */
+export function lowestRate({ load }: Runbook, areas: number): number {
+  return (Math.min(load.rate, load.ramp?.from ?? Infinity) * areas) / load.from.length
+}
+
+/** The number of operations over which the error rate is judged, if `areas` client areas can be served. */
+export function sampleSize(runbook: Runbook, areas: number): number {
+  const { allowedErrors, maxOperations, maxSeconds } = sampleLimits
+  const sufficient = allowedErrors / (1 - runbook['steady-state-hypothesis']['success-rate'])
+  return runbook.load.sample ?? Math.round(Math.min(sufficient, maxOperations, maxSeconds * lowestRate(runbook, areas)))
+}
+
 export function createLoadPlan(runbook: Runbook, drill: string, seed: number, startNs: bigint): LoadPlan {
   const rates = divideRates(runbook.load, 1, runbook.load.from.length)
   return {
@@ -28,6 +48,7 @@ export function createLoadPlan(runbook: Runbook, drill: string, seed: number, st
     startNs: startNs.toString(),
     durationMs: longestLoadMs,
     timeoutMs: runbook.load.timeout,
+    probes: sendsProbes(runbook),
     maxInFlight: inFlightLimit(Math.max(rates.rate, rates.ramp?.from ?? 0), runbook.load.timeout),
   }
 }

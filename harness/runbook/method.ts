@@ -81,3 +81,9 @@ export function mapSteps(method: readonly Step[], map: (step: SingleStep) => Sin
 export function mustSucceed(action: SingleStep['action']): boolean {
   return action?.wait === true && (action.outcomes ?? []).every((each) => each === 'completed')
 }
+
+/** Whether the last hold expects writes to be rejected, and no heal follows it. */
+export function expectsFinalOutage(runbook: Runbook): boolean {
+  const last = methodLeaves(runbook).findLast(({ step }) => (step.hold ?? step.heal) !== undefined)
+  return last?.step.expect?.acked !== undefined && last.step.expect.from === undefined
+}

@@ -44,8 +44,8 @@ export interface IncidentMetrics {
   readonly gap: Timing
   readonly failed: MeasuredCount
   readonly excuses: Readonly<Partial<Record<TimeMetric | 'failed', ExternalCauseFinder>>>
-  /** The reason why a time cannot meet an objective, however short it is. */
-  readonly disqualified: Readonly<Partial<Record<TimeMetric, string | null>>>
+  /** The reason why a time is only a lower bound, which can miss an objective but not meet it. */
+  readonly cutOff: Readonly<Partial<Record<TimeMetric, string | null>>>
 }
 
 export interface ObjectiveMetrics {
@@ -118,7 +118,7 @@ function evaluateIncident(
   targetMs: number,
   meanGapMs: number | null,
 ): Evaluation {
-  const { id, excuses, disqualified } = incident
+  const { id, excuses, cutOff } = incident
   const timings = timingsOf(incident, metric)
   const status = worstStatus(timings.map((each) => evaluateTiming(each, targetMs)))
   const ofStatus = timings.filter((each) => evaluateTiming(each, targetMs) === status)
@@ -131,9 +131,9 @@ function evaluateIncident(
     : ''
   const value =
     status === 'missed' && worst.unknown !== null ? `at least ${formatMs(worst.lowMs)}` : formatTiming(worst)
-  const reason = worst.ms === null ? null : (disqualified[metric] ?? null)
+  const reason = worst.ms === null ? null : (cutOff[metric] ?? null)
   const note = isOpen ? ', and writes had not resumed when the load ended' : hint
-  const text = reason === null ? `${value}${note}` : `${value}, ${reason}`
+  const text = reason === null ? `${value}${note}` : `at least ${formatMs(worst.lowMs)}; ${reason}`
   if (reason !== null && status === 'met') return { id, status: 'unknown', text, isExcused: false }
   return unlessExcused({ id, status, text, isExcused: false }, excuses[metric]?.(targetMs) ?? null)
 }
@@ -316,7 +316,7 @@ export function evaluateObjectives(objectives: Objectives, metrics: ObjectiveMet
       gap: longestGap,
       failed: { count: null, atLeast: 0, unknown: null },
       excuses: { gap: longestGapExcuse },
-      disqualified: {},
+      cutOff: { gap: others.flatMap(({ cutOff }) => cutOff.firstWrite ?? [])[0] ?? null },
     },
   ]
   const failbackResults = [

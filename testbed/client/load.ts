@@ -1,12 +1,13 @@
 // Open-loop load generator: sends each operation on schedule, without waiting for earlier ones, and records the outcome.
 import type { Layout } from '#protocol/layout.ts'
-import type { LoadPlan, LoadStatus } from '#protocol/operation.ts'
+import { firstProbeSeq, type LoadPlan, type LoadStatus } from '#protocol/operation.ts'
 import type { Area } from '#protocol/sites.ts'
 import { monotonicNs } from '#runtime/clock.ts'
 import { arrivals, type Arrival } from '#runtime/arrivals.ts'
 import { type Completion, type Driver, isShared } from './drivers/driver.ts'
 import type { OperationLog } from './operation-log.ts'
 import { workloads } from './workloads/workloads.ts'
+import { ProbeSchedule } from './probe-schedule.ts'
 
 export interface LoadOptions {
   readonly layout: Layout
@@ -20,16 +21,23 @@ export interface Load {
   status(): Pick<LoadStatus, 'running' | 'planned' | 'inFlight' | 'done'>
   /** Skips all operations scheduled at or after `untilNs`. Pass 0 to stop immediately. */
   endAt(untilNs: bigint): void
+  /** Starts a burst of probe writes, if the plan allows them. */
+  burst(): void
   /** Resolves when the last operation has completed. */
   readonly ended: Promise<void>
 }
 
 const unreported = { status: null, node: null, epoch: null, reason: null }
 
+const toMs = (ns: bigint): number => Number(ns) / 1e6
+
 export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Load {
   const startNs = BigInt(plan.startNs)
   const workload = workloads[plan.workload](plan, area, layout)
   const source = arrivals(layout, plan, area)
+  const probes = new ProbeSchedule()
+  let probeSeq = firstProbeSeq
+  let probeTimer: NodeJS.Timeout | undefined
   let upcoming = source.next()
   let untilNs: bigint | null = null
   let planned = 0
@@ -42,16 +50,19 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
     upcoming.done === true || (untilNs !== null && startNs + upcoming.value.offsetNs >= untilNs)
 
   const perform = async (arrival: Arrival, intendedNs: bigint, startedNs: bigint): Promise<void> => {
-    const invocation = { ...workload.generate(arrival, intendedNs), consistency: plan.consistency }
+    const probe = arrival.seq >= firstProbeSeq || undefined
+    const invocation = { ...workload.generate(arrival, intendedNs), consistency: plan.consistency, probe }
     const id = invocation.type === 'contains' ? invocation.id : null
     const record = (completion: Completion): void => {
       const { sentNs, cause: _, ...result } = completion
       const doneNs = monotonicNs()
-      workload.completed?.(invocation, completion, doneNs)
+      if (!probe) workload.completed?.(invocation, completion, doneNs)
+      if (invocation.kind === 'write') probes.writeCompleted(toMs(startedNs), toMs(doneNs), result.outcome === 'ok')
       done += 1
       log.append({
         area,
         seq: arrival.seq,
+        probe,
         kind: invocation.kind,
         key: (driver.readsById && id) || invocation.key,
         intendedNs: `${intendedNs}`,
@@ -72,6 +83,23 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
     record(await driver.invoke(invocation, plan.timeoutMs))
     inFlight -= 1
     if (isOver() && inFlight === 0) end()
+    sendProbes()
+  }
+
+  const sendProbes = (): void => {
+    clearTimeout(probeTimer)
+    const nowNs = monotonicNs()
+    const dueMs = probes.nextMs(toMs(nowNs))
+    // Probes must not cause the load to be shed.
+    if (!plan.probes || dueMs === null || isOver() || inFlight >= plan.maxInFlight / 2) return
+    if (dueMs > toMs(nowNs)) {
+      probeTimer = setTimeout(sendProbes, Math.ceil(dueMs - toMs(nowNs)))
+      return
+    }
+    probes.probeStarted(toMs(nowNs))
+    void perform({ seq: probeSeq, offsetNs: nowNs - startNs, kind: 'write', pick: 0 }, nowNs, nowNs)
+    probeSeq += 1
+    sendProbes()
   }
 
   const wake = (): void => {
@@ -97,6 +125,10 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
   return {
     ended,
     status: () => ({ running: !isOver() || inFlight > 0, planned, inFlight, done }),
+    burst() {
+      probes.startBurst(toMs(monotonicNs()))
+      sendProbes()
+    },
     endAt(atNs) {
       untilNs = untilNs === null || atNs < untilNs ? atNs : untilNs
       if (!isOver()) return

@@ -107,6 +107,10 @@ async function startClient(client: ClientSetup): Promise<void> {
     latest?.load.endAt(0n)
     return status()
   })
+  control.post('/load/burst', () => {
+    latest?.load.burst()
+    return status()
+  })
   control.post('/load/end', async (incoming, reply) => {
     const { drill, untilNs } = expectShape(loadEnd, incoming.body)
     if (latest?.plan.drill !== drill) {

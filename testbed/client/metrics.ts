@@ -34,10 +34,11 @@ export function createClientMetrics(load: () => Pick<LoadStatus, 'running' | 'in
     counting: (log) => ({
       ...log,
       append: (operation) => {
+        log.append(operation)
+        if (operation.probe) return
         const { kind, outcome, intendedNs, doneNs } = operation
         operations.inc({ kind, outcome })
         seconds.observe({ kind }, Number(BigInt(doneNs) - BigInt(intendedNs)) / 1e9)
-        log.append(operation)
       },
     }),
   }

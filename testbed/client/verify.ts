@@ -51,7 +51,7 @@ export function createVerifier(
   async function verify(deadline: Attempt, withSetup: boolean): Promise<void> {
     const invoke = async (invocation: Invocation): Promise<Completion> => {
       const result = await driver.invoke(invocation, deadline.remainingMs)
-      if (result.outcome === 'ok' || result.stale) return result
+      if (result.outcome === 'ok') return result
       throw new DriverError(
         `a test ${invocation[isShared(invocation) ? 'type' : 'kind']} failed: ${result.reason}`,
         result,

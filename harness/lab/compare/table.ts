@@ -95,7 +95,7 @@ async function readDrill(folder: string): Promise<Drill> {
   }))
   return {
     journals: [first, ...journals],
-    operations: parts.flatMap(({ operations }) => operations),
+    operations: parts.flatMap(({ operations }) => operations.filter(({ probe }) => !probe)),
     load: { ...parts[0]!.load, rate: parts.reduce((sum, { load }) => sum + load.rate, 0) },
   }
 }

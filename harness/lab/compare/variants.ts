@@ -40,7 +40,7 @@ export interface Variant {
 export function medianLatency(journal: Journal, wanted: Operation['kind'], operations: readonly Operation[]): Metric {
   const starts = [...journal.faults.map(({ firstNs }) => firstNs), ...journal.incidents.map(({ t0 }) => t0.ns)]
   const latencies: number[] = []
-  for (const { kind, outcome, intendedNs, doneNs } of operations)
+  for (const { kind, outcome, intendedNs, doneNs } of operations.filter(({ probe }) => !probe))
     if (kind === wanted && outcome === 'ok' && starts.every((ns) => BigInt(doneNs) < BigInt(ns)))
       latencies.push(Number(BigInt(doneNs) - BigInt(intendedNs)) / 1e6)
   const value = distribution(latencies)?.median ?? null

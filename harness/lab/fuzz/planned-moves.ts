@@ -26,9 +26,9 @@ export function checkPlannedMoves(
     const previous = steps[steps.findIndex(({ at }) => at === move.at) - 1]
     return previous === undefined ? [] : [{ ...move, fromNs: BigInt(previous.toNs) }]
   })
-  // The drill's own checks cover stale reads and overloaded clients.
+  // The drill's own checks cover overloaded clients.
   const failures = dataSets.flatMap(({ operations }) =>
-    operations.filter(({ outcome, stale, shed }) => outcome !== 'ok' && stale !== true && !shed),
+    operations.filter(({ outcome, probe, shed }) => outcome !== 'ok' && !probe && !shed),
   )
   return executed.map(({ at, variant, outcome: expected, fromNs }, index) => {
     const toNs = executed[index + 1]?.fromNs ?? Infinity

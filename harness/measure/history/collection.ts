@@ -30,6 +30,8 @@ export interface AreaAudit extends Omit<AreaCollection, 'spans'> {
 export interface OperationAudit {
   /** Deduplicated operations from all client areas. */
   readonly operations: readonly ClientOperation[]
+  /** The probe writes, which are not among `operations`. */
+  readonly probes: readonly ClientOperation[]
   readonly areas: ReadonlyMap<Area, AreaAudit>
 }
 
@@ -169,13 +171,17 @@ function accountOf(area: Area, record: DrillRecord, operations: readonly Operati
 
 /** Compares collected with planned operations for each client area that has either. */
 export function auditOperations(record: DrillRecord): OperationAudit {
-  const byArea = Map.groupBy(record.operations, ({ area }) => area)
+  const byArea = Map.groupBy(
+    record.operations.filter(({ probe }) => !probe),
+    ({ area }) => area,
+  )
   const used = areasOf(record.runbook.topology).filter(
     (area) => byArea.has(area) || record.load?.areas[area] !== undefined,
   )
   const all = used.map((area) => [area, accountOf(area, record, byArea.get(area) ?? [])] as const)
   return {
     operations: all.flatMap(([, [, operations]]) => operations),
+    probes: record.operations.filter(({ probe }) => probe).map((line) => toClientOperation(line, record.originNs)),
     areas: new Map(all.map(([area, [each]]) => [area, each])),
   }
 }

@@ -17,9 +17,9 @@ export interface History extends WorkloadResult {
   readonly load: Span
   /** Describes the operations that were not collected; null if all were. */
   readonly missing: string | null
-  /** Excludes stale reads of lost writes. A lost write counts once as data loss, not as an outage on every read. */
+  /** Excludes stale reads of lost writes. A lost write counts once as data loss, not again on every read. */
   readonly operations: readonly ClientOperation[]
-  /** Sorted by completion time, like `lost`. */
+  /** Includes probe writes. Sorted by completion time, like `lost`. */
   readonly acks: readonly AckedWrite[]
   /** The acked markers that the final read did not find. */
   readonly lostMarkers: readonly Operation[]

@@ -64,7 +64,7 @@ function operationsInPeriod(
   area: Area,
   { fromMs, toMs, isLast }: QuietPeriod,
 ): readonly ClientOperation[] {
-  return (services.get(area)?.operations ?? []).filter((each) => {
+  return (services.get(area)?.service.operations ?? []).filter((each) => {
     const { intendedMs } = each
     if (intendedMs < fromMs || intendedMs >= toMs) return false
     return isCounted(each) && (isLast || outcomeTimeMs(each, thresholds.p99Ms) < toMs)
@@ -128,7 +128,7 @@ function undisturbed(operations: readonly ClientOperation[], spans: readonly Spa
 
 /** Whether a client area is still in an outage when the load ends. */
 export function endsInOutage({ services, load }: MeasurementContext, area: Area): boolean {
-  const service = services.get(area)
+  const service = services.get(area)?.service
   if (service === undefined) return false
   const bad = service.bad().filter(({ intendedMs }) => intendedMs >= load.toMs - 2 * windowMs)
   return isOutage(service, bad[0]?.intendedMs ?? load.toMs, bad.at(-1)?.intendedMs ?? load.toMs)
@@ -141,7 +141,7 @@ export function isOutageCausedByStarvation(
   { fromMs, toMs }: Span,
 ): boolean {
   const bad = [...services.values()]
-    .flatMap((service) => service.bad().filter(isCounted))
+    .flatMap(({ service }) => service.bad().filter(isCounted))
     .filter(({ intendedMs }) => intendedMs >= fromMs && intendedMs < toMs)
   const unexplained = bad.filter((each) => !starvation.explains(each))
   const isNoise = (rest: readonly ClientOperation[]): boolean =>
@@ -153,7 +153,7 @@ export function isOutageCausedByStarvation(
 }
 
 export interface NoisyArea {
-  readonly area: Area
+  readonly areas: readonly Area[]
   /** The area would pass without the bad operations that CPU starvation explains. */
   readonly isCausedByStarvation: boolean
   readonly all: number
@@ -164,33 +164,49 @@ export interface NoisyArea {
 /** Minimum number of error bursts, at least one window apart, for an area to count as noisy. */
 const minBursts = 3
 
+/** An area's operations outside incidents, faults and heals, without the sporadic ones. */
+function quietOperations(context: MeasurementContext, incidents: readonly ObservedIncident[], area: Area) {
+  const { record } = context
+  const suspects = { ends: faultEnds(record), inForce: faultSpans(record, true), originNs: record.originNs }
+  return quietPeriods(context, incidents, area).flatMap((zone) =>
+    operationsInPeriod(context, area, zone).filter(({ intendedMs }) => {
+      const { end, during } = suspectAt(intendedMs, suspects)
+      return end === undefined && during === undefined
+    }),
+  )
+}
+
 /**
- * Finds client areas where recurring small bursts of errors add up to a violation of the steady-state hypothesis.
- * Ignores operations during incidents, faults and heals, and while the harness was stalled or a client was late.
+ * Finds errors that are no outage, but add up to a violation of the steady-state hypothesis. Tests each area and all
+ * together, in the whole load and in each period between faults, commands and heals.
  */
 export function noisyAreas(
   context: MeasurementContext,
   incidents: readonly ObservedIncident[],
   starvation: Starvation,
 ): readonly NoisyArea[] {
-  const { record } = context
-  const suspects = { ends: faultEnds(record), inForce: faultSpans(record, true), originNs: record.originNs }
-  return [...context.services.keys()].flatMap((area) => {
-    const quiet = quietPeriods(context, incidents, area).flatMap((zone) =>
-      operationsInPeriod(context, area, zone).filter(({ intendedMs }) => {
-        const { end, during } = suspectAt(intendedMs, suspects)
-        const isWarm = !zone.isFirst || intendedMs >= zone.fromMs + warmUpMs
-        return isWarm && end === undefined && during === undefined
-      }),
-    )
-    const { thresholds, disturbed } = context
-    const bad = undisturbed(new ServiceHistory(quiet, thresholds).bad(), disturbed)
-    const noise = noiseIn(quiet, bad, thresholds)
+  const { services, thresholds, disturbed, causes, endsMs, load, isCounted } = context
+  const changesMs = [...causes.map(({ t0Ms }) => t0Ms), ...endsMs].sort((left, right) => left - right)
+  const inService = [...services].map(([area, { service, sporadic }]) => {
+    const quiet = new Set(quietOperations(context, incidents, area))
+    const own = service.operations.filter((operation, index) => !service.isBad(index) || quiet.has(operation))
+    return [...own, ...sporadic].filter((each) => isCounted(each) && each.intendedMs >= load.fromMs + warmUpMs)
+  })
+  const judge = (operations: readonly ClientOperation[]): readonly NoisyArea[] => {
+    const bad = undisturbed(new ServiceHistory(operations, thresholds).bad(), disturbed)
+    const noise = noiseIn(operations, bad, thresholds)
     if (noise === null) return []
     const unexplained = bad.filter((each) => !starvation.explains(each))
-    const isCausedByStarvation = noiseIn(quiet, unexplained, thresholds) === null
-    return [{ area, isCausedByStarvation, ...noise }]
-  })
+    const isCausedByStarvation = noiseIn(operations, unexplained, thresholds) === null
+    return [{ areas: [...new Set(bad.map(({ area }) => area))], isCausedByStarvation, ...noise }]
+  }
+  const judgePeriods = (operations: readonly ClientOperation[]): readonly NoisyArea[] => {
+    const periods = Map.groupBy(operations, ({ intendedMs }) => firstAbove(changesMs, intendedMs))
+    const found = [...periods.values()].flatMap(judge)
+    return found.length > 0 ? found : judge(operations)
+  }
+  const found = inService.flatMap(judgePeriods)
+  return found.length > 0 ? found : judgePeriods(inService.flat())
 }
 
 /** Approximate 99.9th percentile of a Poisson count with the given mean. */
@@ -202,14 +218,13 @@ function noiseIn(
   bad: readonly ClientOperation[],
   { successRate }: Thresholds,
 ): Pick<NoisyArea, 'all' | 'failed' | 'slow'> | null {
-  const blips = bad.filter(
-    ({ intendedMs }, index) => intendedMs - (bad[index - 1]?.intendedMs ?? Number.NEGATIVE_INFINITY) >= windowMs,
-  )
+  const bursts: number[] = []
+  for (const { intendedMs } of bad) if (intendedMs - (bursts.at(-1) ?? -Infinity) >= windowMs) bursts.push(intendedMs)
   const failed = bad.filter(({ outcome }) => outcome !== 'ok').length
   const slow = bad.length - failed
   const isNoisy =
     failed > poissonUpperBound((1 - successRate) * all.length) || slow > poissonUpperBound(0.01 * (all.length - failed))
-  return isNoisy && blips.length >= minBursts ? { all: all.length, failed, slow } : null
+  return isNoisy && bursts.length >= minBursts ? { all: all.length, failed, slow } : null
 }
 
 function causeOf(fromMs: number, areas: ReadonlySet<Area>, isFromStart: boolean, suspects: CandidateCauses): Cause {

@@ -1,4 +1,5 @@
 // Finds the start of each incident (consecutive faults or an operator command) and the end of each fault.
+import type { FaultSpec } from '#protocol/faults.ts'
 import type { FaultRecord, IncidentCause } from '#protocol/journal.ts'
 import type { Area } from '#protocol/sites.ts'
 import { trafficKinds } from '#protocol/steering/commands.ts'
@@ -168,6 +169,11 @@ export function faultSpans(record: DrillRecord, background = false): readonly Fa
       toMs: ends.get(fault) ?? sinceMs(record.originNs, record.endNs),
     }))
     .toSorted((left, right) => left.fromMs - right.fromMs)
+}
+
+/** The runbook's definition of a fault; undefined if no `fault` step caused it. */
+export function specOf({ runbook }: DrillRecord, { id, outside }: FaultRecord): FaultSpec | undefined {
+  return outside ? undefined : methodLeaves(runbook).find(({ step }) => step.fault?.id === id)?.step.fault
 }
 
 /** Whether the injection could not be verified. Any partial effect is assumed to last until the heal. */

@@ -1,14 +1,14 @@
 // Indexes a history for the measurement of its incidents.
 import type { Area } from '#protocol/sites.ts'
-import { isLate } from '../history/collection.ts'
 import type { History } from '../history/history.ts'
 import { ackedWrites, sinceMs, type AckedWrite, type ClientOperation } from '../history/operations.ts'
 import { increasing } from '../sorted.ts'
-import { causesOf, faultEnds, type Cause } from './causes.ts'
+import { observeService, type AreaService } from './area-service.ts'
+import { causesOf, faultEnds, faultSpans, specOf, type Cause } from './causes.ts'
 import { isExcluded, isolationsOf, type Isolation } from './isolation.ts'
 import { attributeLoss, voidWrites, type LossByCause } from './lost-writes.ts'
-import { ServiceHistory, type Thresholds } from './service.ts'
-import { failureRuns, failWhileStuck, type FailureRun } from './stuck-clients.ts'
+import { thresholdsOf, type Thresholds } from './service.ts'
+import { spanSince } from '../span.ts'
 
 /** The writes of one or all client areas. Void writes have the outcome `unknown`. */
 export interface Writes {
@@ -41,8 +41,9 @@ export interface MeasurementContext extends History {
   /** End times of non-background faults. */
   readonly endsMs: readonly number[]
   /** Operations by client area. Void writes are bad. Excludes shed operations, and successes that the client sent late. */
-  readonly services: ReadonlyMap<Area, ServiceHistory>
-  readonly runs: ReadonlyMap<Area, readonly FailureRun[]>
+  readonly services: ReadonlyMap<Area, AreaService>
+  /** Sorted by scheduled time. Void writes are bad. Excludes shed ones. */
+  readonly probes: readonly ClientOperation[]
   readonly isolations: readonly Isolation[]
   /** False for the operations of an isolated area. */
   readonly isCounted: (operation: ClientOperation) => boolean
@@ -67,37 +68,46 @@ function epochStarts({ record, acks }: History): MeasurementContext['epochs'] {
   return increasing(observed, ({ epoch }) => epoch)
 }
 
+/** Returns a function that gives an operation the outcome that counts for availability. */
+function serviceOutcomes({ record }: History, voided: ReadonlySet<ClientOperation>) {
+  const deletions = record.faults
+    .filter(({ kind }) => kind === 'bad-delete')
+    .map(({ firstNs, healedNs }) => spanSince(record.originNs, { fromNs: firstNs, toNs: healedNs ?? record.endNs }))
+  return (operation: ClientOperation): ClientOperation => {
+    if (voided.has(operation)) return { ...operation, outcome: 'unknown' }
+    if (!operation.stale) return operation
+    // Deleted data is unavailable until it has been restored.
+    const isDeleted = deletions.some(({ fromMs, toMs }) => operation.doneMs >= fromMs && operation.intendedMs < toMs)
+    return { ...operation, outcome: isDeleted ? 'failed' : 'ok' }
+  }
+}
+
 export function createMeasurementContext(history: History): MeasurementContext {
   const { record, account, operations } = history
-  const { 'success-rate': successRate, p99: p99Ms } = record.runbook['steady-state-hypothesis']
-  const thresholds = { successRate, p99Ms }
   const causes = causesOf(history)
   const lostByCause = attributeLoss(history, causes, history.lost ?? [])
   const voided = voidWrites(lostByCause, causes)
-  const served = operations.map((each): ClientOperation => (voided.has(each) ? { ...each, outcome: 'unknown' } : each))
+  const asServed = serviceOutcomes(history, voided)
+  const served = operations.map(asServed)
+  const probes = account.probes.filter(({ shed }) => shed !== true).map(asServed)
+  probes.sort((left, right) => left.intendedMs - right.intendedMs)
   const areas = [...account.areas.keys()]
-  const tried = (area: Area) => served.filter((each) => each.area === area && each.shed !== true)
-  // Client lateness can explain high latency, but not a failure.
-  const timely = (area: Area) => tried(area).filter((each) => each.outcome !== 'ok' || !isLate(each))
-  const streams = (area: Area) => [...Map.groupBy(timely(area), ({ kind }) => history.stack.hasEpochs && kind).values()]
-  const runs = new Map(
-    areas.map((area) => [area, streams(area).flatMap((own) => failureRuns(own, causes, successRate))]),
-  )
-  const services = new Map(
-    [...runs].map(([area, own]) => [area, new ServiceHistory(failWhileStuck(timely(area), own), thresholds)]),
-  )
+  const tried = (area: Area, all = served) => all.filter((each) => each.area === area && each.shed !== true)
+  const waitedOut = faultSpans(record, true).filter(({ fault }) => specOf(record, fault)?.['wait-out'])
+  const services = new Map(areas.map((area) => [area, observeService(tried(area), record.runbook, causes, waitedOut)]))
   const isolations = isolationsOf(history, services)
   const isCounted = (operation: ClientOperation): boolean => !isExcluded(isolations, areas, operation)
-  const allWrites = writesOf(served.filter(isCounted))
-  const writesByArea = new Map(areas.map((area) => [area, writesOf(tried(area))]))
+  const withProbes = [...served, ...probes]
+  const allWrites = writesOf(withProbes.filter(isCounted))
+  const writesByArea = new Map(areas.map((area) => [area, writesOf(tried(area, withProbes))]))
   return {
     ...history,
-    thresholds,
+    thresholds: thresholdsOf(record.runbook),
     causes,
     lostByCause,
     endsMs: faultEnds(record).flatMap(({ fault, fromMs }) => (fault.background ? [] : fromMs)),
     services,
-    runs,
+    probes,
     isolations,
     isCounted,
     writes: (area) => (area === undefined ? allWrites : (writesByArea.get(area) ?? writesOf([]))),

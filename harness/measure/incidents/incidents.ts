@@ -15,7 +15,14 @@ export function findIncidents(history: History): Incidents {
   const { record } = history
   const context = createMeasurementContext(history)
   const ofCauses = context.causes.map((cause) => observeIncident(context, cause))
-  const suspects = { ends: faultEnds(record), inForce: faultSpans(record), originNs: record.originNs }
+  // A heal is not over until the areas that its fault isolated have returned.
+  const ends = faultEnds(record).map((end) => {
+    const returned = context.isolations.filter(
+      ({ healMs, afterHealMs }) => healMs === end.fromMs && afterHealMs !== null,
+    )
+    return { ...end, toMs: Math.max(end.toMs, ...returned.map(({ toMs }) => toMs)) }
+  })
+  const suspects = { ends, inForce: faultSpans(record), originNs: record.originNs }
   const all = [...ofCauses, ...breakdownIncidents(context, ofCauses, suspects)]
   // Faults and commands come first so that they keep their IDs, which the loss reports refer to.
   const ids = withUniqueIds(all.map(({ cause }) => cause))

@@ -4,9 +4,10 @@ import type { History } from '../history/history.ts'
 import type { ClientOperation } from '../history/operations.ts'
 import type { Span } from '../span.ts'
 import { faultSpans } from './causes.ts'
-import { restoredTiming, type ServiceHistory } from './service.ts'
+import type { AreaService } from './area-service.ts'
+import { restoredTiming } from './service.ts'
 
-/** Lasts from a fault until the area has recovered after the heal. `toMs` is Infinity if it never did. */
+/** Lasts from a fault until the area has recovered after the heal. `toMs` is Infinity if the load ended too soon. */
 export interface Isolation extends Span {
   readonly area: Area
   readonly healMs: number
@@ -16,13 +17,15 @@ export interface Isolation extends Span {
 
 export function isolationsOf(
   { record, load }: History,
-  services: ReadonlyMap<Area, ServiceHistory>,
+  services: ReadonlyMap<Area, AreaService>,
 ): readonly Isolation[] {
   return faultSpans(record, true).flatMap(({ fault, fromMs, toMs: healMs }) =>
     fault.isolatedAreas.map((area) => {
-      const back = services.get(area)?.analyze(healMs, load.toMs, true).stretches[0]
-      const afterHealMs = back === undefined ? null : restoredTiming(back, healMs).ms
-      return { area, fromMs, toMs: back?.byMs ?? Number.POSITIVE_INFINITY, healMs, afterHealMs }
+      const analysis = services.get(area)?.service.analyze(healMs, load.toMs)
+      const back = analysis?.stretches[0]
+      if (back) return { area, fromMs, toMs: back.byMs, healMs, afterHealMs: restoredTiming(back, healMs).ms }
+      // An area that never recovers is down like any other, starting with the heal.
+      return { area, fromMs, toMs: analysis?.isShort === false ? healMs : Infinity, healMs, afterHealMs: null }
     }),
   )
 }

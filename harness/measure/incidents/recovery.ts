@@ -2,7 +2,7 @@
 import type { Area } from '#protocol/sites.ts'
 import { laterOf, unknownTiming, unrecoveredTiming, type Timing } from '#harness/runbook/timing.ts'
 import { missingIn } from '../history/collection.ts'
-import { isAcked, type AckedWrite } from '../history/operations.ts'
+import { isAcked, isBadOperation, outcomeTimeMs, type AckedWrite } from '../history/operations.ts'
 import { firstAfter } from '../sorted.ts'
 import type { Span } from '../span.ts'
 import type { Cause } from './causes.ts'
@@ -58,9 +58,27 @@ interface RecoveryQuery {
   readonly horizonMs: number
 }
 
+/** Probe writes in the first window of a healthy period show more precisely when it began. */
+function refineWithProbes({ context, area, horizonMs }: RecoveryQuery, stretch: HealthyPeriod): HealthyPeriod {
+  const { p99Ms } = context.thresholds
+  const probes = context.probes
+    .filter(({ intendedMs }) => intendedMs > stretch.fromMs && intendedMs < stretch.fromMs + windowMs)
+    .filter((probe) => probe.area === area && outcomeTimeMs(probe, p99Ms) < horizonMs)
+  const badMs = probes.filter((probe) => isBadOperation(probe, p99Ms)).map(({ intendedMs }) => intendedMs)
+  const fromMs = Math.max(stretch.fromMs, ...badMs)
+  // Probes that never failed do not show when reads recovered.
+  const previous = context.probes.findLast((probe) => probe.area === area && probe.intendedMs <= fromMs)
+  if (previous === undefined || !isBadOperation(previous, p99Ms)) return stretch
+  const { service } = context.services.get(area)!
+  const nextMs = service.operations[service.indexAt(fromMs, true)]?.startedMs ?? horizonMs
+  const byMs = Math.min(nextMs, ...probes.map(({ intendedMs }) => intendedMs).filter((atMs) => atMs > fromMs))
+  return { ...stretch, fromMs, byMs, undisturbed: stretch.undisturbed && badMs.length === 0 }
+}
+
 /** Returns null if another area had a first write, but none of this area's later attempts was acknowledged. */
-function recoveryBy({ context, area, scope, horizonMs }: RecoveryQuery, stretch: HealthyPeriod): Recovery | null {
-  const restored = restoredTiming(stretch, scope.t0Ms)
+function recoveryBy(query: RecoveryQuery, stretch: HealthyPeriod): Recovery | null {
+  const { context, area, scope, horizonMs } = query
+  const restored = restoredTiming(refineWithProbes(query, stretch), scope.t0Ms)
   const anywhere = firstWriteOf(context, scope, horizonMs)
   if (anywhere === null) return { timing: restored, horizonMs }
   const own = firstWriteOf(context, scope, horizonMs, area)
@@ -97,7 +115,7 @@ function restoredIn(context: MeasurementContext, area: Area, service: ServiceHis
     // Exclude operations that were in flight when the next incident started.
     const isCause = context.causes.some((each) => each.t0Ms === horizonMs)
     const untilMs = isCause ? service.decidedUntil(t0Ms, horizonMs) : horizonMs
-    const { stretches, isShort } = service.analyze(t0Ms, untilMs, isCause || horizonMs >= context.load.toMs)
+    const { stretches, isShort } = service.analyze(t0Ms, untilMs)
     hasFullWindow ||= !isShort
     const query = { context, area, scope, horizonMs }
     for (const stretch of stretches) {
@@ -159,9 +177,9 @@ export function observeIncident(context: MeasurementContext, cause: Cause): Obse
   const { t0Ms } = cause
   const { load, account, isolations, causes } = context
   const scope = incidentScope(context, cause)
-  const observed = mapAreas(context.services, (service, area) => {
+  const observed = mapAreas(context.services, ({ service, runs }, area) => {
     const recovery = restoredIn(context, area, service, scope)
-    const restored = awaitEveryGroup(recovery.timing, context.runs.get(area) ?? [], t0Ms)
+    const restored = awaitEveryGroup(recovery.timing, runs, t0Ms)
     const horizonMs = restored.ms === null ? load.toMs : recovery.horizonMs
     const span = { fromMs: t0Ms, toMs: horizonMs }
     const [missing, isolation] = [missingIn(account, span, area), isolationIn(isolations, area, span)]

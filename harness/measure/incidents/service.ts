@@ -1,4 +1,5 @@
 // Finds the periods in which a client area met the steady-state hypothesis, using a sliding window over its operations.
+import type { Runbook } from '#protocol/runbook.ts'
 import { measuredTiming, type Timing } from '#harness/runbook/timing.ts'
 import { isBadOperation, outcomeTimeMs, type ClientOperation } from '../history/operations.ts'
 import { firstAbove, firstAtOrAbove } from '../sorted.ts'
@@ -10,13 +11,15 @@ export interface Thresholds {
   readonly p99Ms: number
 }
 
+export function thresholdsOf({ 'steady-state-hypothesis': hypothesis }: Runbook): Thresholds {
+  return { successRate: hypothesis['success-rate'], p99Ms: hypothesis.p99 }
+}
+
 /** A window spans this long, and is extended until it contains at least `minWindowOperations` operations. */
 export const windowMs = 3000
 export const minWindowOperations = 5
 /** After this long of continuous good service, recovery is final and later errors belong to another incident. */
 export const stableRecoveryMs = 30_000
-/** Longest outage that may go undetected because it affects only one operation. */
-const maxUndetectedOutageMs = 1000
 
 /** Nearest-rank percentile of unsorted values; null if there are none. */
 export function percentile(values: readonly number[], quantile: number): number | null {
@@ -29,7 +32,7 @@ export function meetsThresholds(operations: readonly ClientOperation[], threshol
   return new ServiceHistory(operations, thresholds).meetsBetween(0, operations.length)
 }
 
-/** A period that meets the thresholds, apart from isolated errors. Service recovered between `fromMs` and `byMs`. */
+/** A period that meets the thresholds. Service recovered between `fromMs` and `byMs`. */
 export interface HealthyPeriod {
   readonly fromMs: number
   readonly byMs: number
@@ -45,20 +48,6 @@ export interface WindowAnalysis {
   /** The observation period was too short for a complete window. */
   readonly isShort: boolean
 }
-
-/** Consecutive failing windows: their combined index range, and the end time of the first. */
-type BadRun = Pick<Window, 'first' | 'end' | 'untilMs'>
-
-/** Half-open index range. */
-interface Indices {
-  readonly from: number
-  readonly until: number
-}
-
-/** Tolerated number of bad operations: the allowed average plus two standard deviations, and at least one. */
-const tolerance = (average: number): number => Math.max(1, average + 2 * Math.sqrt(average))
-
-const extendRun = (run: BadRun | null, window: Window): BadRun => ({ ...(run ?? window), end: window.end })
 
 interface Window {
   readonly startMs: number
@@ -162,70 +151,27 @@ export class ServiceHistory {
     return null
   }
 
-  /**
-   * Finds the healthy periods between `t0Ms` and `horizonMs`.
-   * @param isOver the load ends or another incident starts at `horizonMs`, so isolated errors just before it are tolerated
-   */
-  analyze(t0Ms: number, horizonMs: number, isOver = false): WindowAnalysis {
-    const within = { from: this.indexAt(t0Ms), until: this.indexAt(horizonMs) }
+  /** Finds the healthy periods between `t0Ms` and `horizonMs`. */
+  analyze(t0Ms: number, horizonMs: number): WindowAnalysis {
     const stretches: HealthyPeriod[] = []
     let good: Window | null = null
-    let run: BadRun | null = null
     let isShort = true
     for (const window of this.windows(t0Ms, horizonMs)) {
       isShort = false
-      if (!this.meetsBetween(window.first, window.end)) {
-        run = extendRun(run, window)
-        continue
-      }
-      if (good !== null && run !== null && !this.#isTolerated(run, good.first, within)) {
-        stretches.push(this.#stretchFrom(good, t0Ms, run.untilMs))
+      if (this.meetsBetween(window.first, window.end)) good ??= window
+      else if (good !== null) {
+        stretches.push(this.#stretchFrom(good, t0Ms, window.untilMs))
         good = null
       }
-      run = null
-      good ??= window
     }
-    const last = run === null ? null : { ...run, end: within.until }
-    if (good !== null) {
-      const isBroken = last !== null && !(isOver && this.#isTolerated(last, good.first, within))
-      stretches.push(this.#stretchFrom(good, t0Ms, isBroken ? last.untilMs : null))
-    }
+    if (good !== null) stretches.push(this.#stretchFrom(good, t0Ms, null))
     return { stretches, isShort }
   }
 
-  #count(from: number, to: number): { readonly ok: number; readonly failed: number; readonly slow: number } {
-    const ok = (this.#ok[to] ?? 0) - (this.#ok[from] ?? 0)
-    return { ok, failed: to - from - ok, slow: (this.#slow[to] ?? 0) - (this.#slow[from] ?? 0) }
-  }
-
-  /** Whether every bad operation in the run is isolated, and the total since index `since` is within tolerance. */
-  #isTolerated({ first, end }: BadRun, since: number, within: Indices): boolean {
-    const { ok, failed, slow } = this.#count(since, end)
-    const { successRate } = this.thresholds
-    if (failed > tolerance((1 - successRate) * (end - since)) || slow > tolerance(0.01 * ok)) return false
-    for (let index = first; index < end; index += 1)
-      if (this.isBad(index) && !this.#isAlone(index, within)) return false
-    return true
-  }
-
-  /** Whether a bad operation is isolated: the good operations around it rule out an outage longer than one second. */
-  #isAlone(index: number, { from, until }: Indices): boolean {
-    const atMs = this.#intended[index] ?? 0
-    const kind = this.operations[index]?.kind
-    const near = this.#count(
-      Math.max(from, this.indexAt(atMs - windowMs)),
-      Math.min(until, this.indexAt(atMs + windowMs, true)),
-    )
-    if (near.failed + near.slow > 1) return false
-    let before = this.indexAt(atMs) - 1
-    while (before >= from && this.operations[before]?.kind !== kind) before -= 1
-    let after = this.indexAt(atMs, true)
-    while (after < until && this.operations[after]?.kind !== kind) after += 1
-    return (
-      before >= from &&
-      after < until &&
-      (this.#intended[after] ?? 0) - (this.#intended[before] ?? 0) <= maxUndetectedOutageMs
-    )
+  /** Counts the bad operations with indices in [first, end). */
+  countBad(first: number, end: number): number {
+    const goodBefore = (index: number): number => (this.#ok[index] ?? 0) - (this.#slow[index] ?? 0)
+    return end - first - (goodBefore(end) - goodBefore(first))
   }
 
   /** Skips bad operations at the start of the window. */

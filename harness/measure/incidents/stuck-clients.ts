@@ -15,10 +15,13 @@ export interface FailureRun extends Span {
 /** A run is no coincidence if its probability is below this: 2 failures at 99.9 %, 3 at 99 % and 5 at 95 %. */
 const coincidence = 2e-6
 
+/** Whether independent errors at `errorRatio` can explain `length` of them in a row. */
+export const isCoincidence = (errorRatio: number, length: number): boolean => errorRatio ** length >= coincidence
+
 /** @param operations those of one area in scheduled order; either reads or writes if they are steered separately */
 export function failureRuns(
   operations: readonly ClientOperation[],
-  causes: readonly Cause[],
+  causes: readonly Pick<Cause, 't0Ms'>[],
   successRate: number,
 ): readonly FailureRun[] {
   const steered = operations.filter(({ group }) => group !== undefined)
@@ -28,7 +31,7 @@ export function failureRuns(
   const close = (times: readonly number[], nextMs: number): void => {
     // Failures on both sides of a cause do not show that the client was down in between.
     for (const run of Map.groupBy(times, (ms) => causes.findLastIndex(({ t0Ms }) => t0Ms <= ms)).values())
-      runs.push({ fromMs: run[0]!, toMs: run.at(-1)!, nextMs, isStuck: (1 - successRate) ** run.length < coincidence })
+      runs.push({ fromMs: run[0]!, toMs: run.at(-1)!, nextMs, isStuck: !isCoincidence(1 - successRate, run.length) })
   }
   for (const own of [...populations, ...groups]) {
     const failedMs: number[] = []

@@ -10,6 +10,7 @@ import type { Span } from '../span.ts'
 import { longestGap, type Gap } from './gaps.ts'
 import { measureLoss, type LossReport } from './loss.ts'
 import { splitBrain } from './split-brain.ts'
+import { finalSample } from './error-rate.ts'
 
 /** A duration, and the span that it was measured in. `basis` is `none` if no write was planned there. */
 export interface PlainTime extends Span {
@@ -36,6 +37,8 @@ export interface PlainMetrics {
   readonly losses: readonly LossReport[]
   readonly split: readonly AckedWrite[] | null
   readonly staleReads: number
+  /** The operations over which the error rate is judged. */
+  readonly sample: readonly ClientOperation[]
 }
 
 export function gapTime(gap: Gap | null, span: Span): PlainTime {
@@ -91,6 +94,7 @@ export function computeMetrics({ context, incidents }: Incidents): PlainMetrics 
     incidents: incidents.map((each) => measureIncident(context, each, failed)),
     gapSpan: longestGap(context.writes(), load.fromMs, load.toMs, true),
     losses: measureLoss(context),
+    sample: finalSample(context),
     split: splitBrain(context),
     staleReads: context.consistency?.counts['stale-reads']?.count ?? countStaleReads(context),
   }

@@ -10,6 +10,7 @@ import { countedAreas, mapAreas, type ObservedArea } from '../incidents/recovery
 import type { LossReport } from '../metrics/loss.ts'
 import { gapTime, type PlainIncident, type PlainMetrics, type PlainTime } from '../metrics/metrics.ts'
 import { coveredMs, type Span } from '../span.ts'
+import { findCutOff, type CutOff } from './cut-off.ts'
 import { excusesOf, type Excuses } from './excuses.ts'
 import { reduceLoadHint } from './starvation.ts'
 
@@ -24,6 +25,7 @@ export interface MeasuredIncident extends Omit<PlainIncident, 'areas' | 'firstWr
   readonly restored: Timing
   readonly gap: Timing
   readonly failed: MeasuredCount
+  readonly cutOff: CutOff
 }
 
 export interface DrillMetrics extends Omit<PlainMetrics, 'incidents'> {
@@ -114,6 +116,7 @@ function adjustIncident(context: MeasurementContext, incident: PlainIncident): M
     restored: sure(widenBounds(worst, disturbed.ms)),
     gap: sure(adjust(context, gapTime(gapSpan, { fromMs: t0Ms, toMs: horizonMs }), 0)),
     failed: countOrLowerBound(missing, failures.length),
+    cutOff: findCutOff(context.record, incident, worst),
   }
 }
 

@@ -2,21 +2,22 @@
 import { servicesInTarget } from '#protocol/fault-target.ts'
 import type { Check, FaultRecord } from '#protocol/journal.ts'
 import type { Area } from '#protocol/sites.ts'
-import { methodLeaves } from '#harness/runbook/method.ts'
+import { expectsFinalOutage } from '#harness/runbook/method.ts'
 import { formatMs, formatTiming } from '#harness/runbook/objectives.ts'
 import { worstOf } from '#harness/runbook/timing.ts'
 import { checkFromFailures, type Failure } from '#runtime/failure.ts'
 import { maxLoadDeviationRatio, type OperationAudit } from '../history/collection.ts'
 import { sinceMs } from '../history/operations.ts'
 import { endsInOutage, isOutageCausedByStarvation, type NoisyArea } from '../incidents/breakdowns.ts'
-import { healAftermathMs, isUnproven, type Cause } from '../incidents/causes.ts'
-import type { ObservedArea } from '../incidents/recovery.ts'
+import { isUnproven, type Cause } from '../incidents/causes.ts'
 import { windowMs, type Thresholds } from '../incidents/service.ts'
 import type { LossReport } from '../metrics/loss.ts'
 import type { DrillRecord } from '../record/record.ts'
 import type { Span } from '../span.ts'
 import { describeExternalFault } from '../uncertainty/excuses.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
+import { errorRateOf, formatErrorRate } from '../metrics/error-rate.ts'
+import { timeoutsOf } from '../uncertainty/cut-off.ts'
 
 /** If monitoring is interrupted for longer than this, the state of a fault is unknown. */
 const maxUnmonitoredMs = 10_000
@@ -260,8 +261,8 @@ export function checkNoUnexplainedOutage(metrics: DrillMetrics): Check {
 /** Errors too rare to form an incident can still add up to a failed steady-state check. */
 export function checkSteadyState(noisy: readonly NoisyArea[], { p99Ms }: Thresholds): Check {
   const details = noisy.map(
-    ({ area, isCausedByStarvation, all, failed, slow }) =>
-      `${area}: ${failed} of ${all} operations failed and ${slow} took longer than ${formatMs(p99Ms)}${isCausedByStarvation ? ', but CPU starvation can explain the excess' : ''}`,
+    ({ areas, isCausedByStarvation, all, failed, slow }) =>
+      `${areas.join(', ')}: ${failed} of ${all} operations failed and ${slow} took longer than ${formatMs(p99Ms)}${isCausedByStarvation ? ', but CPU starvation can explain the excess' : ''}`,
   )
   return {
     name: 'steady state between incidents',
@@ -276,32 +277,56 @@ export function checkSteadyState(noisy: readonly NoisyArea[], { p99Ms }: Thresho
   }
 }
 
+/** Judges the observed rate, not its interval, so that a drill without errors passes however small its sample is. */
+export function checkErrorRate({
+  context: { record, thresholds, load },
+  sample,
+  excuses,
+}: DrillMetrics): readonly Check[] {
+  const rate = errorRateOf(sample)
+  if (rate === null || record.interruption !== null || expectsFinalOutage(record.runbook)) return []
+  const allowed = sample.length - Math.ceil(Number((thresholds.successRate * sample.length).toFixed(6)))
+  const reason = `${formatErrorRate(rate)}; at most ${allowed} may fail`
+  const check = { name: 'error rate', kind: 'liveness' } as const
+  if (rate.failed <= allowed) return [{ ...check, status: 'pass', reason }]
+  const span = { fromMs: sample[0]!.intendedMs, toMs: load.toMs }
+  const failures = sample.filter(({ outcome }) => outcome !== 'ok')
+  const excuse =
+    excuses.disturbedBy(span) ?? excuses.describeWanStall(span) ?? excuses.starvation.excuseFailures(failures, allowed)
+  return [
+    excuse === null
+      ? { ...check, status: 'fail', reason }
+      : { ...check, status: 'unknown', reason: `${reason}, ${excuse}` },
+  ]
+}
+
 /**
- * Fails if an outage is still in progress when the load ends, regardless of the objectives. Skipped if the drill was
- * interrupted or aborted, or if the last `hold` step expects writes to be rejected.
+ * Fails if an outage is still in progress when the load ends, regardless of the objectives. In a drill that ended early,
+ * it judges only the outages after a heal, and only if the drill gave up waiting for a steady state.
  */
 export function checkServiceRecovered(metrics: DrillMetrics): readonly Check[] {
   const { context, incidents } = metrics
   const { runbook, interruption } = context.record
-  const graceMs = Math.max(healAftermathMs, runbook.objectives.rto ?? 0)
-  const isDue = ({ isolation }: ObservedArea): boolean =>
-    isolation === null || (isolation.afterHealMs === null && isolation.healMs + graceMs < context.load.toMs)
   const hasSilentGroup = (area: Area): boolean =>
-    context.runs.get(area)?.some(({ nextMs }) => nextMs === Infinity) === true
+    context.services.get(area)?.runs.some(({ nextMs }) => nextMs === Infinity) === true
   const isUnconfirmed = (area: Area): boolean =>
-    hasSilentGroup(area) && context.services.get(area)?.lastBadMs(context.load.toMs - windowMs, Infinity) === null
-  const lastHold = methodLeaves(runbook).findLast(({ step }) => step.hold !== undefined)
-  if (interruption !== null || lastHold?.step.expect?.acked !== undefined) return []
-  const details = incidents.flatMap(({ cause, areas: measured, firstWrite }) => {
+    hasSilentGroup(area) &&
+    context.services.get(area)?.service.lastBadMs(context.load.toMs - windowMs, Infinity) === null
+  const hasGivenUp = timeoutsOf(context.record, 'steady').length > 0
+  const judged = incidents.filter(({ cause }) => interruption === null || (hasGivenUp && cause.kind === 'heal'))
+  if (expectsFinalOutage(runbook) || (interruption !== null && judged.length === 0)) return []
+  const details = judged.flatMap(({ cause, areas: measured, firstWrite, cutOff }) => {
     if (cause.kind === 'outside') return []
     const overdue = { fromMs: cause.t0Ms + (runbook.objectives.rto ?? 0), toMs: context.load.toMs }
-    const out = [...measured].filter(([, each]) => each.restored.stillOutMs !== null && isDue(each))
+    const out = [...measured].filter(([, each]) => each.restored.stillOutMs !== null && each.isolation === null)
     const worst = worstOf(out.map(([, each]) => each.restored))
     if (worst !== null && out.some(([area]) => endsInOutage(context, area) && !isUnconfirmed(area)))
-      return [toFailure(metrics, cause, formatTiming(worst), overdue)]
+      return [toFailure(metrics, cause, `${formatTiming(worst)} (${out.map(([area]) => area).join(', ')})`, overdue)]
     const silent = 'a client group sent nothing after its last failure; hold for longer or raise load.rate'
     if (firstWrite.stillOutMs === null && out.some(([area]) => hasSilentGroup(area)))
       return [{ ...toFailure(metrics, cause, silent, overdue), isExcused: true }]
+    if (cutOff.isByCleanup && firstWrite.stillOutMs === null)
+      return [{ reason: `${cause.id}: ${cutOff.restored}`, isExcused: true }]
     const withoutMs = firstWrite.stillOutMs ?? 0
     const failure = toFailure(metrics, cause, `no write was acked again for ${formatMs(withoutMs)}`, overdue)
     // A gap shorter than one window is inconclusive: it may or may not be the start of a long outage.

@@ -5,6 +5,9 @@ import type { History } from '../history/history.ts'
 import { compareSurvivorReads } from '../metrics/loss.ts'
 import { describeRivalPrimaries } from '../metrics/roles.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
+import { sendsProbes } from '#harness/runbook/load-plan.ts'
+import { countsTowardsRto, formatMs } from '#harness/runbook/objectives.ts'
+import { errorRateOf } from '../metrics/error-rate.ts'
 
 function toleratedLosses({ stores, context }: DrillMetrics, objectives: readonly ObjectiveResult[]): readonly string[] {
   const rpo = objectives.find(({ name }) => name === 'rpo')
@@ -51,11 +54,43 @@ function untriedStandbys({ record: { faults, runbook }, stack }: History): reado
   return [`Only one standby was tried (${targets[0]}). Another may behave differently, for example a synchronous one.`]
 }
 
+function availabilityFindings({ context, incidents, staleReads }: DrillMetrics): readonly string[] {
+  const { rto, anomalies } = context.record.runbook.objectives
+  const messages: string[] = []
+  for (const { cause, cutOff, restored } of incidents)
+    if (cutOff.restored !== null && restored.ms !== null && countsTowardsRto(cause.kind))
+      messages.push(
+        `The RTO of ${cause.id} is a lower bound: ${cutOff.restored}.`,
+        'Make the fault last longer, or give it wait-out: true if no failover is expected.',
+      )
+  for (const { area, afterHealMs } of context.isolations)
+    if (afterHealMs !== null && afterHealMs > (rto ?? Infinity))
+      messages.push(
+        `Clients in ${area} needed ${formatMs(afterHealMs)} after the heal, which the RTO does not include.`,
+      )
+  if (staleReads > 0 && anomalies?.['stale-reads'] === undefined)
+    messages.push(`Stale reads were served (${staleReads}). To limit them, set the objective anomalies.stale-reads.`)
+  return messages
+}
+
+function smallSamples({ context: { record, thresholds, causes }, sample }: DrillMetrics): readonly string[] {
+  const messages: string[] = []
+  const rate = errorRateOf(sample)
+  const limit = 1 - thresholds.successRate
+  if (rate !== null && rate.low < limit && limit < rate.high)
+    messages.push("The error rate's interval includes its limit. To narrow it, raise load.sample.")
+  if (record.runbook.objectives.rpo === 0 && causes.length > 0 && !sendsProbes(record.runbook))
+    messages.push('No probe writes were sent, so a short replication lag may have lost nothing by chance.')
+  return messages
+}
+
 export function findingsOf(metrics: DrillMetrics, objectives: readonly ObjectiveResult[]): Finding[] {
   const { context } = metrics
   const messages: Record<Finding['kind'], readonly string[]> = {
     'lost-writes': [...toleratedLosses(metrics, objectives), ...changesByHeal(metrics)],
     'two-primaries': describeRivalPrimaries(context),
+    availability: availabilityFindings(metrics),
+    'small-sample': smallSamples(metrics),
     'not-covered': [...skippedSteps(context), ...(context.stack.notCovered ?? []), ...untriedStandbys(context)],
     'default-objective': defaultObjectives(context, objectives),
   }

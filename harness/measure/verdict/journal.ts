@@ -23,13 +23,15 @@ import { measureSteering } from '../steering/steering.ts'
 import { machineLoadOf } from '../uncertainty/machine.ts'
 import { adjustLoss, type DrillMetrics, type MeasuredIncident } from '../uncertainty/uncertainty.ts'
 import { countAmongAcks, type Reasons } from './reasons.ts'
+import { errorRateOf } from '../metrics/error-rate.ts'
+import type { CutOff } from '../uncertainty/cut-off.ts'
 
-function rangeOf({ lowMs, highMs, unknown }: Timing): Range {
-  return unknown === null ? { lowMs, highMs: Number.isFinite(highMs) ? highMs : null } : null
+function rangeOf({ lowMs, highMs, unknown }: Timing, cutOff: string | null = null): Range {
+  return unknown === null ? { lowMs, highMs: Number.isFinite(highMs) && cutOff === null ? highMs : null } : null
 }
 
 function recoveryOf(
-  { firstWrite, restored }: Record<'firstWrite' | 'restored', Timing>,
+  { firstWrite, restored, cutOff }: Record<'firstWrite' | 'restored', Timing> & { readonly cutOff?: CutOff },
   path: string,
   reasons: Reasons,
 ) {
@@ -38,8 +40,8 @@ function recoveryOf(
     restoredMs: reasons.timing(`${path}.restoredMs`, restored),
     resolutionMs: resolutionOf(restored),
     stillOutMs: restored.stillOutMs,
-    firstWriteRange: rangeOf(firstWrite),
-    restoredRange: rangeOf(restored),
+    firstWriteRange: rangeOf(firstWrite, cutOff?.firstWrite),
+    restoredRange: rangeOf(restored, cutOff?.restored),
   }
 }
 
@@ -150,8 +152,9 @@ function rtoOf({ context, incidents }: DrillMetrics, reasons: Reasons): Journal[
   // The slowest first write and the slowest recovery may belong to different incidents.
   const moved = others.find((each) => each.firstWrite === firstWrite) ?? worst
   const { restored, cause } = worst
+  const cutOff = { ...worst.cutOff, firstWrite: moved.cutOff.firstWrite }
   return {
-    ...recoveryOf({ firstWrite, restored }, 'rto', reasons),
+    ...recoveryOf({ firstWrite, restored, cutOff }, 'rto', reasons),
     areas: recoveryByArea(worst, 'rto', reasons),
     phases: phasesIn(context, moved, moved.restored.ms, 'rto', reasons),
     incident: cause.id,
@@ -257,6 +260,7 @@ export function journalMetrics(metrics: DrillMetrics, reasons: Reasons) {
     beforeHeal: compareSurvivorReads(context),
     rpoIsLowerBound: record.faults.some(({ kind }) => kind === 'power-loss'),
     splitBrain: splitBrainOf(context, split ?? [], 'splitBrain', reasons),
+    errorRate: errorRateOf(metrics.sample),
     requests: requestsOf(context, reasons),
     incidents: incidents.map((each, index) => incidentOf(metrics, each, `incidents[${index}]`, reasons)),
     collection: collectionOf(account, record.originNs),

@@ -13,7 +13,6 @@ import type { MeasurementContext } from '../incidents/context.ts'
 import { countedAreas } from '../incidents/recovery.ts'
 import type { DrillRecord } from '../record/record.ts'
 import type { Span } from '../span.ts'
-import { disqualifications } from '../uncertainty/cleanup.ts'
 import { gapExcuse } from '../uncertainty/excuses.ts'
 import type { DrillMetrics, MeasuredIncident } from '../uncertainty/uncertainty.ts'
 
@@ -82,7 +81,7 @@ function incidentObjectiveInput({ context, excuses }: DrillMetrics, incident: Me
         describeWanStall({ fromMs: cause.t0Ms, toMs: untilMs }) ??
         starvation.excuseFailures(incident.failures, allowed),
     },
-    disqualified: disqualifications(context.record, incident),
+    cutOff: incident.cutOff,
   }
 }
 

@@ -8,6 +8,7 @@ import { acksBySide } from '../metrics/split-brain.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
 import {
   checkCredentials,
+  checkErrorRate,
   checkFaultsStayedActive,
   checkLoadAsPlanned,
   checkNoDuplicateOperations,
@@ -70,6 +71,7 @@ function checksOf(metrics: DrillMetrics, results: StackResults): Check[] {
     checkNoUnexplainedOutage(metrics),
     checkSteadyState(noisyAreas(context, incidents, excuses.starvation), thresholds),
     ...checkServiceRecovered(metrics),
+    ...checkErrorRate(metrics),
     ...(record.interruption === null
       ? []
       : [{ name: 'drill complete', kind: 'validity', status: 'unknown', reason: record.interruption } as const]),
@@ -84,7 +86,7 @@ export function reachVerdict(metrics: DrillMetrics): Journal {
   const results = analysis?.results(record.runbook.topology, metrics, reasons) ?? noResults
   const objectives = [
     ...objectiveResults(metrics),
-    ...consistencyObjectives(metrics.context),
+    ...consistencyObjectives(metrics.context, metrics.staleReads),
     ...evaluateExpectations(metrics),
   ]
   const checks = excuseHostLoss(record, checksOf(metrics, results))

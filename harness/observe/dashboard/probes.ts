@@ -89,7 +89,7 @@ export class OperationFollower {
     if (done === this.#next) return []
     const { operations, next } = await fetchOperations(world, area, this.#next, port)
     this.#next = next
-    return operations
+    return operations.filter(({ probe }) => !probe)
   }
 
   /** Skips the operations that completed while polling was paused. */

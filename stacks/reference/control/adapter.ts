@@ -69,7 +69,6 @@ function adapterFor(view: DataSetView): DataSetAdapter {
       port,
       isRequired: service === 'controller',
     })),
-    forbidsStaleReads: topology.commit !== 'async',
     loadOf: (runbook) => loadForHome({ ...runbook, topology: world.topology }, dataSet.home),
     async problems({ atHome }) {
       const snapshot = await readWorldView(view)

@@ -18,6 +18,7 @@ export type Invocation = (SetInvocation | SharedInvocation) & {
   readonly consistency?: string | undefined
   /** Marks a read after the drill, which must bypass caches. */
   readonly final?: true
+  readonly probe?: true | undefined
 }
 
 export function isShared(invocation: Invocation): invocation is Extract<Invocation, SharedInvocation> {
@@ -72,7 +73,7 @@ export class DriverError extends Error {
 }
 
 export function readResult(isFound: boolean): Result {
-  return isFound ? { outcome: 'ok' } : { outcome: 'failed', stale: true, reason: 'key not found' }
+  return isFound ? { outcome: 'ok' } : { outcome: 'ok', stale: true }
 }
 
 /** Maps with limited concurrency, and stops at the first error. */

@@ -34,7 +34,6 @@ export function invokeAt(pool: Dispatcher, origin: string): Driver['invoke'] {
     add: async ({ key, value }, attempt) => ({ ...ok, node: (await write(key, { type: 'put', value }, attempt)).node }),
     async contains(invocation, attempt) {
       const { value, node } = await read({ ...invocation, type: 'get' }, attempt)
-      // This stack promises only eventual consistency, so a stale read is counted but is not an outage.
       return { ...ok, node, ...(Array.isArray(value) && value.length === 0 && { stale: true }) }
     },
   })

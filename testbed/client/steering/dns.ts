@@ -83,8 +83,8 @@ function startLocator(context: Context): Locator {
     return { weight, members }
   })
   // Each name has its own rotation, so that all cache entries are sampled at even intervals.
-  const turns = { write: rotate(populations), read: rotate(populations) }
-  return { nextClient: (kind) => turns[routesWrites ? kind : 'write'].next().value }
+  const turns = { write: rotate(populations), read: rotate(populations), probe: rotate(populations) }
+  return { nextClient: (kind) => turns[kind === 'read' && !routesWrites ? 'write' : kind].next().value }
 }
 
 /** Returns a function that starts the populations of one load plan. Their first lookups run in the background. */

@@ -16,7 +16,7 @@ export interface SteeredClient {
 
 export interface Locator {
   /** Returns the client that performs the next operation. */
-  nextClient(kind: Operation['kind']): SteeredClient
+  nextClient(kind: Operation['kind'] | 'probe'): SteeredClient
 }
 
 /** Sends everything to one HAProxy address, and closes its connections when `ended` aborts. */

@@ -26,7 +26,7 @@ export function steer(driver: Driver, locator: Locator): Driver {
   return {
     ...driver,
     async invoke(invocation, timeoutMs) {
-      const client = locator.nextClient(invocation.kind)
+      const client = locator.nextClient(invocation.probe ? 'probe' : invocation.kind)
       const steered: { region?: Region } = {}
       const completion = await driver.invoke(invocation, timeoutMs, async (request) => {
         const headers = { host: new URL(request.origin).host, ...request.headers }

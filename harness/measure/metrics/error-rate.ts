@@ -1,0 +1,46 @@
+// The error rate after recovery, over a number of operations that is fixed beforehand. A sample that grew until it
+// looked good would pass any service.
+import type { Journal } from '#protocol/journal.ts'
+import { sampleSize } from '#harness/runbook/load-plan.ts'
+import type { ClientOperation } from '../history/operations.ts'
+import type { AreaService } from '../incidents/area-service.ts'
+import type { MeasurementContext } from '../incidents/context.ts'
+import type { Span } from '../span.ts'
+
+/** The last `size` operations of the span, counting each area from its first return to service in it. */
+export function takeSample(areas: readonly AreaService[], span: Span, size: number): readonly ClientOperation[] {
+  const served = areas.flatMap(({ service, sporadic }) => {
+    const backMs = service.analyze(span.fromMs, span.toMs).stretches[0]?.fromMs ?? Infinity
+    return [...service.operations, ...sporadic].filter(
+      ({ intendedMs }) => intendedMs > backMs && intendedMs < span.toMs,
+    )
+  })
+  return served.sort((left, right) => left.intendedMs - right.intendedMs).slice(-size)
+}
+
+/** The sample after the last fault, command or heal, from the areas that are not isolated at the end. */
+export function finalSample(context: MeasurementContext): readonly ClientOperation[] {
+  const { record, load, causes, endsMs, isolations, services } = context
+  const changes = [...causes.map(({ lastMs }) => lastMs), ...endsMs, ...isolations.map(({ healMs }) => healMs)]
+  const fromMs = Math.max(load.fromMs, ...changes.filter((atMs) => atMs < load.toMs))
+  const isolated = new Set(isolations.filter(({ toMs }) => toMs >= load.toMs).map(({ area }) => area))
+  const areas = [...services].flatMap(([area, service]) => (isolated.has(area) ? [] : service))
+  return takeSample(areas, { fromMs, toMs: load.toMs }, sampleSize(record.runbook, areas.length))
+}
+
+/** The bounds are the 95 % Wilson score interval (Wilson 1927). Null for an empty sample. */
+export function errorRateOf(sample: readonly ClientOperation[]): Journal['errorRate'] {
+  const operations = sample.length
+  if (operations === 0) return null
+  const failed = sample.filter(({ outcome }) => outcome !== 'ok').length
+  const z = 1.96
+  const margin = z * Math.sqrt(failed * (1 - failed / operations) + z ** 2 / 4)
+  const bound = (offset: number): number => Math.max(0, (failed + z ** 2 / 2 + offset) / (operations + z ** 2))
+  return { failed, operations, low: bound(-margin), high: bound(margin) }
+}
+
+/** Example: `3 of 700 operations failed after recovery (95 % interval: 0.15-1.25 %)`. */
+export function formatErrorRate({ failed, operations, low, high }: NonNullable<Journal['errorRate']>): string {
+  const interval = [low, high].map((ratio) => (100 * ratio).toFixed(2)).join('-')
+  return `${failed} of ${operations} operations failed after recovery (95 % interval: ${interval} %)`
+}

@@ -1,0 +1,86 @@
+// Detects outages that the drill itself ended. They could have lasted any longer, so their times are lower bounds.
+import type { AwaitedEvent } from '#protocol/runbook.ts'
+import { allLeaves, methodLeaves, rollbackLeaves } from '#harness/runbook/method.ts'
+import { formatMs } from '#harness/runbook/objectives.ts'
+import type { Timing } from '#harness/runbook/timing.ts'
+import { sinceMs } from '../history/operations.ts'
+import { commandKind, faultEnds, specOf } from '../incidents/causes.ts'
+import type { PlainIncident } from '../metrics/metrics.ts'
+import { promotionTimes } from '../metrics/roles.ts'
+import type { DrillRecord } from '../record/record.ts'
+
+/** For each recovery time of an incident, the reason why it is a lower bound; null if it is not. */
+export interface CutOff {
+  readonly restored: string | null
+  readonly firstWrite: string | null
+  /** Service was still down when the rollback or cleanup intervened. */
+  readonly isByCleanup: boolean
+}
+
+/** Times of the rollback's commands and scripts, and of heals of active faults that no step of the method performed. */
+function cleanupTimes(record: DrillRecord): readonly number[] {
+  const { runbook, steps, originNs } = record
+  const done = new Set(steps.filter(({ failed }) => failed === null).map(({ at }) => at))
+  const planned = new Set(methodLeaves(runbook).flatMap(({ at, step }) => (done.has(at) ? (step.heal ?? []) : [])))
+  const heals = faultEnds(record).flatMap(({ fault: { id, outside, healBeganNs }, fromMs: endedMs }) => {
+    if (outside || planned.has(id) || healBeganNs === null) return []
+    const healMs = sinceMs(originNs, healBeganNs)
+    return endedMs < healMs ? [] : [healMs]
+  })
+  const rollback = new Set(rollbackLeaves(runbook).map(({ at }) => at))
+  const commands = steps.filter((step) => commandKind(step) !== null && rollback.has(step.at))
+  return [...heals, ...commands.map(({ fromNs }) => sinceMs(originNs, fromNs))]
+}
+
+/** The first heal or expiry after `t0Ms` of a fault that the runbook does not wait out. */
+function firstRelief(record: DrillRecord, t0Ms: number): { readonly id: string; readonly atMs: number } | undefined {
+  const reliefs = faultEnds(record).flatMap(({ fault, fromMs }) => {
+    const spec = specOf(record, fault)
+    if (fault.outside || fault.backNs !== null || spec?.['wait-out']) return []
+    // An expiry can be observed late, and a flapping link already works during its last cycle.
+    const endMs = Math.min(fromMs, sinceMs(record.originNs, fault.firstNs) + (spec?.for ?? Infinity))
+    const cycleMs = spec?.kind === 'partition' && spec.flap ? spec.flap.down + spec.flap.up : 0
+    return endMs > t0Ms ? { id: fault.id, atMs: Math.max(t0Ms, endMs - cycleMs) } : []
+  })
+  return reliefs.sort((left, right) => left.atMs - right.atMs)[0]
+}
+
+/** The times at which `wait-for` steps gave up on an event. An interrupted step ends before its time limit. */
+export function timeoutsOf({ runbook, steps, originNs }: DrillRecord, event: AwaitedEvent): readonly number[] {
+  const waits = new Map(allLeaves(runbook).map(({ at, step }) => [at, step['wait-for']]))
+  return steps.flatMap(({ at, failed, fromNs, toNs }) => {
+    const wait = waits.get(at)
+    const isTimeout = failed !== null && wait?.event === event && sinceMs(BigInt(fromNs), toNs) >= 0.95 * wait.within
+    return isTimeout ? sinceMs(originNs, toNs) : []
+  })
+}
+
+export function findCutOff(record: DrillRecord, incident: PlainIncident, restored: Timing): CutOff {
+  const {
+    cause: { t0Ms },
+    firstAck,
+    gapSpan,
+    untilMs,
+  } = incident
+  const cleanupMs = Math.min(...cleanupTimes(record).filter((atMs) => atMs > t0Ms))
+  const relief = firstRelief(record, t0Ms)
+  const endMs = Math.min(cleanupMs, relief?.atMs ?? Infinity)
+  const hasResumed = firstAck !== null && firstAck.doneMs < endMs
+  // A request that hangs until the heal is still good if it meets the latency bound, so service can seem restored before the heal.
+  const backMs = hasResumed ? restored.lowMs : restored.highMs + record.runbook['steady-state-hypothesis'].p99
+  const wasDown = restored.ms !== 0 && restored.unknown === null && t0Ms + backMs > endMs
+  const wereWritesDown =
+    firstAck === null
+      ? restored.ms !== 0 && gapSpan !== null && gapSpan.fromMs < endMs && gapSpan.toMs >= endMs
+      : !hasResumed
+  const hasNewEpoch = hasResumed && firstAck.epoch !== null
+  const hasFailedOver = hasNewEpoch || promotionTimes(record).some((atMs) => atMs > t0Ms && atMs < endMs)
+  const hasGivenUp = timeoutsOf(record, 'failover-complete').some((atMs) => atMs > t0Ms && atMs <= untilMs)
+  const reason = (isDown: boolean): string | null => {
+    if (!isDown) return hasGivenUp && !hasResumed ? 'the expected failover did not happen' : null
+    if (endMs === cleanupMs)
+      return `service was still down when the rollback or cleanup intervened, after ${formatMs(endMs - t0Ms)}`
+    return `${hasFailedOver ? 'clients did not recover' : 'no failover was observed'} before fault ${relief?.id} ended`
+  }
+  return { restored: reason(wasDown), firstWrite: reason(wereWritesDown), isByCleanup: wasDown && endMs === cleanupMs }
+}

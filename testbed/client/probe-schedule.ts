@@ -1,0 +1,60 @@
+// Decides when a client sends probe writes, which measure the edges of an outage more finely than the load can.
+// docs/reference/measuring.md explains the limits. All times are milliseconds on one monotonic clock.
+
+const burst = { durationMs: 2000, intervalMs: 20 }
+/** The interval is a fraction of the outage so far, which keeps the relative error constant. */
+const series = { minIntervalMs: 25, intervalRatio: 0.015, maxDurationMs: 300_000, maxPerPlan: 10_000 }
+/** Keeps a service that rejects some writes, such as an overloaded one, from being probed continuously. */
+const cooldownMs = 3000
+/** A probe is overdue after twice the latest latency plus this margin. */
+const overdueMarginMs = 100
+
+export class ProbeSchedule {
+  #burstUntilMs = -Infinity
+  #cooldownUntilMs = -Infinity
+  /** Null while writes succeed. */
+  #outageSinceMs: number | null = null
+  #lastProbeMs = -Infinity
+  #isAwaitingAck = false
+  /** The acknowledged write that started last. */
+  #acked = { startedMs: -Infinity, latencyMs: 0 }
+  #seriesProbes = 0
+
+  /** Announces a fault. A burst waits for each ack, so it cannot overload a slow service. */
+  startBurst(nowMs: number): void {
+    this.#burstUntilMs = nowMs + burst.durationMs
+    if (this.#outageSinceMs !== null) this.#outageSinceMs = nowMs
+  }
+
+  /** The time of the next probe, which may have passed; null if none is needed. */
+  nextMs(nowMs: number): number | null {
+    if (this.#outageSinceMs !== null) {
+      const elapsedMs = this.#lastProbeMs - this.#outageSinceMs
+      if (elapsedMs > series.maxDurationMs || this.#seriesProbes >= series.maxPerPlan) return null
+      return this.#lastProbeMs + Math.max(series.minIntervalMs, series.intervalRatio * elapsedMs)
+    }
+    if (this.#isAwaitingAck) return this.#lastProbeMs + 2 * this.#acked.latencyMs + overdueMarginMs
+    return nowMs < this.#burstUntilMs ? this.#lastProbeMs + burst.intervalMs : null
+  }
+
+  probeStarted(nowMs: number): void {
+    if (this.#isAwaitingAck) this.#outageSinceMs ??= this.#lastProbeMs
+    if (this.#outageSinceMs !== null) this.#seriesProbes += 1
+    this.#lastProbeMs = nowMs
+    this.#isAwaitingAck = true
+  }
+
+  /** Must be called for every write, including those of the load. */
+  writeCompleted(startedMs: number, doneMs: number, isAcked: boolean): void {
+    if (startedMs < this.#acked.startedMs) return
+    if (!isAcked) {
+      if (doneMs >= this.#cooldownUntilMs) this.#outageSinceMs ??= startedMs
+      return
+    }
+    this.#acked = { startedMs, latencyMs: doneMs - startedMs }
+    if (startedMs < (this.#outageSinceMs ?? this.#lastProbeMs)) return
+    if (this.#outageSinceMs !== null) this.#cooldownUntilMs = doneMs + cooldownMs
+    this.#outageSinceMs = null
+    this.#isAwaitingAck = false
+  }
+}
