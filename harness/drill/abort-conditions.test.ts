@@ -34,7 +34,7 @@ function reached(settings: Record<string, string>, operations: readonly ClientOp
     })),
     areas: [na],
     countedAreas: () => [na],
-    ignoresStaleReads: true,
+
     isComplete: true,
     fromNs: 0n,
     nowNs: BigInt(ns(nowMs)),

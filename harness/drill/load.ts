@@ -13,7 +13,15 @@ const burstLeadMs = 150
 /** Added to the client's operation timeout to allow for slow status responses. */
 const graceMs = 5000
 /** With this seed, every area sends at least one write. */
-const markerPlan = { workload: 'set', reads: 0, rate: 20, ramp: undefined, durationMs: 250, seed: 1, probes: false } as const
+const markerPlan = {
+  workload: 'set',
+  reads: 0,
+  rate: 20,
+  ramp: undefined,
+  durationMs: 250,
+  seed: 1,
+  probes: false,
+} as const
 
 /** @throws the first client's error if any fails to start, after all requests have settled */
 export async function startLoad(

@@ -6,10 +6,9 @@ import { toOperation, write } from '#test/fixtures/histories.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import { unmetSteadyStateConditions } from './steadiness.ts'
 
-const runbookWith = (p99: string, commit: string) =>
+const runbookWith = (p99: string) =>
   runbookShape.parse({
     title: 'A drill',
-    topology: { commit },
     load: { rate: '10/s', reads: 0, from: ['na'] },
     'steady-state-hypothesis': { 'success-rate': '>= 95%', p99 },
     method: [{ hold: '1s' }],
@@ -19,7 +18,7 @@ const originNs = BigInt(all[0]?.intendedNs ?? 0)
 const at = (ms: number): bigint => originNs + BigInt(ms) * 1_000_000n
 
 /** Evaluates the steady state 9 s after the first operation. */
-function missing(operations: readonly Operation[], disturbedMs = 0, p99 = '<= 500ms', commit = 'quorum'): string {
+function missing(operations: readonly Operation[], disturbedMs = 0, p99 = '<= 500ms'): string {
   const endedSince = (ns: bigint): readonly Operation[] => operations.filter((each) => BigInt(each.doneNs) >= ns)
   const known = new Set(operations.map(({ seq }) => seq))
   return unmetSteadyStateConditions({
@@ -28,9 +27,8 @@ function missing(operations: readonly Operation[], disturbedMs = 0, p99 = '<= 50
       all.filter(
         (each) => BigInt(each.intendedNs) >= fromNs && BigInt(each.intendedNs) < untilNs && !known.has(each.seq),
       ).length,
-    countedAreas: () => [na],
-    forbidsStaleReads: commit === 'quorum',
-    runbook: runbookWith(p99, commit),
+    areas: [na],
+    runbook: runbookWith(p99),
     nowNs: at(9000),
     disturbedNs: at(disturbedMs),
   }).join()
@@ -58,21 +56,9 @@ void test('with a high latency limit, pending operations neither count as failed
 
 void test('hanging operations count as failed', () => {
   const until = all.filter((each) => BigInt(each.doneNs) <= at(9000))
-  assert.match(missing(until.filter(({ seq }) => seq < 50 || seq % 2 === 0)), /^na: 15 of 30 operations succeeded/)
+  assert.match(missing(until.filter(({ seq }) => seq < 50 || seq % 2 === 0)), /^na: 20 of 38 operations succeeded/)
   assert.match(missing(until.filter(({ seq }) => seq < 75)), /^na: 25 of 30 operations succeeded/)
   assert.match(missing([]), /^na: 0 of \d+ operations succeeded, p99 none/)
-})
-
-void test('with commit: async, reads of lost orders do not prevent a steady state', () => {
-  const withReads = (status: number): readonly Operation[] =>
-    all.map((each) =>
-      each.seq % 2 === 0
-        ? each
-        : { ...each, kind: 'read', outcome: 'failed', ...(status === 404 ? { stale: true } : {}) },
-    )
-  assert.equal(missing(withReads(404), 0, '<= 500ms', 'async'), '')
-  assert.match(missing(withReads(503), 0, '<= 500ms', 'async'), /15 of 30/)
-  assert.match(missing(withReads(404)), /15 of 30/)
 })
 
 void test('an area is not steady while the last request of a DNS client group, even before the window, has failed', () => {
@@ -83,6 +69,6 @@ void test('an area is not steady while the last request of a DNS client group, e
       group: Number(seqs.includes(each.seq)),
       outcome: each.seq === 10 ? 'failed' : 'ok',
     }))
-  assert.match(missing(withGroup([10])), /na: the last write of obedient client group 1 failed/)
+  assert.match(missing(withGroup([10])), /na: the last request of a DNS client group failed/)
   assert.equal(missing(withGroup([10, 20])), '')
 })

@@ -72,8 +72,8 @@ export class SurvivorReader {
     const regions = topology.regions.filter((region) => !affected.has(region))
     const [t0Ns, { atNs: nowNs }] = [BigInt(faults[0].firstNs), await collector.clock.now()]
     // Time may run out, and the writes nearest to the fault are the most likely to be missing.
-    const pending = collector
-      .endedSince(t0Ns - lookBackNs)
+    const pending = collector.operations
+      .filter(({ doneNs }) => BigInt(doneNs) >= t0Ns - lookBackNs)
       .filter(({ kind, outcome, doneNs }) => kind === 'write' && outcome === 'ok' && sinceMs(nowNs, doneNs) < -settleMs)
       .toSorted((left, right) => Math.abs(sinceMs(t0Ns, left.doneNs)) - Math.abs(sinceMs(t0Ns, right.doneNs)))
     while (pending.length > 0 && regions.length > 0) {

@@ -28,6 +28,7 @@ import {
 } from './measurement-warnings.ts'
 import { listedIncidents, recoveryScopeSuffix } from './incident-rows.ts'
 import { busyMachineWarning, describeOwnership, faultLabel, phaseErrorSuffix, phaseNames } from './format.ts'
+import { formatErrorRate } from '#harness/measure/metrics/error-rate.ts'
 
 const maxIncidents = 50
 const maxLostWrites = 10
@@ -144,6 +145,7 @@ function metricLines(journal: Journal): readonly string[] {
       : [`**Failback:** ${failbackPhases}${phaseErrorSuffix(journal)}; gap ${escapeMarkdown(gap.text)}`]),
     `**RPO (acked writes lost):** ${escapeMarkdown(formatLostWrites(journal, 'rpo', journal.rpo).text)}${formatLossResolution(journal)}${escapeMarkdown(conflictCaveat(journal))}; split brain ${escapeMarkdown(split.text)}`,
     ...(lost === '' ? [] : [`**First lost writes:** ${lost} (details in report.html)`]),
+    ...(journal.errorRate === null ? [] : [`**Error rate:** ${formatErrorRate(journal.errorRate)}`]),
     `**Requests:** ${escapeMarkdown(formatRequestCounts(journal).text)}`,
   ]
 }

@@ -44,6 +44,7 @@ import {
   phaseNames,
   truncate,
 } from './format.ts'
+import { formatErrorRate } from '#harness/measure/metrics/error-rate.ts'
 
 const maxIncidents = 20
 const maxReasons = 8
@@ -109,6 +110,10 @@ function findingRows({ findings }: Journal): readonly string[] {
   return [...kinds.values()].map((ofKind) => row('! finding', ofKind.map(({ message }) => message).join(' ')))
 }
 
+function errorRateRows({ errorRate }: Journal): readonly string[] {
+  return errorRate === null ? [] : [row('Error rate', formatErrorRate(errorRate))]
+}
+
 function rtoRows(journal: Journal): readonly string[] {
   const { thresholds, rto } = journal
   const hypothesis = `success ${formatExactPercent(thresholds.successRate)}, p99 ${formatMs(thresholds.p99Ms)}, over ${thresholds.windowMs / 1000} s, sustained for ${stableRecoveryMs / 1000} s or until the next heal or command`
@@ -119,6 +124,7 @@ function rtoRows(journal: Journal): readonly string[] {
     ...areaRows(journal),
     row('phases', `${phasesText(journal)}${firstWriteIncidentSuffix(journal)}`),
     row('longest gap', formatLongestGap(journal, ' without an ack').text),
+    ...errorRateRows(journal),
   ]
 }
 
@@ -322,6 +328,7 @@ function summaryMetricRows(journal: Journal): readonly string[] {
   return [
     row(`RTO${scope}`, `${restored.text}${source}${reason}${firstWrite}`),
     row(`RPO${scope}`, `${losses.join('; ')}${formatLossResolution(journal)}${conflictCaveat(journal)}${bound}`),
+    ...errorRateRows(journal),
     ...summarizeConsistency(journal).map((text) => row('Consistency', `${text}${scope}`)),
     ...summarizeSteering(journal).map((text) => row('Steering', text)),
     ...summarizeTables(journal).map(([label, text]) => row(label, text)),

@@ -80,12 +80,12 @@ function withLinearizability(found: Consistency, { linearizability }: DrillRecor
 /** Every write adds a new key, so exactly the executed writes must be present at the end. */
 function checkSet(
   { finalReads }: DrillRecord,
-  { operations }: OperationAudit,
+  { operations, probes }: OperationAudit,
   acks: readonly AckedWrite[],
 ): WorkloadResult {
   if (finalReads.primary === null) return { lost: null }
   const { keys, ids = keys } = finalReads.primary
-  const rejected = operations.filter(({ kind, outcome }) => kind === 'write' && outcome === 'failed')
+  const rejected = [...operations, ...probes].filter(({ kind, outcome }) => kind === 'write' && outcome === 'failed')
   const found = operations.filter(({ kind, outcome, stale }) => kind === 'read' && outcome === 'ok' && !stale)
   const gone = new Set(found.map(({ key }) => key)).difference(keys)
   return {

@@ -57,7 +57,7 @@ function lateSpans(operations: readonly ClientOperation[]): readonly Span[] {
  * With epochs it remains only an anomaly, because its epoch is unknown.
  */
 function checkWrites(record: DrillRecord, account: OperationAudit, { hasEpochs }: StackDescription) {
-  const acks = ackedWrites(account.operations)
+  const acks = ackedWrites([...account.operations, ...account.probes])
   const result = checkWorkload(record, account, acks)
   if (hasEpochs || result.lost === null) return { ...result, acks }
   const added = (result.vanished ?? []).map((write): AckedWrite => ({ ...write, outcome: 'ok', doneMs: write.sentMs }))

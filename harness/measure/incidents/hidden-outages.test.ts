@@ -397,7 +397,7 @@ void test('an excused outage of known length is reported in preference to one of
       id,
       restored: [restored],
       excuses: { restored: () => 'but the machine was busy' },
-      disqualified: {},
+      cutOff: {},
     }
   }
   const store = { lostCount: 0, windowMs: 0, atLeast: 0, unknown: null }

@@ -56,8 +56,10 @@ export function workloadChecks(history: History): readonly Check[] {
   })
 }
 
-export function consistencyObjectives({ consistency, record }: History): readonly ObjectiveResult[] {
-  if (consistency === undefined) return []
+export function consistencyObjectives(
+  { consistency, record, missing }: History,
+  staleReads: number,
+): readonly ObjectiveResult[] {
   const { anomalies = {}, linearizable, convergence } = record.runbook.objectives
   const isFinished = record.interruption === null
   const results: ObjectiveResult[] = []
@@ -70,20 +72,22 @@ export function consistencyObjectives({ consistency, record }: History): readonl
       incidents: [],
     })
   for (const [name, limit] of Object.entries(anomalies)) {
-    const tally = consistency.counts[name as AnomalyKind] ?? consistency.lostUpdates
+    // The `set` workload has only the objective `stale-reads`.
+    const tally = consistency?.counts[name as AnomalyKind] ??
+      consistency?.lostUpdates ?? { count: staleReads, reason: missing }
     const [{ count }, text, isExact] = [tally, formatTally(tally), tally.reason === null]
     if (typeof limit === 'number') add(name, `at most ${limit}`, text, isExact && count <= limit, count > limit)
     else add(name, `at least ${limit.atLeast}`, text, count >= limit.atLeast, isExact && isFinished)
   }
   if (linearizable !== undefined) {
     const [found, text] = [
-      consistency.linearizability?.isLinearizable,
-      formatLinearizability(consistency.linearizability),
+      consistency?.linearizability?.isLinearizable,
+      formatLinearizability(consistency?.linearizability),
     ]
     add('linearizable', String(linearizable), text, found === linearizable, found === false || (!!found && isFinished))
   }
   if (convergence !== undefined) {
-    const range = consistency.convergence
+    const range = consistency?.convergence ?? null
     const [isMet, isMissed] = [(range?.maxMs ?? Infinity) <= convergence, (range?.minMs ?? 0) > convergence]
     const hint = isMet || isMissed || range?.reason !== null ? '' : '; raise load.rate to narrow the range'
     add('convergence', `at most ${formatMs(convergence)}`, formatConvergence(range) + hint, isMet, isMissed)

@@ -1,0 +1,93 @@
+// Broken services that must not pass, and sound ones that must.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { renderTerminalSummary } from '#harness/report/screen.ts'
+import type { Journal } from '#protocol/journal.ts'
+import { failover, faultMs, modelledDrill, type Service } from '#test/fixtures/modelled-drill.ts'
+
+const failingIf =
+  (isDown: (...request: Parameters<Service>) => boolean): Service =>
+  (request) =>
+    isDown(request) ? { result: 'error' } : {}
+const failedChecks = ({ checks }: Journal): string =>
+  checks.flatMap(({ name, status }) => (status === 'fail' ? name : [])).join()
+const noFailover = failingIf(({ atMs, isLocal, healMs }) => !isLocal && atMs >= faultMs && atMs < healMs)
+
+void test('an outage that ends with its fault can miss a time objective, but meets none', () => {
+  const limits = (limit: string) => ({ rto: limit, 'rto-first-write': limit, 'longest-gap': limit })
+  const journal = modelledDrill(noFailover, { forMs: 30_000, objectives: limits('60s') })
+  for (const { status, measured } of journal.objectives)
+    assert.match(`${status}: ${measured}`, /^unknown: at least [23]\d\.\d+ s; no failover was observed/)
+  assert.match(renderTerminalSummary(journal, 'folder'), /RTO +at least 29/)
+  assert.equal(modelledDrill(noFailover, { forMs: 30_000, objectives: limits('20s') }).verdict, 'fail')
+  assert.equal(modelledDrill(noFailover, { forMs: 30_000, fault: { 'wait-out': true } }).verdict, 'pass')
+})
+
+void test('requests that hang through a short fault do not show a failover', () => {
+  const hanging: Service = ({ atMs }) => (atMs >= faultMs && atMs < 7000 ? { latencyMs: 7080 - atMs } : {})
+  assert.equal(modelledDrill(hanging, { forMs: 2000 }).verdict, 'unknown')
+})
+
+void test('an outage that ends with an expiry, or with the last cycle of a flapping link, is a lower bound', () => {
+  assert.equal(modelledDrill(failover(), { forMs: 14_000 }).verdict, 'pass')
+  for (const fault of [{ for: '10s' }, { flap: { down: '1s', up: '4s' } }])
+    assert.equal(modelledDrill(failover(), { forMs: 14_000, fault }).verdict, 'unknown')
+})
+
+void test('a region that returns broken fails the drill, and the incident belongs to the heal', () => {
+  for (const ratio of [1, 0.4]) {
+    const stuck = failingIf(
+      ({ atMs, isLocal, kind, chance }) => isLocal && atMs > faultMs && kind === 'write' && chance < ratio,
+    )
+    const journal = modelledDrill(failover(stuck), { rate: 20, objectives: { rto: '10m' } })
+    assert.match(failedChecks(journal), /service recovered|error rate/)
+    assert.deepEqual(
+      journal.incidents.map(({ id }) => id),
+      ['outage', 'heal-of-outage'],
+    )
+  }
+})
+
+void test('the drill waits for a region that returns slowly, and reports it', () => {
+  const slow = failingIf(({ atMs, isLocal, healMs }) => isLocal && atMs > faultMs && atMs < healMs + 50_000)
+  const { verdict, findings, errorRate } = modelledDrill(failover(slow), { objectives: { rto: '15s' } })
+  assert.deepEqual([verdict, errorRate?.operations, errorRate?.failed], ['pass', 700, 0])
+  assert.match(JSON.stringify(findings), /needed (49|50)\.\d+ s after the heal/)
+})
+
+void test('one outage after the heal restarts the sample, and recurring outages fail it', () => {
+  const once = failingIf(({ atMs, healMs }) => atMs > healMs + 10_000 && atMs < healMs + 14_000)
+  assert.equal(modelledDrill(failover(once)).verdict, 'pass')
+  const recurring = failingIf(({ atMs, healMs }) => atMs > healMs && atMs % 10_000 < 2000)
+  assert.match(failedChecks(modelledDrill(failover(recurring), { objectives: { rto: '10m' } })), /error rate/)
+})
+
+void test('errors that last from the failover until the heal fail the drill without lengthening the outage', () => {
+  const degraded = failingIf(({ atMs, healMs, chance }) => atMs > faultMs && atMs < healMs && chance < 0.04)
+  const journal = modelledDrill(failover(degraded), { forMs: 40_000 })
+  assert.equal(failedChecks(journal), 'steady state between incidents')
+  assert.ok(journal.rto.restoredMs! < 13_000)
+})
+
+void test('a small sample without errors passes with a finding', () => {
+  const { verdict, findings, errorRate } = modelledDrill(failover(), { rate: 6 })
+  assert.deepEqual([verdict, errorRate?.operations, errorRate?.high.toFixed(4)], ['pass', 180, '0.0209'])
+  assert.ok(findings.some(({ kind }) => kind === 'small-sample'))
+})
+
+void test('stale reads are served, and have their own objective', () => {
+  const lagging = failover(({ kind, chance }) => (kind === 'read' && chance < 0.3 ? { result: 'stale' } : {}))
+  const journal = modelledDrill(lagging, { objectives: { rto: '11s' } })
+  assert.equal(journal.verdict, 'pass')
+  assert.match(JSON.stringify(journal.findings), /Stale reads were served/)
+  assert.equal(modelledDrill(lagging, { objectives: { anomalies: { 'stale-reads': 0 } } }).verdict, 'fail')
+})
+
+void test('probe writes do not shorten an outage of reads, and are not counted as requests', () => {
+  const { rto, requests, collection } = modelledDrill(
+    failover(failingIf(({ atMs, kind }) => kind === 'read' && atMs > faultMs && atMs < 25_000)),
+  )
+  assert.ok(rto.restoredMs! > 19_500)
+  const planned = Object.values(collection).reduce((sum, area) => sum + area.planned, 0)
+  assert.equal(requests.ok! + requests.failed!, planned)
+})
