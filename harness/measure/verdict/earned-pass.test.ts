@@ -63,7 +63,7 @@ void test('one outage after the heal restarts the sample, and recurring outages 
 })
 
 void test('errors that last from the failover until the heal fail the drill without lengthening the outage', () => {
-  const degraded = failingIf(({ atMs, healMs, chance }) => atMs > faultMs && atMs < healMs && chance < 0.04)
+  const degraded = failingIf(({ atMs, healMs, chance }) => atMs > faultMs && atMs < healMs && chance < 0.03)
   const journal = modelledDrill(failover(degraded), { forMs: 40_000 })
   assert.equal(failedChecks(journal), 'steady state between incidents')
   assert.ok(journal.rto.restoredMs! < 13_000)
