@@ -108,10 +108,9 @@ export const finalReadRequest = z.object({
   prefix: z.string().optional(),
 })
 export const finalReadReply = z.object({
-  /** A key appears once for each of its rows. */
   present: z.array(z.string()),
   /** The keys whose stored value differs from the written one, if the driver reads values. */
   altered: z.array(z.string()).optional(),
-  /** The keys that start with `prefix`. A `verify.query` also finds those that were not requested. */
+  /** The key of each row that starts with `prefix`. A `verify.query` also finds repeated and unrequested keys. */
   listed: z.array(z.string()).optional(),
 })

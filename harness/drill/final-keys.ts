@@ -33,7 +33,10 @@ async function readKeys(
   place: Place,
   context: FinalStateContext,
 ): Promise<Reading> {
-  const writes = context.operations.map(({ key, id, value }) => ({ key, id, value }))
+  // An outage leaves thousands of unknown probe writes, which are slow to read through an app and may be present or absent.
+  const writes = context.operations
+    .filter(({ probe, outcome }) => !probe || outcome !== 'unknown')
+    .map(({ key, id, value }) => ({ key, id, value }))
   const replies = []
   for (let from = 0; from < writes.length; from += batchSize) {
     throwIfInterrupted(context.signal)
@@ -41,16 +44,14 @@ async function readKeys(
     const body = { writes: writes.slice(from, from + batchSize), member: place.member, prefix }
     replies.push(await world.gateway.control(`${service}.${place.region}`, { ...call, body }))
   }
-  const rows = Map.groupBy(
-    replies.flatMap(({ present }) => present),
-    String,
-  )
+  const rows = Map.groupBy(replies[0]?.listed ?? [], String)
+  const sent = new Set(context.operations.map(({ key }) => key))
   return {
     ...place,
-    keys: new Set(rows.keys()),
+    keys: new Set(replies.flatMap(({ present }) => present)),
     duplicated: [...rows].flatMap(([key, copies]) => (copies.length > 1 ? key : [])),
     altered: replies.flatMap(({ altered = [] }) => altered),
-    unexpected: [...new Set(replies[0]?.listed).difference(new Set(writes.map(({ key }) => key)))],
+    unexpected: [...rows.keys()].filter((key) => !sent.has(key)),
   }
 }
 

@@ -1,5 +1,5 @@
-// The `set` workload: a write adds a unique key and a read looks up an acknowledged one.
-// Every acknowledged key must still exist at the end.
+// The `set` workload: a write adds a unique key and a read looks up an earlier one.
+// Every key that was acknowledged or found must still exist at the end.
 import type { LoadPlan } from '#protocol/operation.ts'
 import type { Area } from '#protocol/sites.ts'
 import { valueLimit } from '../drivers/driver.ts'
@@ -8,14 +8,19 @@ import type { Workload } from './workload.ts'
 /** Minimum age of a write before it is read, by which time a healthy standby has replicated it. */
 const readableAfterNs = 1_000_000_000n
 const rememberedWrites = 1000
+const unknownReadEvery = 5
 
 export function createSetWorkload({ drill }: Pick<LoadPlan, 'drill'>, area: Area): Workload {
   let acked: { readonly key: string; readonly id: string | null; readonly doneNs: bigint }[] = []
+  const unknown: string[] = []
   return {
     generate({ kind, pick, seq }, intendedNs) {
       if (kind === 'read') {
         const readable = 1 + acked.findLastIndex(({ doneNs }) => intendedNs - doneNs >= readableAfterNs)
         const chosen = readable === 0 ? undefined : acked[Math.floor(pick * readable)]
+        // A write with an unknown outcome has no ID, so it cannot be looked up if the server assigns IDs.
+        if (chosen?.id === null && seq % unknownReadEvery === 0 && unknown.length > 0)
+          return { kind, type: 'contains', key: unknown.pop()!, id: null }
         if (chosen !== undefined) return { kind, type: 'contains', key: chosen.key, id: chosen.id }
       }
       // Reads become writes until there is a key to read.
@@ -24,6 +29,8 @@ export function createSetWorkload({ drill }: Pick<LoadPlan, 'drill'>, area: Area
     },
     completed({ kind, key }, { outcome, id = null }, doneNs) {
       if (kind === 'write' && outcome === 'ok') acked.push({ key, id, doneNs })
+      if (kind === 'write' && outcome === 'unknown') unknown.push(key)
+      if (unknown.length > rememberedWrites) unknown.shift()
       if (acked.length > 2 * rememberedWrites) acked = acked.slice(-rememberedWrites)
     },
   }
