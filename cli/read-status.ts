@@ -12,12 +12,15 @@ export interface StackDetails {
   readonly dataSets: readonly (Roles & { readonly name: string; readonly problems: readonly string[] })[]
 }
 
-export type Status = WorldStatus & (StackDetails | ReferenceDetails)
+type Details = StackDetails | (StackDetails & ReferenceDetails)
+export type Status = WorldStatus & Details
 
 export function readStatus(docker: Engine['docker'], name: string): Promise<Status> {
-  return readWorldStatus<StackDetails | ReferenceDetails>(docker, name, (topology, world, reason) =>
-    isReference(topology) ? readReferenceDetails(topology, world && asReference(world), reason) : readDataSets(world),
-  )
+  return readWorldStatus<Details>(docker, name, async (topology, world, reason) => {
+    const reference = isReference(topology) ? readReferenceDetails(topology, world && asReference(world), reason) : null
+    const [common, own] = await Promise.all([readDataSets(world), reference])
+    return { ...common, ...own }
+  })
 }
 
 async function readDataSets(world: RunningWorld | null): Promise<StackDetails> {

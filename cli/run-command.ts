@@ -1,7 +1,9 @@
 import './stacks.ts'
+import { parseArgs } from 'node:util'
 import { CommanderError } from 'commander'
 import { environmentExitCode } from '#world/host/environment-error.ts'
 import { formatError } from './format-error.ts'
+import { writeJunitError } from './junit-error.ts'
 import { createProgram } from './program.ts'
 
 /** Runs one command line (without the program name). A failure prints one line and sets `process.exitCode`. */
@@ -11,13 +13,13 @@ export async function runCommand(argv: readonly string[]): Promise<void> {
     if (argv.length === 0) program.outputHelp()
     else await program.parseAsync(argv, { from: 'user' })
   } catch (error) {
-    process.exitCode = report(error)
+    if (error instanceof CommanderError && error.exitCode === 0) return
+    process.exitCode = environmentExitCode
+    const message = error instanceof CommanderError ? error.message : formatError(error)
+    // Commander prints its own errors.
+    if (!(error instanceof CommanderError)) process.stderr.write(`firedrill: ${message}\n`)
+    // Commander stops at the first invalid option, which may precede --junit.
+    const { junit } = parseArgs({ args: argv, strict: false, options: { junit: { type: 'string' } } }).values
+    if (argv[0] === 'run' && typeof junit === 'string') await writeJunitError(junit, message).catch(() => {})
   }
-}
-
-/** Prints the error, unless Commander already has, and returns the exit code. */
-function report(error: unknown): number {
-  if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : environmentExitCode
-  process.stderr.write(`firedrill: ${formatError(error)}\n`)
-  return environmentExitCode
 }

@@ -6,7 +6,8 @@ import { readAgents } from '#world/steering/traffic.ts'
 import { plainTopology as topology } from '#test/fixtures/plain-stack.ts'
 import { targetsOf } from '#world/docker/world-containers.ts'
 import type { ContainerFacts } from '#world/running-world.ts'
-import { formatStatus } from './status-screen.ts'
+import type { Status } from './read-status.ts'
+import { formatStatus, hasProblem } from './status-screen.ts'
 
 test('the status of any stack shows roles and problems, and only pods that are down', () => {
   const containers = targetsOf(topology).map(
@@ -51,4 +52,21 @@ test('the status shows routes, overrides and agents that lack them', async () =>
   assert.match(text, /glb\.na +orders: writes → a, reads → a 90% \+ b 10% \(backend gate\.a\)\n/)
   assert.match(text, /glb\.eu +OUTDATED overrides: none\n +glb\.ap +not responding\n/)
   assert.match(text, /OVERRIDES +10% of a is shifted away \(to remove: \.\/firedrill heal --world w\)/)
+})
+
+test('each kind of problem is enough for exit code 1', async () => {
+  const containers = targetsOf(topology).map((target) => ({ ...target, state: 'running' }) as ContainerFacts)
+  const steering = await readAgents(createFakeWorld())
+  const healthy = { world: 'w', topology, containers, dataSets: [], steering, faults: [], nowNs: '0', wanReason: null }
+  assert.equal(hasProblem(healthy), false)
+  const problems: Partial<Status>[] = [
+    { dataSets: [{ name: 'main', members: [], problems: ['no member is primary'] }] },
+    { containers: containers.slice(1) },
+    { containers: containers.with(1, { ...containers[1]!, state: 'paused' }) },
+    { containers: containers.with(1, { ...containers[1]!, health: 'unhealthy' }) },
+    { steering: [{ ...steering[0]!, status: null }] },
+    { hosts: [{ name: 'lab', nodeId: 'n', sites: [a], estimate: null, problem: 'no reply' }] },
+    { faults: null },
+  ]
+  for (const problem of problems) assert.ok(hasProblem({ ...healthy, ...problem }), JSON.stringify(problem))
 })

@@ -24,11 +24,27 @@ import { describeRoute, newestOverrides } from '#world/steering/traffic.ts'
 import { type ContainerFacts, type Target, targetName } from '#world/running-world.ts'
 import type { StackDetails, Status } from './read-status.ts'
 
-type ReferenceStatus = WorldStatus & ReferenceDetails
+type ReferenceStatus = WorldStatus & StackDetails & ReferenceDetails
 
 export function formatStatus(status: Status): string {
   const sites = 'controllers' in status ? referenceLines(status) : stackLines(status)
   return [...sites, '', ...steeringLines(status), ...faultLines(status)].map(toLogEntry).join('\n')
+}
+
+/** Whether `formatStatus` shows anything wrong, including an active fault. */
+export function hasProblem(status: Status): boolean {
+  const { containers, faults, steering, hosts = [] } = status
+  const overrides = describeOverrides(newestOverrides(steering))
+  return (
+    faults?.length !== 0 ||
+    problemLines(status).length > 0 ||
+    containers.some((facts) => !['healthy', 'dormant'].includes(conditionOf(status, facts))) ||
+    hosts.some(({ problem }) => problem !== null) ||
+    steering.some(
+      (agent) => agent.status?.problems.length !== 0 || describeOverrides(agent.status.traffic) !== overrides,
+    ) ||
+    ('controllers' in status && referenceWarnings(status).length > 0)
+  )
 }
 
 function steeringLines({ world, steering }: WorldStatus): string[] {
@@ -64,8 +80,7 @@ function stackLines(status: WorldStatus & StackDetails): string[] {
   return [
     headline(status, describeStack(topology).summary),
     ...hostLines(status),
-    ...missingLines(status),
-    ...dataSets.flatMap(({ problems }) => problems.map((each) => `PROBLEM: ${each}`)),
+    ...problemLines(status),
     '',
     ...topology.regions.flatMap((region) => [
       `region ${region}`,
@@ -86,15 +101,12 @@ function referenceLines(status: ReferenceStatus): string[] {
       `${topology.pattern}, commit ${topology.commit}, home ${topology.home}, steering ${modeOf(topology.steering)}`,
     ),
     describeRecoveryLevel(topology),
-    ...(status.pending ?? []).map((each) => `PENDING: ${formatPendingOperation(each)}`),
     ...hostLines(status),
-    ...missingLines(status),
-    ...status.diskLoss,
-    ...status.unarchived.map((each) => `AT RISK: ${each}`),
-    ...status.recovery.flatMap(({ dataSet, risks, notes }) => [
-      ...risks.map((each) => `AT RISK: ${dataSetPrefix(status, dataSet)}${each}`),
-      ...notes.map((each) => `note: ${dataSetPrefix(status, dataSet)}${each}`),
-    ]),
+    ...referenceWarnings(status),
+    ...problemLines(status),
+    ...status.recovery.flatMap(({ dataSet, notes }) =>
+      notes.map((note) => `note: ${dataSetPrefix(status, dataSet)}${note}`),
+    ),
     '',
     ...topology.regions.flatMap((region) => regionLines(status, region)),
     ...(topology.witness === null ? [] : witnessLines(status, topology.witness)),
@@ -107,11 +119,25 @@ function hostLines({ hosts = [] }: WorldStatus): string[] {
   return hosts.map((host) => `host ${host.name} (${host.sites.join(', ')}): ${describeHost(host)}`)
 }
 
-function missingLines({ world, topology, containers }: WorldStatus): string[] {
-  const missing = missingContainers(topology, containers)
-  return missing.length === 0
-    ? []
-    : [`missing containers: ${missing.join(', ')}; to recreate them, run ./firedrill heal --world ${world}`]
+function problemLines({ world, topology, containers, dataSets }: Status): string[] {
+  const problems = dataSets.flatMap((dataSet) => dataSet.problems.map((problem) => `PROBLEM: ${problem}`))
+  const missing = missingContainers(topology, containers).join(', ')
+  if (missing === '') return problems
+  return [`missing containers: ${missing}; to recreate them, run ./firedrill heal --world ${world}`, ...problems]
+}
+
+function referenceWarnings(status: ReferenceStatus): string[] {
+  return [
+    ...(status.pending ?? []).map((operation) => `PENDING: ${formatPendingOperation(operation)}`),
+    ...status.diskLoss,
+    ...status.unarchived.map((risk) => `AT RISK: ${risk}`),
+    ...status.recovery.flatMap(({ dataSet, risks }) =>
+      risks.map((risk) => `AT RISK: ${dataSetPrefix(status, dataSet)}${risk}`),
+    ),
+    ...status.topology.regions
+      .filter((region) => isNearlyFull(status, region))
+      .map((region) => `NEARLY FULL: region ${region}; recreate the world soon`),
+  ]
 }
 
 function regionLines(status: ReferenceStatus, region: Region): string[] {
@@ -159,16 +185,20 @@ function witnessLines(status: ReferenceStatus, witness: Region): string[] {
   ]
 }
 
+/** `healthy`, `dormant`, or else Docker's state or health. */
+function conditionOf(status: Status, facts: ContainerFacts): string {
+  const dormant = 'standbys' in status ? dormantTargets(status.topology, status.standbys) : jobsOf(status.topology)
+  if (['exited', 'created'].includes(facts.state) && includesTarget(dormant, facts)) return 'dormant'
+  return facts.state === 'running' ? (facts.health ?? 'healthy') : facts.state
+}
+
 /** A pod is shown only if it is not running. */
 function containersLine(status: Status, site: Site | null): string {
   const { containers, topology } = status
-  const dormant = 'standbys' in status ? dormantTargets(status.topology, status.standbys) : jobsOf(topology)
-  const describe = (each: ContainerFacts): readonly string[] => {
-    const { service, state, health = 'healthy' } = each
-    if (['exited', 'created'].includes(state) && includesTarget(dormant, each)) return [`${service} (dormant)`]
-    if (state !== 'running') return [`${service} (${state.toUpperCase()})`]
-    if (findService(topology, each)?.kind === 'pod') return []
-    return [health === 'healthy' ? service : `${service} (${health.toUpperCase()})`]
+  const describe = (facts: ContainerFacts): readonly string[] => {
+    const condition = conditionOf(status, facts)
+    if (condition === 'healthy') return findService(topology, facts)?.kind === 'pod' ? [] : [facts.service]
+    return [`${facts.service} (${condition === 'dormant' ? condition : condition.toUpperCase()})`]
   }
   return containers.flatMap((each) => (each.site === site ? describe(each) : [])).join(' ') || 'none'
 }
@@ -221,20 +251,24 @@ function postgresLine(status: Pick<ReferenceStatus, 'controllers'>, region: Site
 const nearlyFull = 0.8
 const minFreeBytes = 2 * 2 ** 30
 
+function isNearlyFull({ room, topology }: ReferenceStatus, region: Region): boolean {
+  const { redis = null, disk = null } = room?.[region] ?? {}
+  return (
+    (redis !== null && redis.usedBytes > nearlyFull * redis.limitBytes) ||
+    (disk !== null && disk.freeBytes < (topology.disk === null ? minFreeBytes : (1 - nearlyFull) * disk.sizeBytes))
+  )
+}
+
 /** Describes Redis memory and disk usage, which grow with every drill. */
 function capacityLine({ room, topology, standbys }: ReferenceStatus, region: Region): string {
   const { redis = null, disk = null } = room?.[region] ?? {}
   const running = withoutDormant(topology, dormantTargets(topology, standbys))
   const unknown = regionsWith(running, 'redis').includes(region) ? 'Redis usage unknown' : 'no Redis runs here'
-  const isNear =
-    (redis !== null && redis.usedBytes > nearlyFull * redis.limitBytes) ||
-    (disk !== null && disk.freeBytes < (topology.disk === null ? minFreeBytes : (1 - nearlyFull) * disk.sizeBytes))
   return [
     redis === null ? unknown : `Redis uses ${formatMegabytes(redis.usedBytes)} of ${formatMegabytes(redis.limitBytes)}`,
     disk === null
       ? 'disk usage unknown'
       : `disk has ${formatMegabytes(disk.freeBytes)} free of ${formatMegabytes(disk.sizeBytes)}`,
-    ...(isNear ? ['NEARLY FULL: recreate the world soon'] : []),
   ].join('; ')
 }
 

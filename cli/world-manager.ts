@@ -1,11 +1,13 @@
-// Starts a command's world on demand. The world is recreated only if this command created it or the user agreed.
+// Starts a command's world on demand. The world is recreated only if this command created it, the user agreed, or an
+// earlier drill announced it.
 import type { Command } from 'commander'
+import { isDueForRecreation, leftoverReason } from '#harness/drill/leftover-state.ts'
 import { prepareWorld } from '#harness/drill/ready-world.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { lockWorld, type WorldLock } from '#world/locks/world-lock.ts'
 import type { Engine } from '#world/docker/docker-engine.ts'
-import type { DockerWorld } from '#world/docker/docker-world.ts'
+import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { topologyDifferences } from '#world/topology-difference.ts'
 import { recreateCommand } from '#world/topology-environment.ts'
@@ -46,7 +48,7 @@ export class WorldManager implements AsyncDisposable {
   readonly signal: AbortSignal
   readonly #options: WorldManagerOptions
   #world: DockerWorld | null = null
-  #created = false
+  #mayDelete = false
 
   private constructor(options: WorldManagerOptions, lock: WorldLock) {
     this.#options = options
@@ -77,7 +79,7 @@ export class WorldManager implements AsyncDisposable {
       confirmDelete: this.#removalConfirmation(),
       startWatchdog,
     })
-    this.#created ||= up.created
+    this.#mayDelete ||= up.created
     this.#world = up.world
     await Promise.all([startWatchdog(), announceDashboard(name, this.#options.dashboard === true)])
     return up.world
@@ -85,15 +87,28 @@ export class WorldManager implements AsyncDisposable {
 
   /** Prepares the world for a drill: healthy, no faults, primary in the home region, enough free space for the load. */
   async ready(topology: Topology, runbook?: Runbook): Promise<DockerWorld> {
-    const world = await this.start(topology)
+    // Check first, because a world that the last drill broke would not start.
+    const isDue = runbook !== undefined && (await this.isDueForRecreation())
+    const world = await (isDue ? this.recreate(leftoverReason, topology) : this.start(topology))
     const recreate = (why: string): Promise<DockerWorld> => this.recreate(why, topology)
     return prepareWorld(world, { recreate, progress: drillProgress, signal: this.signal, ...(runbook && { runbook }) })
   }
 
-  /** @throws EnvironmentError if this command did not create the world */
+  /** False if the world does not exist or is unreachable. */
+  async isDueForRecreation(): Promise<boolean> {
+    try {
+      await using world = await openWorldOn(this.#options.engine.docker, this.#options.world)
+      return await isDueForRecreation(world)
+    } catch {
+      return false
+    }
+  }
+
+  /** @throws EnvironmentError if the world may contain a user's data */
   async recreate(why: string, topology: Topology): Promise<DockerWorld> {
     const { world: name } = this.#options
-    if (!this.#created)
+    this.#mayDelete ||= await this.isDueForRecreation()
+    if (!this.#mayDelete)
       throw new EnvironmentError(
         `the existing world ${name} cannot be used (${why}); try ./firedrill heal --world ${name}, or recreate it: ${recreateCommand(name, topology)}`,
       )
@@ -105,7 +120,7 @@ export class WorldManager implements AsyncDisposable {
   /** Returns a callback that confirms removing the world, or null if removal is not allowed. */
   #removalConfirmation(): ((consequence: string) => Promise<boolean>) | null {
     const { recreate, yes, world: name, interrupted: signal } = this.#options
-    if (this.#created) return () => Promise.resolve(true)
+    if (this.#mayDelete) return () => Promise.resolve(true)
     if (recreate !== true) return null
     if (yes === true) return () => Promise.resolve(true)
     if (!canPrompt())

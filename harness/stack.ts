@@ -116,6 +116,8 @@ export interface Stack<T extends Topology = Topology> {
   readonly runbooks?: RunbookRules<T>
   /** Fault kinds in addition to those that fit any stack. */
   readonly faults?: FaultHandlers
+  /** Whether a kind of fault may change the stack in a way that neither its heal nor `drills.reset` undoes. */
+  outlastsHeal?(faultKind: string): boolean
   /** Required if the stack has operator commands. */
   readonly drills?: DrillSupport<T>
   readonly faultHooks?: FaultHooks<T>

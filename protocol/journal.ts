@@ -330,6 +330,7 @@ export const findingKinds = [
   'lost-writes',
   'two-primaries',
   'availability',
+  'reused-world',
   'not-covered',
   'small-sample',
   'default-objective',

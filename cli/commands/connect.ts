@@ -1,10 +1,12 @@
 import { once } from 'node:events'
 import { Argument, type Command } from 'commander'
+import { connectedFile } from '#harness/drill/leftover-state.ts'
+import { writeContainerFile } from '#world/docker/docker-files.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
 import { type Engine, requireEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { runInteractively } from '#world/docker/terminal.ts'
-import { findContainer } from '#world/docker/world-containers.ts'
+import { findContainer, listContainers } from '#world/docker/world-containers.ts'
 import { targetName } from '#world/running-world.ts'
 import { dockerAt } from '#world/swarm/host-client.ts'
 import { ensureWatchdog } from '../watchdog.ts'
@@ -38,6 +40,8 @@ export function registerConnect(program: Command): void {
         throw new EnvironmentError(
           `${name} of world ${options.world} is not running (${state}); run ./firedrill heal --world ${options.world}`,
         )
+      const wan = (await listContainers(engine.docker, options.world)).find(({ service }) => service === 'wan')
+      if (wan !== undefined) await writeContainerFile(engine.docker.getContainer(wan.id), connectedFile, '')
       const client = topology.stack === 'compose' ? undefined : programs[target.service]
       if (port !== null) await forwardPort(engine, options.world, targetName(target), port)
       else process.exitCode = await runInteractively(docker, id, command.length > 0 ? command : (client ?? ['sh']))

@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { type Command, Option } from 'commander'
@@ -21,7 +20,6 @@ import { standardLayout } from '#protocol/layout.ts'
 import { patternNames } from '#protocol/reference/patterns/patterns.ts'
 import { commitModes, isReference } from '#protocol/reference/topology.ts'
 import { type Topology } from '#protocol/topology.ts'
-import { makeFolder } from '#runtime/make-folder.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
@@ -31,6 +29,7 @@ import { promptYesNo, canPrompt } from '../prompt.ts'
 import { checkDiskMemory } from '../disk-memory.ts'
 import { drillProgress } from '../drill-progress.ts'
 import { readExistingTopology } from '../existing-topology.ts'
+import { writeJunitError } from '../junit-error.ts'
 import { outOption, type OutOptions, requireWritableOut } from '../out-option.ts'
 import {
   hostConfig,
@@ -117,7 +116,8 @@ async function run(names: readonly string[], options: RunOptions): Promise<void>
   if (options.dryRun === true && options.json === true)
     throw new EnvironmentError('--dry-run cannot be combined with --json, because a dry run produces no journal')
   if (options.dryRun === true) return print(runbooks.map(renderPlan).join('\n\n\n'))
-  await checkWritable(options.junit)
+  // This remains if the process is killed, and detects an unwritable file before an hour of drills.
+  if (options.junit !== undefined) await writeJunitError(options.junit, 'firedrill did not finish')
   const interrupted = createInterruptSignal('rolling back and healing the injected faults')
   const doing = runbooks.length === 1 ? runbooks[0]?.name : `${runbooks.length} runbooks`
   requireWritableOut(options)
@@ -235,22 +235,6 @@ export function settingsOf({ pattern, commit, steering, rate, set }: RunSettings
   return [...mode, ...set, ...rateSettings, ...expanded]
 }
 
-/** Fails early, instead of after an hour of drills. @throws EnvironmentError */
-async function checkWritable(file: string | undefined): Promise<void> {
-  if (file === undefined) return
-  try {
-    makeFolder(dirname(file))
-    await writeFile(file, '', { flag: existsSync(file) ? 'r+' : 'w' })
-  } catch (error) {
-    throw new EnvironmentError(
-      `cannot write the --junit file ${file} (${(error as Error).message}); choose another path`,
-      {
-        cause: error,
-      },
-    )
-  }
-}
-
 async function drillIn(manager: WorldManager, loaded: LoadedRunbook, options: RunOptions): Promise<DrillResult> {
   const world = await manager.ready(loaded.runbook.topology, loaded.runbook)
   const seed = options.seed ?? Math.floor(Math.random() * 2 ** 31)
@@ -267,6 +251,8 @@ async function drillIn(manager: WorldManager, loaded: LoadedRunbook, options: Ru
     signal: manager.signal,
     lost: manager.lock.lost,
   })
+  if (await manager.isDueForRecreation())
+    printNotice(`the next drill will recreate world ${world.name} and delete its data, to start from the same state`)
   const endpoint = options.otlp ?? hostConfig().otlpEndpoint
   if (endpoint !== null) {
     // Imported lazily because OpenTelemetry is slow to load.

@@ -22,7 +22,7 @@ void test('groups runbooks by topology', () => {
   )
 })
 
-void test('continues after a refused drill, and reports it as a JUnit failure with the worst exit code', async () => {
+void test('continues after a refused drill, and reports it as a JUnit error with the worst exit code', async () => {
   const outcomes = await runGameDay({
     runbooks,
     drill: ({ name }) => {
@@ -37,15 +37,21 @@ void test('continues after a refused drill, and reports it as a JUnit failure wi
   assert.equal(worstExitCode(outcomes.slice(0, 1)), 0)
   const xml = renderGameDayJunit(outcomes)
   assert.equal(xml.match(/<testsuite /g)?.length, 3)
-  assert.match(xml, /<testsuites tests="\d+" failures="1" errors="0" /)
+  assert.match(xml, /<testsuites tests="\d+" failures="0" errors="1" /)
   assert.match(
     xml,
-    /<testsuite name="region-loss-lagging" tests="1" failures="1" .*\n +<testcase .*name="the drill ran"><failure message="no &lt;world&gt;"/,
+    /<testsuite name="region-loss-lagging" tests="1" failures="0" errors="1" .*\n +<testcase .*name="the drill ran"><error message="no &lt;world&gt;"/,
   )
   const screen = renderSummary(outcomes)
   assert.match(screen, /^region-loss +pass +1\.05 s +/m)
   assert.match(screen, /^region-loss-lagging +refused +not measured/m)
   assert.match(screen, /^ {2}region-loss-lagging: no <world>$/m)
+})
+
+void test('the summary shows the findings of a drill that passed', () => {
+  const journal = { ...passed.journal, findings: [{ kind: 'lost-writes' as const, message: 'Writes were lost.' }] }
+  const outcome = { loaded: runbooks[0]!, startedAt: '', tookMs: 0, result: { ...passed, journal }, refused: null }
+  assert.match(renderSummary([outcome]), /! Writes were lost/)
 })
 
 void test('starts no further drill after Ctrl-C, but reports each one', async () => {

@@ -3,7 +3,7 @@ import { exitCodes } from '#protocol/journal.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { renderTable } from '#harness/report/distribution.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
-import { renderSuites, suiteOf, type Suite } from '#harness/report/junit.ts'
+import { errorSuite, renderSuites, suiteOf } from '#harness/report/junit.ts'
 import { formatMetric, formatLostWrites, formatRestored } from '#harness/report/format-metrics.ts'
 import type { DrillResult } from './run-drill.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
@@ -88,19 +88,11 @@ export function renderSummary(outcomes: readonly GameDayOutcome[]): string {
   return [table, '', ...folders, '', `${outcomes.length} runbooks in ${formatMs(totalMs)}`].join('\n')
 }
 
-/** Renders one suite per runbook. A refused drill gets a failed test case, so that CI does not report success. */
+/** Renders one suite per runbook. A refused drill is an error, so that CI does not report success. */
 export function renderGameDayJunit(outcomes: readonly GameDayOutcome[]): string {
   return renderSuites(
-    outcomes.map((each): Suite =>
-      each.result === null
-        ? {
-            name: each.loaded.name,
-            className: each.loaded.name,
-            startedAt: each.startedAt,
-            durationMs: each.tookMs,
-            cases: [{ name: 'the drill ran', outcome: 'failed', message: each.refused ?? '' }],
-          }
-        : suiteOf(each.result.journal),
+    outcomes.map(({ loaded, result, refused, startedAt, tookMs }) =>
+      result === null ? errorSuite(loaded.name, refused ?? '', startedAt, tookMs) : suiteOf(result.journal),
     ),
   )
 }

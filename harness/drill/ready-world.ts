@@ -5,6 +5,7 @@ import { EnvironmentError } from '#world/host/environment-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { healWorld } from './heal-world.ts'
+import { isDueForRecreation, leftoverReason } from './leftover-state.ts'
 import { requireHosts } from '#world/swarm/host-status.ts'
 import { watchRivalPrimaries } from './recovery-wait.ts'
 import type { Note, Progress } from './progress.ts'
@@ -21,12 +22,14 @@ export interface ReadyOptions<World extends RunningWorld = RunningWorld> {
   readonly signal: AbortSignal
 }
 
-/** Heals leftover faults and fails back. Recreates the world if that fails or it lacks capacity for the next drill. */
+/** Heals leftover faults and fails back. Recreates the world if that fails, or if it is unfit for the next drill. */
 export async function prepareWorld<World extends RunningWorld>(
   world: World,
   options: ReadyOptions<World>,
 ): Promise<World> {
   const { progress, signal, recreate, runbook } = options
+  if (runbook !== undefined && (await isDueForRecreation(world)))
+    return prepareWorld(await recreate(leftoverReason), options)
   const { healed, left } = await healWorld(world)
   await requireHosts(world, signal)
   if (healed.length > 0) await progress.step(`Clean up: ${healed.join('; ')}`, () => Promise.resolve())

@@ -29,6 +29,7 @@ import {
   describeInterruption,
   returnLostRegions,
 } from './conduct.ts'
+import { recordLeftoverState } from './leftover-state.ts'
 import { LiveDrillFile, type ConfirmPrompt } from './live-drill.ts'
 import { AbortWatch, type AbortWatchOptions } from './abort-watch.ts'
 import type { Lane } from './awaited-events.ts'
@@ -127,6 +128,7 @@ export async function runDrill(options: DrillOptions): Promise<DrillResult> {
   const bytes = recordBaseBytes + Math.ceil(count) * operationBytes
   const folder = await createDrillFolder(options.drillsFolder, drillName(loaded.name, startedAt), bytes)
   const drill = basename(folder.path)
+  const hadLeftoverState = await recordLeftoverState(world, runbook)
   const originNs = await clockNs(world)
   const live = new LiveDrillFile({
     world: world.name,
@@ -154,6 +156,7 @@ export async function runDrill(options: DrillOptions): Promise<DrillResult> {
     originNs,
     endNs: (await run.lanes[0].collector.clock.now()).atNs,
     stalls: outcome.stalls,
+    hadLeftoverState,
     // A WAN that was restarted counts from 0.
     wanBytes: carried?.sinceNs === before.carried.sinceNs ? carried.bytes - before.carried.bytes : null,
     clock: before.clock,
@@ -297,6 +300,7 @@ type Common = Pick<
   | 'originNs'
   | 'endNs'
   | 'stalls'
+  | 'hadLeftoverState'
   | 'wanBytes'
 > & { readonly clock: Check }
 

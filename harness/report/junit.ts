@@ -57,6 +57,17 @@ export function suiteOf(journal: Journal): Suite {
   return { name: drill, className: runbook, startedAt, durationMs, cases, output: [...exits, ...resultLines(journal)] }
 }
 
+/** The suite of a drill that produced no journal. */
+export function errorSuite(name: string, message: string, startedAt = new Date().toISOString(), durationMs = 0): Suite {
+  return {
+    name,
+    className: name,
+    startedAt,
+    durationMs,
+    cases: [{ name: 'the drill ran', outcome: 'unknown', message }],
+  }
+}
+
 function countsOf(suites: readonly Suite[]): string {
   const cases = suites.flatMap((each) => each.cases)
   const failed = cases.filter((each) => each.outcome === 'failed').length

@@ -19,7 +19,7 @@ export function supportedWrites(rule: RuleSetting): readonly string[] {
 export function supportedWorkloads(rules: MultiWriterTopology['rules']): readonly WorkloadName[] {
   return workloadNames.filter((name) =>
     Object.entries(rules).every(([prefix, rule]) => {
-      const applies = name !== 'set' && (prefix.startsWith(`${name}:`) || name.startsWith(prefix))
+      const applies = name !== 'set' && `${name}:`.startsWith(prefix)
       return !applies || supportedWrites(rule).includes(workloadWrites[name])
     }),
   )

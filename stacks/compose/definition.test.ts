@@ -58,6 +58,16 @@ const refusals: readonly (readonly [string, Record<string, string>, RegExp])[] =
   ['a missing variable', topology('hunter2', '${ABSENT}'), /topology.yaml:6:11: .*ABSENT is not set/],
   ['a host outside the stack', topology('db3/', 'db.example.com/'), /topology.yaml:6:11: .*not a service/],
   ['an unsupported URL', topology('postgres:', 'mysql:'), /topology.yaml:6:11: .*driver command/],
+  [
+    'a missing driver',
+    topology(url, '{ image: x, command: [python3, /workload/absent.py] }'),
+    /yaml:6:.*absent.py does not exist/,
+  ],
+  [
+    'a missing driver in a script',
+    topology(url, '{ image: x, command: [sh, -c, "exec /workload/absent db1"] }'),
+    /absent does not exist/,
+  ],
   ['a misspelled {local:}', topology(url, '{ image: x, command: [run, "{locl:db1,db2}"] }'), /write \{local:db1,db2\}/],
   [
     'a command that is not a list',

@@ -51,7 +51,11 @@ const cases: readonly (readonly [string, string, RegExp])[] = [
 ]
 for (const [name, services, expected] of cases)
   test(`init recognizes ${name}, and its topology is valid`, async (context) => {
-    const folder = writeProject(context, { ...files, 'docker-compose.yml': `services: { ${services} }` })
+    const folder = writeProject(context, {
+      ...files,
+      'driver.py': '',
+      'docker-compose.yml': `services: { ${services} }`,
+    })
     const [compose, topology] = [join(folder, 'docker-compose.yml'), join(folder, 'topology.yaml')]
     const { text } = guessTopology(await readOutline([compose], readVariables(compose, {})), compose)
     writeFileSync(topology, text)

@@ -1,4 +1,6 @@
 // Derives each load client's driver settings, and the database members, from a topology's `workload`.
+import { existsSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { memberUrl, parseDatabaseUrl } from '#protocol/database-url.ts'
 import { type DriverSettings, etcdLevels } from '#protocol/driver.ts'
 import { areasOf, type Layout, mapSites, nearestRegion } from '#protocol/layout.ts'
@@ -77,6 +79,17 @@ function driverFor(context: Context, region: Region): DriverSettings {
   if ('command' in workload) {
     if (workload.service !== undefined && !outline.services.has(workload.service))
       reject(file, ['workload', 'service'], `the compose file has no active service "${workload.service}"`)
+    for (const [index, argument] of workload.command.entries()) {
+      // A file is a whole argument, an option's value, or a word of a shell command.
+      const name = /(?:^|[\s=])\/workload\/([\w./-]+)(?:$|[\s;])/.exec(argument)?.[1]
+      const exists = (path: string): boolean => existsSync(join(dirname(file.path), path))
+      if (name !== undefined && !exists(name) && !exists(argument.replace('/workload/', '')))
+        reject(
+          file,
+          ['workload', 'command', index],
+          `${name} does not exist in this file's folder, which is mounted at /workload. Create it or correct the path.`,
+        )
+    }
     return { kind: 'command', workloads: workload.workloads }
   }
   const { write, read, verify } = workload

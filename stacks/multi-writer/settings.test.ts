@@ -36,7 +36,9 @@ async function topologyIn(world: Topology, name: string): Promise<MultiWriterTop
 }
 
 for (const [text, message] of [
-  ['rules: { a: lww, ab: max }', /^t.yaml:2:18: .*"ab" overlaps "a".*$/],
+  ['rules: { b: lww, ba: max }', /^t.yaml:2:18: .*"ba" overlaps "b".*$/],
+  ['rules: { "countr:": counter }', /^t.yaml:2:10: .*"countr:" matches no workload's keys.*$/],
+  ['rules: { "counter:likes": counter }', /^t.yaml:2:10: .*matches no workload's keys.*$/],
   ['rules: { a: newest }', /^t.yaml:2:13: .*expected one of lww, counter.*$/],
   ['rules: { a: { module: absent.mjs } }', /^t.yaml:2:23: .*expected an existing file.*$/],
   ['clock: atomic', /^t.yaml:2:8: .*expected one of wall, lamport.*$/],
@@ -59,9 +61,9 @@ test('reads a module next to its topology file, and does not treat its text as p
   using folder = mkdtempDisposableSync(join(tmpdir(), 'firedrill-rule-'))
   const [module, topology, source] = [join(folder.path, 'rule.mjs'), join(folder.path, 't.yaml'), '`${left}`']
   writeFileSync(module, source)
-  writeFileSync(topology, 'stack: multi-writer\nrules: { cart: { module: rule.mjs } }')
+  writeFileSync(topology, 'stack: multi-writer\nrules: { register: { module: rule.mjs } }')
   const { rules } = await topologyIn(await topologyFromOptions({ topology, set: [] }), 'region-loss')
-  assert.deepEqual(rules, { cart: { module, source } })
+  assert.deepEqual(rules, { register: { module, source } })
 })
 
 test('the command options reproduce a topology', async () => {

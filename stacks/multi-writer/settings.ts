@@ -16,6 +16,7 @@ import { totalRate } from '#protocol/runbook-load.ts'
 import { regionName } from '#protocol/sites.ts'
 import { statedSteering } from '#protocol/steering/settings.ts'
 import { durationWithin, positiveDurationText } from '#protocol/values.ts'
+import { workloadNames } from '#protocol/workload.ts'
 import { mapStrings } from '#runtime/json-strings.ts'
 import { topologyDifferences } from '#world/topology-difference.ts'
 
@@ -53,7 +54,7 @@ const schema = z.strictObject({
     .prefault('250ms')
     .describe('The minimum time between two batches of changes from one region.'),
   rules: z
-    .record(z.string().regex(/^[\w:.-]+$/, 'expected a key prefix such as "cart:"'), rule)
+    .record(z.string().regex(/^[\w:.-]+$/, 'expected a key prefix such as "counter:"'), rule)
     .default({ 'counter:': 'counter', 'bank:': 'counter', 'or-set:': 'set' })
     .describe('The merge rule of each key prefix. Other keys use `lww`.'),
   'max-siblings': z.number().int().min(2).max(1000).default(16).describe('The limit on concurrent values of a key.'),
@@ -69,11 +70,20 @@ const defaults = schema.parse({ stack: 'multi-writer' })
 /** The settings that determine which containers exist. */
 const layout = schema.pick({ regions: true, areas: true, links: true, steering: true, consumers: true }).strip()
 
-function overlaps({ rules }: Topology): readonly Problem[] {
+function prefixProblems({ rules }: Topology): readonly Problem[] {
+  const used = workloadNames.filter((name) => name !== 'set').map((name) => `${name}:`)
   return Object.keys(rules).flatMap((prefix, _, all) => {
+    const problem = (text: string) => ({
+      path: ['rules', prefix],
+      message: `the prefix "${prefix}" ${text}.`,
+      atKey: true,
+    })
     const shorter = all.find((other) => other !== prefix && prefix.startsWith(other))
-    const message = `the prefix "${prefix}" overlaps "${shorter}", so its keys would have two rules. Change or remove one of them.`
-    return shorter === undefined ? [] : [{ path: ['rules', prefix], message, atKey: true }]
+    if (shorter !== undefined)
+      return problem(`overlaps "${shorter}", so its keys would have two rules. Change or remove one of them`)
+    return used.some((start) => start.startsWith(prefix))
+      ? []
+      : problem(`matches no workload's keys. Use one of ${used.join(' ')}`)
   })
 }
 
@@ -100,7 +110,7 @@ function draftTopology(stated: unknown, folder: string): TopologyDraft | null {
   return {
     settings,
     topology,
-    problems: [...wrongLinks, ...wrongSteering, ...overlaps(topology), ...sheddingProblems(topology)],
+    problems: [...wrongLinks, ...wrongSteering, ...prefixProblems(topology), ...sheddingProblems(topology)],
   }
 }
 

@@ -113,6 +113,8 @@ export const multiWriterStack: Stack<MultiWriterTopology> = {
   settings: multiWriterSettings,
   dataSets: (world) => [adapterFor(world)],
   faults: { 'clock-skew': clockSkew },
+  // Logical clocks never go back, so they keep a jump.
+  outlastsHeal: (kind) => kind === 'clock-skew',
   faultHooks: {
     controlApiServices: ['app'],
     refusal: async ({ topology }, { kind, target }) =>

@@ -189,14 +189,14 @@ describe('a broken world', () => {
   test('status without a WAN shows the container states and how to restore the WAN', async () => {
     broken.containers = [postgres('running')]
     const { exitCode, stdout, stderr } = await firedrill('status')
-    assert.equal(exitCode, 0, stderr)
+    assert.equal(exitCode, 1, stderr)
     assert.match(stdout, /the WAN container is missing; start it: \.\/firedrill heal --world test-broken/)
   })
 
   test('status with a stopped WAN shows the container states and how to start the WAN', async () => {
     broken.containers = [wan('exited'), postgres('running')]
     const { exitCode, stdout, stderr } = await firedrill('status')
-    assert.equal(exitCode, 0, stderr)
+    assert.equal(exitCode, 1, stderr)
     assert.match(stdout, /1 of 31 containers run/)
     assert.match(
       stdout,

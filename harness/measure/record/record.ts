@@ -63,6 +63,8 @@ export interface DrillRecord extends StackEvidence {
   readonly drill: string
   readonly runbookName: string
   readonly runbook: Runbook
+  /** Whether the world was reused although an earlier drill had changed it. */
+  readonly hadLeftoverState?: boolean | undefined
   readonly seed: number
   /** Command line that reproduces the drill; null if it was not started from the CLI. */
   readonly command: string | null

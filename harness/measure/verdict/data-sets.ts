@@ -38,10 +38,10 @@ export function withDataSets(own: Journal, others: Readonly<Record<string, DataS
   if (Object.keys(others).length === 0) return own
   const checks = [...own.checks, ...Object.entries(others).map(([name, metrics]) => checkOf(name, metrics))]
   const verdict = verdictOf(own.objectives, checks)
-  // Findings about the runbook or the topology are the same for every data set.
+  // Findings about the runbook or the world are the same for every data set.
   const findings = Object.entries(others).flatMap(([name, metrics]) =>
     metrics.findings
-      .filter(({ kind }) => kind !== 'not-covered' && kind !== 'default-objective')
+      .filter(({ kind }) => !['reused-world', 'not-covered', 'default-objective'].includes(kind))
       .map(({ kind, message }) => ({ kind, message: `Data set ${name}: ${message}` })),
   )
   return {

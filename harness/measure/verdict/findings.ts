@@ -9,6 +9,8 @@ import { sendsProbes } from '#harness/runbook/load-plan.ts'
 import { countsTowardsRto, formatMs } from '#harness/runbook/objectives.ts'
 import { errorRateOf } from '../metrics/error-rate.ts'
 
+const reusedWorld = 'An earlier drill changed this world, which may have affected the verdict. Repeat with --recreate.'
+
 function toleratedLosses({ stores, context }: DrillMetrics, objectives: readonly ObjectiveResult[]): readonly string[] {
   const rpo = objectives.find(({ name }) => name === 'rpo')
   const messages: string[] = []
@@ -91,6 +93,7 @@ export function findingsOf(metrics: DrillMetrics, objectives: readonly Objective
     'two-primaries': describeRivalPrimaries(context),
     availability: availabilityFindings(metrics),
     'small-sample': smallSamples(metrics),
+    'reused-world': context.record.hadLeftoverState === true ? [reusedWorld] : [],
     'not-covered': [...skippedSteps(context), ...(context.stack.notCovered ?? []), ...untriedStandbys(context)],
     'default-objective': defaultObjectives(context, objectives),
   }

@@ -1,12 +1,15 @@
 // Cold standby: a standby region is started and restored from backups. test/long/e2e/backups covers damaged backups and the failback.
+// This world also covers dormant containers, attachments and the `app` setting, which saves starting others.
 import assert from 'node:assert/strict'
-import { after, test } from 'node:test'
+import { after, before, test } from 'node:test'
 import { journal } from '#protocol/journal.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { findStoredOrders } from '#test/rigs/find-stored-orders.ts'
 import { assertRto } from '#test/rigs/short-drill.ts'
-import { releaseSharedWorld, sharedWorldName as world } from '#test/rigs/take-world.ts'
+import { docker, sharedWorldName as world } from '#test/rigs/take-world.ts'
+import { removeWorld } from '#world/down.ts'
 
+const app = `${world}-app`
 const method = [
   { hold: '5s' },
   { fault: { id: 'outage', kind: 'partition', target: 'region a' } },
@@ -17,13 +20,27 @@ const method = [
 const settings = [
   // A busy machine archives late.
   'topology.max-loss=60s',
+  'topology.attachments=true',
+  `topology.app=${app}`,
   'load.rate=20/s',
   'steady-state-hypothesis.p99=<= 2s',
   'objectives={}',
   `method=${JSON.stringify(method)}`,
 ].flatMap((each) => ['--set', each])
 
-after(releaseSharedWorld)
+// The example shop as a custom image needs no build. The long suite tests an app in another language (two-regions.test.ts).
+before(async () => {
+  // In the full suite, the previous file leaves a world with other settings.
+  await removeWorld(docker, world)
+  const container = await docker.createContainer({ Image: 'firedrill-node', Cmd: ['node', 'services/shop/main.ts'] })
+  await container.commit({ repo: app })
+  await container.remove()
+})
+after(async () => {
+  // Docker cannot remove an image while a container uses it.
+  await removeWorld(docker, world)
+  await docker.getImage(app).remove()
+})
 
 void test('a standby is restored from its backups, and the writes reported as lost are missing there', async () => {
   const argv = ['run', 'region-loss', '--pattern', 'cold-standby', '--world', world, '--seed', '1', '--json']
@@ -35,6 +52,7 @@ void test('a standby is restored from its backups, and the writes reported as lo
   assertRto({ rto, drill }, 100_000)
   assert.equal(splitBrain.count, 0, drill)
   assert.equal(rpo['postgres']?.lostCount, lost['postgres']?.length, drill)
+  assert.equal(typeof rpo['objects']?.lostCount, 'number', drill)
   assert.deepEqual(
     await findStoredOrders(
       world,
@@ -44,4 +62,10 @@ void test('a standby is restored from its backups, and the writes reported as lo
     [],
     drill,
   )
+})
+
+void test('dormant containers are not a problem for status', async () => {
+  const { exitCode, stdout } = await firedrill('status', '--world', world)
+  assert.match(stdout, /\(dormant\)/)
+  assert.equal(exitCode, /AT RISK|PENDING|PROBLEM/.test(stdout) ? 1 : 0, stdout)
 })

@@ -45,6 +45,8 @@ test('a register stays linearizable while a follower is partitioned', async () =
   assert.notEqual(stdout, '', stderr)
   const journal = journalShape.parse(JSON.parse(stdout))
   assertPassed(journal)
+  assert.match(stderr, /recreating world .*an earlier drill left state/)
+  assert.ok(journal.findings.every(({ kind }) => kind !== 'reused-world'))
   assert.partialDeepStrictEqual(journal.consistency, {
     lostUpdates: { count: 0 },
     linearizability: { isLinearizable: true },

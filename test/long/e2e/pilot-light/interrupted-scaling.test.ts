@@ -54,7 +54,10 @@ void test('a scale-down outlasts a provisioner outage and a frozen container, an
       ended: async () => void (await run('chaos', 'inject', 'provisioner-down', 'provisioner', '--for', '5m')),
     },
   )
-  assert.match(await run('status'), /^PENDING: scaling for a move of the primary to region b: .*provisioner is down/m)
+  assert.match(
+    (await firedrill('status', '--world', world.name)).stdout,
+    /^PENDING: scaling for a move of the primary to region b: .*provisioner is down/m,
+  )
   await world.pause(frozen)
   await healEntries(world, await readLedger(world))
   const hasBegun = async () =>

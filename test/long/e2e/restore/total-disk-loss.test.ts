@@ -58,7 +58,7 @@ void test('status and failover name the backups, and one command restores the la
   const count = await sql('SELECT count(*) FROM orders')
   await loseAllDisks('first')
   const advice = /Backups in objects\.\w reach \d{4}-.*firedrill backup restore/
-  assert.match(await run(0, 'status'), advice)
+  assert.match(await run(1, 'status'), advice)
   assert.match(await run(3, 'failover'), advice)
   assert.match(await run(3, 'backup', 'restore', '--before', '2001-01-01T00:00:00Z'), /--before/)
   const output = await run(0, 'backup', 'restore')

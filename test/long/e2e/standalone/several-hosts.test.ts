@@ -10,7 +10,7 @@ import type { WorldStatus } from '#world/status.ts'
 const { rig, attempt, succeed, shell, resources } = await swarmWorld('hosts')
 const placement = ['--set', 'topology.hosts={ a: lab-2, b: lab-3 }', '--set', 'topology.failover-region=[b, c, a]']
 const drill = ['region-loss', '--json', '--no-dashboard', ...placement]
-const status = async () => JSON.parse(await succeed('status', '--json')) as WorldStatus
+const status = async () => JSON.parse((await attempt('status', '--json')).stdout) as WorldStatus
 const before = await resources()
 
 test('a blocked overlay port is refused, and nothing is left on any host', async (context) => {

@@ -152,7 +152,7 @@ describe('a world', () => {
       }
       await limit('1mb')
       const { stdout } = await firedrill('status', '--world', name)
-      assert.match(stdout, /Redis uses \d+ MB of 1 MB; .*NEARLY FULL: recreate the world soon/)
+      assert.match(stdout, /NEARLY FULL: .*recreate the world soon[^]*Redis uses \d+ MB of 1 MB/)
       await untouched(['run', 'region-loss'], /cannot be used \(Redis of region b uses \d+ MB of 1 MB.* up --recreate/)
       await limit('256mb')
     })

@@ -1,0 +1,37 @@
+// Tracks state that a drill leaves in a world and that no heal removes, so that the next drill gets a new world.
+import { allLeaves } from '#harness/runbook/method.ts'
+import { stackOf } from '#harness/stack.ts'
+import type { Runbook } from '#protocol/runbook.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+
+const wan = { site: null, service: 'wan' }
+// These empty files are in the WAN's volume, so they last exactly as long as the world.
+const leftoverFile = '/var/lib/firedrill/wan/leftover-state'
+/** Created by `connect`, through which a user may have stored data. */
+export const connectedFile = '/var/lib/firedrill/wan/connected'
+
+export const leftoverReason = 'an earlier drill left state that could change the verdict'
+
+async function hasFile(world: RunningWorld, file: string): Promise<boolean> {
+  return (await world.exec(wan, ['ls', file])).stdout.includes(file)
+}
+
+function leavesState(runbook: Runbook): boolean {
+  return allLeaves(runbook).some(({ step: { fault, exec, http, skipped } }) => {
+    if (skipped !== undefined) return false
+    if (fault !== undefined) return stackOf(runbook.topology).outlastsHeal?.(fault.kind) === true
+    return exec !== undefined || (http !== undefined && http.method !== 'GET')
+  })
+}
+
+/** Call before the first step, in case the drill is killed. @returns whether an earlier drill has left state */
+export async function recordLeftoverState(world: RunningWorld, runbook: Runbook): Promise<boolean> {
+  const hadState = await hasFile(world, leftoverFile)
+  if (leavesState(runbook)) await world.writeFile(wan, leftoverFile, '')
+  return hadState
+}
+
+/** Whether the next drill recreates the world: it has leftover state, and no data that a user may want to keep. */
+export async function isDueForRecreation(world: RunningWorld): Promise<boolean> {
+  return (await hasFile(world, leftoverFile)) && !(await hasFile(world, connectedFile))
+}
