@@ -1,0 +1,6 @@
+compose: ../../etcd/docker-compose.yml
+workload: etcd://etcd1,etcd2,etcd3
+regions:
+  us-east-1: [etcd1]
+  eu-central-1: [etcd2]
+  ap-southeast-2: [etcd3]

@@ -1,0 +1,38 @@
+# Three Redis servers. An entry adds Sentinels, proxies and apps with COMPOSE_PROFILES, and sets the variables.
+services:
+  redis1: &redis
+    build: .
+    hostname: redis1
+    command: sh /start-redis.sh ${REDIS_OPTIONS:-}
+    environment:
+      ASK_PEERS_AT_START: ${ASK_PEERS_AT_START:-no}
+  redis2: { <<: *redis, hostname: redis2 }
+  redis3: { <<: *redis, hostname: redis3 }
+
+  sentinel1: &sentinel
+    profiles: [sentinel]
+    build: .
+    command: redis-server sentinel.conf --sentinel
+    depends_on: [redis1, redis2, redis3]
+  sentinel2: *sentinel
+  sentinel3: *sentinel
+
+  haproxy1: &haproxy
+    profiles: [haproxy]
+    build: .
+    command: haproxy -f /haproxy.cfg
+    depends_on: [redis1, redis2, redis3]
+    environment:
+      PRIMARY_PATTERN: ${PRIMARY_PATTERN:-role:master}
+      SHUTDOWN_SESSIONS: ${SHUTDOWN_SESSIONS:-yes}
+  haproxy2: *haproxy
+  haproxy3: *haproxy
+
+  app1: &app
+    profiles: [app]
+    build: .
+    command: python3 /app.py haproxy1
+    environment:
+      FIND_PRIMARY: ${FIND_PRIMARY:-proxy}
+  app2: { <<: *app, command: python3 /app.py haproxy2 }
+  app3: { <<: *app, command: python3 /app.py haproxy3 }

@@ -1,0 +1,11 @@
+#!/bin/sh
+# Starts Redis with redis1 as the primary. The arguments override the options below.
+set -eu
+primary=redis1
+if [ "$ASK_PEERS_AT_START" = yes ]; then
+  for peer in redis2 redis3; do
+    if timeout 5 redis-cli -h "$peer" role | grep -qx master; then primary=$peer; fi
+  done
+fi
+[ "$primary" = "$(hostname)" ] || set -- --replicaof "$primary" 6379 "$@"
+exec redis-server --protected-mode no --save '' --appendonly yes --repl-diskless-sync-delay 0 "$@"

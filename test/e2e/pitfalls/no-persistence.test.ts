@@ -1,0 +1,3 @@
+import { testPitfalls } from '#test/rigs/pitfalls.ts'
+
+testPitfalls(['no-persistence'])
