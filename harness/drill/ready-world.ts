@@ -73,13 +73,7 @@ export async function restoreHomePrimary(world: RunningWorld, note: Note, signal
   if (drills !== undefined) return drills.reset(world, note, signal)
   const poll = () => labelledConditions(dataSetsIn(world), (each) => each.problems({ atHome: true }))
   const withinMs = waitLimitMs(world.topology, 'resynced', readyWithinMs)
-  const missing = await waitUntil(
-    poll,
-    withinMs,
-    signal,
-    note,
-    undefined,
-    watchRivalPrimaries(world, dataSetsIn(world)[0]),
-  )
+  const isHopeless = watchRivalPrimaries(world, dataSetsIn(world)[0])
+  const missing = await waitUntil(poll, withinMs, signal, note, undefined, isHopeless)
   if (missing.length > 0) throw new Error(`the world did not become ready: ${missing.join('; ')}`)
 }

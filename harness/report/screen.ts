@@ -192,7 +192,7 @@ function countRows(journal: Journal): readonly string[] {
       'RPO',
       storeLosses(journal)
         .map((store) => lossText(journal, store))
-        .join('   '),
+        .join('   ') + formatLossResolution(journal),
     ),
     row('split brain', split),
     ...(delivered === notApplicable && appliedTwice === notApplicable.text

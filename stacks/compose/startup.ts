@@ -1,6 +1,8 @@
 // Starts a compose stack and waits until it is healthy and its workload works from every client.
 import type Dockerode from 'dockerode'
 import { proveWanPath } from '#chaos/proof/wan-path.ts'
+import { watchRivalPrimaries } from '#harness/drill/recovery-wait.ts'
+import { dataSetsIn } from '#harness/stack.ts'
 import { finalReadReply, verifyReply, type VerifyRequest, type WrittenKey } from '#protocol/driver.ts'
 import { areasOf, sitesOf } from '#protocol/layout.ts'
 import type { Area } from '#protocol/sites.ts'
@@ -161,7 +163,7 @@ export async function findUnsharedKeys(world: ComposeWorld, keys: ReadonlyMap<Ar
 async function waitUntilUsable(
   world: ComposeWorld,
   definition: Definition,
-  { signal, note }: ReadyOptions,
+  { signal, note, isNew }: ReadyOptions,
 ): Promise<ReadonlyMap<Area, WrittenKey>> {
   const keys = new Map<Area, WrittenKey>()
   const withinMs = definition.settings['ready-within']
@@ -181,8 +183,10 @@ async function waitUntilUsable(
     problems = permanent === undefined ? [...problems, ...workload.slice(0, 1)] : [permanent]
     return problems.map(({ message }) => message)
   }
-  const unmet = await waitUntil(poll, withinMs, signal, note, pollIntervalMs)
+  const isHopeless = isNew ? undefined : watchRivalPrimaries(world, dataSetsIn(world)[0])
+  const unmet = await waitUntil(poll, withinMs, signal, note, pollIntervalMs, isHopeless)
   if (unmet.length === 0) return keys
+  if (await isHopeless?.()) throw new EnvironmentError(`nothing demotes the second primary: ${unmet.join('; ')}`)
   const message = `the stack is not ready after ${withinMs / 1000} s: ${unmet.join('; ')}. If it needs more time, raise "ready-within".`
   throw await explain(world, definition, { target: problems[0]?.target, message })
 }

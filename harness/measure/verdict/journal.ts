@@ -147,7 +147,12 @@ function rtoOf({ context, incidents }: DrillMetrics, reasons: Reasons): Journal[
     }
     return { firstWriteMs: null, restoredMs: null, areas: {}, phases: noPhases, ...nothing }
   }
-  const others = incidents.filter(isJudged)
+  // A quick failover script interrupts nothing itself, and its gap only repeats the outage that it ended.
+  const repeatsOutage = ({ cause, firstAck, gapSpan }: MeasuredIncident): boolean =>
+    cause.kind !== 'fault' &&
+    !firstAck &&
+    incidents.some((other) => isJudged(other) && other.firstAck && other.firstAck.doneMs === gapSpan?.toMs)
+  const others = incidents.filter((incident) => isJudged(incident) && !repeatsOutage(incident))
   const firstWrite = worstOf(others.map((each) => each.firstWrite)) ?? unknownTiming('not measured')
   // The slowest first write and the slowest recovery may belong to different incidents.
   const moved = others.find((each) => each.firstWrite === firstWrite) ?? worst
