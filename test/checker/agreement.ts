@@ -119,7 +119,7 @@ export function compareHistories(
     const evaluated = evaluateHistory(family, seed)
     const { history, metrics, journal } = evaluated
     operations += history.record.operations.length
-    const lines = differences(metrics, journal, history.isClean)
+    const lines = differences(metrics, journal)
     if (lines.length > 0) different.push({ seed, lines })
     const { byProduct, byChecker } = countDetections(evaluated, found)
     overlooked.byProduct.push(...byProduct)

@@ -111,7 +111,7 @@ export function causesOf({ record }: DrillFiles, loadEnd: number, operations: re
     .concat(trafficIn('rollback'))
     .sort((left, right) => left.t0 - right.t0)
   const limits = [...[...certain, ...scripts].map(({ t0 }) => t0), ...record.faults.map((each) => healOf(each, origin))]
-  const bad = operations.filter((op) => !op.shed && isFailedOrSlow(op, thresholds))
+  const bad = operations.filter((op) => !op.isProbe && !op.shed && isFailedOrSlow(op, thresholds))
   const noticed = scripts.filter(({ t0, end }) => {
     const limit = Math.min(end + inEffectNs, ...limits.filter((at) => at > t0))
     const isolated = new Set(

@@ -54,7 +54,7 @@ function checkOne(family: Family, seed: number): number {
     JSON.stringify({ planted: history.planted, areas, rate, reads, successRate, p99Ms, origin: `${history.origin}` }),
   )
   print(JSON.stringify({ causes, epochs }, null, 1))
-  const lines = differences(metrics, journal, history.isClean)
+  const lines = differences(metrics, journal)
   for (const line of lines) print(line)
   print(`${lines.length} differences`)
   return lines.length === 0 ? 0 : 1

@@ -10,7 +10,7 @@ export interface Span {
 
 export interface AreaOperations {
   readonly planned: number
-  /** Deduplicated and sorted by sequence number. Excludes duplicates that contradict each other. */
+  /** Deduplicated and sorted by sequence number, followed by the probes. Excludes duplicates that contradict each other. */
   readonly operations: readonly Op[]
   readonly missing: number
   /** Number of duplicate records. */
@@ -29,13 +29,13 @@ export function overlaps(left: Span, right: Span): boolean {
 }
 
 export function isLate(op: Op): boolean {
-  return op.started !== null && op.started - op.intended > lateNs
+  return !op.isProbe && op.started !== null && op.started - op.intended > lateNs
 }
 
-/** Drops shed and late ok operations, and sorts the rest by scheduled time. */
+/** Drops probes, shed operations and late ok operations, and sorts the rest by scheduled time. */
 export function windowOperations(operations: readonly Op[]): readonly Op[] {
   return operations
-    .filter((op) => !op.shed && (op.outcome !== 'ok' || !isLate(op)))
+    .filter((op) => !op.isProbe && !op.shed && (op.outcome !== 'ok' || !isLate(op)))
     .sort((left, right) => left.intended - right.intended || left.seq - right.seq)
 }
 
@@ -71,11 +71,16 @@ export function collectArea(area: string, planned: number, files: DrillFiles, lo
   const origin = BigInt(files.record.originNs)
   const bySeq = new Map<number, Op>()
   const disputed = new Set<number>()
+  const probes = new Map<number, Op>()
   let outside = 0
   let repeated = 0
   for (const line of files.operations) {
     if (line.area !== area) continue
     const op = toOp(line, origin)
+    if (op.isProbe) {
+      if (op.intended < load.to && !isImpossible(op, hasEpochs(files.record))) probes.set(op.seq, op)
+      continue
+    }
     const isAfterLoad = line.seq >= planned && op.intended >= load.to
     if (isAfterLoad) continue
     if (line.seq < 0 || line.seq >= planned || op.intended < load.from || op.intended >= load.to) outside += 1
@@ -91,7 +96,7 @@ export function collectArea(area: string, planned: number, files: DrillFiles, lo
   const operations = [...bySeq.values()].sort((left, right) => left.seq - right.seq)
   return {
     planned,
-    operations,
+    operations: [...operations, ...[...probes.values()].sort((left, right) => left.seq - right.seq)],
     missing: planned - operations.length,
     repeated,
     outside,

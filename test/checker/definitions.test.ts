@@ -25,6 +25,7 @@ function op(intendedMs: number, more: Partial<Op> = {}): Op {
     done: intended + ns(10),
     outcome: 'ok' as const,
     isStale: false,
+    isProbe: false,
     node: null,
     id: `o${intendedMs}`,
     epoch: 1,
@@ -198,7 +199,7 @@ function drill(
     method: [],
     topology,
     'steady-state-hypothesis': { 'success-rate': 0.99, p99: 500 },
-    load: { timeout: 3000 },
+    load: { timeout: 3000, rate: 10 },
   }
   const load = { fromNs: '0', toNs: `${ns(10_000)}`, areas: { na: { planned } } }
   const record = { runbook, originNs: '0', load, epochBefore: { epoch: 1 }, faults: [], steps: [], stalls: [], ...more }
@@ -251,7 +252,7 @@ void test('a fault group continues across background faults and ends at any othe
     method,
     topology,
     'steady-state-hypothesis': { 'success-rate': 0.99, p99: 500 },
-    load: { timeout: 3000 },
+    load: { timeout: 3000, rate: 10 },
   }
   const causes = causesOf(drill([], 0, { runbook, faults, steps }), ns(10_000), [])
   assert.deepEqual(
@@ -270,7 +271,11 @@ void test('a fault that ended before its heal is counted, unless it expired as p
   const early = (more: object, heal: string | null = 'f', isRollback = false): number | null | undefined => {
     const fault = { id: 'f', background: false, firstNs: `${ns(1000)}`, healBeganNs: `${ns(5000)}`, endedNs: null }
     const steps = heal === null ? [] : [{ parallel: [[{ heal }]] }]
-    const rest = { topology, 'steady-state-hypothesis': { 'success-rate': 0.99, p99: 500 }, load: { timeout: 3000 } }
+    const rest = {
+      topology,
+      'steady-state-hypothesis': { 'success-rate': 0.99, p99: 500 },
+      load: { timeout: 3000, rate: 10 },
+    }
     const runbook = { method: isRollback ? [] : steps, rollback: isRollback ? steps : [], ...rest }
     return computeCheckerMetrics(drill([], 0, { runbook, faults: [{ ...fault, ...more }] })).values[
       'faults ended before their heal'

@@ -19,6 +19,7 @@ const operationLine = z.object({
   outcome: z.enum(['ok', 'failed', 'unknown']),
   type: text.optional(),
   value: z.unknown().optional(),
+  probe: z.boolean().optional(),
   stale: z.boolean().optional(),
   population: text.optional(),
   group: natural.optional(),
@@ -29,12 +30,21 @@ const operationLine = z.object({
 })
 export type OperationLine = z.infer<typeof operationLine>
 
+/** Durations in ms. */
+const faultSpec = z.object({
+  id: text,
+  for: z.number().optional(),
+  'wait-out': z.boolean().optional(),
+  flap: z.object({ down: z.number(), up: z.number() }).optional(),
+})
+
 const singleStep = z.object({
   heal: text.optional(),
   'shift-traffic': z.unknown().optional(),
   drain: text.optional(),
   undrain: text.optional(),
-  fault: z.object({ id: text }).optional(),
+  fault: faultSpec.optional(),
+  'wait-for': z.object({ event: text }).optional(),
   expect: z.object({ from: z.array(text).optional() }).optional(),
 })
 const step = singleStep.extend({ parallel: z.array(z.union([singleStep, z.array(singleStep)])).optional() })
@@ -42,6 +52,7 @@ export type MethodStep = z.infer<typeof step>
 
 const fault = z.object({
   id: text,
+  kind: text.optional(),
   background: z.boolean(),
   /** The fault was not injected by the drill. */
   outside: z.boolean().optional(),
@@ -75,8 +86,14 @@ const recordFile = z.object({
     method: z.array(step),
     rollback: z.array(step).optional(),
     'steady-state-hypothesis': z.object({ 'success-rate': z.number(), p99: z.number() }),
-    /** Milliseconds after which a client gives up. */
-    load: z.object({ timeout: z.number(), workload: text.optional() }),
+    load: z.object({
+      /** Milliseconds after which a client gives up. */
+      timeout: z.number(),
+      workload: text.optional(),
+      rate: z.number(),
+      ramp: z.object({ from: z.number() }).optional(),
+      sample: natural.optional(),
+    }),
   }),
   originNs: monotonic,
   load: z
@@ -89,6 +106,7 @@ const recordFile = z.object({
     z.object({
       at: text.optional(),
       kind: text.optional(),
+      failed: text.nullish(),
       skipped: text.optional(),
       toNs: monotonic.optional(),
       fromNs: monotonic,
@@ -163,6 +181,8 @@ export interface Op {
   readonly done: number
   readonly outcome: 'ok' | 'failed' | 'unknown'
   readonly isStale: boolean
+  readonly isProbe: boolean
+  readonly isSporadic?: true
   /** With DNS steering, the names of its population and its group. */
   readonly senders?: readonly string[]
   /** A void write, whose outcome was changed to `unknown`. */
@@ -182,6 +202,27 @@ export function hasEpochs({ runbook }: RecordFile): boolean {
   return runbook.topology.stack === 'reference'
 }
 
+/** Every step of the runbook by its path, such as `method[4].parallel[0][1]`. */
+export function stepsByPath({ runbook }: RecordFile): ReadonlyMap<string, MethodStep> {
+  const steps = new Map<string, MethodStep>()
+  const visit = (path: string, node: MethodStep | readonly (MethodStep | readonly MethodStep[])[] = []): void => {
+    if ('length' in node) for (const [index, child] of node.entries()) visit(`${path}[${index}]`, child)
+    else {
+      steps.set(path, node)
+      visit(`${path}.parallel`, node.parallel)
+    }
+  }
+  visit('method', runbook.method)
+  visit('rollback', runbook.rollback)
+  return steps
+}
+
+export function specOf(record: RecordFile, { id }: RecordedFault): MethodStep['fault'] {
+  return stepsByPath(record)
+    .values()
+    .find((each) => each.fault?.id === id)?.fault
+}
+
 export function nanoseconds(text: string, origin: bigint): number {
   return Number(BigInt(text) - origin)
 }
@@ -198,6 +239,7 @@ export function toOp(line: OperationLine, origin: bigint): Op {
     sent: line.sentNs === null ? null : nanoseconds(line.sentNs, origin),
     done: nanoseconds(line.doneNs, origin),
     outcome: line.outcome,
+    isProbe: line.probe === true,
     isStale: line.stale === true,
     ...(line.group === undefined ? {} : { senders: [`${line.population}`, `${line.population}/${line.group}`] }),
     node: line.node,

@@ -8,6 +8,7 @@ import { passingChecks } from '../fixtures/histories.ts'
 import type { DrillRecord, FinalReads, ExecutedStep } from '#harness/measure/record/record.ts'
 import {
   isInSpan,
+  isProbe,
   generateOperations,
   toLine,
   type ClientOverload,
@@ -39,8 +40,6 @@ export interface History {
   readonly plan: HistoryPlan
   readonly planted: readonly PlantedAnomaly[]
   readonly origin: bigint
-  /** False if some operations fail at random. */
-  readonly isClean: boolean
 }
 
 interface Action {
@@ -51,7 +50,7 @@ interface Action {
 const faultSpec = { kind: 'container-kill', target: 'app.a' }
 
 function faultStep(fault: PlannedFault): Action['steps'][number] {
-  return { spec: { fault: { id: fault.id, background: fault.background, ...faultSpec } }, action: null }
+  return { spec: { fault: { id: fault.id, background: fault.background, ...faultSpec, ...fault.spec } }, action: null }
 }
 
 function causeAction({ kind, t0, faults }: PlannedCause): Action {
@@ -102,7 +101,7 @@ function runbookOf(plan: HistoryPlan, attachments: boolean): Runbook {
     title: `History ${plan.seed}`,
     topology: { attachments, commit: plan.seed % 3 === 0 ? 'async' : 'quorum' },
     objectives: { rto: '10s', rpo: '0s', 'longest-gap': '12s' },
-    load: { rate: `${plan.rate}/s`, reads: plan.reads, from: [...plan.areas] },
+    load: { rate: `${plan.rate}/s`, reads: plan.reads, from: [...plan.areas], ...plan.load },
     'steady-state-hypothesis': { 'success-rate': `>= ${plan.successRate}%`, p99: `<= ${plan.p99Ms}ms` },
     method: [...method, { hold: '5s' }],
   })
@@ -125,7 +124,7 @@ function stepsOf(plan: HistoryPlan, ns: Ns): readonly ExecutedStep[] {
     .flatMap(({ at, steps }) =>
       steps.map(({ spec, action }) => {
         const kind = Object.keys(spec)[0] ?? ''
-        return { at: '', title: kind, kind, fromNs: ns(at), toNs: ns(at + nsPerSecond), failed: null, action }
+        return { at: 'method', title: kind, kind, fromNs: ns(at), toNs: ns(at + nsPerSecond), failed: null, action }
       }),
     )
 }
@@ -263,7 +262,7 @@ export function recordOf(
 ): DrillRecord {
   const { seed, end, areas } = plan
   const ns: Ns = (at) => (origin + BigInt(Math.round(at))).toString()
-  const planned = (area: string): number => generated.filter((each) => each.area === area).length
+  const planned = (area: string): number => generated.filter((each) => each.area === area && !isProbe(each)).length
   const load = areas.map((area) => [area, { planned: planned(area), sent: planned(area), reason: null }])
   return {
     drill: `history-${seed}`,
@@ -315,9 +314,15 @@ export function historyOf(plan: HistoryPlan, kinds: ReadonlySet<AnomalyKind>): H
   return {
     record: recordOf(plan, draft, generated, origin),
     plan,
-    planted: [...plantedByPlan(plan, generated, overload), ...planted],
+    planted: [
+      ...plantedByPlan(
+        plan,
+        generated.filter((each) => !isProbe(each)),
+        overload,
+      ),
+      ...planted,
+    ],
     origin,
-    isClean: plan.noise === 0,
   }
 }
 

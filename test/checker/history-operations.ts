@@ -1,5 +1,5 @@
 // Generates the client operations for a plan, with their response times, outcomes and epochs.
-import type { Operation } from '#protocol/operation.ts'
+import { firstProbeSeq, type Operation } from '#protocol/operation.ts'
 import type { Area } from '#protocol/sites.ts'
 import type { Span } from './collected.ts'
 import { SeededRandom, nsPerSecond, type PlannedEpoch, type HistoryPlan, type Outage } from './history-plan.ts'
@@ -34,6 +34,10 @@ interface SimulatedResponse {
   readonly status: number | null
   /** Time at which the service accepted the request; null if it never did. */
   readonly accepted: number | null
+}
+
+export function isProbe({ seq }: GeneratedOperation): boolean {
+  return seq >= firstProbeSeq
 }
 
 export function isInSpan(at: number, span: Span): boolean {
@@ -89,7 +93,7 @@ function makeOperation(
   at: { readonly area: Area; readonly seq: number; readonly intended: number; readonly readable: readonly string[] },
 ): GeneratedOperation {
   const { area, seq, intended, readable } = at
-  const isRead = random.chance(plan.reads) && (readable.length > 0 || plan.reads === 1)
+  const isRead = seq < firstProbeSeq && random.chance(plan.reads) && (readable.length > 0 || plan.reads === 1)
   const kind = { isWrite: !isRead, key: isRead ? random.one([...readable, 'seeded']) : `drill-${area}-${seq}` }
   const common = { area, seq, ...kind, intended, region: null, epoch: null, id: null, shed: false }
   const lateBy = overload.late?.area === area && isInSpan(intended, overload.late) ? overload.late.by : 0
@@ -135,8 +139,22 @@ function makeArea(plan: HistoryPlan, area: Area, overload: ClientOverload): read
   }
 }
 
+/** Probes around each t0 and each end of an outage. The definitions must hold for any schedule, so this one is random. */
+function makeProbes(plan: HistoryPlan, area: Area, overload: ClientOverload): readonly GeneratedOperation[] {
+  if (plan.hasProbes !== true || plan.reads === 1) return []
+  const random = new SeededRandom(plan.seed, 40 + plan.areas.indexOf(area))
+  const outages = outagesOf(plan, area)
+  return [...plan.causes.map(({ t0 }) => t0), ...outages.map(({ to }) => to)]
+    .flatMap((at) => Array.from({ length: 10 }, () => Math.round(at + random.between(-0.6, 0.6) * nsPerSecond)))
+    .filter((at) => at < plan.end)
+    .sort((left, right) => left - right)
+    .map((intended, index) =>
+      makeOperation(plan, outages, overload, random, { area, seq: firstProbeSeq + index, intended, readable: [] }),
+    )
+}
+
 export function generateOperations(plan: HistoryPlan, overload: ClientOverload): readonly GeneratedOperation[] {
-  return plan.areas.flatMap((area) => makeArea(plan, area, overload))
+  return plan.areas.flatMap((area) => [...makeArea(plan, area, overload), ...makeProbes(plan, area, overload)])
 }
 
 export function toLine(each: GeneratedOperation, origin: bigint): Operation {
@@ -158,5 +176,6 @@ export function toLine(each: GeneratedOperation, origin: bigint): Operation {
     epoch: each.epoch,
     reason: null,
     shed: each.shed,
+    probe: isProbe(each) || undefined,
   }
 }

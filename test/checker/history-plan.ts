@@ -25,6 +25,8 @@ export interface PlannedFault {
   readonly healAt: number
   readonly endedAt: number | null
   readonly isolatedAreas?: readonly Area[]
+  /** Further keys of the fault's step in the runbook. */
+  readonly spec?: Readonly<Record<string, unknown>>
 }
 
 export interface PlannedCause {
@@ -61,6 +63,9 @@ export interface HistoryPlan {
   readonly grid: number
   /** Fraction of operations that fail or are slow at random. */
   readonly noise: number
+  readonly hasProbes?: boolean
+  /** Further keys of the runbook's `load`. */
+  readonly load?: Readonly<Record<string, unknown>>
   readonly isParallel: boolean
   /** An outage without a cause in the method. */
   readonly breakdown: Span | null
@@ -130,6 +135,14 @@ function generateOutages(
   })
 }
 
+const faultSpecs = [
+  {},
+  {},
+  { 'wait-out': true },
+  { 'wait-out': true },
+  { kind: 'partition', target: 'region a', flap: { down: '1s', up: '500ms' } },
+]
+
 function generateFaults({ random, end }: Frame, index: number, t0: number, next: number): readonly PlannedFault[] {
   const count = random.one([1, 1, 1, 2, 3])
   let at = t0
@@ -138,7 +151,9 @@ function generateFaults({ random, end }: Frame, index: number, t0: number, next:
     const late = random.chance(0.15)
     const healAt = late ? end + nsPerSecond : Math.round(at + random.between(0.3, 1.15) * (next - at))
     const endedAt = random.chance(0.1) ? Math.round(at + random.between(0.3, 0.9) * (healAt - at)) : null
-    return { id: `f${index}-${place}`, at, background: place > 0 && random.chance(0.4), healAt, endedAt }
+    const expiry = endedAt === null ? {} : { for: `${Math.max(1, Math.floor((endedAt - at) / nsPerSecond))}s` }
+    const spec = { ...random.one(faultSpecs), ...expiry }
+    return { id: `f${index}-${place}`, at, background: place > 0 && random.chance(0.4), healAt, endedAt, spec }
   })
 }
 
@@ -261,7 +276,9 @@ export function generatePlan(seed: number, sites = standardSites): HistoryPlan {
     background: generateBackground(frame, random.one([0, 0, 0, 1, 2])),
     epochs: withAftermath(epochsOf(causes, end, random, sites.regions), aftermath, later, sites.regions),
     grid: random.chance(0.15) ? 50e6 : 1,
-    noise: random.chance(0.25) ? 0.03 : 0,
+    noise: random.chance(0.25) ? random.one([0.005, 0.03, 0.03, 0.15]) : 0,
+    hasProbes: random.chance(0.5),
+    load: random.one([{}, {}, { sample: 40 }, { ramp: { from: '1/s', over: '5s' } }]),
     isParallel: commands === 0 && own.length > 1 && random.chance(0.3),
     breakdown: generateBreakdown(frame, causes, rate),
     aftermath,

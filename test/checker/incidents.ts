@@ -1,23 +1,14 @@
-// Computes each incident's metrics, and detects outages between incidents.
+// Computes each incident's metrics.
 import { observationEnds, type Cause } from './causes.ts'
 import { isLate, overlaps, windowOperations, type AreaOperations, type Span } from './collected.ts'
 import { hasEpochs, isAck, nanoseconds, type Ack, type DrillFiles, type Op } from './files.ts'
 import { longestGap, type Gap } from './gaps.ts'
 import { firstInterruption } from './interruption.ts'
 import { isolationsIn, type Isolation } from './isolation.ts'
-import {
-  outcomeTime,
-  isFailedOrSlow,
-  firstWriteLowerBound,
-  computeRecovery,
-  windowsOf,
-  type RecoveryResult,
-  type Thresholds,
-} from './restored.ts'
-import { untilAllSucceeded, withStuckPeriods } from './stuck.ts'
+import { outcomeTime, firstWriteLowerBound, computeRecovery, type RecoveryResult, type Thresholds } from './restored.ts'
+import { untilAllSucceeded } from './stuck.ts'
 
 const maxDisturbedRatio = 0.1
-const warmUp = 5e9
 /** Client lateness up to this long is tolerated even above `maxDisturbedRatio`. */
 const toleratedLatenessNs = 1e9
 
@@ -28,6 +19,8 @@ export interface Drill {
   readonly thresholds: Thresholds
   /** Service as each area saw it: void writes are `unknown`, and stale reads of lost writes are omitted. */
   readonly areas: ReadonlyMap<string, AreaOperations>
+  /** The window operations and sporadic operations of each area. */
+  readonly judged: ReadonlyMap<string, readonly Op[]>
   /** The operations of `areas` that are not excluded. */
   readonly counted: readonly Op[]
   readonly isolations: readonly Isolation[]
@@ -52,10 +45,11 @@ export interface IncidentMetrics {
   /** End of each area's observation period; Infinity if service did not recover or operations are missing. */
   readonly horizons: ReadonlyMap<string, number>
   readonly isolated: ReadonlyMap<string, Isolation>
-  readonly hasNewAck: boolean
+  /** The time of the first write's new ack. */
+  readonly newAck: number | undefined
   readonly restored: RecoveryResult | null
   readonly firstWrite: Estimate | null
-  readonly gap: (Estimate & { readonly isOpen: boolean }) | null
+  readonly gap: (Estimate & Gap) | null
   readonly failed: number | null
 }
 
@@ -118,12 +112,17 @@ function changeOf(drill: Drill, cause: Cause): Change {
   return change(at, (op) => isAck(op) && isNew(op.epoch ?? 0))
 }
 
-function areaRestored(drill: Drill, area: AreaOperations, cause: Cause, change: Change): RecoveryResult {
+function areaRestored(
+  drill: Drill,
+  [name, area]: [string, AreaOperations],
+  cause: Cause,
+  change: Change,
+): RecoveryResult {
   const { t0 } = cause
   const horizons = observationEnds(drill.files, drill.causes, cause, drill.load.to).filter(
     (at) => at === drill.load.to || at < change.at || at >= (change.first?.done ?? -Infinity),
   )
-  const operations = withStuckPeriods(drill, windowOperations(area.operations)).filter(({ intended }) => intended >= t0)
+  const operations = (drill.judged.get(name) ?? []).filter(({ intended, isSporadic }) => !isSporadic && intended >= t0)
   const newAcks = area.operations.filter((op) => change.isNew(op))
   const ofWindows = computeRecovery({
     operations,
@@ -168,7 +167,7 @@ export function gapWithUncertainty(drill: Drill, gap: Gap): Gap | null {
 function gapOf(drill: Drill, span: Span): IncidentMetrics['gap'] {
   const longest = longestGap(drill.counted, span, drill.load.to)
   const gap = longest === null ? null : gapWithUncertainty(drill, longest)
-  return gap === null ? null : { at: gap.to - gap.from, resolution: gap.resolution, isOpen: gap.isOpen }
+  return gap === null ? null : { ...gap, at: gap.to - gap.from }
 }
 
 /** `horizon` is the end of the observation period. `by` is the uncertainty added by stalls and late clients. */
@@ -234,7 +233,7 @@ function widened(each: RecoveryResult | null, by: number): RecoveryResult | null
 }
 
 /** Whether the operation's outcome was still open when the next incident started. */
-function isOfNext(drill: Drill, op: Op, until: number): boolean {
+export function isOfNext(drill: Drill, op: Op, until: number): boolean {
   return until < drill.load.to && outcomeTime(op, drill.thresholds) >= until
 }
 
@@ -266,7 +265,7 @@ export function computeIncidentMetrics(drill: Drill, cause: Cause): IncidentMetr
   const areas = new Map<string, RecoveryResult | null>()
   const periods = new Map<string, Span>()
   for (const [name, area] of drill.areas) {
-    const each = areaRestored(drill, area, cause, change)
+    const each = areaRestored(drill, [name, area], cause, change)
     const period = { from: t0, to: each.kind === 'time' ? each.horizon : drill.load.to }
     periods.set(name, period)
     areas.set(name, area.missingSpans.some((span) => overlaps(span, period)) ? null : each)
@@ -285,60 +284,19 @@ export function computeIncidentMetrics(drill: Drill, cause: Cause): IncidentMetr
     (op) =>
       op.outcome !== 'ok' &&
       !op.shed &&
+      !op.isProbe &&
       op.isVoid !== true &&
       op.intended < until &&
       outcomeTime(op, drill.thresholds) >= t0 &&
       !isOfNext(drill, op, until),
   ).length
   const span = { from: t0 - drill.thresholds.p99, to: until }
-  const common = { cause, until, horizons, isolated, hasNewAck, failed: missingMeets(drill, span) ? null : failed }
+  const newAck = hasNewAck ? change.first.done : undefined
+  const common = { cause, until, horizons, isolated, newAck, failed: missingMeets(drill, span) ? null : failed }
   if (disturbed !== 'too much') {
     const sure = new Map([...areas].map(([name, each]) => [name, widened(each, by)] as const))
     return { ...common, areas: sure, restored: widened(restored, by), firstWrite, gap }
   }
   const unknown = new Map([...areas.keys()].map((name) => [name, null] as const))
   return { ...common, areas: unknown, restored: null, firstWrite: null, gap: null }
-}
-
-/**
- * Whether a run of failing windows contains at least two failures, or bad operations spanning at least 3 s. At the start
- * of the load, service has 5 s to become healthy.
- */
-function isOutage(operations: readonly Op[], quiet: Span, thresholds: Thresholds, wasAvailable: boolean): boolean {
-  const fitting = windowsOf(operations, quiet.from, thresholds).filter(({ end }) => end <= quiet.to)
-  const counts = fitting.findIndex(({ begin, isGood }) => wasAvailable || isGood || begin >= quiet.from + warmUp)
-  const windows = counts === -1 ? [] : fitting.slice(counts)
-  return windows.some((window, index) => {
-    if (window.isGood || windows[index - 1]?.isGood === false) return false
-    const next = windows.findIndex(({ isGood }, other) => other > index && isGood)
-    const last = windows[next === -1 ? windows.length - 1 : next - 1] ?? window
-    const bad = operations.slice(window.first).filter((op) => op.intended <= last.end && isFailedOrSlow(op, thresholds))
-    const failed = bad.filter(({ outcome }) => outcome !== 'ok').length
-    const lasted = (bad.at(-1)?.intended ?? 0) - (bad[0]?.intended ?? 0)
-    return failed > 1 || lasted >= 3e9
-  })
-}
-
-/**
- * Whether any area violated the hypothesis outside all incidents. Ignores operations in flight at the start of an
- * incident, and latency caused by late clients.
- */
-export function hasBreakdown(drill: Drill, incidents: readonly IncidentMetrics[]): boolean {
-  return [...drill.areas.keys()].some((name) => {
-    const operations = withStuckPeriods(drill, windowOperations(drill.counted.filter(({ area }) => area === name)))
-    const begins = [
-      drill.load.from,
-      ...incidents.map(({ horizons, isolated }) =>
-        Math.min(horizons.get(name) ?? Infinity, isolated.get(name)?.to ?? Infinity),
-      ),
-    ]
-    const ends = [...incidents.map(({ cause }) => cause.t0), drill.load.to]
-    return begins.some((begin, index) => {
-      const known = begins.slice(0, index).filter((each) => each !== Infinity)
-      const from = Math.max(begin, ...known)
-      const to = ends[index] ?? from
-      const quiet = operations.filter((op) => op.intended >= from && op.intended < to && !isOfNext(drill, op, to))
-      return to > from && isOutage(quiet, { from, to }, drill.thresholds, index > 0)
-    })
-  })
 }

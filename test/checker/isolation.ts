@@ -1,6 +1,6 @@
 // Finds the periods in which a client area is cut off together with its region, and the operations that they exclude.
 import { healOf } from './causes.ts'
-import { overlaps, windowOperations, type AreaOperations, type Span } from './collected.ts'
+import { overlaps, type Span } from './collected.ts'
 import { nanoseconds, type Op, type RecordFile } from './files.ts'
 import { firstStretch, type Thresholds } from './restored.ts'
 
@@ -13,7 +13,7 @@ export interface Isolation extends Span {
 
 export function isolationsOf(
   record: RecordFile,
-  areas: ReadonlyMap<string, AreaOperations>,
+  judged: ReadonlyMap<string, readonly Op[]>,
   thresholds: Thresholds,
   loadEnd: number,
 ): readonly Isolation[] {
@@ -21,14 +21,10 @@ export function isolationsOf(
   return record.faults.flatMap((fault) =>
     (fault.isolatedAreas ?? []).map((area) => {
       const t0 = healOf(fault, origin)
-      const writes = areas.get(area)?.operations ?? []
-      const operations = windowOperations(writes).filter(({ intended }) => intended >= t0)
-      const stretch = firstStretch(
-        { operations, writes, t0, horizons: [loadEnd], thresholds, newAcks: [], firstWrite: Infinity },
-        loadEnd,
-      )
+      const stretch = firstStretch(judged.get(area) ?? [], { from: t0, to: loadEnd }, thresholds)
+      const to = stretch === undefined ? Infinity : t0 + (stretch?.to ?? 0)
       const from = nanoseconds(fault.firstNs, origin)
-      return { area, heal: t0, from, to: t0 + (stretch?.to ?? Infinity), afterHeal: stretch?.at ?? null }
+      return { area, heal: t0, from, to, afterHeal: stretch?.at ?? null }
     }),
   )
 }

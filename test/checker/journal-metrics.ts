@@ -1,9 +1,10 @@
 // Extracts the metrics from a drill's journal and compares them with the checker's.
 import { z } from 'zod'
-import { incidentName, type CheckerMetrics } from './metrics.ts'
+import { errorRateValues, incidentName, type CheckerMetrics } from './metrics.ts'
 
 const count = z.number().nullable()
 const text = z.string()
+const range = z.object({ lowMs: z.number(), highMs: count }).nullable()
 const loss = z.object({
   lostCount: count,
   windowMs: count,
@@ -45,6 +46,8 @@ export const journalFile = z.object({
       cause: text,
       t0: z.object({ ns: text }),
       untilNs: text,
+      restoredRange: range,
+      firstWriteRange: range,
       firstWriteMs: count,
       firstWriteResolutionMs: count,
       longestGapMs: count,
@@ -60,13 +63,14 @@ export const journalFile = z.object({
   atLeast: z.record(text, z.number()),
   lost: z.record(text, z.array(z.object({ region: text.nullable(), id: text }))),
   staleReads: count,
+  errorRate: z.object({ failed: z.number(), operations: z.number(), low: z.number(), high: z.number() }).nullable(),
   checks: z.array(z.object({ name: text, status: text, reason: text })),
 })
 export type JournalFile = z.infer<typeof journalFile>
 
 /** Allowed rounding difference, in ms. */
 const tolerance = 0.01
-/** For incidents with these causes, only their existence is compared. */
+/** Of the incidents with these causes, only the first is compared. */
 const breakdowns: readonly string[] = ['heal', 'during', 'unexplained']
 /** Breakdowns related to external faults have the cause `outside`, so they are recognized by ID. */
 const breakdownId = /^(heal-of|during)-/
@@ -91,6 +95,20 @@ function restoredValues(name: string, { restoredMs, resolutionMs, stillOutMs, is
   }
 }
 
+function rangeValues(name: string, measured: number | null, bounds: z.infer<typeof range>): Values {
+  if (measured === null || bounds === null) return {}
+  return { [`${name}.lowMs`]: bounds.lowMs, [`${name}.highMs`]: bounds.highMs }
+}
+
+function breakdownValues(first: JournalFile['incidents'][number] | undefined, origin: bigint): Values {
+  if (first === undefined) return { 'has breakdown': 0 }
+  return {
+    'has breakdown': 1,
+    'first breakdown.atMs': Number(BigInt(first.t0.ns) - origin) / 1e6,
+    'first breakdown.explained': Number(first.cause !== 'unexplained'),
+  }
+}
+
 function incidentValues(each: JournalFile['incidents'][number], origin: bigint): Values {
   const name = `${incidentName(each.cause, each.t0.ns)} `
   return {
@@ -102,6 +120,8 @@ function incidentValues(each: JournalFile['incidents'][number], origin: bigint):
     [`${name}longestGapOpen`]: Number(each.longestGapOpen),
     [`${name}failed`]: each.failed,
     ...restoredValues(name, each),
+    ...rangeValues(`${name}restoredRange`, each.restoredMs, each.restoredRange),
+    ...rangeValues(`${name}firstWriteRange`, each.firstWriteMs, each.firstWriteRange),
     ...Object.assign(
       {},
       ...Object.entries(each.areas).map(([area, it]) => restoredValues(`${name}areas.${area}.`, it)),
@@ -146,7 +166,11 @@ export function journalValues(journal: JournalFile): Values {
     'outage.resolutionMs': journal.outage.resolutionMs,
     'outage.open': journal.outage.longestMs === null ? null : Number(journal.outage.open),
     ...Object.assign({}, ...known.map((each) => incidentValues(each, origin))),
-    'has breakdown': Number(known.length < journal.incidents.length),
+    ...breakdownValues(
+      journal.incidents.find((each) => !known.includes(each)),
+      origin,
+    ),
+    ...errorRateValues(journal.errorRate),
   }
 }
 
@@ -199,11 +223,11 @@ function same(left: number | null, right: number | null): boolean {
   return left === null || right === null ? left === right : Math.abs(left - right) <= tolerance
 }
 
-/** Returns one line per difference. @param isClean false skips breakdowns, for histories with random failures */
-export function differences(metrics: CheckerMetrics, journal: JournalFile, isClean = true): readonly string[] {
+/** Returns one line per difference. */
+export function differences(metrics: CheckerMetrics, journal: JournalFile): readonly string[] {
   const theirs = journalValues(journal)
   const names = [...new Set([...Object.keys(metrics.values), ...Object.keys(theirs)])].filter(
-    (name) => !(name in checkNameByMetric) && (isClean || name !== 'has breakdown'),
+    (name) => !(name in checkNameByMetric),
   )
   const format = (value: number | null | undefined): string => (value === undefined ? 'nothing' : String(value))
   const values = names.flatMap((name) => {

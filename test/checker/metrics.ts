@@ -1,9 +1,12 @@
 // Computes a drill's metrics from its files, using only the definitions in docs/reference/measuring.md.
+import { firstBreakdown, isExplained } from './breakdowns.ts'
+import { cutOffTimes } from './cut-off.ts'
+import { errorRateOf } from './error-rate.ts'
+import { judgedOperations } from './sporadic.ts'
 import { causesOf, type Cause } from './causes.ts'
 import { collectArea, collectUnplanned } from './collected.ts'
-import { hasEpochs, isAck, nanoseconds, type Ack, type DrillFiles, type MethodStep, type Op } from './files.ts'
+import { hasEpochs, isAck, nanoseconds, stepsByPath, type Ack, type DrillFiles, type Op } from './files.ts'
 import {
-  hasBreakdown,
   lacksFinalRead,
   computeIncidentMetrics,
   gapWithUncertainty,
@@ -97,7 +100,7 @@ export function indexDrill(files: DrillFiles): Drill {
     Object.entries(planned).map(([area, plan]) => [area, collectArea(area, plan.planned, files, load)]),
   )
   for (const [area, lines] of Map.groupBy(files.operations, (line) => line.area))
-    if (planned[area] === undefined) areas.set(area, collectUnplanned(lines.length, load))
+    if (planned[area] === undefined) areas.set(area, collectUnplanned(lines.filter(({ probe }) => !probe).length, load))
   const operations = [...areas.values()].flatMap((area) => area.operations)
   const acks = [...operations.filter((op) => isAck(op)), ...vanishedWrites(operations, files)]
   const { topology } = record.runbook
@@ -111,12 +114,15 @@ export function indexDrill(files: DrillFiles): Drill {
   for (const [name, area] of areas)
     areas.set(name, { ...area, operations: relevant(area.operations).map((op) => asService(op)) })
   const thresholds = thresholdsOf(record)
-  const isolations = isolationsOf(record, areas, thresholds, load.to)
+  const judged = new Map(
+    [...areas].map(([name, area]) => [name, judgedOperations({ files, causes, thresholds }, area.operations)]),
+  )
+  const isolations = isolationsOf(record, judged, thresholds, load.to)
   const names = [...areas.keys()]
   const counted = [...areas.values()].flatMap((area) =>
     area.operations.filter((op) => !isExcluded(op, isolations, names)),
   )
-  return { files, load, thresholds, areas, operations, counted, isolations, acks, causes, lostIds }
+  return { files, load, thresholds, areas, judged, operations, counted, isolations, acks, causes, lostIds }
 }
 
 /** Identifies an incident by cause and start time, such as `incident fault@12000000`. */
@@ -229,6 +235,43 @@ function incidentValues({ cause, areas, restored, firstWrite, gap, failed, until
   return values
 }
 
+function rangeValues(drill: Drill, incident: IncidentMetrics): Values {
+  const { cause, restored, firstWrite } = incident
+  const name = incidentName(cause.cause, cause.t0Ns)
+  const isCutOff = cutOffTimes(drill, incident)
+  const values: Values = {}
+  if (restored?.kind === 'time') {
+    values[`${name} restoredRange.lowMs`] = ms(restored.from)
+    values[`${name} restoredRange.highMs`] = isCutOff.restored ? null : ms(restored.to)
+  }
+  if (firstWrite !== null) {
+    values[`${name} firstWriteRange.lowMs`] = ms(firstWrite.at - firstWrite.resolution)
+    values[`${name} firstWriteRange.highMs`] = isCutOff.firstWrite ? null : ms(firstWrite.at)
+  }
+  return values
+}
+
+function breakdownValues(drill: Drill, incidents: readonly IncidentMetrics[]): Values {
+  const at = firstBreakdown(drill, incidents)
+  if (at === Infinity) return { 'has breakdown': 0 }
+  return {
+    'has breakdown': 1,
+    'first breakdown.atMs': ms(at),
+    'first breakdown.explained': Number(isExplained(drill, at)),
+  }
+}
+
+/** The interval is in parts per million, so that the tolerance for times suits it too. */
+export function errorRateValues(rate: ReturnType<typeof errorRateOf>): Values {
+  if (rate === null) return { 'errorRate.operations': null }
+  return {
+    'errorRate.operations': rate.operations,
+    'errorRate.failed': rate.failed,
+    'errorRate.lowPpm': rate.low * 1e6,
+    'errorRate.highPpm': rate.high * 1e6,
+  }
+}
+
 function outageValues(drill: Drill): Values {
   const gap = longestGap(drill.counted, drill.load, drill.load.to)
   const known = gap === null ? null : gapWithUncertainty(drill, gap)
@@ -242,7 +285,7 @@ function outageValues(drill: Drill): Values {
 
 function requestValues({ operations }: Drill, isComplete: boolean): Values {
   const count = (outcome: string): number | null =>
-    isComplete ? operations.filter((op) => op.outcome === outcome).length : null
+    isComplete ? operations.filter((op) => !op.isProbe && op.outcome === outcome).length : null
   return { 'requests.ok': count('ok'), 'requests.failed': count('failed'), 'requests.unknown': count('unknown') }
 }
 
@@ -259,17 +302,10 @@ function refusedButPresent({ operations, files }: Drill): number {
   return operations.filter((op) => op.isWrite && op.outcome === 'failed' && keys.has(op.key)).length
 }
 
-/** IDs of the faults healed by these steps, including nested steps. */
-function healsOf(steps: readonly MethodStep[]): readonly string[] {
-  return steps.flatMap(({ heal, parallel }) => [
-    ...(heal === undefined ? [] : [heal]),
-    ...(parallel ?? []).flatMap((each) => healsOf('length' in each ? each : [each])),
-  ])
-}
-
 /** Counts faults that ended early. Null if none is known to have, but one was unverified or unmonitored for too long. */
-function endedEarly({ record: { faults, runbook } }: DrillFiles): number | null {
-  const healed = new Set(healsOf([...runbook.method, ...(runbook.rollback ?? [])]))
+function endedEarly({ record }: DrillFiles): number | null {
+  const { faults } = record
+  const healed = new Set([...stepsByPath(record).values()].map(({ heal }) => heal))
   const lasting = faults.filter(({ momentary }) => momentary !== true)
   const unproven = faults.filter(({ firstNs, endedNs }) => endedNs === firstNs)
   const early = lasting.filter((fault) => {
@@ -310,8 +346,9 @@ export function computeCheckerMetrics(files: DrillFiles): CheckerMetrics {
       'refused but present': refusedButPresent(drill),
       'faults ended before their heal': endedEarly(files),
       ...outageValues(drill),
-      ...Object.assign({}, ...incidents.map((each) => incidentValues(each))),
-      'has breakdown': Number(hasBreakdown(drill, incidents)),
+      ...Object.assign({}, ...incidents.flatMap((each) => [incidentValues(each), rangeValues(drill, each)])),
+      ...breakdownValues(drill, incidents),
+      ...errorRateValues(errorRateOf(drill)),
     },
     atLeast: { ...loss.atLeast, ...acked.atLeast },
     lostIds: [...drill.lostIds],

@@ -86,7 +86,7 @@ function asObserved(
     if (write === undefined) return each
     const isStale =
       each.outcome === 'ok' && write.done < each.started && random.chance(lost.has(write) ? 0.7 : staleShare)
-    return { ...each, key: write.key, ...(isStale ? { outcome: 'failed', status: 404 } : {}) }
+    return { ...each, key: write.key, status: isStale ? 404 : each.status }
   })
 }
 
@@ -135,7 +135,6 @@ export function generatePlainHistory(seed: number): PlainHistory {
     // The expected result of a stall assumes that no area is isolated.
     planted: planted.filter(({ kind }) => kind !== 'stalled'),
     origin,
-    isClean: plan.noise === 0 && staleReads === 0,
     lost: [...lost],
     staleReads,
     isComplete: !planted.some(({ kind }) => kind.startsWith('missing')),

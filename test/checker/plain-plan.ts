@@ -89,6 +89,7 @@ function orderlyPlan(seed: number, random: SeededRandom): PlainPlan {
     epochs,
     grid: 1,
     noise: 0,
+    hasProbes: random.chance(0.5),
     isParallel: false,
     breakdown: null,
     aftermath: null,

@@ -2,7 +2,7 @@
 import type { Region } from '#protocol/sites.ts'
 import type { StoreName } from '#protocol/reference/stores.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
-import type { ClientOverload, GeneratedOperation } from './history-operations.ts'
+import { isProbe, type ClientOverload, type GeneratedOperation } from './history-operations.ts'
 import { outageLength, type SeededRandom, nsPerSecond, type HistoryPlan, type PlannedCause } from './history-plan.ts'
 
 export const anomalyKinds = [
@@ -101,7 +101,7 @@ export function generateClientOverload(
 function notFound({ operations, lostEverywhere }: HistoryDraft, since: number): readonly GeneratedOperation[] {
   return operations.map((each) =>
     !each.isWrite && each.outcome === 'ok' && lostEverywhere.has(each.key) && (each.sent ?? 0) > since
-      ? { ...each, outcome: 'failed' as const, status: 404 }
+      ? { ...each, status: 404 }
       : each,
   )
 }
@@ -228,7 +228,7 @@ function leaveObjectsUnread(draft: HistoryDraft, kind: AnomalyKind, random: Seed
 /** Must run after the steps that add to `keep`, so that it does not remove their operations. */
 function removeOperations(draft: HistoryDraft, kind: AnomalyKind, random: SeededRandom): Step {
   const area = random.one(draft.plan.areas)
-  const all = draft.operations.filter((each) => each.area === area)
+  const all = draft.operations.filter((each) => each.area === area && !isProbe(each))
   const from = random.integer(0, Math.max(0, all.length - 2))
   const wanted = {
     'missing span': all.slice(from, from + random.integer(2, Math.max(2, Math.ceil(all.length / 8)))),
@@ -243,7 +243,9 @@ function removeOperations(draft: HistoryDraft, kind: AnomalyKind, random: Seeded
 
 /** Adds contradictory duplicates, which must make those operations count as missing. */
 function contradict(draft: HistoryDraft, random: SeededRandom): Step {
-  const free = draft.operations.filter((each) => each.outcome === 'ok' && !draft.keep.has(operationKey(each)))
+  const free = draft.operations.filter(
+    (each) => each.outcome === 'ok' && !isProbe(each) && !draft.keep.has(operationKey(each)),
+  )
   const chosen = random.some(free, random.integer(1, 3))
   if (chosen.length === 0) return nothing(draft)
   const others = chosen.map((each) => ({
@@ -260,7 +262,10 @@ function contradict(draft: HistoryDraft, random: SeededRandom): Step {
 }
 
 function repeat(draft: HistoryDraft, random: SeededRandom): Step {
-  const again = random.some(draft.operations, random.integer(1, 6))
+  const again = random.some(
+    draft.operations.filter((each) => !isProbe(each)),
+    random.integer(1, 6),
+  )
   if (again.length === 0) return nothing(draft)
   return {
     draft: { ...draft, operations: [...draft.operations, ...again] },

@@ -41,7 +41,7 @@ export type RecoveryResult =
 /** Inputs for one area and one incident. Operations are sorted by scheduled time. */
 export interface RecoveryQuery {
   readonly operations: readonly Op[]
-  /** All operations of the area, including late ones and those before t0. */
+  /** All operations of the area, including probes, late ones and those before t0. */
   readonly writes: readonly Op[]
   readonly t0: number
   readonly horizons: readonly number[]
@@ -97,7 +97,7 @@ export function outcomeTime({ intended, done }: Op, { p99 }: Thresholds): number
   return Math.min(done, intended + p99)
 }
 
-/** A run of good windows, apart from isolated errors. Service recovered between `from` and `to` (ns since t0). */
+/** A run of good windows. Service recovered between `from` and `to` (ns since t0). */
 interface Stretch extends Span {
   readonly at: number
   /** End of the first failing window after the run; Infinity if there is none. */
@@ -110,77 +110,24 @@ function firstOpen({ operations, begins = [], thresholds }: RecoveryQuery, horiz
   return operations.find((op) => op.intended < horizon && outcomeTime(op, thresholds) >= horizon)
 }
 
-/** Neighbouring windows that are all good, or all bad. */
-interface Group {
-  readonly isGood: boolean
-  readonly windows: readonly Window[]
-}
-
-function groupsOf(windows: readonly Window[]): readonly Group[] {
-  const changes = windows.flatMap(({ isGood }, index) => (windows[index - 1]?.isGood === isGood ? [] : [index]))
-  return changes.map((from, index) => ({
-    isGood: windows[from]?.isGood === true,
-    windows: windows.slice(from, changes[index + 1]),
-  }))
-}
-
-/** Whether `count` exceeds both 1 and the allowed average plus two standard deviations. */
-function isTooMuch(count: number, allowed: number): boolean {
-  return count > 1 && count > allowed + 2 * Math.sqrt(allowed)
-}
-
-/** Whether no other bad operation is within 3 s, and the neighbours of the same kind are at most 1 s apart. */
-function isIsolated(bad: Op, known: readonly Op[], thresholds: Thresholds): boolean {
-  const near = known.filter((op) => Math.abs(op.intended - bad.intended) <= windowNs && isFailedOrSlow(op, thresholds))
-  const times = known.filter((op) => op.isWrite === bad.isWrite).map(({ intended }) => intended)
-  const before = times.findLast((at) => at < bad.intended) ?? -Infinity
-  const after = times.find((at) => at > bad.intended) ?? Infinity
-  return near.length === 1 && after - before <= 1e9
-}
-
-/** Whether a healthy period continues through a group of bad windows. @param to scheduled time of the last operation to count */
-function isTolerated(group: Group, since: Window, known: readonly Op[], to: number, thresholds: Thresholds): boolean {
-  const all = known.slice(since.first).filter(({ intended }) => intended <= to)
-  const failed = all.filter(({ outcome }) => outcome !== 'ok').length
-  const bad = all.filter((op) => isFailedOrSlow(op, thresholds))
-  if (isTooMuch(failed, (1 - thresholds.successRate) * all.length)) return false
-  if (isTooMuch(bad.length - failed, (all.length - failed) / 100)) return false
-  const from = known[group.windows[0]?.first ?? 0]?.intended ?? Infinity
-  return bad.every((op) => op.intended < from || isIsolated(op, known, thresholds))
-}
-
 /** Returns the healthy periods before `horizon`, in chronological order. */
-function stretchesBy(
-  all: readonly Window[],
-  query: RecoveryQuery,
-  horizon: number,
-  isLast: boolean,
-): readonly Stretch[] {
-  const { operations, thresholds, begins = [] } = query
+function stretchesBy(all: readonly Window[], query: RecoveryQuery, horizon: number): readonly Stretch[] {
   // Ignore everything from the first operation that was still pending when the next incident started.
   const open = firstOpen(query, horizon)
-  const groups = groupsOf(
-    all.filter(({ last, end }) => end <= (open?.intended ?? horizon) && last < (open?.intended ?? Infinity)),
+  const windows = all.filter(
+    ({ last, end }) => end <= (open?.intended ?? horizon) && last < (open?.intended ?? Infinity),
   )
-  const known = operations.filter(({ intended }) => intended < (open?.intended ?? horizon))
-  const found: { readonly begin: Window; broken: number }[] = []
-  for (const [index, group] of groups.entries()) {
-    const [first] = group.windows
-    const current = found.at(-1)
-    if (first === undefined) continue
-    if (group.isGood) {
-      if (current === undefined || current.broken !== Infinity) found.push({ begin: first, broken: Infinity })
-    } else if (current !== undefined) {
-      const isOpen = index === groups.length - 1
-      const mayGoOn = isOpen && !isLast && !begins.includes(horizon)
-      const to = isOpen ? Infinity : (group.windows.at(-1)?.last ?? Infinity)
-      if (mayGoOn || !isTolerated(group, current.begin, known, to, thresholds)) current.broken = first.end
-    }
-  }
-  return found.map(({ begin, broken }) => stretchFrom(begin, broken, query))
+  return windows.flatMap((window, index) => {
+    if (!window.isGood || windows[index - 1]?.isGood === true) return []
+    return stretchFrom(window, windows.slice(index).find(({ isGood }) => !isGood)?.end ?? Infinity, query)
+  })
 }
 
-function stretchFrom(begin: Window, broken: number, { operations, t0, thresholds }: RecoveryQuery): Stretch {
+function stretchFrom(
+  begin: Window,
+  broken: number,
+  { operations, t0, thresholds }: Pick<RecoveryQuery, 'operations' | 't0' | 'thresholds'>,
+): Stretch {
   let next = begin.first
   while (next < operations.length && isFailedOrSlow(operations[next] as Op, thresholds)) next += 1
   const firstGood = operations[next]
@@ -252,10 +199,33 @@ function settledAt(stretch: Stretch, query: RecoveryQuery, horizon: number): num
   return writes.length === 0 || writes.some((op) => isAck(op) && op.done <= end) ? end : null
 }
 
-function restoredBy(stretch: Stretch, query: RecoveryQuery, horizon: number, isLast: boolean): RecoveryResult | null {
+function refinedByProbes(
+  stretch: Stretch,
+  { operations, writes, t0, thresholds }: RecoveryQuery,
+  horizon: number,
+): Stretch {
+  const original = t0 + stretch.from
+  const probes = writes
+    .filter(({ isProbe, shed }) => isProbe && !shed)
+    .sort((left, right) => left.intended - right.intended)
+  const near = probes.filter(
+    (op) => op.intended > original && op.intended < original + windowNs && outcomeTime(op, thresholds) < horizon,
+  )
+  const last = near.findLast((op) => isFailedOrSlow(op, thresholds))?.intended ?? original
+  const witness = probes.findLast(({ intended }) => intended <= last)
+  if (witness === undefined || !isFailedOrSlow(witness, thresholds)) return stretch
+  const next = [near, operations]
+    .flatMap((list) => list.find(({ intended }) => intended > last) ?? [])
+    .map(({ started, intended }) => started ?? intended)
+  const [from, to] = [last - t0, (next.length === 0 ? horizon : Math.min(...next)) - t0]
+  return { ...stretch, from, to, at: stretch.at === 0 && last === original ? 0 : (from + to) / 2 }
+}
+
+function restoredBy(chosen: Stretch, query: RecoveryQuery, horizon: number, isLast: boolean): RecoveryResult | null {
   const hasFirstWrite = isLast ? query.firstWrite !== Infinity : query.firstWrite <= horizon
   const ack = hasFirstWrite ? ownAck(query, horizon, isLast) : { at: 0, after: 0 }
   if (ack === null) return null
+  const stretch = refinedByProbes(chosen, query, horizon)
   const later = (left: number, right: number): number => (left > right ? left : right)
   return {
     kind: 'time',
@@ -272,7 +242,7 @@ export function computeRecovery(query: RecoveryQuery): RecoveryResult {
   for (const horizon of query.horizons) {
     const isLast = horizon === query.horizons.at(-1)
     const until = firstOpen(query, horizon)?.intended ?? horizon
-    for (const stretch of stretchesBy(windows, query, horizon, isLast)) {
+    for (const stretch of stretchesBy(windows, query, horizon)) {
       const settled = settledAt(stretch, query, horizon)
       const early = settled === null ? null : restoredBy(stretch, query, settled, false)
       if (early !== null) return early
@@ -285,6 +255,11 @@ export function computeRecovery(query: RecoveryQuery): RecoveryResult {
   return unrecovered(windows, query, isWriteless)
 }
 
-export function firstStretch(query: RecoveryQuery, loadEnd: number): Stretch | undefined {
-  return stretchesBy(windowsOf(query.operations, query.t0, query.thresholds), query, loadEnd, true)[0]
+/** The first stretch with the span's start as t0. Null if there is none, and undefined if no window could be evaluated. */
+export function firstStretch(judged: readonly Op[], span: Span, thresholds: Thresholds): Stretch | null | undefined {
+  const operations = judged.filter(({ intended, isSporadic }) => !isSporadic && intended >= span.from)
+  const windows = windowsOf(operations, span.from, thresholds).filter(({ end }) => end <= span.to)
+  if (windows.length === 0) return undefined
+  const first = windows.find(({ isGood }) => isGood)
+  return first === undefined ? null : stretchFrom(first, Infinity, { operations, t0: span.from, thresholds })
 }

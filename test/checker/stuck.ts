@@ -3,7 +3,7 @@ import type { Cause } from './causes.ts'
 import { hasEpochs, type DrillFiles, type Op } from './files.ts'
 import type { RecoveryResult, Thresholds } from './restored.ts'
 
-interface Setting {
+export interface Setting {
   readonly files: DrillFiles
   readonly causes: readonly Cause[]
   readonly thresholds: Thresholds

@@ -57,7 +57,9 @@ function miscountedHolds(
         .slice(0, index)
         .findLastIndex((step) => !step.fault && !step.parallel && !trafficSteps.some((kind) => step[kind])) + 1
     const since = timeOf(firstFault, 'fromNs')
-    const own = expect.from.flatMap((area) => areas.get(area)?.operations ?? []).filter(({ shed }) => !shed)
+    const own = expect.from
+      .flatMap((area) => areas.get(area)?.operations ?? [])
+      .filter(({ shed, isProbe }) => !shed && !isProbe)
     const failed = own.filter(({ outcome, isVoid }) => outcome !== 'ok' && !isVoid)
     const acked = own.filter(
       (op) => op.isWrite && (op.outcome === 'ok' || op.isVoid) && (op.sent ?? 0) >= from && op.done <= to,

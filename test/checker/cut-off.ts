@@ -1,0 +1,54 @@
+// Decides which times of an incident are only lower bounds, because the drill itself ended the outage.
+import { healOf, trafficSteps } from './causes.ts'
+import { nanoseconds, specOf, stepsByPath, type RecordedFault, type RecordFile } from './files.ts'
+import type { Drill, IncidentMetrics } from './incidents.ts'
+
+const commandsAndScripts = new Set(['action', 'exec', 'http', ...trafficSteps])
+
+/** The time at which the drill ended a fault that the system should have overcome; Infinity if it did not after t0. */
+function withdrawal(record: RecordFile, fault: RecordedFault, t0: number): number {
+  if (fault.outside === true || fault.backNs) return Infinity
+  const origin = BigInt(record.originNs)
+  const { for: forMs = Infinity, flap, 'wait-out': isWaitedOut } = specOf(record, fault) ?? {}
+  const heal = healOf(fault, origin)
+  if (isWaitedOut === true) {
+    const isInMethod = record.steps.some(
+      ({ at, fromNs, toNs = fromNs }) => at?.startsWith('method') && nanoseconds(toNs, origin) > heal,
+    )
+    return heal > t0 && fault.endedNs === null && !isInMethod ? heal : Infinity
+  }
+  const end = Math.min(heal, nanoseconds(fault.firstNs, origin) + forMs * 1e6)
+  const cycle = flap === undefined ? 0 : (flap.down + flap.up) * 1e6
+  return end > t0 ? Math.max(t0, end - cycle) : Infinity
+}
+
+function interventionAfter(record: RecordFile, t0: number): number {
+  const rollback = record.steps
+    .filter(({ at, kind = '', skipped }) => at?.startsWith('rollback') && !skipped && commandsAndScripts.has(kind))
+    .map(({ fromNs }) => nanoseconds(fromNs, BigInt(record.originNs)))
+  return Math.min(...rollback.filter((at) => at > t0), ...record.faults.map((fault) => withdrawal(record, fault, t0)))
+}
+
+function hasAbandonedFailover(record: RecordFile, { cause, until }: IncidentMetrics): boolean {
+  return record.steps.some(({ at = '', failed, fromNs, toNs = fromNs }) => {
+    if (!failed || stepsByPath(record).get(at)?.['wait-for']?.event !== 'failover-complete') return false
+    const end = nanoseconds(toNs, BigInt(record.originNs))
+    return end >= cause.t0 && end <= until
+  })
+}
+
+export function cutOffTimes(
+  { files: { record }, thresholds }: Drill,
+  incident: IncidentMetrics,
+): { readonly restored: boolean; readonly firstWrite: boolean } {
+  const { cause, restored, newAck, gap } = incident
+  const intervention = interventionAfter(record, cause.t0)
+  const hasResumed = newAck !== undefined && newAck < intervention
+  if (!hasResumed && hasAbandonedFailover(record, incident)) return { restored: true, firstWrite: true }
+  const isZero = restored?.kind === 'time' && restored.at === 0
+  const isSpanned = gap !== null && gap.from < intervention && intervention <= gap.to
+  const firstWrite = newAck === undefined ? !isZero && isSpanned : !hasResumed
+  if (restored?.kind !== 'time' || isZero) return { restored: false, firstWrite }
+  const end = hasResumed ? restored.from : restored.to + thresholds.p99
+  return { restored: cause.t0 + end > intervention, firstWrite }
+}
