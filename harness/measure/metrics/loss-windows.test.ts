@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Journal } from '#protocol/journal.ts'
+import { failover, modelledDrill } from '#test/fixtures/modelled-drill.ts'
 import { type Fate, plainRecord } from '#test/fixtures/plain-histories.ts'
 import { measure } from '../measure.ts'
 import { type DrillRecord, emptyFinalReads } from '../record/record.ts'
@@ -72,4 +73,13 @@ void test('a write that only the returning region had is a finding', () => {
     JSON.stringify(measure({ ...record, survivorReads: [{ faults: ['cut'], present, absent }] }).findings)
   assert.match(findings([], [key]), /survivors lacked 1 of 1 checked writes; after it, 0/)
   assert.doesNotMatch(findings([key], []), /survivors/)
+})
+
+void test('probe writes narrow the resolution of the RPO', () => {
+  const { lostCount, windowRange } = modelledDrill(
+    failover(() => ({ latencyMs: 1 })),
+    { rate: 6 },
+  ).rpo['database']!
+  assert.equal(lostCount, 0)
+  assert.ok(windowRange!.highMs! <= 21, `the resolution is ${windowRange?.highMs} ms`)
 })

@@ -36,11 +36,11 @@ function resolutionOf({ causes }: MeasurementContext, writes: readonly ClientOpe
 }
 
 function summarize(context: MeasurementContext, groups: LossByCause | null): Pick<LossReport, 'loss' | 'byIncident'> {
-  const { acks, operations, lostMarkers } = context
+  const { account, acks, operations, lostMarkers } = context
   // Without acknowledged writes, a loss of zero would be meaningless.
   if (groups === null || acks.length === 0) return { loss: { lostCount: null, windowMs: null }, byIncident: new Map() }
   const lost = new Set<ClientOperation>([...groups.values()].flat())
-  const others = writesOf(operations).sent.filter((write) => !lost.has(write))
+  const others = writesOf([...operations, ...account.probes]).sent.filter((write) => !lost.has(write))
   const windows = [...groups].flatMap(([cause, writes]) => (cause ? lossWindows(context, cause, writes, others) : []))
   const byIncident = new Map(
     [...Map.groupBy(windows, ({ incident }) => incident)].map(([id, own]) => [id, totalOf(own)]),
