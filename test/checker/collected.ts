@@ -78,7 +78,7 @@ export function collectArea(area: string, planned: number, files: DrillFiles, lo
     if (line.area !== area) continue
     const op = toOp(line, origin)
     if (op.isProbe) {
-      if (op.intended < load.to && !isImpossible(op, hasEpochs(files.record))) probes.set(op.seq, op)
+      probes.set(op.seq, op)
       continue
     }
     const isAfterLoad = line.seq >= planned && op.intended >= load.to

@@ -12,10 +12,12 @@ function withdrawal(record: RecordFile, fault: RecordedFault, t0: number): numbe
   const { for: forMs = Infinity, flap, 'wait-out': isWaitedOut } = specOf(record, fault) ?? {}
   const heal = healOf(fault, origin)
   if (isWaitedOut === true) {
+    const steps = stepsByPath(record)
     const isInMethod = record.steps.some(
-      ({ at, fromNs, toNs = fromNs }) => at?.startsWith('method') && nanoseconds(toNs, origin) > heal,
+      ({ at = '', failed }) => at.startsWith('method') && !failed && steps.get(at)?.heal === fault.id,
     )
-    return heal > t0 && fault.endedNs === null && !isInMethod ? heal : Infinity
+    const wasActive = fault.healBeganNs !== null && nanoseconds(fault.healBeganNs, origin) === heal
+    return heal > t0 && wasActive && !isInMethod ? heal : Infinity
   }
   const end = Math.min(heal, nanoseconds(fault.firstNs, origin) + forMs * 1e6)
   const cycle = flap === undefined ? 0 : (flap.down + flap.up) * 1e6
@@ -31,9 +33,11 @@ function interventionAfter(record: RecordFile, t0: number): number {
 
 function hasAbandonedFailover(record: RecordFile, { cause, until }: IncidentMetrics): boolean {
   return record.steps.some(({ at = '', failed, fromNs, toNs = fromNs }) => {
-    if (!failed || stepsByPath(record).get(at)?.['wait-for']?.event !== 'failover-complete') return false
+    const wait = failed ? stepsByPath(record).get(at)?.['wait-for'] : undefined
+    if (wait?.event !== 'failover-complete') return false
+    const isTimeout = nanoseconds(toNs, BigInt(fromNs)) >= 0.95 * wait.within * 1e6
     const end = nanoseconds(toNs, BigInt(record.originNs))
-    return end >= cause.t0 && end <= until
+    return isTimeout && end >= cause.t0 && end <= until
   })
 }
 

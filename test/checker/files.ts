@@ -44,7 +44,7 @@ const singleStep = z.object({
   drain: text.optional(),
   undrain: text.optional(),
   fault: faultSpec.optional(),
-  'wait-for': z.object({ event: text }).optional(),
+  'wait-for': z.object({ event: text, within: z.number() }).optional(),
   expect: z.object({ from: z.array(text).optional() }).optional(),
 })
 const step = singleStep.extend({ parallel: z.array(z.union([singleStep, z.array(singleStep)])).optional() })

@@ -4,6 +4,7 @@ import { runbook as runbookShape, type Runbook } from '#protocol/runbook.ts'
 import type { FaultRecord } from '#protocol/journal.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
+import { methodLeaves } from '#harness/runbook/method.ts'
 import { passingChecks } from '../fixtures/histories.ts'
 import type { DrillRecord, FinalReads, ExecutedStep } from '#harness/measure/record/record.ts'
 import {
@@ -109,7 +110,7 @@ function runbookOf(plan: HistoryPlan, attachments: boolean): Runbook {
 
 type Ns = (at: number) => string
 
-function stepsOf(plan: HistoryPlan, ns: Ns): readonly ExecutedStep[] {
+function stepsOf(plan: HistoryPlan, runbook: Runbook, ns: Ns): readonly ExecutedStep[] {
   const { background, end } = plan
   const causes = ownCauses(plan)
   const faults = causes.flatMap((cause) => cause.faults)
@@ -119,12 +120,21 @@ function stepsOf(plan: HistoryPlan, ns: Ns): readonly ExecutedStep[] {
     ...causes.map((cause) => causeAction(cause)),
     ...healActions([...faults, ...background], end),
   ]
+  const heals = new Map<unknown, string>(methodLeaves(runbook).map(({ at, step }) => [step.heal ?? at, at]))
   return actions
     .toSorted((left, right) => left.at - right.at)
     .flatMap(({ at, steps }) =>
       steps.map(({ spec, action }) => {
         const kind = Object.keys(spec)[0] ?? ''
-        return { at: 'method', title: kind, kind, fromNs: ns(at), toNs: ns(at + nsPerSecond), failed: null, action }
+        return {
+          at: heals.get(spec['heal']) ?? '',
+          title: kind,
+          kind,
+          fromNs: ns(at),
+          toNs: ns(at + nsPerSecond),
+          failed: null,
+          action,
+        }
       }),
     )
 }
@@ -264,10 +274,11 @@ export function recordOf(
   const ns: Ns = (at) => (origin + BigInt(Math.round(at))).toString()
   const planned = (area: string): number => generated.filter((each) => each.area === area && !isProbe(each)).length
   const load = areas.map((area) => [area, { planned: planned(area), sent: planned(area), reason: null }])
+  const runbook = runbookOf(plan, draft.lostObjects !== null)
   return {
     drill: `history-${seed}`,
     runbookName: 'history',
-    runbook: runbookOf(plan, draft.lostObjects !== null),
+    runbook,
     seed,
     command: null,
     environment: null,
@@ -282,7 +293,7 @@ export function recordOf(
     samples: [],
     exports: [],
     faults: faultsOf(plan, ns),
-    steps: stepsOf(plan, ns),
+    steps: stepsOf(plan, runbook, ns),
     finalReads: finalReadsOf(draft, generated),
     ...passingChecks,
     stalls: draft.stalls.map(({ from, to }) => ({
@@ -314,14 +325,7 @@ export function historyOf(plan: HistoryPlan, kinds: ReadonlySet<AnomalyKind>): H
   return {
     record: recordOf(plan, draft, generated, origin),
     plan,
-    planted: [
-      ...plantedByPlan(
-        plan,
-        generated.filter((each) => !isProbe(each)),
-        overload,
-      ),
-      ...planted,
-    ],
+    planted: [...plantedByPlan(plan, generated, overload), ...planted],
     origin,
   }
 }

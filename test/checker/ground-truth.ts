@@ -20,6 +20,10 @@ export const factKinds = [
   'noticed script',
   'unnoticed script',
   'no breakdown',
+  'region that never returns',
+  'outage ended by the heal',
+  'outage waited out',
+  'no errors after recovery',
 ] as const
 export type FactKind = (typeof factKinds)[number]
 
@@ -54,7 +58,20 @@ function* incidentFindings(
   const cut = plan.cuts.find(({ from }) => from === cause.t0)
   const own = lost.filter(({ started }) => started > cause.t0 - 5e9 && started < (cut?.to ?? back)).length
   if (own > 0) yield ['loss of an incident', value('rpo.database.lostCount') === own]
-  for (const area of cause.faults[0]?.isolatedAreas ?? []) {
+  const [fault] = cause.faults
+  if (fault?.healAt === back) {
+    const bounds = [value('restoredRange.highMs'), value('firstWriteRange.highMs')]
+    if (fault.spec?.['wait-out'] === true) yield ['outage waited out', bounds.every((ms) => typeof ms === 'number')]
+    else yield ['outage ended by the heal', bounds.every((ms) => ms === null)]
+  }
+  for (const area of fault?.isolatedAreas ?? []) {
+    if (cause.isEndless) {
+      yield [
+        'region that never returns',
+        value(`areas.${area}.afterHealMs`) === null && values['first breakdown.explained'] === 1,
+      ]
+      continue
+    }
     yield ['isolated area', number(`areas.${area}.afterHealMs`) >= 0]
     const rejoined = cut?.to ?? Math.max(...cause.outages.map(({ to }) => to))
     yield [cut === undefined ? 'isolated area' : 'void writes', isRestoredAt(rejoined, `areas.${area}.`)]
@@ -74,7 +91,10 @@ export function* findings(history: PlainHistory, reported: ReportedMetrics): Gen
   if (isComplete && lost.length > 0) yield ['lost writes', values['rpo.database.lostCount'] === lost.length]
   if (isComplete && staleReads > 0) yield ['stale reads', values['staleReads'] === staleReads]
   if (!plan.isOrderly) return
-  yield ['no breakdown', values['has breakdown'] === 0]
+  if (!plan.causes.some(({ isEndless }) => isEndless)) {
+    yield ['no breakdown', values['has breakdown'] === 0]
+    yield ['no errors after recovery', values['errorRate.failed'] === 0]
+  }
   for (const cause of plan.causes) yield* incidentFindings(history, cause, reported)
   if (plan.cuts.length === 0) return
   if (record.events.length > 0 || record.operations.some(({ node }) => node !== null))

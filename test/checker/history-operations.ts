@@ -99,7 +99,7 @@ function makeOperation(
   const lateBy = overload.late?.area === area && isInSpan(intended, overload.late) ? overload.late.by : 0
   if (overload.shed?.area === area && isInSpan(intended, overload.shed))
     return { ...common, started: intended, sent: null, done: intended, outcome: 'failed', status: null, shed: true }
-  const started = intended + 50_000 + lateBy
+  const started = seq < firstProbeSeq ? intended + 50_000 + lateBy : intended
   const sent = started + Math.round(random.between(0.05, 1) * 1e6)
   const response = simulateResponse(plan, outages, sent, kind.isWrite, random)
   const { outcome, status } = response
@@ -140,7 +140,7 @@ function makeArea(plan: HistoryPlan, area: Area, overload: ClientOverload): read
 }
 
 /** Probes around each t0 and each end of an outage. The definitions must hold for any schedule, so this one is random. */
-function makeProbes(plan: HistoryPlan, area: Area, overload: ClientOverload): readonly GeneratedOperation[] {
+function makeProbes(plan: HistoryPlan, area: Area): readonly GeneratedOperation[] {
   if (plan.hasProbes !== true || plan.reads === 1) return []
   const random = new SeededRandom(plan.seed, 40 + plan.areas.indexOf(area))
   const outages = outagesOf(plan, area)
@@ -149,12 +149,17 @@ function makeProbes(plan: HistoryPlan, area: Area, overload: ClientOverload): re
     .filter((at) => at < plan.end)
     .sort((left, right) => left - right)
     .map((intended, index) =>
-      makeOperation(plan, outages, overload, random, { area, seq: firstProbeSeq + index, intended, readable: [] }),
+      makeOperation(plan, outages, { late: null, shed: null }, random, {
+        area,
+        seq: firstProbeSeq + index,
+        intended,
+        readable: [],
+      }),
     )
 }
 
 export function generateOperations(plan: HistoryPlan, overload: ClientOverload): readonly GeneratedOperation[] {
-  return plan.areas.flatMap((area) => [...makeArea(plan, area, overload), ...makeProbes(plan, area, overload)])
+  return plan.areas.flatMap((area) => [...makeArea(plan, area, overload), ...makeProbes(plan, area)])
 }
 
 export function toLine(each: GeneratedOperation, origin: bigint): Operation {

@@ -76,7 +76,7 @@ function asObserved(
 ): readonly GeneratedOperation[] {
   const writes = new Map(operations.map((each) => [each.id, each]))
   const [hasNodes, hasIds] = [random.chance(0.6), random.chance(0.3)]
-  const staleShare = !plan.isOrderly && random.chance(0.2) ? 0.03 : 0
+  const staleShare = !plan.isOrderly && random.chance(0.2) ? random.one([0.03, 0.5]) : 0
   return operations.map((each): GeneratedOperation => {
     if (isGeneratedAck(each)) {
       const region = hasNodes ? (cutOf(plan, each)?.node ?? each.region) : null
@@ -124,6 +124,9 @@ export function generatePlainHistory(seed: number): PlainHistory {
       ...record,
       runbook: { ...record.runbook, topology: plainTopology },
       epochBefore: null,
+      faults: record.faults.map((fault) =>
+        staleReads > 0 && seed % 2 === 1 ? { ...fault, kind: 'bad-delete' } : fault,
+      ),
       events: random.chance(0.8) ? promotionsOf(plan, origin) : [],
       agreement: [],
       markers: random.chance(0.05)

@@ -30,14 +30,24 @@ export interface PlainPlan extends HistoryPlan {
 const seconds = (random: SeededRandom, low: number, high: number): number =>
   Math.round(random.between(low, high) * nsPerSecond)
 
-const scenarios = ['crash', 'region loss', 'cut-off primary', 'harmless fault', 'script', 'harmless script'] as const
+const scenarios = [
+  'crash',
+  'no failover',
+  'region loss',
+  'cut-off primary',
+  'harmless fault',
+  'script',
+  'harmless script',
+] as const
 
-function generateEpisode(random: SeededRandom, t0: number, node: Region) {
+function generateEpisode(random: SeededRandom, t0: number, node: Region, isLast: boolean) {
   const scenario = random.one(scenarios)
   const local = areaName.parse(node)
   const back = t0 + seconds(random, 2.5, 6)
-  const healAt = back + seconds(random, 6, 8)
+  const healAt = scenario === 'no failover' ? back : back + seconds(random, 6, 8)
   const rejoined = healAt + seconds(random, 0, 2)
+  const isEndless = isLast && scenario === 'region loss' && random.chance(0.4)
+  const returned = isEndless ? Infinity : rejoined
   const isolatedAreas = scenario === 'region loss' || scenario === 'cut-off primary' ? [local] : []
   const cuts = scenario === 'cut-off primary' ? [{ area: local, node, from: t0, to: rejoined }] : []
   const changesEpoch = !scenario.startsWith('harmless')
@@ -49,12 +59,13 @@ function generateEpisode(random: SeededRandom, t0: number, node: Region) {
       mode,
       writesOnly: false,
       from: t0,
-      to: isolatedAreas.includes(area) ? rejoined : back,
+      to: isolatedAreas.includes(area) ? returned : back,
     }))
   const kind = scenario.endsWith('script') ? random.one(['exec', 'http'] as const) : 'fault'
+  const spec = { 'wait-out': random.chance(0.3) }
   const faults =
-    kind === 'fault' ? [{ id: `f${t0}`, at: t0, background: false, healAt, endedAt: null, isolatedAreas }] : []
-  const cause: PlannedCause = { kind, t0, faults, outages, changesEpoch, isEndless: false }
+    kind === 'fault' ? [{ id: `f${t0}`, at: t0, background: false, healAt, endedAt: null, isolatedAreas, spec }] : []
+  const cause: PlannedCause = { kind, t0, faults, outages, changesEpoch, isEndless }
   return { cause, cuts, back, next: rejoined + (random.chance(0.1) ? seconds(random, 28, 40) : seconds(random, 7, 9)) }
 }
 
@@ -62,8 +73,9 @@ function orderlyPlan(seed: number, random: SeededRandom): PlainPlan {
   let term: PlannedEpoch = { epoch: 1, region: home, at: -nsPerSecond }
   let end = seconds(random, 5, 7)
   const epochs = [term]
-  const episodes = Array.from({ length: random.one([1, 1, 2, 3]) }, () => {
-    const episode = generateEpisode(random, end, term.region)
+  const length = random.one([1, 1, 2, 3])
+  const episodes = Array.from({ length }, (_, index) => {
+    const episode = generateEpisode(random, end, term.region, index === length - 1)
     end = episode.next
     if (!episode.cause.changesEpoch) return episode
     term = {
