@@ -24,7 +24,8 @@ function withdrawal(record: RecordFile, fault: RecordedFault, t0: number): numbe
   return end > t0 ? Math.max(t0, end - cycle) : Infinity
 }
 
-function interventionAfter(record: RecordFile, t0: number): number {
+/** Infinity if the drill did not intervene. */
+export function interventionAfter(record: RecordFile, t0: number): number {
   const rollback = record.steps
     .filter(({ at, kind = '', skipped }) => at?.startsWith('rollback') && !skipped && commandsAndScripts.has(kind))
     .map(({ fromNs }) => nanoseconds(fromNs, BigInt(record.originNs)))
@@ -45,7 +46,7 @@ export function cutOffTimes(
   { files: { record }, thresholds }: Drill,
   incident: IncidentMetrics,
 ): { readonly restored: boolean; readonly firstWrite: boolean } {
-  const { cause, restored, newAck, gap } = incident
+  const { cause, plain: restored, newAck, gap } = incident
   const intervention = interventionAfter(record, cause.t0)
   const hasResumed = newAck !== undefined && newAck < intervention
   if (!hasResumed && hasAbandonedFailover(record, incident)) return { restored: true, firstWrite: true }
@@ -54,5 +55,7 @@ export function cutOffTimes(
   const firstWrite = newAck === undefined ? !isZero && isSpanned : !hasResumed
   if (restored?.kind !== 'time' || isZero) return { restored: false, firstWrite }
   const end = hasResumed ? restored.from : restored.to + thresholds.p99
-  return { restored: cause.t0 + end > intervention, firstWrite }
+  const low = cause.t0 + restored.from
+  const isUnconfirmed = intervention - low < Math.min(6e9, low - (newAck ?? cause.t0))
+  return { restored: cause.t0 + end > intervention || isUnconfirmed, firstWrite }
 }

@@ -4,6 +4,8 @@ import { test } from 'node:test'
 import { causesOf, type Cause } from './causes.ts'
 import type { Ack, DrillFiles, FinalReadsFile, Op, OperationLine } from './files.ts'
 import { computeCheckerMetrics } from './metrics.ts'
+import { wilsonInterval } from './error-rate.ts'
+import { judgedOperations } from './sporadic.ts'
 import { longestGap } from './gaps.ts'
 import {
   incidentOf,
@@ -109,6 +111,7 @@ void test('an open gap extends to the end of the load', () => {
     to: ns(9000),
     resolution: ns(1490),
     isOpen: true,
+    mayGrow: true,
   })
 })
 
@@ -291,4 +294,32 @@ void test('a fault that ended before its heal is counted, unless it expired as p
   assert.equal(early({ ...ended, momentary: true }), 0)
   assert.equal(early({ endedNs: `${ns(1000)}` }), null)
   assert.equal(early({ blindMs: 10_001 }), null)
+})
+
+void test('probes narrow the recovery only if one of them failed', () => {
+  const bounds = (...probes: Op[]) => {
+    const result = computeRecovery(query({ writes: probes.map((probe) => ({ ...probe, isProbe: true })) }))
+    return result.kind === 'time' && [result.from / 1e6, result.to / 1e6]
+  }
+  assert.deepEqual(bounds(failed(11_980), op(12_010)), [1980, 2010])
+  assert.deepEqual(bounds(op(11_700), op(12_010)), [1750, 2250])
+})
+
+void test('errors are sporadic unless they follow a fault, form a run or are dense', () => {
+  const setting = { files: drill([], 0), causes: [causeAt(0)], thresholds: query().thresholds }
+  const count = (...badMs: number[]): number => {
+    const operations = Array.from({ length: 150 }, (_, index) =>
+      (badMs.includes(index * 100) ? failed : op)(index * 100),
+    )
+    return judgedOperations(setting, operations).filter(({ isSporadic }) => isSporadic).length
+  }
+  assert.deepEqual([count(2900), count(3000)], [0, 1])
+  assert.deepEqual([count(5000, 5100), count(5000, 5100, 5200)], [2, 0])
+  const six = [5000, 5200, 5400, 5600, 5800, 6000]
+  assert.deepEqual([count(...six), count(...six, 6200)], [6, 0])
+})
+
+void test('the Wilson interval of 81 in 263 is that of Newcombe (1998)', () => {
+  const { low, high } = wilsonInterval(81, 263)
+  assert.deepEqual([low.toFixed(4), high.toFixed(4)], ['0.2553', '0.3662'])
 })

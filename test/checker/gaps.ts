@@ -6,6 +6,8 @@ export interface Gap extends Span {
   /** How much shorter than this gap the true outage may have been. */
   readonly resolution: number
   readonly isOpen: boolean
+  /** The span's last gap is open, so it could still become the longest. */
+  readonly mayGrow: boolean
 }
 
 /** For each gap (sorted by time), returns the time from its first scheduled write to its end, or 0 without a write. */
@@ -36,6 +38,7 @@ export function longestGap(operations: readonly Op[], span: Span, loadEnd: numbe
   const longest = gaps.reduce((best, gap) => (gap.to - gap.from > best.to - best.from ? gap : best))
   const waited = waitedIn(writes, gaps)
   const lowerBound = waited.reduce((max, each) => Math.max(max, each), 0)
-  const isOpen = !isClosed && longest === gaps.at(-1) && (waited.at(-1) ?? 0) > 0
-  return { ...longest, resolution: longest.to - longest.from - lowerBound, isOpen }
+  const mayGrow = !isClosed && (waited.at(-1) ?? 0) > 0
+  const isOpen = mayGrow && longest === gaps.at(-1)
+  return { ...longest, resolution: longest.to - longest.from - lowerBound, isOpen, mayGrow }
 }

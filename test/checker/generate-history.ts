@@ -216,7 +216,8 @@ function plantedByPlan(
   overload: ClientOverload,
 ): readonly PlantedAnomaly[] {
   const late = generated.filter(
-    (each) => !each.shed && overload.late?.area === each.area && isInSpan(each.intended, overload.late),
+    (each) =>
+      !each.shed && !isProbe(each) && overload.late?.area === each.area && isInSpan(each.intended, overload.late),
   ).length
   const shed = generated.filter((each) => each.shed).length
   const [first = 0, other = 0] = plan.causes.map((cause) => outageLength(plan, cause))

@@ -149,7 +149,7 @@ function makeProbes(plan: HistoryPlan, area: Area): readonly GeneratedOperation[
     .filter((at) => at < plan.end)
     .sort((left, right) => left - right)
     .map((intended, index) =>
-      makeOperation(plan, outages, { late: null, shed: null }, random, {
+      makeOperation({ ...plan, grid: 1 }, outages, { late: null, shed: null }, random, {
         area,
         seq: firstProbeSeq + index,
         intended,

@@ -47,6 +47,8 @@ export interface IncidentMetrics {
   readonly isolated: ReadonlyMap<string, Isolation>
   /** The time of the first write's new ack. */
   readonly newAck: number | undefined
+  /** The restored time without the uncertainty that disturbances add. */
+  readonly plain: RecoveryResult | null
   readonly restored: RecoveryResult | null
   readonly firstWrite: Estimate | null
   readonly gap: (Estimate & Gap) | null
@@ -292,7 +294,15 @@ export function computeIncidentMetrics(drill: Drill, cause: Cause): IncidentMetr
   ).length
   const span = { from: t0 - drill.thresholds.p99, to: until }
   const newAck = hasNewAck ? change.first.done : undefined
-  const common = { cause, until, horizons, isolated, newAck, failed: missingMeets(drill, span) ? null : failed }
+  const common = {
+    cause,
+    until,
+    horizons,
+    isolated,
+    newAck,
+    plain: restored,
+    failed: missingMeets(drill, span) ? null : failed,
+  }
   if (disturbed !== 'too much') {
     const sure = new Map([...areas].map(([name, each]) => [name, widened(each, by)] as const))
     return { ...common, areas: sure, restored: widened(restored, by), firstWrite, gap }

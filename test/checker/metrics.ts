@@ -236,7 +236,7 @@ function incidentValues({ cause, areas, restored, firstWrite, gap, failed, until
 }
 
 function rangeValues(drill: Drill, incident: IncidentMetrics): Values {
-  const { cause, restored, firstWrite } = incident
+  const { cause, restored, firstWrite, gap } = incident
   const name = incidentName(cause.cause, cause.t0Ns)
   const isCutOff = cutOffTimes(drill, incident)
   const values: Values = {}
@@ -245,8 +245,9 @@ function rangeValues(drill: Drill, incident: IncidentMetrics): Values {
     values[`${name} restoredRange.highMs`] = isCutOff.restored ? null : ms(restored.to)
   }
   if (firstWrite !== null) {
+    const mayGrow = firstWrite === gap && gap.mayGrow
     values[`${name} firstWriteRange.lowMs`] = ms(firstWrite.at - firstWrite.resolution)
-    values[`${name} firstWriteRange.highMs`] = isCutOff.firstWrite ? null : ms(firstWrite.at)
+    values[`${name} firstWriteRange.highMs`] = isCutOff.firstWrite || mayGrow ? null : ms(firstWrite.at)
   }
   return values
 }

@@ -4,6 +4,8 @@ import { test } from 'node:test'
 import { measure } from '#harness/measure/measure.ts'
 import { abandonedRecord, goodRecord, starvedSamples } from '../fixtures/histories.ts'
 import { toDrillFiles } from './as-files.ts'
+import { differences, journalFile } from './journal-metrics.ts'
+import { computeCheckerMetrics } from './metrics.ts'
 import { unsupportedVerdicts } from './verdicts.ts'
 
 void test('finds an excuse that the samples do not support', () => {
@@ -22,6 +24,25 @@ void test('finds an RTO that only the cleanup met', () => {
   assert.deepEqual(unsupportedVerdicts(files, [], journal), [])
   for (const result of journal.objectives.flatMap(({ incidents }) => incidents)) result.status = 'met'
   assert.deepEqual(unsupportedVerdicts(files, [], journal), [
-    'rto: reported as met, but outage lasted until the cleanup',
+    'rto: reported as met, but outage lasted until the drill intervened',
+    'rto: reported as met, but outage has only a lower bound',
+    'rto-first-write: reported as met, but outage has only a lower bound',
   ])
+})
+
+void test('agrees that an abandoned wait for a failover leaves only lower bounds', () => {
+  const record = abandonedRecord('60s', 6000)
+  const journal = journalFile.parse(measure(record))
+  assert.equal(journal.incidents[0]?.restoredRange?.highMs, null)
+  assert.deepEqual(differences(computeCheckerMetrics(toDrillFiles(record)), journal), [])
+})
+
+void test('finds an excessive error rate that passed', () => {
+  const good = goodRecord()
+  const operations = good.operations.map((each) =>
+    each.seq % 40 === 0 ? { ...each, outcome: 'unknown' as const } : each,
+  )
+  const record = { ...good, operations }
+  assert.deepEqual(unsupportedVerdicts(toDrillFiles(record), [], measure(record)), [])
+  assert.match(unsupportedVerdicts(toDrillFiles(record), [], measure(good)).join(), /^error rate: passed, but [1-9]/)
 })

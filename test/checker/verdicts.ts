@@ -1,8 +1,10 @@
-// Audits the two verdicts that could hide a failure: an RTO reported as met, and a missed time attributed to CPU starvation.
+// Audits the verdicts that could hide a failure: an RTO or error rate reported as met, and a missed time attributed to CPU starvation.
 // These are necessary conditions from docs/reference/measuring.md. They use the journal's times, which journal-metrics.ts verifies.
 import { z } from 'zod'
 import { trafficSteps } from './causes.ts'
 import type { Span } from './collected.ts'
+import { interventionAfter } from './cut-off.ts'
+import { errorRateOf } from './error-rate.ts'
 import { indexDrill } from './metrics.ts'
 import { nanoseconds, type DrillFiles } from './files.ts'
 import { longestGap } from './gaps.ts'
@@ -10,6 +12,7 @@ import type { Drill } from './incidents.ts'
 
 const text = z.string()
 const ms = z.number().nullable()
+const range = z.object({ highMs: ms }).nullable()
 const result = z.object({ status: text, measured: text })
 
 export const sampleLine = z.object({
@@ -20,7 +23,17 @@ type Samples = readonly z.infer<typeof sampleLine>[]
 export const journalVerdictsSchema = z.object({
   objectives: z.array(result.extend({ name: text, incidents: z.array(result.extend({ id: text })) })),
   outage: z.object({ longestMs: ms, resolutionMs: ms }),
-  incidents: z.array(z.object({ id: text, t0: z.object({ ns: text }), restoredMs: ms, resolutionMs: ms })),
+  incidents: z.array(
+    z.object({
+      id: text,
+      t0: z.object({ ns: text }),
+      restoredMs: ms,
+      resolutionMs: ms,
+      restoredRange: range,
+      firstWriteRange: range,
+    }),
+  ),
+  checks: z.array(z.object({ name: text, status: text })),
 })
 
 /** An upper bound in ms: every interval that touches the span counts in full. */
@@ -31,14 +44,20 @@ function waitOf(samples: Samples, host: string, span: Span, origin: bigint): num
     .reduce((sum, { waitMs }) => sum + waitMs, 0)
 }
 
-/** Times at which a fault that was still active was healed after the method had ended. */
-function cleanupHeals({ steps, faults }: DrillFiles['record'], origin: bigint): readonly number[] {
-  const method = steps.filter(({ at }) => at?.startsWith('method') === true)
-  const end = Math.max(...method.map(({ fromNs, toNs = fromNs }) => nanoseconds(toNs, origin)))
-  return faults
-    .filter(({ outside, endedNs, backNs }) => outside !== true && (endedNs ?? backNs ?? null) === null)
-    .flatMap(({ healBeganNs }) => (healBeganNs === null ? [] : [nanoseconds(healBeganNs, origin)]))
-    .filter((at) => at >= end)
+/** Finds objectives that a lower bound met, and an excessive error rate that passed. */
+function unearnedPasses(drill: Drill, journal: z.infer<typeof journalVerdictsSchema>): readonly string[] {
+  const lines: string[] = []
+  for (const { id, restoredRange, firstWriteRange } of journal.incidents)
+    for (const [name, bounds] of Object.entries({ rto: restoredRange, 'rto-first-write': firstWriteRange })) {
+      const results = journal.objectives.find((objective) => objective.name === name)?.incidents ?? []
+      if (bounds?.highMs === null && results.some((each) => each.id === id && each.status === 'met'))
+        lines.push(`${name}: reported as met, but ${id} has only a lower bound`)
+    }
+  const { failed = 0, operations = 0 } = errorRateOf(drill) ?? {}
+  const isWithin = (operations - failed) / operations >= drill.thresholds.successRate - 1e-9
+  if (!isWithin && journal.checks.some(({ name, status }) => name === 'error rate' && status === 'pass'))
+    lines.push(`error rate: passed, but ${failed} of ${operations} operations failed`)
+  return lines
 }
 
 /** Checks each top-level hold with `expect.from` against the operations that it must count and those that it may count. */
@@ -75,7 +94,7 @@ function miscountedHolds(
   })
 }
 
-/** Returns one line for each `rto`, `longest-gap` or `expect.from` verdict that the record does not support. */
+/** Returns one line for each verdict that the record does not support. */
 export function unsupportedVerdicts(
   files: DrillFiles,
   samples: Samples,
@@ -97,8 +116,8 @@ export function unsupportedVerdicts(
     const from = nanoseconds(t0.ns, origin)
     const lowMs = restoredMs - (resolutionMs ?? 0)
     auditExcuse('rto', rto.measured, { from, to: from + restoredMs * 1e6 }, lowMs)
-    if (rto.status === 'met' && cleanupHeals(record, origin).some((at) => at > from && at < from + lowMs * 1e6))
-      lines.push(`rto: reported as met, but ${id} lasted until the cleanup`)
+    if (rto.status === 'met' && interventionAfter(record, from) < from + lowMs * 1e6)
+      lines.push(`rto: reported as met, but ${id} lasted until the drill intervened`)
   }
   const drill = indexDrill(files)
   const { counted, load } = drill
@@ -106,5 +125,5 @@ export function unsupportedVerdicts(
   const { longestMs, resolutionMs } = journal.outage
   if (gap !== null && longestMs !== null)
     auditExcuse('longest-gap', objective('longest-gap')?.measured ?? '', gap, longestMs - (resolutionMs ?? 0))
-  return [...lines, ...miscountedHolds(drill, journal)]
+  return [...lines, ...unearnedPasses(drill, journal), ...miscountedHolds(drill, journal)]
 }
