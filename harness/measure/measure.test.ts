@@ -331,7 +331,7 @@ void test('an expected loss must occur, and must stay within the RPO', () => {
   assert.equal(statusOf(journal, 'rpo'), 'missed')
 })
 
-void test('a 404 counts toward an outage unless the order was lost', () => {
+void test('a 404 is an outage only while deleted orders await their restore', () => {
   const good = goodRecord()
   const postgres = good.finalReads.primary
   assert.ok(postgres)
@@ -340,7 +340,6 @@ void test('a 404 counts toward an outage unless the order was lost', () => {
       ...write(atMs, atMs + 20, 2, { area: eu }),
       kind: 'read',
       key,
-      outcome: 'failed',
       stale: true as const,
       id: null,
       epoch: null,
@@ -349,12 +348,14 @@ void test('a 404 counts toward an outage unless the order was lost', () => {
     ...good.finalReads,
     primary: { ...postgres, ids: without(postgres.ids ?? new Set<string>(), lostId) },
   }
-  const of = (key: string): Journal =>
-    measure({ ...goodRecord([...goodOperations(), ...notFound(key)]), finalReads: lossy })
-  assert.equal(of(lostId).rto.restoredMs, 1050)
-  assert.equal(of(lostId).failback.failed, 0)
-  assert.equal(of('eu-31').rto.restoredMs, 11_065)
-  assert.equal(of('eu-31').failback.failed, 1)
+  const of = (key: string, kind: string): Journal => {
+    const faults = good.faults.map((fault) => ({ ...fault, kind }))
+    return measure({ ...goodRecord([...goodOperations(), ...notFound(key)]), faults, finalReads: lossy })
+  }
+  assert.equal(of('eu-31', 'power-loss').rto.restoredMs, 1050)
+  assert.equal(of('eu-31', 'power-loss').staleReads, 5)
+  assert.equal(of(lostId, 'bad-delete').rto.restoredMs, 1050)
+  assert.equal(of('eu-31', 'bad-delete').rto.restoredMs, 11_065)
 })
 
 void test('an interrupted drill is unknown, unless something failed', () => {

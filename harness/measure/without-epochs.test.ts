@@ -153,7 +153,7 @@ void test('without a final read, the RTO is unverified, and can miss its objecti
 void test('an isolated area must recover after the heal, and counts again once it has', () => {
   const localOutage = (isDown: (ms: number) => boolean): Journal =>
     measure(plainRecord((ms, isLocal) => (isLocal && isDown(ms) ? 'timeout' : 'db2')))
-  assert.deepEqual(troubles(localOutage((ms) => ms >= 10_000)), ['service recovered'])
+  assert.deepEqual(troubles(localOutage((ms) => ms >= 10_000)), ['rto', 'service recovered'])
   assert.deepEqual(causes(localOutage((ms) => between(ms, 10_000, 45_000))), ['fault'])
   assert.deepEqual(causes(localOutage((ms) => between(ms, 10_000, 45_000) || between(ms, 55_000, 58_000))), [
     'fault',

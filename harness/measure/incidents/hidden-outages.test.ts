@@ -71,7 +71,7 @@ void test('an ongoing outage is reported with its duration even if another area 
   const operations = record.operations.filter(isCollected)
   const check = measure({ ...record, operations }).checks.find(({ name }) => name === 'service recovered')
   assert.equal(check?.status, 'fail')
-  assert.match(check?.reason ?? '', /^failback: not recovered when the load ended, after 49\.\d+ s$/)
+  assert.match(check?.reason ?? '', /^failback: not recovered when the load ended, after 49\.\d+ s \(eu, ap\)$/)
 })
 
 void test('recovery is unknown if the load ends shortly after a fault without a new ack', () => {
@@ -347,7 +347,7 @@ void test('a miss during CPU starvation is unknown and keeps its measured value'
         const samples = starvedSamples(fromMs, toMs)
         const journal = measure({ ...outOf(kind, { [objective]: target }), samples })
         const result = journal.objectives.find(({ name }) => name === objective)
-        assert.match(result?.measured ?? '', /^((9\.9|10\.0)\d?-)?(9\.9|10\.[01])\d? s/)
+        assert.match(result?.measured ?? '', /^(at least |(9\.9|10\.0)\d?-)?(9\.9|10\.[01])\d? s/)
         assert.equal(journal.incidents[0]?.restoredMs, journal.rto.restoredMs)
         assert.ok((journal.rto.restoredMs ?? 0) > 9900)
         const reason = /but gate\.b waited .* for a CPU .* reduce the load/.test(result?.measured ?? '')

@@ -66,7 +66,7 @@ void test('a second outage is measured beyond its heal, and the worst outage det
       ['one', 'met'],
     ],
   )
-  assert.match(objective?.measured ?? '', /^31\.\d+ s.*\(two\)$/)
+  assert.match(objective?.measured ?? '', /^at least 31\.\d+ s.*\(two\)$/)
   assert.equal(journal.failback.failed, 0)
 })
 

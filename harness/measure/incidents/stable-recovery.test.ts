@@ -47,31 +47,15 @@ void test('errors within 30 s of recovery extend the outage', () => {
   assert.equal(incidents.length, 1)
 })
 
-void test('isolated errors extend an outage only if they exceed the tolerance', () => {
+void test('sporadic errors do not extend an outage, but three in a row do', () => {
   const restoredMs = (blips: readonly number[], forMs = 90): number | null | undefined => {
     const slow = blips.reduce((all, at) => slowIn(all, at, at + forMs), regularOperations(outage))
     return drill(slow, null).incidents[0]?.restoredMs
   }
   near(restoredMs([40_000]), 2000)
   near(restoredMs([15_000, 22_000, 29_000, 36_000]), 2000)
-  near(restoredMs([40_000], 190), 30_100)
-  // With 100 operations and a 99.9 % target, one failure is within tolerance but two are not.
-  const failing = (count: number): number | null | undefined => {
-    const blips = Array.from({ length: count }, (_, index) => [16_000 + index * 4000, 16_090 + index * 4000] as const)
-    const operations = regularOperations({ ...outage, out: [...outage.out, ...blips] })
-    const record = recordOf(
-      [
-        [0, { hold: '10s' }],
-        [10_000, cut],
-        [11_000, { hold: '180s' }],
-      ],
-      operations,
-    )
-    const strict = { 'steady-state-hypothesis': { 'success-rate': 0.999, p99: 500 } }
-    return measure({ ...record, runbook: { ...record.runbook, ...strict } }).incidents[0]?.restoredMs
-  }
-  near(failing(1), 2000)
-  near(failing(2), 10_050)
+  near(restoredMs([40_000], 190), 2000)
+  near(restoredMs([40_000], 290), 30_200)
 })
 
 void test('an error is not isolated if it could hide an outage of more than one second', () => {

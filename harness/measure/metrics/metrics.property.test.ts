@@ -134,8 +134,8 @@ const mostlyHealthy = fc.array(
   { minLength: 40, maxLength: 80, size: 'max' },
 )
 
-void test('a healthy period starts at the first good window and tolerates only isolated errors', () => {
-  let [blips, breaks] = [0, 0]
+void test('a healthy period starts at the first good window and ends at the next bad one', () => {
+  let breaks = 0
   fc.assert(
     fc.property(fc.oneof(mixed, mostlyHealthy), (generated) => {
       const operations = operationsOf(generated)
@@ -148,10 +148,9 @@ void test('a healthy period starts at the first good window and tolerates only i
       const judged = starts.flatMap((at) => {
         const window = windowAfter(operations, at, untilMs)
         if (window === null) return []
-        const bad = window.filter(({ outcome, intendedMs, doneMs }) => outcome !== 'ok' || doneMs - intendedMs > 600)
         const isShort = window.filter(({ intendedMs }) => intendedMs < at + windowMs).length < minWindowOperations
         const endMs = isShort ? Math.max(...window.map(({ intendedMs }) => intendedMs)) : at + windowMs
-        return [{ at, endMs, good: meetsThresholds(window, strict), bad }]
+        return [{ at, endMs, good: meetsThresholds(window, strict) }]
       })
       assert.equal(isShort, judged.length === 0)
       let next = 0
@@ -161,12 +160,8 @@ void test('a healthy period starts at the first good window and tolerates only i
         assert.ok(fromMs >= at && byMs > fromMs)
         assert.equal(undisturbed, fromMs === -1)
         const broken = judged.findIndex((each, index) => index > begin && !each.good && each.endMs === brokenByMs)
-        const tolerated = judged.slice(begin, broken === -1 ? judged.length : broken).filter(({ good }) => !good)
-        const bad = [...new Set(tolerated.flatMap((each) => each.bad))].map(({ intendedMs }) => intendedMs)
-        const apart = bad.toSorted((left, right) => left - right)
-        assert.ok(apart.every((each, index) => each - (apart[index - 1] ?? -Infinity) > windowMs))
+        assert.ok(judged.slice(begin, broken === -1 ? judged.length : broken).every(({ good }) => good))
         if (brokenByMs === null) assert.equal(judged.at(-1)?.good, true)
-        blips += tolerated.length
         breaks += Number(brokenByMs !== null)
         next = judged.findIndex(({ good }, index) => index > broken && good)
       }
@@ -176,7 +171,7 @@ void test('a healthy period starts at the first good window and tolerates only i
       )
     }),
   )
-  assert.ok(blips > 0 && breaks > 0, `${blips} blips, ${breaks} breaks`)
+  assert.ok(breaks > 0)
 })
 
 void test('thresholds apply to the success rate and the nearest-rank p99 latency of successes', () => {

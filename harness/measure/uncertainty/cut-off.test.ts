@@ -42,10 +42,13 @@ void test('recovery before the cleanup meets the RTO', () => {
   assertBoth(aborted(8000), /^met/)
 })
 
-void test('a heal in the method counts as recovery, but the same heal in the rollback does not', () => {
+void test('neither a heal in the method nor one in the rollback counts as recovery', () => {
   const record = aborted(17_000)
   const heal = { title: 'heal', kind: 'heal', fromNs: ns(15_000), toNs: ns(15_500), failed: null, action: null }
   const runbook = { ...record.runbook, rollback: [{ heal: 'outage' }] }
-  assertBoth({ ...record, runbook, steps: [...record.steps, { ...heal, at: 'method[3]' }] }, /^met/)
+  assertBoth(
+    { ...record, runbook, steps: [...record.steps, { ...heal, at: 'method[3]' }] },
+    /^unknown: .* no failover was observed/,
+  )
   assertBoth({ ...record, runbook, steps: [...record.steps, { ...heal, at: 'rollback[0]' }] }, byCleanup)
 })

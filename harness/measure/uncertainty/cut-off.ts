@@ -9,6 +9,8 @@ import type { PlainIncident } from '../metrics/metrics.ts'
 import { promotionTimes } from '../metrics/roles.ts'
 import type { DrillRecord } from '../record/record.ts'
 
+const maxConfirmationMs = 6000
+
 /** For each recovery time of an incident, the reason why it is a lower bound; null if it is not. */
 export interface CutOff {
   readonly restored: string | null
@@ -68,7 +70,10 @@ export function findCutOff(record: DrillRecord, incident: PlainIncident, restore
   const hasResumed = firstAck !== null && firstAck.doneMs < endMs
   // A request that hangs until the heal is still good if it meets the latency bound, so service can seem restored before the heal.
   const backMs = hasResumed ? restored.lowMs : restored.highMs + record.runbook['steady-state-hypothesis'].p99
-  const wasDown = restored.ms !== 0 && restored.unknown === null && t0Ms + backMs > endMs
+  // Errors that lingered after the first write may only have paused.
+  const lingeredMs = t0Ms + restored.lowMs - (firstAck?.doneMs ?? t0Ms)
+  const confirmedMs = Math.max(backMs, restored.lowMs + Math.min(lingeredMs, maxConfirmationMs))
+  const wasDown = restored.ms !== 0 && restored.unknown === null && t0Ms + confirmedMs > endMs
   const wereWritesDown =
     firstAck === null
       ? restored.ms !== 0 && gapSpan !== null && gapSpan.fromMs < endMs && gapSpan.toMs >= endMs
@@ -80,7 +85,7 @@ export function findCutOff(record: DrillRecord, incident: PlainIncident, restore
     if (!isDown) return hasGivenUp && !hasResumed ? 'the expected failover did not happen' : null
     if (endMs === cleanupMs)
       return `service was still down when the rollback or cleanup intervened, after ${formatMs(endMs - t0Ms)}`
-    return `${hasFailedOver ? 'clients did not recover' : 'no failover was observed'} before fault ${relief?.id} ended`
+    return `${hasFailedOver ? 'clients had not recovered for certain' : 'no failover was observed'} before fault ${relief?.id} ended`
   }
   return { restored: reason(wasDown), firstWrite: reason(wereWritesDown), isByCleanup: wasDown && endMs === cleanupMs }
 }

@@ -62,11 +62,12 @@ void test('one outage after the heal restarts the sample, and recurring outages 
   assert.match(failedChecks(modelledDrill(failover(recurring), { objectives: { rto: '10m' } })), /error rate/)
 })
 
-void test('errors that last from the failover until the heal fail the drill without lengthening the outage', () => {
-  const degraded = failingIf(({ atMs, healMs, chance }) => atMs > faultMs && atMs < healMs && chance < 0.03)
-  const journal = modelledDrill(failover(degraded), { forMs: 40_000 })
-  assert.equal(failedChecks(journal), 'steady state between incidents')
-  assert.ok(journal.rto.restoredMs! < 13_000)
+void test('errors that last from the failover until the heal do not pass, whether they are sporadic or an outage', () => {
+  for (const ratio of [0.05, 0.1, 0.15, 0.3])
+    for (const seed of [1, 2, 3]) {
+      const degraded = failingIf(({ atMs, healMs, chance }) => atMs > faultMs && atMs < healMs && chance < ratio)
+      assert.notEqual(modelledDrill(failover(degraded), { seed, forMs: 40_000 }).verdict, 'pass', `${ratio} ${seed}`)
+    }
 })
 
 void test('a small sample without errors passes with a finding', () => {
