@@ -70,7 +70,7 @@ function keyTable(node: Schema, include: (path: string) => boolean = () => true)
 
 function faultsPage(): string {
   const faults = alternatives(schema.definitions.fault)
-  const isCommon = (key: string): boolean => ['id', 'for', 'background'].includes(key)
+  const isCommon = (key: string): boolean => ['id', 'for', 'background', 'wait-out'].includes(key)
   const sections = faults.flatMap((fault) => {
     const { const: kind, description = '' } = fault.properties?.['kind'] ?? {}
     const example = { id: 'example', kind, ...faultExamples[kind as FaultKind][0] }

@@ -61,11 +61,6 @@ void test('success-rate is evaluated only once a full window has elapsed', () =>
   assert.notEqual(reached(settings, failing(0), 21_000), '')
 })
 
-void test('reads of lost keys do not lower the success rate', () => {
-  const operations = history((atMs) => (atMs % 200 === 0 ? { kind: 'read', outcome: 'failed', stale: true } : {}))
-  assert.equal(reached({ 'success-rate': '< 90% for 20s' }, operations), '')
-})
-
 void test('p99 uses successful operations, and is exceeded if there are none', () => {
   const settings = { p99: '> 500ms for 10s' }
   assert.equal(reached(settings, fine), '')

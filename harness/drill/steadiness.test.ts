@@ -56,7 +56,7 @@ void test('with a high latency limit, pending operations neither count as failed
 
 void test('hanging operations count as failed', () => {
   const until = all.filter((each) => BigInt(each.doneNs) <= at(9000))
-  assert.match(missing(until.filter(({ seq }) => seq < 50 || seq % 2 === 0)), /^na: 20 of 38 operations succeeded/)
+  assert.match(missing(until.filter(({ seq }) => seq < 50 || seq % 2 === 0)), /^na: 20 of 35 operations succeeded/)
   assert.match(missing(until.filter(({ seq }) => seq < 75)), /^na: 25 of 30 operations succeeded/)
   assert.match(missing([]), /^na: 0 of \d+ operations succeeded, p99 none/)
 })

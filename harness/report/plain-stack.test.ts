@@ -74,7 +74,10 @@ void test('reports show metadata, resolved roles, custom and skipped steps, and 
     /lower bound.*page cache/,
   ]
   for (const text of await reports(full)) for (const pattern of expected) assert.match(text, pattern)
-  assert.match(renderTerminalSummary(full, 'x'), /lower bound.*\n +Isolated .*us-east-1/)
+  assert.match(
+    renderTerminalSummary(full, 'x'),
+    /lower bound.*\n +Error rate +0 of 700 .*0\.00-0\.55 %\)\n +Isolated .*us-east-1/,
+  )
   assert.match(renderJunit(full), /Go home"><skipped message="no such command"/)
 })
 

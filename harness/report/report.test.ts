@@ -90,7 +90,7 @@ void test('the terminal report shows the verdict, metrics and file paths', () =>
   const screen = renderTerminalReport(journal, 'drills/x')
   for (const expected of ['PASS', 'RTO first write', '1.05 s', 'split brain', 'drills/x/report.html'])
     assert.ok(screen.includes(expected), expected)
-  assert.ok(screen.split('\n').length <= 33)
+  assert.ok(screen.split('\n').length <= 35)
 })
 
 void test('uncertainty is formatted as a range', () => {

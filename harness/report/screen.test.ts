@@ -27,7 +27,7 @@ void test('a failed check stays visible within 15 lines, however many other resu
   ]
   const summarize = (length: number): string => {
     const objectives = Array.from({ length }, () => objective)
-    const failed = { ...journal, verdict: 'fail' as const, objectives, checks, interruption: 'aborted' }
+    const failed = { ...journal, verdict: 'fail' as const, objectives, checks, findings: [], interruption: 'aborted' }
     return renderTerminalSummary(failed, 'drills/x', ['a was changed', 'b was changed'])
   }
   for (const count of [0, 7, 8, 40]) {
@@ -38,7 +38,7 @@ void test('a failed check stays visible within 15 lines, however many other resu
       /a was changed \(and 1 more\)\n +Ended early +aborted\n +x check +no split brain: three writes\n/,
     )
   }
-  assert.match(summarize(40), /34 unknown not shown; use --verbose/)
+  assert.match(summarize(40), /35 unknown not shown; use --verbose/)
 })
 
 void test('an unknown verdict is shown with its reason, once', () => {

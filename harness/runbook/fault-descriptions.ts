@@ -29,7 +29,7 @@ export interface FaultDescription {
   readonly healedBy: string
 }
 
-const commonKeys = new Set(['id', 'kind', 'target', 'background', 'permanent'])
+const commonKeys = new Set(['id', 'kind', 'target', 'background', 'permanent', 'wait-out'])
 
 type Shape = Readonly<Record<string, z.ZodType>>
 interface JsonSchema {

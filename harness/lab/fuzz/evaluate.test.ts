@@ -41,7 +41,7 @@ void test('a good drill has no violation and nothing unknown', () => {
 void test('a lost acknowledged write is a violation', () => {
   const violations = violationsOf(fuzzed({ finalReads: readsWithout('eu-30') }))
   assert.deepEqual(violations, [
-    'rpo: postgres 1 lost, 1.95 s, kafka 0, redis 0',
+    'rpo: postgres 1 lost, 1.95-2.10 s, kafka 0, redis 0',
     'acked writes survive: acked writes lost: 1',
   ])
 })

@@ -40,9 +40,9 @@ const statuses = (operations: readonly Operation[], change: Partial<typeof journ
     .map(({ status }) => status)
     .join()
 
-void test('failures before the first move, stale reads and shed requests are not caused by a move', () => {
+void test('failures before the first move, probe writes and shed requests are not caused by a move', () => {
   assert.equal(
-    statuses([failureAt(900), failureAt(1700, { stale: true }), failureAt(3700, { shed: true })]),
+    statuses([failureAt(900), failureAt(1700, { probe: true }), failureAt(3700, { shed: true })]),
     'pass,pass',
   )
 })

@@ -355,7 +355,8 @@ void test('a miss during CPU starvation is unknown and keeps its measured value'
       }
       assert.deepEqual(
         [judged('8s', 20_000, 22_000), judged('8s', 22_000, 30_000), judged('12s', 22_000, 30_000)],
-        ['missed', 'unknown, explained', 'met'],
+        // The fault's outage lasts until its heal, so it cannot meet a limit.
+        ['missed', 'unknown, explained', kind === 'fault' ? 'unknown' : 'met'],
         `${objective} of ${kind}`,
       )
     }
