@@ -63,7 +63,7 @@ export function checkKey(history: KeyHistory, model: Model, unreadable: string |
     const witness = samples.find(({ reflected }) => reflected.includes(write))?.read
     const fate = witness && fateOf(write)
     if (witness === undefined || typeof fate !== 'object' || 'doubt' in fate) return []
-    const summary = `The ${describeWrite(write)} had an unknown outcome and was read, but no final value includes it.`
+    const summary = `${fate.summary} The write had an unknown outcome, but a client read it.`
     return { write, fate: { ...fate, summary, steps: [witness, ...fate.steps] } }
   })
   const isLasting = (write: Write): boolean => isAcked(write) && inFinals(write) === 'yes'

@@ -61,7 +61,7 @@ export class RegisterModel implements Model {
     const winners = this.#winnersOver(put)
     const [first] = winners
     if (first === undefined || finals.every(({ values }) => values.length === 0)) {
-      const summary = `The put ${value} was acknowledged, but the key has no final value.`
+      const summary = `The put ${value} took effect, but the key has no final value.`
       return { kind: 'missing-writes', summary, steps: [put, ...finals] }
     }
 

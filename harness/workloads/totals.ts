@@ -65,7 +65,7 @@ function totalsModel({ writes, finals, isComplete }: KeyHistory, accounts: numbe
     fate(write, inFinals) {
       if (inFinals === 'yes') return 'kept'
       if (inFinals === 'undetermined') return { doubt: 'a final value matches no combination of writes' }
-      const summary = `The ${describeWrite(write)} was acknowledged, but no final value includes it.`
+      const summary = `The ${describeWrite(write)} took effect, but no final value includes it.`
       return { kind: lossKind, summary, steps: [write, ...finals] }
     },
   }
