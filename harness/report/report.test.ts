@@ -81,7 +81,10 @@ void test('the plot shades the fault and marks the epochs', async () => {
 void test('junit.xml has a case for each objective and check, and reports unknown as an error', () => {
   const unread = measure({ ...record, finalReads: { primary: null, derived: {} } })
   const xml = renderJunit({ ...unread, drill: hostile.title })
-  assert.equal(xml.match(/<testcase /g)?.length, unread.objectives.length + unread.checks.length)
+  assert.equal(
+    xml.match(/<testcase /g)?.length,
+    unread.objectives.length + unread.checks.length + unread.findings.length,
+  )
   assert.match(xml, /name="objective rpo"><error /)
   assert.ok(!xml.includes('<script') && !xml.includes('\u{1}'))
 })

@@ -6,6 +6,7 @@ import type { Journal } from '#protocol/journal.ts'
 export const shortDrill: readonly string[] = [
   // A rate that two slow CPUs can sustain.
   'load.rate=30/s',
+  'load.sample=100',
   'steady-state-hypothesis.p99=<= 2s',
   'objectives={ rpo: 0s }',
   'method[0].hold=5s',

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
+import { operationsOf } from '#harness/report/past-drill.ts'
 import { journal as journalShape } from '#protocol/journal.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { assertPassed } from '#test/rigs/assert-passed.ts'
@@ -32,6 +33,17 @@ void test('region-loss fails over and back, loses nothing and has one primary at
   assertRto(journal, 15_000)
   assert.partialDeepStrictEqual(journal.rpo.postgres, { lostCount: 0, windowMs: 0 })
   assert.equal(journal.splitBrain.count, 0)
+  assert.partialDeepStrictEqual(journal.errorRate, { operations: 100, failed: 0 })
+  const operations = await Array.fromAsync(operationsOf(join(checkout, 'drills', journal.drill)))
+  const probes = operations.filter(({ probe }) => probe)
+  assert.ok(
+    probes.some(({ intendedNs }) => BigInt(intendedNs) < BigInt(journal.faults[0]!.firstNs)),
+    'a burst precedes the fault',
+  )
+  assert.ok(
+    probes.some(({ epoch }) => epoch === journal.epochs[1]!.epoch),
+    'probes continue until the new primary acks one',
+  )
   // Without this metric, a missed objective could never be attributed to machine overload.
   assert.equal(typeof journal.machineLoad?.busyShare, 'number')
   assert.ok((journal.machineLoad?.cpuWait?.ms ?? 0) > 0, 'processes report their run-queue delay')

@@ -41,6 +41,6 @@ export function classifyRead(result: AttemptOutcome, id: string | null): Result 
   if (parsed?.success && parsed.data.id === id) {
     return { outcome: 'ok', id, node: parsed.data.region, epoch: parsed.data.epoch, reason: null }
   }
-  if (result.status === 404) return { ...nothing, outcome: 'ok', id, stale: true }
+  if (result.status === 404) return { ...nothing, outcome: 'ok', id, stale: true, reason: null }
   return { ...failedRead(result, 'success with another or no order'), id }
 }
