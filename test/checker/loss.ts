@@ -82,6 +82,12 @@ export function incidentWithoutEpochs(
     (each) => each.isolatedAreas.includes(lost.area) && each.t0 <= lost.done && isInEffect(each),
   )
   if (cut !== undefined && candidate !== undefined && candidate.t0 < cut.end) return cut
+  if (candidate !== undefined && !isFault(candidate)) {
+    const group = causes.findLast(
+      ({ isolatedAreas, t0, end }) => isolatedAreas.length > 0 && t0 < candidate.t0 && end > candidate.t0,
+    )
+    if (group !== undefined && isInEffect(group)) return group
+  }
   if (candidate !== undefined && isInEffect(candidate)) return candidate
   return causes.find(({ t0 }) => t0 >= lost.done && t0 <= lost.done + inEffectNs) ?? candidate
 }

@@ -48,6 +48,12 @@ export function attributeLoss(history: History, causes: readonly Cause[], lost: 
     // Another cause during a cut must not split the loss on the cut-off primary into two shorter windows.
     const cut = causes.findLast((each) => each.isolatedAreas.includes(area) && each.t0Ms <= doneMs && isInEffect(each))
     if (cut !== undefined && cause !== null && cause.t0Ms < cut.endMs) return cut
+    // Nor may a failover script take the writes that the region had not replicated.
+    const active = causes.findLast(
+      (each) => each.isolatedAreas.length > 0 && cause && each.t0Ms < cause.t0Ms && cause.t0Ms < each.endMs,
+    )
+    if (active !== undefined && cause?.kind !== 'fault' && cause?.kind !== 'outside' && isInEffect(active))
+      return active
     if (cause !== null && isInEffect(cause)) return cause
     // A store with several logs can lose a write although later ones survive.
     return causes.find(({ t0Ms }) => t0Ms >= doneMs && t0Ms <= doneMs + healAftermathMs) ?? cause

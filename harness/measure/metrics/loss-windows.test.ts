@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Journal } from '#protocol/journal.ts'
 import { failover, modelledDrill } from '#test/fixtures/modelled-drill.ts'
+import { ns } from '#test/fixtures/histories.ts'
 import { type Fate, plainRecord } from '#test/fixtures/plain-histories.ts'
 import { measure } from '../measure.ts'
 import { type DrillRecord, emptyFinalReads } from '../record/record.ts'
@@ -82,4 +83,13 @@ void test('probe writes narrow the resolution of the RPO', () => {
   ).rpo['database']!
   assert.equal(lostCount, 0)
   assert.ok(windowRange!.highMs! <= 21, `the resolution is ${windowRange?.highMs} ms`)
+})
+
+void test('a failover script does not divide the loss before and after its fault', () => {
+  const record = plainRecord((ms, isLocal) => {
+    if (between(ms, 7000, isLocal ? 13_000 : 10_000)) return 'db1 lost'
+    return between(ms, 10_000, 16_000) ? 'timeout' : 'db2'
+  })
+  const script = { ...record.steps[0]!, at: 'script', kind: 'exec', fromNs: ns(14_000), toNs: ns(15_000) }
+  assert.deepEqual(windowsOf({ ...record, steps: [...record.steps, script] }), [['fault', 6]])
 })
