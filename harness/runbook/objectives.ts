@@ -207,7 +207,7 @@ function evaluateCountObjective(
 export function formatLossWindow({ windowMs, windowRange, windows = [] }: StoreLoss): string {
   if (windowRange === undefined) return formatMs(windowMs)
   const { lowMs, highMs } = windowRange
-  if (highMs === null) return `at least ${formatMs(lowMs)} (a lower bound: the loss reaches the first or last write)`
+  if (highMs === null) return `at least ${formatMs(lowMs)}`
   if (windows.length < 2) return formatRangeMs(lowMs, highMs)
   const longest = windows.toSorted((left, right) => right.lowMs - left.lowMs).slice(0, 3)
   const parts = longest.map((window) => `${window.count} in ${formatMs(window.lowMs)} at ${window.incident}`)

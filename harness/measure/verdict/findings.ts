@@ -18,6 +18,8 @@ function toleratedLosses({ stores, context }: DrillMetrics, objectives: readonly
   const lost = counts.filter(({ count }) => count > 0).map(({ name, count }) => `${name} ${count}`)
   if (lost.length > 0 && rpo?.status !== 'missed')
     messages.push(`Acknowledged writes were lost (${lost.join(', ')}). To forbid that, set the objective rpo: 0s.`)
+  if (Object.values(stores).some(({ windowRange }) => windowRange?.highMs === null))
+    messages.push('The RPO is only a lower bound: the loss reaches back to the first write, or lasts until the last.')
   const conflicts = (context.consistency?.lostUpdates.count ?? 0) - (counts[0]?.count ?? 0)
   if (conflicts > 0 && !objectives.some(({ name, status }) => name === 'lost-updates' && status === 'missed'))
     messages.push(`Acknowledged updates were lost in conflicts (${conflicts}), which the RPO does not include.`)
