@@ -43,7 +43,7 @@ function hasAbandonedFailover(record: RecordFile, { cause, until }: IncidentMetr
 }
 
 export function cutOffTimes(
-  { files: { record }, thresholds }: Drill,
+  { files: { record }, thresholds, counted }: Drill,
   incident: IncidentMetrics,
 ): { readonly restored: boolean; readonly firstWrite: boolean } {
   const { cause, plain: restored, newAck, gap } = incident
@@ -54,7 +54,10 @@ export function cutOffTimes(
   const isSpanned = gap !== null && gap.from < intervention && intervention <= gap.to
   const firstWrite = newAck === undefined ? !isZero && isSpanned : !hasResumed
   if (restored?.kind !== 'time' || isZero) return { restored: false, firstWrite }
-  const end = hasResumed ? restored.from : restored.to + thresholds.p99
+  const isHanging = counted
+    .filter((op) => !op.isProbe && (op.outcome === 'ok' || op.isVoid) && op.done - op.intended > thresholds.p99)
+    .some(({ intended, done }) => intended > (newAck ?? Infinity) && intended < intervention && done > intervention)
+  const end = hasResumed && !isHanging ? restored.from : restored.to + thresholds.p99
   const low = cause.t0 + restored.from
   const isUnconfirmed = intervention - low < Math.min(6e9, low - (newAck ?? cause.t0))
   return { restored: cause.t0 + end > intervention || isUnconfirmed, firstWrite }

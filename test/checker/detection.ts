@@ -52,8 +52,9 @@ function lossIsFound(reported: ReportedMetrics, history: History, { cause, windo
     const inIncident =
       cause === undefined ? undefined : reported.values[`${nameOf(history, cause)} rpo.${store}.windowMs`]
     if (plantedCount(history, missingKinds) > 0) return inIncident === null
-    if (lostHere.length > 1 || windows.length > 1) return (inIncident ?? 0) >= (window ?? 0) / 1e6 - 0.01
-    return Math.abs((inIncident ?? 0) - (window ?? 0) / 1e6) < 0.01
+    if (window === undefined) return true
+    if (lostHere.length > 1 || windows.length > 1) return (inIncident ?? 0) >= window / 1e6 - 0.01
+    return Math.abs((inIncident ?? 0) - window / 1e6) < 0.01
   })
 }
 

@@ -59,8 +59,8 @@ export interface PlantedAnomaly {
   readonly count: number
   /** The cause to which the lost writes must be attributed. */
   readonly cause?: PlannedCause
-  /** Expected RPO window, in ns. */
-  readonly window?: number
+  /** Expected RPO window, in ns. Undefined if a pause could split the loss, or if it could belong to a heal. */
+  readonly window?: number | undefined
 }
 
 export interface Step {
@@ -137,9 +137,17 @@ function lose(draft: HistoryDraft, kind: AnomalyKind, random: SeededRandom): Ste
     draft.keep.add(operationKey(each))
   }
   const times = lost.map(({ done }) => done)
+  const window = Math.max(t0, ...times) - Math.min(...times)
+  const heals = plan.causes.flatMap(({ faults }) => faults.map(({ endedAt, healAt }) => endedAt ?? healAt))
+  const hasHeal = heals.some((at) => at > t0 && at <= Math.min(...times))
   return {
     draft: { ...draft, operations: notFound(draft, move.first) },
-    planted: { kind, count: lost.length, cause: move.cause, window: Math.max(t0, ...times) - Math.min(...times) },
+    planted: {
+      kind,
+      count: lost.length,
+      cause: move.cause,
+      window: window < 3 * nsPerSecond && !hasHeal ? window : undefined,
+    },
   }
 }
 

@@ -205,9 +205,7 @@ function refinedByProbes(
   horizon: number,
 ): Stretch {
   const original = t0 + stretch.from
-  const probes = writes
-    .filter(({ isProbe, shed }) => isProbe && !shed)
-    .sort((left, right) => left.intended - right.intended)
+  const probes = writes.filter(({ isProbe }) => isProbe).sort((left, right) => left.intended - right.intended)
   const near = probes.filter(
     (op) => op.intended > original && op.intended < original + windowNs && outcomeTime(op, thresholds) < horizon,
   )

@@ -5,6 +5,7 @@ import { formatMs } from '#harness/runbook/objectives.ts'
 import type { Timing } from '#harness/runbook/timing.ts'
 import { sinceMs } from '../history/operations.ts'
 import { commandKind, faultEnds, specOf } from '../incidents/causes.ts'
+import type { MeasurementContext } from '../incidents/context.ts'
 import type { PlainIncident } from '../metrics/metrics.ts'
 import { promotionTimes } from '../metrics/roles.ts'
 import type { DrillRecord } from '../record/record.ts'
@@ -57,7 +58,16 @@ export function timeoutsOf({ runbook, steps, originNs }: DrillRecord, event: Awa
   })
 }
 
-export function findCutOff(record: DrillRecord, incident: PlainIncident, restored: Timing): CutOff {
+/** Whether a slow operation that was intended between these times succeeded only after them. */
+function hangsUntil({ operations, thresholds, isCounted }: MeasurementContext, fromMs: number, toMs: number): boolean {
+  return operations
+    .filter(({ intendedMs, doneMs }) => intendedMs > fromMs && intendedMs < toMs && doneMs > toMs)
+    .filter(isCounted)
+    .some(({ outcome, intendedMs, doneMs }) => outcome === 'ok' && doneMs - intendedMs > thresholds.p99Ms)
+}
+
+export function findCutOff(context: MeasurementContext, incident: PlainIncident, restored: Timing): CutOff {
+  const { record, thresholds } = context
   const {
     cause: { t0Ms },
     firstAck,
@@ -69,7 +79,8 @@ export function findCutOff(record: DrillRecord, incident: PlainIncident, restore
   const endMs = Math.min(cleanupMs, relief?.atMs ?? Infinity)
   const hasResumed = firstAck !== null && firstAck.doneMs < endMs
   // A request that hangs until the heal is still good if it meets the latency bound, so service can seem restored before the heal.
-  const backMs = hasResumed ? restored.lowMs : restored.highMs + record.runbook['steady-state-hypothesis'].p99
+  const isServed = hasResumed && !hangsUntil(context, firstAck.doneMs, endMs)
+  const backMs = isServed ? restored.lowMs : restored.highMs + thresholds.p99Ms
   // Errors that lingered after the first write may only have paused.
   const lingeredMs = t0Ms + restored.lowMs - (firstAck?.doneMs ?? t0Ms)
   const confirmedMs = Math.max(backMs, restored.lowMs + Math.min(lingeredMs, maxConfirmationMs))

@@ -116,7 +116,7 @@ function adjustIncident(context: MeasurementContext, incident: PlainIncident): M
     restored: sure(widenBounds(worst, disturbed.ms)),
     gap: sure(adjust(context, gapTime(gapSpan, { fromMs: t0Ms, toMs: horizonMs }), 0)),
     failed: countOrLowerBound(missing, failures.length),
-    cutOff: findCutOff(context.record, incident, worst),
+    cutOff: findCutOff(context, incident, worst),
   }
 }
 

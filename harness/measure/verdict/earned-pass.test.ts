@@ -28,6 +28,12 @@ void test('requests that hang through a short fault do not show a failover', () 
   assert.equal(modelledDrill(hanging, { forMs: 2000 }).verdict, 'unknown')
 })
 
+void test('reads that hang until the heal do not show a recovery, although writes have resumed', () => {
+  const hanging: Service = ({ atMs, kind }) =>
+    kind === 'read' && atMs > faultMs && atMs < 15_000 ? { latencyMs: 15_080 - atMs } : {}
+  assert.equal(modelledDrill(failover(hanging, 6000), { forMs: 10_000 }).verdict, 'unknown')
+})
+
 void test('an outage that ends with an expiry, or with the last cycle of a flapping link, is a lower bound', () => {
   assert.equal(modelledDrill(failover(), { forMs: 14_000 }).verdict, 'pass')
   for (const fault of [{ for: '10s' }, { flap: { down: '1s', up: '4s' } }])
