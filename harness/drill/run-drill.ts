@@ -21,14 +21,7 @@ import { messageOf } from '#runtime/message-of.ts'
 import { inspectFinalState } from './final-state.ts'
 import { type DataSetBaseline, DrillRefused, runPreflight, readWanTraffic } from './preflight.ts'
 import { Collector } from './collector.ts'
-import {
-  executeDrill,
-  type ExecutionResult,
-  type ExecutionContext,
-  dataSetSeed,
-  describeInterruption,
-  returnLostRegions,
-} from './conduct.ts'
+import { executeDrill, type ExecutionResult, type ExecutionContext, dataSetSeed, describeInterruption, returnLostRegions } from './conduct.ts'
 import { recordLeftoverState } from './leftover-state.ts'
 import { LiveDrillFile, type ConfirmPrompt } from './live-drill.ts'
 import { AbortWatch, type AbortWatchOptions } from './abort-watch.ts'
@@ -38,16 +31,7 @@ import type { CountedAreas } from './isolation.ts'
 import { checkLinearizability } from './linearizability.ts'
 import { evaluateProbe } from './probes.ts'
 import { redactCommand, redactRunbook, runbookRedactor } from './redaction.ts'
-import {
-  createDrillFolder,
-  drillName,
-  restoreLineFiles,
-  openDrillFolder,
-  writeLines,
-  writeRecord,
-  writeWorldFiles,
-  type DrillFolder,
-} from '#harness/measure/record/drill-folder.ts'
+import { createDrillFolder, drillName, restoreLineFiles, openDrillFolder, writeLines, writeRecord, writeWorldFiles, type DrillFolder } from '#harness/measure/record/drill-folder.ts'
 import { checkManifest, writeManifest } from '#harness/measure/record/drill-manifest.ts'
 import { describeEnvironment } from '#harness/measure/record/environment.ts'
 import { summarizeDataSet } from '#harness/measure/verdict/data-sets.ts'
@@ -171,7 +155,7 @@ export async function runDrill(options: DrillOptions): Promise<DrillResult> {
         { cause: error },
       )
     })
-  await live.close(journal.verdict, journal.interruption, [...allDataSetRows(journal, run.lanes[0].dataSet.name)])
+  await live.close(journal.verdict, journal.interruption, allDataSetRows(journal, run.lanes[0].dataSet.name))
   return { journal, folder: folder.path }
 }
 

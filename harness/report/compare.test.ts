@@ -87,7 +87,7 @@ test('Markdown includes the verdict, objectives and command, and escapes table c
   assert.ok(first)
   const text = renderMarkdown({ ...good, title: '<b>|x', objectives: [{ ...first, name: 'rto | x' }] })
   assert.match(text, /^### ✅ \\<b\\>\\\|x: pass/)
-  assert.match(text, /\| ✅ met \| rto \\\| x \|/)
+  assert.match(text, /\| rto \\\| x \|.*\| ✅ met \|/)
   assert.match(text, /Reproduce: `\.\/firedrill run a-drill --seed 7`/)
 })
 

@@ -5,9 +5,9 @@ import { sinceMs } from '#harness/measure/history/operations.ts'
 import { formatConvergence, formatLinearizability, formatTally } from '#harness/measure/verdict/consistency.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
 import { clockOf } from './clock.ts'
+import { tableLines } from './content.ts'
 import { renderTable } from './distribution.ts'
-import { escapeMarkup } from './escape.ts'
-import { numberCell, section, table, textCell } from './markup.ts'
+import { collapsibleTable, renderResultTable, section, tableSection } from './markup.ts'
 import { steeringTables, summarizeSteering } from './steering.ts'
 
 function metricsTable({ consistency }: Journal): ResultTable | null {
@@ -49,10 +49,7 @@ export function resultTables(journal: Journal): readonly ResultTable[] {
 
 export function resultLines(journal: Journal): readonly string[] {
   const steering = summarizeSteering(journal).length > 0 ? journal.steering : undefined
-  return resultTables({ ...journal, steering }).flatMap(({ title, note, columns, rows }) => {
-    const lines = renderTable([columns, ...rows.map((row) => row.map(String))], columns.length).split('\n')
-    return ['', `  ${title}`, ...[note, ...lines].map((line) => `    ${line}`)]
-  })
+  return resultTables({ ...journal, steering }).flatMap(tableLines)
 }
 
 /** A label and a text for each line of the tables that belong in the terminal summary. */
@@ -71,22 +68,14 @@ export function summarizeConsistency({ consistency }: Journal): readonly string[
   return [[...linearizable, `lost-updates ${formatTally(lostUpdates)}`, ...found].join('; ')]
 }
 
-export function renderResultTable({ note, columns, rows }: ResultTable): string {
-  const cell = (value: string | number) => (typeof value === 'number' ? numberCell(String(value)) : textCell(value))
-  return table({ caption: note, heads: columns, rows: rows.map((row) => row.map(cell)) })
-}
-
 export function renderResultSections(journal: Journal): readonly string[] {
   const metrics = metricsTable(journal)
   const page = journal.consistency?.linearizability?.visualization
   const link = page ? `<p><a href="${encodeURIComponent(page)}">Porcupine’s visualization of the history</a></p>` : ''
-  const examples = timelines(journal).map(
-    (each) =>
-      `<details${each.isFirstOfKind ? ' open' : ''}><summary>${escapeMarkup(each.title)}</summary>${renderResultTable(each)}</details>`,
-  )
+  const examples = timelines(journal).map((example) => collapsibleTable(example, example.isFirstOfKind))
   return [
     ...(metrics ? [section('consistency', metrics.title, link, renderResultTable(metrics), ...examples)] : []),
-    ...(journal.tables ?? []).map((each, index) => section(`table-${index}`, each.title, renderResultTable(each))),
+    ...(journal.tables ?? []).map((each, index) => tableSection(`table-${index}`, each)),
   ]
 }
 

@@ -91,12 +91,18 @@ export function recoveredWithoutFailover({ phases, firstWriteMs, longestGapMs, .
   return firstWriteMs !== null && isGap && !hasPhases
 }
 
+/** If `firstWriteMs` is null, `ms` is a lower bound that `formatMetric` already marks as one. */
+export function formatFirstWriteTime(ms: number, times: Incident | Journal['rto']): string {
+  const { firstWriteMs, firstWriteResolutionMs, firstWriteRange: range } = times
+  if (firstWriteMs !== null && range?.highMs === null) return `at least ${formatMs(range.lowMs)}`
+  return formatUpperBound(ms, firstWriteResolutionMs)
+}
+
 export function formatFirstWrite(journal: Journal): FormattedMetric {
-  const { firstWriteMs, firstWriteResolutionMs, firstWriteRange: range, firstWriteIncident } = journal.rto
+  const { firstWriteMs, firstWriteIncident } = journal.rto
   const incident = journal.incidents.find(({ id }) => id === firstWriteIncident)
   const format = (value: number): string => {
-    const text =
-      range?.highMs === null ? `at least ${formatMs(range.lowMs)}` : formatUpperBound(value, firstWriteResolutionMs)
+    const text = formatFirstWriteTime(value, journal.rto)
     const description =
       incident !== undefined && recoveredWithoutFailover(incident) ? `${text} without an ack; no failover` : text
     return `${description}${firstWriteIncidentSuffix(journal)}`
@@ -127,7 +133,7 @@ export function formatFailbackGap(journal: Journal): FormattedMetric {
   return formatMetric(journal, 'failback.outageMs', outageMs, format)
 }
 
-export type NamedLoss = StoreLoss & Journal['stack']['stores'][number]
+type NamedLoss = StoreLoss & Journal['stack']['stores'][number]
 
 /** Returns the data loss in each of the stack's stores. The first is the source of truth. */
 export function storeLosses(journal: Journal, rpo = journal.rpo): readonly NamedLoss[] {
@@ -153,10 +159,20 @@ export function formatLostWrites(journal: Journal, path: string, rpo: Incident['
   return { text: each.flatMap(({ store, isZero, text }) => (isZero ? [] : [`${store} ${text}`])).join(', '), why }
 }
 
-/** Returns `, resolution 12 ms` if the source of truth lost nothing, because a shorter lag could go unnoticed. */
-export function formatLossResolution(journal: Journal): string {
-  const [{ lostCount, windowRange } = {}] = storeLosses(journal)
-  return lostCount === 0 && windowRange?.highMs ? `, resolution ${formatMs(windowRange.highMs)}` : ''
+function lossText(journal: Journal, loss: NamedLoss): string {
+  const { name: store, label, lostCount, windowMs } = loss
+  const window = formatMetric(journal, `rpo.${store}.windowMs`, windowMs, () => formatLossWindow(loss)).text
+  const format = (count: number): string =>
+    count === 0 || lostCount === null ? `${count} lost` : `${count} lost, window ${window}`
+  return `${label} ${formatMetric(journal, `rpo.${store}.lostCount`, lostCount, format).text}`
+}
+
+/** The loss in each store. If the source of truth lost nothing, adds the resolution: a shorter lag could go unnoticed. */
+export function formatRpo(journal: Journal): string {
+  const losses = storeLosses(journal)
+  const [{ lostCount, windowRange } = {}] = losses
+  const resolution = lostCount === 0 && windowRange?.highMs ? `, resolution ${formatMs(windowRange.highMs)}` : ''
+  return `${losses.map((loss) => lossText(journal, loss)).join('; ')}${resolution}`
 }
 
 /** Example: `1200 ok, 3 failed, 1 unknown`. */

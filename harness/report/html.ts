@@ -3,16 +3,17 @@ import type { FaultRecord, Journal } from '#protocol/journal.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
 import { clockOf } from './clock.ts'
 import { renderResultSections } from './consistency.ts'
-import { renderDataSets } from './data-sets-section.ts'
+import { dataSetsTable } from './data-set-rows.ts'
 import { renderReproduction, renderEnvironment } from './environment-section.ts'
 import { escapeMarkup } from './escape.ts'
 import { renderPhases } from './gantt.ts'
+import { areasTable, incidentObjectivesTable, incidentsTable } from './incidents.ts'
 import { renderLoadChart } from './load-chart.ts'
-import { customStepRows, faultEndNs } from './measurement-warnings.ts'
-import { renderAreas, renderCollection, renderIncidents } from './incidents-section.ts'
-import { renderLosses, renderOtherMetrics } from './losses.ts'
-import { section, table, textCell } from './markup.ts'
+import { faultEndNs, collectionTable } from './measurement-warnings.ts'
+import { renderLosses } from './losses.ts'
+import { section, collapsibleTable, renderResultTable, tableSection } from './markup.ts'
 import type { ReportInput } from './report-input.ts'
+import { customStepsTable, metricFacts } from './results.ts'
 import { renderSteering } from './steering-section.ts'
 import { style } from './style.ts'
 import { renderObjectives, renderSummary } from './summary.ts'
@@ -20,6 +21,8 @@ import { renderTimeline } from './timeline-list.ts'
 import { renderTopology } from './topology-map.ts'
 import { faultLabel } from './format.ts'
 import { regionsWithLag } from './series.ts'
+
+const maxIncidents = 200
 
 function describeMonitoringGap({ blindMs }: FaultRecord): string {
   return blindMs < 1000 ? '' : `; not monitored for ${formatMs(blindMs)}`
@@ -34,18 +37,15 @@ function faults(journal: Journal): string {
       ? `from ${formatMs(clock.secondsOf(fault.firstNs) * 1000)} to the end of the drill`
       : clock.span(fault.firstNs, endNs)
   }
-  return table({
-    caption: `Faults, with evidence that each took effect and was healed; times from ${clock.zero}`,
-    heads: ['fault', 'active', 'took effect', 'healed'],
+  return tableSection('faults', {
+    title: 'Faults',
+    note: `Faults, with evidence that each took effect and was healed; times from ${clock.zero}`,
+    columns: ['fault', 'active', 'took effect', 'healed'],
     rows: journal.faults.map((fault) => [
-      textCell(`${faultLabel(fault)}${fault.background ? ' (background)' : fault.outside ? ' (external)' : ''}`),
-      textCell(
-        `${activePeriod(fault)}${fault.endedNs === null || fault.expired === true ? '' : ', ended early'}${describeMonitoringGap(fault)}`,
-      ),
-      textCell(fault.proof),
-      textCell(
-        [fault.endedBy, fault.healProof ?? 'not healed by the drill'].filter((each) => each !== null).join('; '),
-      ),
+      `${faultLabel(fault)}${fault.background ? ' (background)' : fault.outside ? ' (external)' : ''}`,
+      `${activePeriod(fault)}${fault.endedNs === null || fault.expired === true ? '' : ', ended early'}${describeMonitoringGap(fault)}`,
+      fault.proof,
+      [fault.endedBy, fault.healProof ?? 'not healed by the drill'].filter((each) => each !== null).join('; '),
     ]),
   })
 }
@@ -55,31 +55,26 @@ function sections(input: ReportInput): readonly string[] {
   const chart = renderLoadChart(input)
   const chartTitle =
     regionsWithLag(input).length > 0 ? 'Success rate, latency and replication lag' : 'Success rate and latency'
-  const steps = customStepRows(journal).map((row) => row.map(textCell))
-  const stepTable = table({
-    caption: "The runbook's exec and http steps",
-    heads: ['step', 'took', 'result'],
-    rows: steps,
-  })
+  const metrics = metricFacts(journal).map(({ label, text, why }) => [label, why ? { text, detail: why } : text])
+  const areas = areasTable(journal, journal.incidents.slice(0, maxIncidents))
   return [
     renderObjectives(journal),
-    section('data-sets', 'Data sets', renderDataSets(journal)),
-    section('incidents', 'Incidents', renderIncidents(journal)),
-    chart === '' ? '' : section('saw', chartTitle, chart, renderCollection(journal)),
+    tableSection('data-sets', dataSetsTable(journal)),
+    tableSection(
+      'incidents',
+      incidentsTable(journal, maxIncidents),
+      collapsibleTable(incidentObjectivesTable(journal)),
+    ),
+    chart === '' ? '' : section('saw', chartTitle, chart, renderResultTable(collectionTable(journal))),
     ...renderResultSections(journal),
     ...(additions.sections ?? []).map(({ id, title, html }) => section(id, title, html)),
-    section(
-      'time',
-      'Recovery time breakdown',
-      renderPhases(journal),
-      renderAreas(journal),
-      renderOtherMetrics(journal),
-    ),
+    section('time', 'Recovery time breakdown', renderPhases(journal), renderResultTable(areas)),
+    tableSection('metrics', { title: 'Metrics', note: 'All metrics', columns: ['metric', 'measured'], rows: metrics }),
     section('steering', 'Traffic steering', ...renderSteering(input)),
     section('topology', 'Topology', renderTopology(input)),
     section('loss', additions.losses?.title ?? 'Data loss', ...renderLosses(input)),
-    journal.faults.length === 0 ? '' : section('faults', 'Faults', faults(journal)),
-    steps.length === 0 ? '' : section('steps', 'Custom steps', stepTable),
+    faults(journal),
+    tableSection('steps', customStepsTable(journal)),
     section('timeline', 'Timeline', renderTimeline(input)),
     section('environment', 'Environment', renderEnvironment(journal)),
     section('again', 'Reproduce this drill', renderReproduction(journal)),

@@ -1,6 +1,6 @@
 // HTML building blocks. Plain text is escaped here; `Cell.html` must already be escaped.
+import type { ReportTable, Value } from './content.ts'
 import { escapeMarkup, escapeProse } from './escape.ts'
-import type { FormattedMetric } from './format-metrics.ts'
 
 /** A table cell. Numeric cells are right-aligned. */
 export interface Cell {
@@ -23,16 +23,10 @@ export function numberCell(text: string): Cell {
   return { html: escapeMarkup(text), isNumeric: true }
 }
 
-/** Shows the reason next to an unknown value. */
-export function metricCell({ text, why }: FormattedMetric): Cell {
-  if (why === null) return { html: escapeProse(text), isNumeric: true }
-  return { html: `${escapeMarkup(text)} <small class="why">${escapeProse(why)}</small>`, isNumeric: true }
-}
-
-const marks: Readonly<Record<string, string>> = { pass: '✓', met: '✓', fail: '✕', missed: '✕', unknown: '?' }
+export const marks: Readonly<Record<string, string>> = { pass: '✓', met: '✓', fail: '✕', missed: '✕', unknown: '?' }
 
 /** Includes a symbol and text, so that the status does not depend on colour alone. */
-export function statusBadge(value: string): string {
+function statusBadge(value: string): string {
   return `<span class="state ${escapeMarkup(value)}"><span aria-hidden="true">${marks[value] ?? ''}</span> ${escapeMarkup(value)}</span>`
 }
 
@@ -58,6 +52,31 @@ export function table({ caption, heads, rows }: Table): string {
 export function section(id: string, title: string, ...parts: readonly string[]): string {
   if (parts.every((part) => part === '')) return ''
   return `<section aria-labelledby="${id}"><h2 id="${id}">${escapeMarkup(title)}</h2>\n${parts.filter((part) => part !== '').join('\n')}\n</section>`
+}
+
+function cellOf(value: Value): Cell {
+  if (typeof value === 'string') return textCell(value)
+  if (typeof value === 'number') return numberCell(String(value))
+  if ('status' in value) return { html: statusBadge(value.status) }
+  if ('href' in value) return { html: `<a href="${escapeMarkup(value.href)}">${escapeMarkup(value.text)}</a>` }
+  if ('detail' in value)
+    return { html: `${escapeProse(value.text)} <small class="why">${escapeProse(value.detail)}</small>` }
+  const { text, why } = value
+  return { ...cellOf(why === null ? text : { text, detail: why }), isNumeric: true }
+}
+
+/** Returns an empty string if there are no rows, as `tableSection` and `collapsibleTable` do. */
+export function renderResultTable({ note, columns, rows }: Omit<ReportTable, 'title'>): string {
+  return rows.length === 0 ? '' : table({ caption: note, heads: columns, rows: rows.map((row) => row.map(cellOf)) })
+}
+
+export function tableSection(id: string, content: ReportTable, ...more: readonly string[]): string {
+  return section(id, content.title, renderResultTable(content), ...more)
+}
+
+export function collapsibleTable(content: ReportTable, isOpen = false): string {
+  if (content.rows.length === 0) return ''
+  return `<details${isOpen ? ' open' : ''}><summary>${escapeMarkup(content.title)}</summary>${renderResultTable(content)}</details>`
 }
 
 export function definitionList(pairs: readonly (readonly [string, string])[]): string {

@@ -4,7 +4,8 @@ import { formatFaultPeriod } from '#harness/measure/uncertainty/excuses.ts'
 import { sinceMs } from '#harness/measure/history/operations.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
 import { clockOf, type ReportClock } from './clock.ts'
-import { formatCount } from './format.ts'
+import type { Fact, ReportTable } from './content.ts'
+import { formatCount, busyMachineWarning } from './format.ts'
 
 const maxSpans = 3
 const maxStalls = 5
@@ -12,7 +13,7 @@ const maxStalls = 5
 export const loadDeviationKinds = ['missing', 'late', 'shed'] as const
 
 /** Example: `160 (from 12.10 s to 20.40 s)`. */
-export function formatCountWithSpans(
+function formatCountWithSpans(
   { spans, ...counts }: AreaCollection,
   kind: (typeof loadDeviationKinds)[number],
   { span }: ReportClock,
@@ -36,7 +37,7 @@ function areaTroubles(journal: Journal): readonly string[] {
 }
 
 /** Returns the totals followed by one message per affected area, or nothing if the load ran as planned. */
-export function describeLoadDeviations(journal: Journal): readonly string[] {
+function describeLoadDeviations(journal: Journal): readonly string[] {
   const troubles = areaTroubles(journal)
   if (troubles.length === 0) return []
   const sum = (of: (each: AreaCollection) => number): number =>
@@ -47,6 +48,25 @@ export function describeLoadDeviations(journal: Journal): readonly string[] {
   })
   const totals = [`planned ${sum((each) => each.planned)}`, `collected ${sum((each) => each.collected)}`, ...kinds]
   return [`${totals.join(', ')}; times from ${clockOf(journal).zero}`, ...troubles]
+}
+
+/** Has no rows if there was no load. */
+export function collectionTable(journal: Journal): ReportTable {
+  const clock = clockOf(journal)
+  return {
+    title: 'Operations',
+    note: `Planned and collected operations by client area. Late and shed operations are caused by the load client; times are from ${clock.zero}.`,
+    columns: ['area', 'planned', 'sent', 'collected', ...loadDeviationKinds, 'duplicates', 'reason'],
+    rows: Object.entries(journal.collection).map(([area, counts]) => [
+      area,
+      counts.planned,
+      counts.sent ?? { text: 'unknown', why: counts.reason ?? 'not reported by the client' },
+      counts.collected,
+      ...loadDeviationKinds.map((kind) => ({ text: formatCountWithSpans(counts, kind, clock), why: null })),
+      counts.repeated,
+      counts.reason ?? '',
+    ]),
+  }
 }
 
 /** Time at which a fault ended or was verified as healed; null if it was still active at the end of the drill. */
@@ -69,7 +89,7 @@ export function describeEarlyEnd({
   return `${kind} of ${target} ended after ${formatMs(sinceMs(BigInt(firstNs), endedNs))}${early}: ${endedBy ?? 'cause unknown'}`
 }
 
-export function describeExternalFaults(journal: Journal): readonly string[] {
+function describeExternalFaults(journal: Journal): readonly string[] {
   const { loadNs, originNs, faults } = journal
   const loadFromNs = BigInt(loadNs?.from ?? originNs ?? 0)
   return faults
@@ -101,7 +121,7 @@ function describeStall({ part, kind }: Stall): string {
 }
 
 /** Describes the longest stalls and counts the rest. */
-export function describeStalls(journal: Journal): readonly string[] {
+function describeStalls(journal: Journal): readonly string[] {
   const clock = clockOf(journal)
   const longest = journal.stalls.toSorted((left, right) => Math.abs(right.ms) - Math.abs(left.ms))
   const rest = longest.length - maxStalls
@@ -135,9 +155,30 @@ export function describeNotes({ promotions, loadNs, faults, steps, rpoIsLowerBou
   ]
 }
 
-/** Returns the title, duration and result of each `exec` and `http` step that ran. */
-export function customStepRows({ steps }: Journal): readonly (readonly string[])[] {
-  return steps
-    .filter(({ kind, skipped }) => (kind === 'exec' || kind === 'http') && skipped === undefined)
-    .map(({ title, fromNs, toNs, failed }) => [title, formatMs(sinceMs(BigInt(fromNs), toNs)), failed ?? 'succeeded'])
+/** One fact for each kind of finding. */
+export function findingFacts({ findings }: Journal): readonly Fact[] {
+  const kinds = [...Map.groupBy(findings, ({ kind }) => kind).values()]
+  const texts = kinds.map((ofKind) => ofKind.map(({ message }) => message).join(' '))
+  return texts.map((text) => ({ label: 'finding', text, level: 'warning' }))
+}
+
+/**
+ * Everything that must be read with the verdict.
+ * @param changed warnings about files that were modified after the drill
+ */
+export function warningsOf(journal: Journal, changed: readonly string[]): readonly Fact[] {
+  const facts = (level: 'warning' | 'error', label: string, texts: readonly (string | null)[]): Fact[] =>
+    texts.filter((text) => text !== null).map((text) => ({ label, text, level }))
+  const changes = changed.map((text) => `${text}. This report shows the files as they are now.`)
+  return [
+    ...facts('error', 'changed', changes),
+    ...facts('error', 'ended early', [journal.interruption]),
+    ...findingFacts(journal),
+    ...facts('error', 'fault', journal.faults.map(describeEarlyEnd)),
+    ...facts('error', 'external', describeExternalFaults(journal)),
+    ...facts('warning', 'operations', describeLoadDeviations(journal)),
+    ...facts('warning', 'stall', describeStalls(journal)),
+    ...facts('warning', 'machine', [busyMachineWarning(journal)]),
+    ...describeContainerExits(journal).map((exit): Fact => ({ ...exit, label: 'exit', level: 'error' })),
+  ]
 }

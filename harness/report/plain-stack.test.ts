@@ -47,8 +47,9 @@ void test('lost writes are listed with their key, area, node and ack time', asyn
 })
 
 void test('split brain is not measured unless the history proves it', async () => {
-  for (const text of await reports(journal)) assert.doesNotMatch(text, /split brain +not measured/)
-  for (const text of await reports(measure(plainRecord(() => 'db1')))) assert.match(text, /split brain +not measured/)
+  for (const text of await reports(journal)) assert.doesNotMatch(text, /split brain[:* ]+not measured/i)
+  for (const text of await reports(measure(plainRecord(() => 'db1'))))
+    assert.match(text, /split brain[:* ]+not measured/i)
 })
 
 void test('reports show metadata, resolved roles, custom and skipped steps, and the bound on the RPO', async () => {
@@ -108,4 +109,18 @@ void test('every report shows tolerated loss, also that of a further data set', 
   const both = withDataSets(measure(plainRecord(() => 'db1')), { second: summarizeDataSet(tolerant) }, 'first')
   for (const text of [...(await reports(both)), renderTerminalSummary(both, 'x'), renderJunit(both)])
     assert.match(text, /Data set second: Acknowledged writes were lost \(database 320\)/)
+})
+
+void test('every report lists the error rate and its interval among the metrics', async () => {
+  for (const text of await reports({ ...journal, checks: [] }))
+    assert.match(text, /error rate\W+0 of 700 [^(]*\(95 % interval: 0\.00-0\.55 %\)/i)
+})
+
+void test('a first write that is a lower bound is marked as one exactly once', async () => {
+  const rto = { ...journal.rto, firstWriteResolutionMs: null, firstWriteRange: { lowMs: 68_590, highMs: null } }
+  const [html] = await reports({ ...journal, rto })
+  assert.match(html, /acknowledged after at least 68\.59 s/)
+  const reasons = { unknown: { 'rto.firstWriteMs': 'no ack' }, atLeast: { 'rto.firstWriteMs': 68_590 } }
+  const summary = renderTerminalSummary({ ...journal, ...reasons, rto: { ...rto, firstWriteMs: null } }, 'x')
+  assert.match(summary, /first write: unknown, at least 68\.59 s/)
 })

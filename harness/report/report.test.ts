@@ -93,7 +93,7 @@ void test('the terminal report shows the verdict, metrics and file paths', () =>
   const screen = renderTerminalReport(journal, 'drills/x')
   for (const expected of ['PASS', 'RTO first write', '1.05 s', 'split brain', 'drills/x/report.html'])
     assert.ok(screen.includes(expected), expected)
-  assert.ok(screen.split('\n').length <= 35)
+  assert.ok(screen.split('\n').length <= 50)
 })
 
 void test('uncertainty is formatted as a range', () => {
@@ -113,17 +113,20 @@ void test('without a failover, the write gap is not presented as a first write',
     'drills/x',
   )
   assert.match(screen, /RTO first write +214-283 ms without an ack; no failover/)
-  assert.match(screen, /by area +restored: na 0\.95-1\.05 s/)
+  assert.match(screen, /one +na +[\d.]+ m?s without an ack +0\.95-1\.05 s/)
   assert.equal(screen.match(/ no failover /g)?.length, 2)
 })
 
 void test('all incidents are listed, and the RTO names the worst', async () => {
   const three = threeIncidents()
   const screen = renderTerminalReport(three, 'drills/x')
-  assert.match(screen, /RTO restored +1\.86-1\.94 s {2}\(worst of 2 incidents, excluding failbacks: two, worst area\)/)
-  assert.match(screen, /one +fault: power-loss of region a {3}5\.00 s +0\.95-1\.05 s +0\.95-1\.05 s +1\.0-1\.1 s +0\n/)
-  assert.match(screen, /failback +failback: fail back to a +21\.90 s .* 0-50 ms/)
-  assert.match(renderMarkdown(three), /\| two \| fault: power-loss of region a \| 12\.00 s \|/)
+  assert.match(screen, /RTO restored +1\.86-1\.94 s \(worst of 2 incidents, excluding failbacks: two, worst area\)/)
+  assert.match(
+    screen,
+    /one \(fault: power-loss of region a\) +5\.00 s +0\.95-1\.05 s +0\.95-1\.05 s +1\.0-1\.1 s +\d+ +0 +0\n/,
+  )
+  assert.match(screen, /failback \(failback: fail back to a\) +21\.90 s .* 0-50 ms/)
+  assert.match(renderMarkdown(three), /\| two \(fault: power-loss of region a\) \| 12\.00 s \|/)
   const html = await renderHtml(three)
   assert.match(html, /<th scope="row">two <small class="why">fault: power-loss of region a<\/small><\/th>/)
   assert.equal(html.match(/<path class="t0" d="M(400\.0|166\.7|730\.0) 0V100"\/>/g)?.length, 3 * 8)
@@ -148,7 +151,7 @@ void test('an unfinished outage is reported as not recovered', async () => {
   const screen = renderTerminalReport(journal, 'drills/x')
   assert.match(screen, /RTO restored +not recovered when the load ended, after 5\.00 s/)
   assert.match(screen, /longest gap +4\.9-5\.0 s without an ack, still ongoing when the load ended/)
-  assert.match(renderMarkdown(journal), /restored not recovered when the load ended, after 5\.00 s/)
+  assert.match(renderMarkdown(journal), /restored:\*\* not recovered when the load ended, after 5\.00 s/)
   const html = await renderHtml(journal)
   assert.match(html, /Service was not recovered when the load ended, after 5\.00 s\./)
   // From t0, 5 s before the end of 30 s of load, to the end.
@@ -164,11 +167,11 @@ void test('every report gives the reason for an unknown metric, and the terminal
     reasons[0] ?? '',
     /lost in Postgres, lost in Kafka, lost in Redis, split brain, requests: 160 operations of na/,
   )
-  assert.match(screen, /RPO +Postgres unknown, at least 3 lost {3}Kafka unknown/)
-  assert.match(screen, /requests +unknown;/)
+  assert.match(screen, /RPO +Postgres unknown, at least 3 lost; Kafka unknown/)
+  assert.match(screen, /requests +unknown\n/)
   assert.match(
     renderMarkdown(journal),
-    /\*\*Requests:\*\* unknown .*\n\*\*Unknown:\*\* .*, requests: 160 operations of na are missing/,
+    /\*\*Requests:\*\* unknown [^]*\n\*\*Unknown:\*\* .*, requests: 160 operations of na are missing/,
   )
   const html = await renderHtml(journal)
   assert.ok(

@@ -1,9 +1,9 @@
 // The report's section on traffic steering: each region's percentage of the traffic, and the recovery curves.
 import { legendLine, linePath } from './chart.ts'
 import { backgroundLegend, frameOf } from './chart-frame.ts'
-import { renderResultTable } from './consistency.ts'
 import { percentChart, renderCurveChart } from './curve-chart.ts'
 import { escapeMarkup } from './escape.ts'
+import { renderResultTable } from './markup.ts'
 import type { ReportInput } from './report-input.ts'
 import { recoveryLabel, steeringTables } from './steering.ts'
 

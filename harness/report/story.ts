@@ -1,7 +1,14 @@
 // Summarizes a drill in a few sentences for the top of the report.
 import { commandKinds } from '#protocol/runbook.ts'
-import type { AreaRto, Journal } from '#protocol/journal.ts'
-import { formatMetric, firstWriteIncidentSuffix, unknownReason, formatRestored, storeLosses } from './format-metrics.ts'
+import type { Incident, Journal } from '#protocol/journal.ts'
+import {
+  formatMetric,
+  firstWriteIncidentSuffix,
+  unknownReason,
+  formatRestored,
+  storeLosses,
+  formatFirstWriteTime,
+} from './format-metrics.ts'
 import { faultLabel, formatCount } from './format.ts'
 import { formatUpperBound } from './uncertainty.ts'
 
@@ -32,10 +39,7 @@ function describeIncidentCount({ incidents, rto }: Journal): string {
 }
 
 /** The recovery times to describe, and their path in the journal. */
-interface Recovery extends AreaRto {
-  readonly path: string
-  readonly firstWriteResolutionMs: number | null
-}
+type Recovery = (Incident | Journal['rto']) & { readonly path: string }
 
 /** Returns the top-level RTO or, if no incident counts toward it, the only incident. Null if there are several such incidents. */
 function mainRecovery(journal: Journal): Recovery | null {
@@ -46,14 +50,15 @@ function mainRecovery(journal: Journal): Recovery | null {
   return incidents.length === 1 ? { path: 'incidents[0]', ...only } : null
 }
 
-function firstWrite(journal: Journal, { path, firstWriteMs, firstWriteResolutionMs }: Recovery): string {
+function firstWrite(journal: Journal, main: Recovery): string {
+  const { path, firstWriteMs } = main
   const { epochs } = journal
   if (firstWriteMs === null) {
     const why = unknownReason(journal, `${path}.firstWriteMs`)
     return why === null ? 'No write was acknowledged again.' : `The time until writes resumed is unknown: ${why}.`
   }
   const moved = epochs.findLast((each) => each.cause === 'fault') ?? epochs.find((each) => each.cause === 'ordered')
-  const after = formatUpperBound(firstWriteMs, firstWriteResolutionMs)
+  const after = formatFirstWriteTime(firstWriteMs, main)
   if (moved === undefined && journal.rto.phases.steerMs !== null)
     return `The first new write was acknowledged after ${after}${firstWriteIncidentSuffix(journal)}.`
   if (moved === undefined)

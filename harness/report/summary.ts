@@ -2,6 +2,7 @@
 import { countUnsuccessfulRequests, type Journal } from '#protocol/journal.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
 import { conflictCaveat } from './consistency.ts'
+import type { Fact } from './content.ts'
 import { escapeMarkup } from './escape.ts'
 import {
   formatMetric,
@@ -10,46 +11,17 @@ import {
   formatRestored,
   type FormattedMetric,
 } from './format-metrics.ts'
-import {
-  describeContainerExits,
-  describeLoadDeviations,
-  describeEarlyEnd,
-  describeExternalFaults,
-  describeNotes,
-  describeStalls,
-} from './measurement-warnings.ts'
-import { describeWorstIncident } from './incident-rows.ts'
-import { section, statusBadge, table, textCell } from './markup.ts'
+import { describeNotes, warningsOf } from './measurement-warnings.ts'
+import { describeWorstIncident } from './incidents.ts'
+import { section, collapsibleTable, marks, renderResultTable } from './markup.ts'
 import type { ReportInput } from './report-input.ts'
+import { objectivesTable } from './results.ts'
 import { describeDrill } from './story.ts'
-import { busyMachineWarning, describeOwnership } from './format.ts'
+import { describeOwnership, capitalize } from './format.ts'
 
-const signs = { pass: '✓', fail: '✕', unknown: '?' } as const
-
-function alerts({ journal, integrity, additions }: ReportInput): readonly string[] {
-  const busy = busyMachineWarning(journal)
-  const operations = describeLoadDeviations(journal)
-  const ended = journal.faults.flatMap((fault) => describeEarlyEnd(fault) ?? [])
-  return [
-    ...integrity.changed.map((each) => ({ kind: 'bad', text: `${each}. This page shows the files as they are now.` })),
-    ...(journal.interruption === null ? [] : [{ kind: 'bad', text: `Ended early: ${journal.interruption}` }]),
-    ...journal.findings.map(({ message }) => ({ kind: '', text: `Finding: ${message}` })),
-    ...ended.map((text) => ({ kind: 'bad', text: `A fault ended early: ${text}.` })),
-    ...describeExternalFaults(journal).map((text) => ({ kind: 'bad', text: `External interference: ${text}.` })),
-    ...(operations.length === 0
-      ? []
-      : [{ kind: '', text: `Not every operation was sent and collected as planned: ${operations.join('. ')}.` }]),
-    ...(additions.notices ?? []).map((text) => ({ kind: '', text })),
-    ...describeStalls(journal).map((text) => ({ kind: '', text: `Measurement was interrupted: ${text}.` })),
-    ...(busy === null ? [] : [{ kind: '', text: busy }]),
-  ].map(({ kind, text }) => `<p class="alert ${kind}">${escapeMarkup(text)}</p>`)
-}
-
-function containerExits(journal: Journal): readonly string[] {
-  return describeContainerExits(journal).map(
-    ({ text, lines }) =>
-      `<div class="alert bad">${escapeMarkup(text)}. Last log lines:<pre>${escapeMarkup(lines.join('\n'))}</pre></div>`,
-  )
+function alert({ label, text, level, lines }: Fact): string {
+  const log = lines === undefined ? '' : `. Last log lines:<pre>${escapeMarkup(lines.join('\n'))}</pre>`
+  return `<div class="alert${level === 'error' ? ' bad' : ''}">${capitalize(label)}: ${escapeMarkup(text)}${log}</div>`
 }
 
 interface Tile extends FormattedMetric {
@@ -98,6 +70,7 @@ function tiles(journal: Journal): string {
 export function renderSummary(input: ReportInput): string {
   const { journal } = input
   const notes = [journal.description ?? [], describeNotes(journal)].flat()
+  const notices = (input.additions.notices ?? []).map((text) => ({ label: 'note', text }))
   const meta = [
     `${new Date(journal.startedAt).toISOString().slice(0, 16).replace('T', ' ')} UTC`,
     `runbook ${journal.runbook}`,
@@ -110,44 +83,21 @@ export function renderSummary(input: ReportInput): string {
   return `<header><div class="top"><div><p class="eyebrow">firedrill report</p>
 <h1>${escapeMarkup(journal.title)}</h1>
 <p class="meta">${meta.map((each) => `<span>${escapeMarkup(each)}</span>`).join('')}</p></div>
-<p class="badge ${journal.verdict}"><span aria-hidden="true">${signs[journal.verdict]}</span> ${journal.verdict.toUpperCase()}</p></div>
+<p class="badge ${journal.verdict}"><span aria-hidden="true">${marks[journal.verdict]}</span> ${journal.verdict.toUpperCase()}</p></div>
 ${describeDrill(journal)
   .split('\n')
   .map((each) => `<p class="story">${escapeMarkup(each)}</p>`)
   .join('\n')}
-${[...alerts(input), ...containerExits(journal)].join('\n')}
+${[...warningsOf(journal, input.integrity.changed), ...notices].map(alert).join('\n')}
 ${tiles(journal)}
 ${notes.map((each) => `<p class="soft note">${escapeMarkup(each)}</p>`).join('\n')}</header>`
 }
 
 export function renderObjectives(journal: Journal): string {
-  const objectives = journal.objectives.map((each) => [
-    textCell(each.name),
-    textCell(each.demanded),
-    textCell(each.measured),
-    { html: statusBadge(each.status) },
-  ])
-  const checks = journal.checks.map((each) => [
-    textCell(each.name),
-    textCell(each.reason),
-    { html: statusBadge(each.status) },
-  ])
-  const troubles = journal.checks.filter((each) => each.status !== 'pass')
-  const objectivesTable =
-    objectives.length === 0
-      ? '<p>This runbook has no objectives.</p>'
-      : table({
-          caption: 'Objectives set by the runbook',
-          heads: ['objective', 'target', 'measured', 'result'],
-          rows: objectives,
-        })
-  const checked = table({ caption: 'Checks run in every drill', heads: ['check', 'observed', 'result'], rows: checks })
-  return section(
-    'objectives',
-    'Objectives',
-    objectivesTable,
-    troubles.length === 0
-      ? `<details><summary>All ${checks.length} checks passed</summary>${checked}</details>`
-      : `<h3>Checks: ${troubles.length} of ${checks.length} did not pass</h3>${checked}`,
-  )
+  const objectives = renderResultTable(objectivesTable(journal)) || '<p>This runbook has no objectives.</p>'
+  const rows = journal.checks.map(({ name, reason, status }) => [name, reason, { status }])
+  const failed = journal.checks.filter(({ status }) => status !== 'pass').length
+  const title = failed === 0 ? `All ${rows.length} checks passed` : `Checks: ${failed} of ${rows.length} did not pass`
+  const checks = { title, note: 'Checks run in every drill', columns: ['check', 'observed', 'result'], rows }
+  return section('objectives', 'Objectives', objectives, collapsibleTable(checks, failed > 0))
 }

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Journal } from '#protocol/journal.ts'
-import { incidentRows } from '#harness/report/incident-rows.ts'
+import { textOf } from '#harness/report/content.ts'
+import { incidentsTable } from '#harness/report/incidents.ts'
 import { recordOf, regularOperations } from '#test/fixtures/histories.ts'
 import type { ClientOperation } from '../history/operations.ts'
 import { measure } from '../measure.ts'
@@ -166,7 +167,7 @@ void test('a gap that is open when the load ends is also marked open in its inci
   const last = incidents.at(-1)
   assert.equal(last?.longestGapOpen, true)
   assert.equal(
-    incidentRows(drill(regularOperations({ ...outage, out: [[10_000, 200_000]] }), null))[0]?.gap.text,
+    textOf(incidentsTable(drill(regularOperations({ ...outage, out: [[10_000, 200_000]] }), null), 1).rows[0]![4]!),
     '190.05 s, still open',
   )
 })

@@ -149,8 +149,8 @@ void test('an outage caused only by an external fault is reported with its recov
     /There was 1 incident, caused by external interference\. .* was 2[\d.-]* s.*Service was restored in every client area after \d/,
   )
   const screen = renderTerminalReport(journal, 'x')
-  assert.match(screen, /RTO restored +none {2}\(excluding external faults\)/)
-  assert.match(screen, /docker-pause\.1 +outside: docker-pause of app\.a, extern.* 10\.00 s .*-2\.\d+ s/)
+  assert.match(screen, /RTO restored +none \(excluding external faults\)/)
+  assert.match(screen, /docker-pause\.1 \(outside: docker-pause of app\.a, extern.* 10\.00 s .*-2\.\d+ s/)
 })
 
 void test('an external fault explains the failovers that it can cause', () => {

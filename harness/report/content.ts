@@ -1,0 +1,49 @@
+// The building blocks that the terminal, Markdown and HTML reports share. All text is plain; each renderer escapes it.
+import type { Check, ObjectiveResult } from '#protocol/journal.ts'
+import { renderTable } from './distribution.ts'
+import type { FormattedMetric } from './format-metrics.ts'
+import { truncate } from './format.ts'
+
+/** A labeled line of a report. */
+export interface Fact {
+  readonly label: string
+  readonly text: string
+  /** The reason why there is no value. HTML shows it in place; the text formats list each reason once. */
+  readonly why?: string | null
+  readonly level?: 'unknown' | 'warning' | 'error'
+  /** A container's last log lines. */
+  readonly lines?: readonly string[]
+}
+
+/** A table cell. `href` is relative to the report, and only HTML shows it. */
+export type Value =
+  | string
+  | number
+  | FormattedMetric
+  | { readonly status: Check['status'] | ObjectiveResult['status'] }
+  | { readonly text: string; readonly detail: string }
+  | { readonly text: string; readonly href: string }
+
+/** A table without rows is not rendered. */
+export interface ReportTable {
+  readonly title: string
+  readonly note: string
+  readonly columns: readonly string[]
+  readonly rows: readonly (readonly Value[])[]
+}
+
+export function textOf(value: Value, maxLength = Infinity): string {
+  if (typeof value !== 'object') return String(value)
+  if ('status' in value) return value.status
+  return 'detail' in value ? `${truncate(value.text, maxLength)} (${truncate(value.detail, maxLength)})` : value.text
+}
+
+const maxTitleLength = 40
+
+/** Renders a table as indented plain text, after an empty line. */
+export function tableLines({ title, note, columns, rows }: ReportTable): readonly string[] {
+  if (rows.length === 0) return []
+  const cells = rows.map((row) => row.map((value) => textOf(value, maxTitleLength)))
+  const lines = renderTable([columns, ...cells], columns.length).split('\n')
+  return ['', `  ${title}`, ...[note, ...lines].map((line) => `    ${line}`)]
+}
