@@ -11,7 +11,7 @@ void test('an incident is identified by ID rather than by index', () => {
   const [one, two, failback] = before.incidents
   assert.ok(one && two && failback)
   const after = { ...before, incidents: [one, { ...two, restoredMs: 2500 }, failback] }
-  assert.deepEqual(diffJournals(text(before), text(after)), [
+  assert.deepEqual(diffJournals(before, after), [
     'incidents[two].restoredMs: the journal says 1900, the raw files say 2500',
   ])
 })
@@ -19,35 +19,33 @@ void test('an incident is identified by ID rather than by index', () => {
 void test('a missing incident is one difference and does not shift the others', () => {
   const before = threeIncidents()
   const after = { ...before, incidents: before.incidents.slice(1) }
-  const [first, ...rest] = diffJournals(text(before), text(after))
+  const [first, ...rest] = diffJournals(before, after)
   assert.match(first ?? '', /^incidents\[one\]: the journal says \{"id":"one",.*…, the raw files say nothing$/)
   assert.deepEqual(rest, [])
   assert.match(
-    diffJournals(text({ incidents: [] }), text({ incidents: after.incidents }))[0] ?? '',
+    diffJournals({ incidents: [] }, { incidents: after.incidents })[0] ?? '',
     /^incidents\[two\]: the journal says nothing/,
   )
 })
 
 void test('a changed reason is identified by the path of its metric', () => {
-  const reasons = (reason: string): string => text({ unknown: { 'incidents[0].restoredMs': reason } })
+  const reasons = (reason: string) => ({ unknown: { 'incidents[0].restoredMs': reason } })
   assert.deepEqual(diffJournals(reasons('a'), reasons('b')), [
     'unknown[incidents[0].restoredMs]: the journal says "a", the raw files say "b"',
   ])
 })
 
 void test('entries with duplicate names are compared by index', () => {
-  const checks = (...reasons: readonly string[]): string =>
-    text({ checks: reasons.map((reason) => ({ name: 'x', reason })) })
+  const checks = (...reasons: readonly string[]) => ({ checks: reasons.map((reason) => ({ name: 'x', reason })) })
   assert.deepEqual(diffJournals(checks('a', 'b'), checks('a', 'c')), [
     'checks[1].reason: the journal says "b", the raw files say "c"',
   ])
 })
 
 void test('the first 20 differences are listed and the rest are counted', () => {
-  const of = (value: number): string => text(Array.from({ length: 30 }, () => value))
+  const of = (value: number) => Array.from({ length: 30 }, () => value)
   assert.equal(diffJournals(of(1), of(2)).length, 21)
   assert.match(diffJournals(of(1), of(2)).at(-1) ?? '', /^and 10 more$/)
-  assert.match(diffJournals('{"a":1}', '{ "a": 1 }').join(), /has the same values/)
 })
 
 void test('comparing results ignores wording, but not statuses, counts or missing entries', () => {

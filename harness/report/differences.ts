@@ -1,5 +1,4 @@
 // Compares a stored journal with a recomputed one and lists the differences by path.
-import { isDeepStrictEqual } from 'node:util'
 
 const maxDifferences = 20
 const maxValueLength = 120
@@ -61,22 +60,10 @@ function collect(path: string, before: unknown, after: unknown, into: string[]):
     collect(`${path}${key}`, left.get(key), right.get(key), into)
 }
 
-function parsed(text: string): { readonly value: unknown } | null {
-  try {
-    return { value: JSON.parse(text) }
-  } catch {
-    return null
-  }
-}
-
-/** @returns at least one sentence for texts that differ; the first 20 and how many more there are */
-export function diffJournals(journalJson: string, recomputedJson: string): readonly string[] {
-  const before = parsed(journalJson)
-  const after = parsed(recomputedJson)
-  if (before === null || after === null) return ['journal.json is not valid JSON']
+/** @returns a sentence for each of the first 20 differences, and how many more there are */
+export function diffJournals(stored: unknown, recomputed: unknown): readonly string[] {
   const found: string[] = []
-  collect('', before.value, after.value, found)
-  if (found.length === 0) return ['journal.json has the same values, but different whitespace or key order']
+  collect('', stored, recomputed, found)
   const rest = found.length - maxDifferences
   return rest > 0 ? [...found.slice(0, maxDifferences), `and ${rest} more`] : found
 }
@@ -98,9 +85,12 @@ function adoptWording(stored: unknown, recomputed: unknown, path: string): unkno
 
 /** Compares numbers, statuses, IDs and structure, but not the wording of messages. Returns no messages if they match. */
 export function diffJournalResults(journalJson: string, recomputedJson: string): readonly string[] {
-  const stored = parsed(journalJson)
-  if (stored === null) return diffJournals(journalJson, recomputedJson)
+  let stored: unknown
+  try {
+    stored = JSON.parse(journalJson)
+  } catch {
+    return ['journal.json is not valid JSON']
+  }
   const recomputed: unknown = JSON.parse(recomputedJson)
-  const reworded = adoptWording(stored.value, recomputed, '')
-  return isDeepStrictEqual(reworded, recomputed) ? [] : diffJournals(JSON.stringify(reworded), recomputedJson)
+  return diffJournals(adoptWording(stored, recomputed, ''), recomputed)
 }

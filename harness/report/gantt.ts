@@ -5,6 +5,7 @@ import { formatMs } from '#harness/runbook/objectives.ts'
 import { ticksRow, xOf, type Axis } from './chart.ts'
 import { escapeMarkup } from './escape.ts'
 import { phaseErrorSuffix, phaseNames, phaseSpans } from './format.ts'
+import { definitionList } from './markup.ts'
 
 const meanings: Readonly<Record<(typeof phaseNames)[number], string>> = {
   detect: 'until the winner of the election first suspected the primary',
@@ -73,12 +74,12 @@ export function renderPhases(journal: Journal): string {
   const moves = journal.incidents.filter(({ phases }) => phaseSpans(phases).length > 0)
   if (moves.length === 0) return ''
   const shown = phaseNames.filter((name) => moves.some(({ phases }) => phases[`${name}Ms`] !== null))
-  const list = shown.map((name) => `<dt>${name}</dt><dd>${meanings[name]}</dd>`)
+  const list = definitionList(shown.map((name) => [name, meanings[name]]))
   const rest =
     moves.length > maxCharts ? [`<p class="soft">and ${moves.length - maxCharts} more in journal.json</p>`] : []
   return [
     ...moves.slice(0, maxCharts).map((each) => incidentChart(each, phaseErrorSuffix(journal))),
     ...rest,
-    `<details><summary>What the phases mean</summary><dl class="facts">${list.join('')}</dl></details>`,
+    `<details><summary>What the phases mean</summary>${list}</details>`,
   ].join('\n')
 }

@@ -39,6 +39,6 @@ export function renderLosses(input: ReportInput): readonly string[] {
   return [
     lossTable(input),
     input.additions.losses?.html ?? lostWriteList(input),
-    refusedButPresent.length === 0 ? '' : idList('Writes that were rejected but applied', refusedButPresent),
+    idList('Writes that were rejected but applied', refusedButPresent),
   ]
 }

@@ -87,8 +87,9 @@ export function definitionList(pairs: readonly (readonly [string, string])[]): s
 const shownIds = 12
 const maxIds = 500
 
-/** Renders a list of IDs, collapsed above 12 entries and truncated at 500. */
+/** Renders a list of IDs, collapsed above 12 entries and truncated at 500. Empty if there are none. */
 export function idList(title: string, ids: readonly string[]): string {
+  if (ids.length === 0) return ''
   const items = ids.slice(0, maxIds).map((id) => `<li><code>${escapeMarkup(id)}</code></li>`)
   const rest = ids.length > maxIds ? `<p class="soft">and ${ids.length - maxIds} more in journal.json</p>` : ''
   const list = `<ul class="ids">${items.join('')}</ul>${rest}`

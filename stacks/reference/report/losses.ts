@@ -31,43 +31,34 @@ function exportsText({ exports }: Journal): string {
       heads: ['file', 'region', 'when joining epoch', 'transactions', 'orders'],
       rows,
     }),
-    ...exports
-      .filter((each) => each.orderIds.length > 0)
-      .map((each) => idList(`Orders in ${each.name}`, each.orderIds)),
+    ...exports.map((each) => idList(`Orders in ${each.name}`, each.orderIds)),
   ].join('\n')
 }
 
 function regional(store: DerivedStore, missing: Journal['lost'][DerivedStore]): string {
-  return missing.length === 0
-    ? ''
-    : idList(
-        `Orders whose ${stores[store].holds} is missing in a region’s ${store === 'objects' ? 'object store' : storeLabels[store]}`,
-        missing.map(({ region, id }) => `${region} ${id}`),
-      )
+  return idList(
+    `Orders whose ${stores[store].holds} is missing in a region’s ${store === 'objects' ? 'object store' : storeLabels[store]}`,
+    missing.map(({ region, id }) => `${region} ${id}`),
+  )
 }
 
 export function renderOrderLosses(journal: Journal): string {
   const { lost, duplicated, divergent, duplicates } = journal
-  const orders = lostIds(journal)
   const items = [
-    orders.length === 0 ? '' : idList('Acknowledged orders that are missing from Postgres', orders),
+    idList('Acknowledged orders that are missing from Postgres', lostIds(journal)),
     ...derivedStores.map((store) => regional(store, lost[store] ?? [])),
-    divergent.length === 0
-      ? ''
-      : idList(
-          'Acknowledged orders that stores disagree about',
-          divergent.map(
-            ({ orderId, presentIn, missingFrom }) =>
-              `${orderId}: in ${presentIn.join(', ')}; not in ${missingFrom.join(', ')}`,
-          ),
-        ),
+    idList(
+      'Acknowledged orders that stores disagree about',
+      divergent.map(
+        ({ orderId, presentIn, missingFrom }) =>
+          `${orderId}: in ${presentIn.join(', ')}; not in ${missingFrom.join(', ')}`,
+      ),
+    ),
     exportsText(journal),
-    duplicated.length === 0
-      ? ''
-      : idList(
-          `Events that a region’s ${eventStores.map((store) => storeLabels[store]).join(' or ')} holds more than once`,
-          duplicated.map(({ region, eventId, times }) => `${region} ${eventId} ${times} times`),
-        ),
+    idList(
+      `Events that a region’s ${eventStores.map((store) => storeLabels[store]).join(' or ')} holds more than once`,
+      duplicated.map(({ region, eventId, times }) => `${region} ${eventId} ${times} times`),
+    ),
   ].filter((each) => each !== '')
   const delivered = withReason(formatMetric(journal, 'duplicates.delivered', duplicates.delivered))
   const applied = withReason(formatMetric(journal, 'duplicates.appliedTwice', duplicates.appliedTwice))
