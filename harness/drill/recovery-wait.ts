@@ -1,10 +1,13 @@
 // Ends the wait for a healthy stack early if nothing demotes a second primary.
-import { type DataSetAdapter, describeStack, readPrimaries } from '#harness/stack.ts'
+import { type DataSetAdapter, describeStack, readPrimaries, waitLimitMs } from '#harness/stack.ts'
+import { waitUntil } from '#runtime/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { readLedger } from '#world/wan-calls.ts'
 
 /** Redis Sentinel needs 10 to 20 s to demote a primary that returns. */
-export const demotionMs = 25_000
+const demotionMs = 25_000
+/** A health check makes several requests per region, and competes with the region that is starting. */
+const resyncPollMs = 750
 
 /** Returns a function to poll: whether several members have claimed to be primary for `forMs` without any active fault. */
 export function watchRivalPrimaries(world: RunningWorld, dataSet: DataSetAdapter, forMs = demotionMs) {
@@ -17,4 +20,17 @@ export function watchRivalPrimaries(world: RunningWorld, dataSet: DataSetAdapter
     sinceMs = hasRivals ? Math.min(sinceMs, performance.now()) : Infinity
     return performance.now() - sinceMs >= forMs
   }
+}
+
+/** `waitUntil` for a step. @throws Error if two primaries persist and the step has no time limit of its own */
+export async function waitForResync(
+  world: RunningWorld,
+  dataSet: DataSetAdapter,
+  ...[poll, withinMs, signal, note]: Parameters<typeof waitUntil>
+): Promise<readonly string[]> {
+  const mayGiveUp = withinMs === waitLimitMs(world.topology, 'resynced', 0)
+  const isHopeless = mayGiveUp ? watchRivalPrimaries(world, dataSet, 2 * demotionMs) : undefined
+  const missing = await waitUntil(poll, withinMs, signal, note, resyncPollMs, isHopeless)
+  if (missing.length === 0 || !(await isHopeless?.())) return missing
+  throw new Error(`nothing demoted the second primary: ${missing.join('; ')}. To wait longer, set "within"`)
 }

@@ -32,7 +32,7 @@ import { type CountedAreas, trackIsolation } from './isolation.ts'
 import { LiveFaults } from './live-faults.ts'
 import { moveTraffic } from './move-traffic.ts'
 import { type Note, runBranches, type Progress } from './progress.ts'
-import { demotionMs, watchRivalPrimaries } from './recovery-wait.ts'
+import { waitForResync } from './recovery-wait.ts'
 import { redactStep } from './redaction.ts'
 import type { OperatorCommand } from './stack-support.ts'
 import { trackStepStatus } from './step-status.ts'
@@ -54,8 +54,6 @@ export class StepFailed extends Error {
   override readonly name = 'StepFailed'
 }
 
-/** A health check makes several requests per region, and competes with the region that is starting. */
-const resyncPollMs = 750
 const steadyWithinMs = 30_000
 /** Events that require an earlier fault or operator command. */
 const requiresDisturbance: ReadonlySet<AwaitedEvent> = new Set(['failover-complete', 'suspected'])
@@ -471,12 +469,8 @@ export class StepRunner {
         if (error instanceof Interrupted) throw error
         return [messageOf(error)]
       })
-    const mayGiveUp = event === 'resynced' && withinMs === waitLimitMs(world.topology, event, 0)
-    const isHopeless = mayGiveUp ? watchRivalPrimaries(world, dataSet, 2 * demotionMs) : undefined
-    const intervalMs = event === 'resynced' ? resyncPollMs : undefined
-    const missing = await waitUntil(poll, withinMs, branch.signal, note, intervalMs, isHopeless)
-    if (missing.length > 0 && (await isHopeless?.()))
-      throw new StepFailed(`nothing demoted the second primary: ${missing.join('; ')}. To wait longer, set "within"`)
+    const wait = event === 'resynced' ? waitForResync.bind(null, world, dataSet) : waitUntil
+    const missing = await wait(poll, withinMs, branch.signal, note)
     if (missing.length > 0) throw new StepFailed(`timed out after ${formatMs(withinMs)}: ${missing.join('; ')}`)
     if (settling.has(event)) branch.isUnsettled = false
     note(`reached ${event}`)
