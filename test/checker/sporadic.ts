@@ -13,11 +13,11 @@ function withDeletedRows({ faults, originNs }: RecordFile, operations: readonly 
       from: nanoseconds(firstNs, origin),
       to: healedNs ? nanoseconds(healedNs, origin) : Infinity,
     }))
-  return operations.map((op) =>
-    op.isStale && deletions.some((span) => overlaps(span, { from: op.intended, to: op.done }))
-      ? { ...op, outcome: 'failed' }
-      : op,
-  )
+  return operations.map((op) => {
+    if (!op.isStale) return op
+    const isDeleted = deletions.some((span) => overlaps(span, { from: op.intended, to: op.done }))
+    return { ...op, outcome: isDeleted ? 'failed' : 'ok' }
+  })
 }
 
 function waitedOut(record: RecordFile): readonly Span[] {
