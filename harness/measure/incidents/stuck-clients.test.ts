@@ -11,7 +11,7 @@ function audited(scenario: Scenario) {
   const record = steeredRecord(scenario)
   const journal = measure(record)
   const stored = JSON.parse(JSON.stringify(journal)) as JournalFile
-  assert.deepEqual(differences(computeCheckerMetrics(toDrillFiles(record)), stored, true), [])
+  assert.deepEqual(differences(computeCheckerMetrics(toDrillFiles(record)), stored), [])
   return { ...journal, outcome: [...journal.incidents.map(({ cause }) => cause), journal.objectives[0]?.status] }
 }
 
