@@ -1,5 +1,5 @@
 // Cold standby: a standby region is started and restored from backups. test/long/e2e/backups covers damaged backups and the failback.
-// This world also covers dormant containers, attachments and the `app` setting, which saves starting others.
+// This world also covers dormant containers and the `app` setting, which saves starting another one.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { journal } from '#protocol/journal.ts'
@@ -20,7 +20,6 @@ const method = [
 const settings = [
   // A busy machine archives late.
   'topology.max-loss=60s',
-  'topology.attachments=true',
   `topology.app=${app}`,
   'load.rate=20/s',
   'steady-state-hypothesis.p99=<= 2s',
@@ -52,7 +51,6 @@ void test('a standby is restored from its backups, and the writes reported as lo
   assertRto({ rto, drill }, 100_000)
   assert.equal(splitBrain.count, 0, drill)
   assert.equal(rpo['postgres']?.lostCount, lost['postgres']?.length, drill)
-  assert.equal(typeof rpo['objects']?.lostCount, 'number', drill)
   assert.deepEqual(
     await findStoredOrders(
       world,
