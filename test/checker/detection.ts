@@ -90,6 +90,8 @@ function incidentIsFound(reported: ReportedMetrics, history: History, { kind, ca
   const { causes } = history.plan
   const [first, second] = causes.map((each) => nameOf(history, each))
   if (kind === 'second incident worse') {
+    // Writes that a command lost during the first fault are void, and can prolong that fault's outage.
+    if (causes[1]?.faults.length === 0 && plantedCount(history, lostKinds) > 0) return true
     const other = worst(reported, first ?? '')
     return other === Infinity || worst(reported, second ?? '') > other
   }
