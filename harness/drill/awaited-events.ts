@@ -1,4 +1,6 @@
 // Evaluates the events of `wait-for` steps across all data sets.
+import { stableRecoveryMs } from '#harness/measure/incidents/service.ts'
+import type { Check } from '#protocol/journal.ts'
 import { allLeaves, expectsFinalOutage } from '#harness/runbook/method.ts'
 import { type DataSetAdapter, describeStack, readPrimaries, waitLimitMs } from '#harness/stack.ts'
 import type { AwaitedEvent, Runbook } from '#protocol/runbook.ts'
@@ -105,17 +107,22 @@ export class AwaitedEvents {
   }
 
   /**
-   * Waits until every area has recovered from the last change and the error rate has been sampled. A timeout is not an
-   * error, because the verdict judges the operations.
+   * Waits until every area has recovered from the last change and the error rate has been sampled.
+   * @returns an `unknown` check after a timeout. The operations decide whether the drill fails.
    */
-  async waitForSample(changesNs: readonly bigint[], signal: AbortSignal, note: Note): Promise<void> {
+  async waitForSample(changesNs: readonly bigint[], signal: AbortSignal, note: Note): Promise<readonly Check[]> {
     const [{ runbook }] = this.#lanes
-    if (expectsFinalOutage(runbook)) return
+    if (expectsFinalOutage(runbook)) return []
     const sinceNs = changesNs.reduce((latest, ns) => (ns > latest ? ns : latest))
     const sampleMs = sampleDurationMs(runbook, this.#counted(runbook.load.from).length)
     const withinMs = sampleMs + waitLimitMs(runbook.topology, 'steady', 0)
     const poll = () => this.missingForSteadyState(sinceNs, unmetSampleConditions)
-    await waitUntil(poll, withinMs, signal, note, samplePollMs)
+    let unmet = await waitUntil(poll, withinMs, signal, note, samplePollMs)
+    // A service that has recovered in time may finish its sample.
+    if (unmet.length > 0 && (await this.missingForSteadyState(sinceNs)).length === 0)
+      unmet = await waitUntil(poll, stableRecoveryMs, signal, note, samplePollMs)
+    const reason = `timed out: ${unmet.join('; ')}`
+    return unmet.length === 0 ? [] : [{ name: 'stable at the end', kind: 'liveness', status: 'unknown', reason }]
   }
 
   async #primaries(): Promise<readonly string[]> {

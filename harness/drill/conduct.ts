@@ -108,7 +108,11 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
       const healErrors = await steps.healRest(note)
       if (healErrors.length > 0) interruption = [interruption, ...healErrors].filter((each) => each !== null).join('; ')
       await steps.waitForCommands()
-      interruption ??= await steps.waitForSample(note).then(() => null, describeInterruption)
+      try {
+        if (interruption === null) checks.push(...(await steps.waitForSample(note)))
+      } catch (error) {
+        interruption = describeInterruption(error)
+      }
       ended = await endLoad(run, laneLoads)
       // Only now, so that the returning traffic is not measured.
       await steps.syncTraffic(note, noOverrides)

@@ -21,7 +21,14 @@ import { messageOf } from '#runtime/message-of.ts'
 import { inspectFinalState } from './final-state.ts'
 import { type DataSetBaseline, DrillRefused, runPreflight, readWanTraffic } from './preflight.ts'
 import { Collector } from './collector.ts'
-import { executeDrill, type ExecutionResult, type ExecutionContext, dataSetSeed, describeInterruption, returnLostRegions } from './conduct.ts'
+import {
+  executeDrill,
+  type ExecutionResult,
+  type ExecutionContext,
+  dataSetSeed,
+  describeInterruption,
+  returnLostRegions,
+} from './conduct.ts'
 import { recordLeftoverState } from './leftover-state.ts'
 import { LiveDrillFile, type ConfirmPrompt } from './live-drill.ts'
 import { AbortWatch, type AbortWatchOptions } from './abort-watch.ts'
@@ -31,7 +38,16 @@ import type { CountedAreas } from './isolation.ts'
 import { checkLinearizability } from './linearizability.ts'
 import { evaluateProbe } from './probes.ts'
 import { redactCommand, redactRunbook, runbookRedactor } from './redaction.ts'
-import { createDrillFolder, drillName, restoreLineFiles, openDrillFolder, writeLines, writeRecord, writeWorldFiles, type DrillFolder } from '#harness/measure/record/drill-folder.ts'
+import {
+  createDrillFolder,
+  drillName,
+  restoreLineFiles,
+  openDrillFolder,
+  writeLines,
+  writeRecord,
+  writeWorldFiles,
+  type DrillFolder,
+} from '#harness/measure/record/drill-folder.ts'
 import { checkManifest, writeManifest } from '#harness/measure/record/drill-manifest.ts'
 import { describeEnvironment } from '#harness/measure/record/environment.ts'
 import { summarizeDataSet } from '#harness/measure/verdict/data-sets.ts'

@@ -4,7 +4,7 @@ import type { Runbook } from '#protocol/runbook.ts'
 import type { Area } from '#protocol/sites.ts'
 import { sinceMs, toClientOperation } from '#harness/measure/history/operations.ts'
 import { observeService, type AreaService } from '#harness/measure/incidents/area-service.ts'
-import { minWindowOperations, percentile } from '#harness/measure/incidents/service.ts'
+import { minWindowOperations, percentile, stableRecoveryMs } from '#harness/measure/incidents/service.ts'
 import { takeSample } from '#harness/measure/metrics/error-rate.ts'
 import { lowestRate, sampleSize } from '#harness/runbook/load-plan.ts'
 import { steadyWindow } from '#harness/runbook/spans.ts'
@@ -86,7 +86,10 @@ export function sampleDurationMs(runbook: Runbook, areas: number): number {
 export function unmetSampleConditions(input: SteadyStateInput): readonly string[] {
   const { areas, runbook, nowNs, disturbedNs } = input
   if (disturbedNs === null) return []
-  const oldestMs = Math.max(sinceMs(nowNs, disturbedNs), -lookbackMs - 2 * sampleDurationMs(runbook, areas.length))
+  const oldestMs = Math.max(
+    sinceMs(nowNs, disturbedNs),
+    -2 * Math.max(stableRecoveryMs, sampleDurationMs(runbook, areas.length)),
+  )
   const services = areas.map((area) => serviceSince(input, area, oldestMs))
   const outageEnds = services.map(({ service }) => {
     const times = service.operations.filter(({ outcome }) => outcome !== 'ok').map(({ intendedMs }) => intendedMs)
@@ -95,5 +98,11 @@ export function unmetSampleConditions(input: SteadyStateInput): readonly string[
   const size = sampleSize(runbook, areas.length)
   const { length } = takeSample(services, { fromMs: Math.max(oldestMs, ...outageEnds), toMs: 0 }, size)
   const unsteady = unmetSteadyStateConditions(input)
+  // A sample can fit between recurring outages.
+  const hasRelapsed = services.some(({ service }, index) => {
+    const backMs = service.analyze(oldestMs, 0).stretches[0]?.byMs ?? 0
+    return outageEnds[index]! > Math.max(backMs, -stableRecoveryMs)
+  })
+  if (hasRelapsed) return [...unsteady, `waiting for ${stableRecoveryMs / 1000} s without another outage`]
   return length < size ? [...unsteady, `waiting for ${size} operations without an outage`] : unsteady
 }

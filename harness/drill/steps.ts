@@ -316,11 +316,11 @@ export class StepRunner {
   }
 
   /** Keeps the load running for the error-rate sample, unless nothing was disturbed. @throws Interrupted */
-  async waitForSample(note: Note): Promise<void> {
+  async waitForSample(note: Note): Promise<readonly Check[]> {
     const faults = this.#faults.isolating.filter(({ areas, background }) => !background || areas.length > 0)
     const commands = [...this.#taken.values()].filter((step) => commandKind(step) !== null)
     const ends = [...faults.map(({ endNs }) => endNs ?? this.#last.disturbedNs), ...commands.map(({ toNs }) => toNs)]
-    if (ends.length > 0) await this.#events.waitForSample(ends.map(BigInt), this.#context.signal, note)
+    return ends.length === 0 ? [] : this.#events.waitForSample(ends.map(BigInt), this.#context.signal, note)
   }
 
   /** Starts monitoring the world for external faults. */

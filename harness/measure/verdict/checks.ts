@@ -300,6 +300,21 @@ export function checkErrorRate({
   ]
 }
 
+/** Sporadic slow operations are no outage, so the sample must meet the p99 limit. A single hiccup is noise. */
+export function checkSampleLatency({
+  context: { services, thresholds },
+  sample,
+  excuses,
+}: DrillMetrics): readonly Check[] {
+  const sporadic = new Set([...services.values()].flatMap((area) => area.sporadic))
+  const slow = sample.filter((operation) => operation.outcome === 'ok' && sporadic.has(operation))
+  const allowed = Math.ceil(sample.length / 100)
+  if (slow.length <= allowed || slow.at(-1)!.intendedMs - slow[0]!.intendedMs < windowMs) return []
+  const excuse = excuses.starvation.excuseFailures(slow, allowed)
+  const reason = `${slow.length} of ${sample.length} operations took longer than ${formatMs(thresholds.p99Ms)}, ${excuse ?? 'which is more than 1 %'}`
+  return [{ name: 'latency after recovery', kind: 'liveness', status: excuse === null ? 'fail' : 'unknown', reason }]
+}
+
 /**
  * Fails if an outage is still in progress when the load ends, regardless of the objectives. In a drill that ended early,
  * it judges only the outages after a heal, and only if the drill gave up waiting for a steady state.

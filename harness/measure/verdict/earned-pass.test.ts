@@ -68,6 +68,16 @@ void test('one outage after the heal restarts the sample, and recurring outages 
   assert.match(failedChecks(modelledDrill(failover(recurring), { objectives: { rto: '10m' } })), /error rate/)
 })
 
+void test('outages that recur less often than a sample lasts miss the RTO', () => {
+  const recurring = failingIf(({ atMs, healMs }) => atMs > healMs && (atMs - healMs + 15_000) % 25_000 < 4000)
+  assert.equal(modelledDrill(failover(recurring), { objectives: { rto: '15s' } }).verdict, 'fail')
+})
+
+void test('sporadic slow operations above 1 % fail the sample', () => {
+  const slow = failover(({ atMs, healMs, chance }) => (atMs > healMs && chance < 0.025 ? { latencyMs: 2600 } : {}))
+  assert.match(failedChecks(modelledDrill(slow)), /latency after recovery/)
+})
+
 void test('errors that last from the failover until the heal do not pass, whether they are sporadic or an outage', () => {
   for (const ratio of [0.05, 0.1, 0.15, 0.3])
     for (const seed of [1, 2, 3]) {

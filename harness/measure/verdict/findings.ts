@@ -6,7 +6,7 @@ import { compareSurvivorReads } from '../metrics/loss.ts'
 import { describeRivalPrimaries } from '../metrics/roles.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
 import { sendsProbes } from '#harness/runbook/load-plan.ts'
-import { countsTowardsRto, formatMs } from '#harness/runbook/objectives.ts'
+import { countsTowardsRto, formatMs, formatTiming } from '#harness/runbook/objectives.ts'
 import { errorRateOf } from '../metrics/error-rate.ts'
 
 const reusedWorld = 'An earlier drill changed this world, which may have affected the verdict. Repeat with --recreate.'
@@ -67,6 +67,8 @@ function availabilityFindings({ context, incidents, staleReads }: DrillMetrics):
         `The RTO of ${cause.id} is a lower bound: ${cutOff.restored}.`,
         'Make the fault last longer, or give it wait-out: true if no failover is expected.',
       )
+  for (const { cause, restored } of incidents)
+    if (cause.kind === 'heal') messages.push(`The ${cause.title}: ${formatTiming(restored)}.`)
   for (const { area, afterHealMs } of context.isolations)
     if (afterHealMs !== null && afterHealMs > (rto ?? Infinity))
       messages.push(

@@ -13,6 +13,7 @@ import {
   checkLoadAsPlanned,
   checkNoDuplicateOperations,
   checkNoUnexplainedOutage,
+  checkSampleLatency,
   checkServiceRecovered,
   checkSteadyState,
   excuseHostLoss,
@@ -72,6 +73,7 @@ function checksOf(metrics: DrillMetrics, results: StackResults): Check[] {
     checkSteadyState(noisyAreas(context, incidents, excuses.starvation), thresholds),
     ...checkServiceRecovered(metrics),
     ...checkErrorRate(metrics),
+    ...checkSampleLatency(metrics),
     ...(record.interruption === null
       ? []
       : [{ name: 'drill complete', kind: 'validity', status: 'unknown', reason: record.interruption } as const]),
