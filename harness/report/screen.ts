@@ -107,6 +107,18 @@ function summaryExitRows(journal: Journal): readonly string[] {
   ]
 }
 
+/** If a heal caused the worst outage, the RTO of the faults would otherwise not be shown. */
+function faultRtoRows(journal: Journal): readonly string[] {
+  const { incidents, rto } = journal
+  if (incidents.find(({ id }) => id === rto.incident)?.cause !== 'heal') return []
+  const times = incidents.flatMap((incident, index) =>
+    incident.cause === 'fault'
+      ? `${formatRestored(journal, `incidents[${index}]`, incident).text} (${incident.id})`
+      : [],
+  )
+  return times.length === 0 ? [] : [row('RTO of the fault', times.join('; '))]
+}
+
 function summaryMetricRows(journal: Journal): readonly string[] {
   const restored = formatRestored(journal, 'rto', journal.rto)
   const reason = restored.why === null ? '' : ` (${truncate(restored.why, maxSummaryDetailLength)})`
@@ -122,6 +134,7 @@ function summaryMetricRows(journal: Journal): readonly string[] {
   )
   return [
     row(`RTO${scope}`, `${restored.text}${source}${reason}${firstWrite}`),
+    ...faultRtoRows(journal),
     row(`RPO${scope}`, `${formatRpo(journal)}${conflictCaveat(journal)}${bound}`),
     ...(journal.errorRate === null ? [] : [row('Error rate', formatErrorRate(journal.errorRate))]),
     ...summarizeConsistency(journal).map((text) => row('Consistency', `${text}${scope}`)),

@@ -47,6 +47,7 @@ void test('a region that returns broken fails the drill, and the incident belong
     )
     const journal = modelledDrill(failover(stuck), { rate: 20, objectives: { rto: '10m' } })
     assert.match(failedChecks(journal), /service recovered|error rate/)
+    assert.match(renderTerminalSummary(journal, 'folder'), /RTO of the fault +9\.\d+-10\.\d+ s \(outage\)/)
     assert.deepEqual(
       journal.incidents.map(({ id }) => id),
       ['outage', 'heal-of-outage'],
