@@ -8,7 +8,8 @@ topology:
   steering: glb
   capacity: 28/s
 objectives: { rto: 8s, rpo: 0s }
-load: { rate: 60/s, reads: 0.5 }
+# Probe writes would use up the capacity that this drill is about.
+load: { rate: 60/s, reads: 0.5, probe-writes: false }
 steady-state-hypothesis: { success-rate: '>= 99%', p99: '<= 1s' }
 method:
   - hold: 3s
