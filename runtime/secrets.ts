@@ -2,13 +2,14 @@
 import { unescape } from 'node:querystring'
 import { stringsIn } from './json-strings.ts'
 
-const secretName = /(pass(word|wd|phrase)?|pwd|secret|token|authorization|cookie|(api|access|secret)[-_]?key)$/i
+const secretName = /(pass(word|wd|phrase)?|pwd|secret|token|authorization|cookie|(api|access|secret)[-_]?key(_base)?)$/i
 const inText = [
   /:\/\/[^\s:/@]*:(\S+)@/g,
+  /\w:(\S+)@(?:tcp|unix)\(/g,
   /(?:requirepass|masterauth|password|Bearer|Basic)[= ]['"]?([^\s'"&;]+)/gi,
   /(?:password|pwd|secret|token|api[-_]?key|_auth)['"]?(?:=|: ?)(?:'([^']+)'|"([^"]+)"|([^\s'"&;]+))/gi,
   /(?:curl|etcdctl)\b.*?\s(?:-u|--user)[= ]?['"]?[^\s:]+:([^\s'"]+)/g,
-  /(?:-cli\b.*?\s(?:-a|--pass) |(?:mysql|mariadb).*?\s-p)['"]?([^\s'";]+)/g,
+  /(?:-cli\b.*?\s(?:-a|--pass|auth|AUTH) |(?:mysql|mariadb).*?\s-p)['"]?([^\s'";]+)/g,
   /authorization: ?(?:\w+ )?([^\s'"]+)/gi,
 ]
 /** Switches such as ALLOW_EMPTY_PASSWORD=yes, and references to variables. */
@@ -29,9 +30,15 @@ export function findSecrets(settings: unknown): readonly string[] {
 
 export type Redact = (text: string) => string
 
+/** Python and PHP also escape every character outside ASCII. */
+function jsonForms(secret: string): readonly string[] {
+  const json = JSON.stringify(secret).slice(1, -1)
+  return [json, json.replaceAll(/[^ -~]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`)]
+}
+
 /** Also removes the forms that a secret has in URLs and in JSON. */
 export function redactor(secrets: readonly string[]): Redact {
-  const forms = secrets.flatMap((each) => [each, encodeURIComponent(each), JSON.stringify(each).slice(1, -1)])
+  const forms = secrets.flatMap((each) => [each, encodeURIComponent(each), ...jsonForms(each)])
   // One secret may contain another.
   const longestFirst = [...new Set(forms)].filter(Boolean).toSorted((left, right) => right.length - left.length)
   return (text) => longestFirst.reduce((rest, secret) => rest.replaceAll(secret, '***'), text)

@@ -102,6 +102,12 @@ function driverFor(context: Context, region: Region): DriverSettings {
     requireHost(context, host ?? reject(file, path, 'expected a URL such as http://app:8080/notes'), path)
     return { method: httpMethods[key], url, headers, json, ok }
   }
+  if (read.value !== undefined && verify !== undefined)
+    reject(
+      file,
+      ['workload', 'read', 'value'],
+      'this would not be checked, because the final read uses verify. Remove one of them; a Postgres verify.query can return a column named value.',
+    )
   if (write.id === undefined && JSON.stringify(read).includes('{id}'))
     reject(
       file,

@@ -16,7 +16,6 @@ import type { DrillRecord } from '../record/record.ts'
 import type { Span } from '../span.ts'
 import { describeExternalFault } from '../uncertainty/excuses.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
-import { errorRateOf, formatErrorRate } from '../metrics/error-rate.ts'
 import { timeoutsOf } from '../uncertainty/cut-off.ts'
 
 /** If monitoring is interrupted for longer than this, the state of a fault is unknown. */
@@ -275,44 +274,6 @@ export function checkSteadyState(noisy: readonly NoisyArea[], { p99Ms }: Thresho
           : 'fail',
     reason: details.join('; ') || 'the steady-state hypothesis was met within random variation',
   }
-}
-
-/** Judges the observed rate, not its interval, so that a drill without errors passes however small its sample is. */
-export function checkErrorRate({
-  context: { record, thresholds, load },
-  sample,
-  excuses,
-}: DrillMetrics): readonly Check[] {
-  const rate = errorRateOf(sample)
-  if (rate === null || record.interruption !== null || expectsFinalOutage(record.runbook)) return []
-  const allowed = sample.length - Math.ceil(Number((thresholds.successRate * sample.length).toFixed(6)))
-  const reason = `${formatErrorRate(rate)}; at most ${allowed} may fail`
-  const check = { name: 'error rate', kind: 'liveness' } as const
-  if (rate.failed <= allowed) return [{ ...check, status: 'pass', reason }]
-  const span = { fromMs: sample[0]!.intendedMs, toMs: load.toMs }
-  const failures = sample.filter(({ outcome }) => outcome !== 'ok')
-  const excuse =
-    excuses.disturbedBy(span) ?? excuses.describeWanStall(span) ?? excuses.starvation.excuseFailures(failures, allowed)
-  return [
-    excuse === null
-      ? { ...check, status: 'fail', reason }
-      : { ...check, status: 'unknown', reason: `${reason}, ${excuse}` },
-  ]
-}
-
-/** Sporadic slow operations are no outage, so the sample must meet the p99 limit. A single hiccup is noise. */
-export function checkSampleLatency({
-  context: { services, thresholds },
-  sample,
-  excuses,
-}: DrillMetrics): readonly Check[] {
-  const sporadic = new Set([...services.values()].flatMap((area) => area.sporadic))
-  const slow = sample.filter((operation) => operation.outcome === 'ok' && sporadic.has(operation))
-  const allowed = Math.ceil(sample.length / 100)
-  if (slow.length <= allowed || slow.at(-1)!.intendedMs - slow[0]!.intendedMs < windowMs) return []
-  const excuse = excuses.starvation.excuseFailures(slow, allowed)
-  const reason = `${slow.length} of ${sample.length} operations took longer than ${formatMs(thresholds.p99Ms)}, ${excuse ?? 'which is more than 1 %'}`
-  return [{ name: 'latency after recovery', kind: 'liveness', status: excuse === null ? 'fail' : 'unknown', reason }]
 }
 
 /**

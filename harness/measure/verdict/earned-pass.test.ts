@@ -101,6 +101,13 @@ void test('stale reads are served, and have their own objective', () => {
   assert.equal(modelledDrill(lagging, { objectives: { anomalies: { 'stale-reads': 0 } } }).verdict, 'fail')
 })
 
+void test('a region that returns and finds no key at all fails the drill', () => {
+  const blind = failover(({ atMs, kind, isLocal }) =>
+    isLocal && kind === 'read' && atMs > faultMs ? { result: 'stale' } : {},
+  )
+  assert.equal(failedChecks(modelledDrill(blind)), 'reads find data')
+})
+
 void test('probe writes do not shorten an outage of reads, and are not counted as requests', () => {
   const { rto, requests, collection } = modelledDrill(
     failover(failingIf(({ atMs, kind }) => kind === 'read' && atMs > faultMs && atMs < 25_000)),

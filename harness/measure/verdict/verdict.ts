@@ -8,12 +8,10 @@ import { acksBySide } from '../metrics/split-brain.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
 import {
   checkCredentials,
-  checkErrorRate,
   checkFaultsStayedActive,
   checkLoadAsPlanned,
   checkNoDuplicateOperations,
   checkNoUnexplainedOutage,
-  checkSampleLatency,
   checkServiceRecovered,
   checkSteadyState,
   excuseHostLoss,
@@ -28,6 +26,7 @@ import { findingsOf } from './findings.ts'
 import { journalMetrics, reportDetails } from './journal.ts'
 import { objectiveResults } from './objectives.ts'
 import { Reasons, countAmongAcks } from './reasons.ts'
+import { sampleChecks } from './sample-checks.ts'
 
 const noResults: StackResults = {
   checks: [],
@@ -72,8 +71,7 @@ function checksOf(metrics: DrillMetrics, results: StackResults): Check[] {
     checkNoUnexplainedOutage(metrics),
     checkSteadyState(noisyAreas(context, incidents, excuses.starvation), thresholds),
     ...checkServiceRecovered(metrics),
-    ...checkErrorRate(metrics),
-    ...checkSampleLatency(metrics),
+    ...sampleChecks(metrics),
     ...(record.interruption === null
       ? []
       : [{ name: 'drill complete', kind: 'validity', status: 'unknown', reason: record.interruption } as const]),

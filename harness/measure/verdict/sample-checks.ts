@@ -1,0 +1,54 @@
+// Checks of the sample of operations that follows the last recovery.
+import type { Check } from '#protocol/journal.ts'
+import { expectsFinalOutage } from '#harness/runbook/method.ts'
+import { formatMs } from '#harness/runbook/objectives.ts'
+import { minWindowOperations, windowMs } from '../incidents/service.ts'
+import { errorRateOf, formatErrorRate } from '../metrics/error-rate.ts'
+import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
+
+/** Judges the observed rate, not its interval, so that a drill without errors passes however small its sample is. */
+function checkErrorRate({ context: { thresholds, load }, sample, excuses }: DrillMetrics): readonly Check[] {
+  const rate = errorRateOf(sample)
+  if (rate === null) return []
+  const allowed = sample.length - Math.ceil(Number((thresholds.successRate * sample.length).toFixed(6)))
+  const reason = `${formatErrorRate(rate)}; at most ${allowed} may fail`
+  const check = { name: 'error rate', kind: 'liveness' } as const
+  if (rate.failed <= allowed) return [{ ...check, status: 'pass', reason }]
+  const span = { fromMs: sample[0]!.intendedMs, toMs: load.toMs }
+  const failures = sample.filter(({ outcome }) => outcome !== 'ok')
+  const excuse =
+    excuses.disturbedBy(span) ?? excuses.describeWanStall(span) ?? excuses.starvation.excuseFailures(failures, allowed)
+  return [
+    excuse === null
+      ? { ...check, status: 'fail', reason }
+      : { ...check, status: 'unknown', reason: `${reason}, ${excuse}` },
+  ]
+}
+
+/** Sporadic slow operations are no outage, so the sample must meet the p99 limit. A single hiccup is noise. */
+function checkSampleLatency({ context: { services, thresholds }, sample, excuses }: DrillMetrics): readonly Check[] {
+  const sporadic = new Set([...services.values()].flatMap((area) => area.sporadic))
+  const slow = sample.filter((operation) => operation.outcome === 'ok' && sporadic.has(operation))
+  const allowed = Math.ceil(sample.length / 100)
+  if (slow.length <= allowed || slow.at(-1)!.intendedMs - slow[0]!.intendedMs < windowMs) return []
+  const excuse = excuses.starvation.excuseFailures(slow, allowed)
+  const reason = `${slow.length} of ${sample.length} operations took longer than ${formatMs(thresholds.p99Ms)}, ${excuse ?? 'which is more than 1 %'}`
+  return [{ name: 'latency after recovery', kind: 'liveness', status: excuse === null ? 'fail' : 'unknown', reason }]
+}
+
+/** A stale read is served, but an area that finds no key at all is broken, even if the database has every key. */
+function checkReadsFindData({ context: { acks, record }, sample }: DrillMetrics): readonly Check[] {
+  const acked = new Set(acks.flatMap(({ key, id }) => [key, id]))
+  const reads = sample.filter(({ kind, outcome, key }) => kind === 'read' && outcome === 'ok' && acked.has(key))
+  const blind = [...Map.groupBy(reads, ({ area }) => area)]
+    .filter(([, own]) => own.length >= minWindowOperations && own.every(({ stale }) => stale))
+    .map(([area, own]) => `${area}: none of the last ${own.length} reads found its key`)
+  if (blind.length === 0 || record.runbook.objectives.anomalies?.['stale-reads'] !== undefined) return []
+  return [{ name: 'reads find data', kind: 'liveness', status: 'fail', reason: blind.join('; ') }]
+}
+
+export function sampleChecks(metrics: DrillMetrics): readonly Check[] {
+  const { interruption, runbook } = metrics.context.record
+  if (interruption !== null || expectsFinalOutage(runbook)) return []
+  return [...checkErrorRate(metrics), ...checkSampleLatency(metrics), ...checkReadsFindData(metrics)]
+}
