@@ -102,13 +102,15 @@ export type VerifyProblem = NonNullable<z.infer<typeof verifyReply>['problem']>
 /** POST /final-read returns the keys that the primary has, or 503 if the presence of any key cannot be determined. */
 export const finalReadRequest = z.object({
   writes: z.array(writtenKey.extend({ value: z.number().optional() })).max(1000),
-  /** One of `replicas`, to read directly. The reply is 503 unless it accepts writes. */
+  /** One of `replicas`, to read directly. */
   member: z.string().optional(),
   /** Requests `listed`. */
   prefix: z.string().optional(),
 })
 export const finalReadReply = z.object({
   present: z.array(z.string()),
+  /** True if the requested `member` does not accept writes. */
+  isStandby: z.boolean().optional(),
   /** The keys whose stored value differs from the written one, if the driver reads values. */
   altered: z.array(z.string()).optional(),
   /** The key of each row that starts with `prefix`. A `verify.query` also finds repeated and unrequested keys. */

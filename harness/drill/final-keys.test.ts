@@ -95,3 +95,35 @@ test('repeated rows and rows that nobody sent are recorded', async () => {
   const { badRows } = await readTwoPrimaries({ old: 'aaa', new: 'az?' })
   assert.deepEqual(badRows, { duplicated: ['a'], altered: [], unexpected: ['?'] })
 })
+
+test('a standby that lacks an older write than it has fails a check, but one that only lags does not', async () => {
+  const failedChecks = async (standby: string): Promise<readonly string[]> => {
+    const control = async (_host: string, { body }: { body: { member?: string } }) =>
+      body.member ? { present: standby.split(''), isStandby: true } : { present: ['a', 'b', 'c'] }
+    const world = { topology: { regions: ['east'] }, gateway: { control }, sleep: () => Promise.resolve() }
+    const members = [{ service: 'db2', site: 'east', role: 'standby' } as Member]
+    const progress: FinalStateContext['progress'] = { step: (_title, work) => work(() => {}) }
+    const operations = ['a', 'b', 'c'].map((key, at) => ({
+      kind: 'write',
+      key,
+      outcome: 'ok',
+      sentNs: `${at}0`,
+      doneNs: `${at}1`,
+    }))
+    const context = {
+      progress,
+      lostRegions: [],
+      signal: AbortSignal.any([]),
+      operations,
+    } as unknown as FinalStateContext
+    const { checks } = await readFinalKeys(
+      world as unknown as RunningWorld,
+      { service: 'client', members },
+      context,
+      -1,
+    )
+    return checks.filter(({ status }) => status !== 'pass').map(({ reason }) => reason)
+  }
+  assert.deepEqual(await failedChecks('c'), ['db2 lacks 2 acked writes although it has later ones'])
+  assert.deepEqual(await failedChecks('a'), [])
+})

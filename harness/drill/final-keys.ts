@@ -1,4 +1,4 @@
-// Reads the keys of the `set` workload back in every region, and from every member that accepts writes.
+// Reads the keys of the `set` workload back in every region, and from every member.
 import type { FinalReads } from '#harness/measure/record/record.ts'
 import { checkAllStoresRead } from '#harness/measure/verdict/checks.ts'
 import type { FinalState, FinalStateContext, Member } from '#harness/stack.ts'
@@ -24,9 +24,9 @@ interface KeySource {
 
 /** A region's view through its driver, or one of its members. */
 type Place = Readonly<{ region: Region; member?: string }>
-type Reading = Place & NonNullable<FinalReads['badRows']> & { readonly keys: ReadonlySet<string> }
+type Reading = Place & NonNullable<FinalReads['badRows']> & Readonly<{ keys: ReadonlySet<string>; isStandby: boolean }>
 
-/** @throws if the place is unreadable, or is a member that does not accept writes */
+/** @throws if the place is unreadable */
 async function readKeys(
   world: RunningWorld,
   service: string,
@@ -48,6 +48,7 @@ async function readKeys(
   const sent = new Set(context.operations.map(({ key }) => key))
   return {
     ...place,
+    isStandby: replies.some(({ isStandby }) => isStandby),
     keys: new Set(replies.flatMap(({ present }) => present)),
     duplicated: [...rows].flatMap(([key, copies]) => (copies.length > 1 ? key : [])),
     altered: replies.flatMap(({ altered = [] }) => altered),
@@ -87,6 +88,25 @@ function mayBeSuperseded({ keys }: Reading, { events, operations }: FinalStateCo
   )
 }
 
+/** A lagging standby lacks only the latest writes. One with a gap would lose data in the next failover. */
+function checkStandbys(
+  standbys: readonly Reading[],
+  kept: ReadonlySet<string>,
+  { operations }: FinalStateContext,
+): Check[] {
+  const acks = operations.filter(({ key, outcome }) => outcome === 'ok' && kept.has(key))
+  const problems = standbys.flatMap(({ member, keys }) => {
+    const newestNs = acks
+      .filter(({ key }) => keys.has(key))
+      .reduce((latest, { sentNs }) => Math.max(latest, Number(sentNs)), 0)
+    const { length } = acks.filter(({ key, doneNs }) => !keys.has(key) && Number(doneNs) < newestNs)
+    return length === 0 ? [] : `${member} lacks ${length} acked writes although it has later ones`
+  })
+  return problems.length === 0
+    ? []
+    : [{ name: 'standbys complete', kind: 'safety', status: 'fail', reason: problems.join('; ') }]
+}
+
 /** Reads until two consecutive rounds agree, because a member that rejoins may still roll writes back. */
 async function readUntilStable(
   world: RunningWorld,
@@ -113,7 +133,9 @@ async function readUntilStable(
         const reason = typeof latest[index] === 'string' ? latest[index] : 'the data is still changing'
         return areEqual(latest[index], previous[index]) ? [] : `${region}: ${reason}`
       })
-      return errors.length > 0 || differ(stable) ? ['waiting for the reads to agree'] : []
+      return errors.length > 0 || differ(stable.filter(({ isStandby }) => !isStandby))
+        ? ['waiting for the reads to agree']
+        : []
     }
     await waitUntil(poll, withinMs, context.signal, note, 0)
   })
@@ -147,7 +169,10 @@ export async function readFinalKeys(
     return { finalReads: { primary: { keys: new Set() }, sides, derived: {} }, checks: [checkRead([])] }
   const written = { ...context, operations }
   const limitMs = sides ? Math.min(withinMs, splitWithinMs) : withinMs
-  const { stable, errors } = await readUntilStable(world, { service, regions, members }, written, limitMs)
+  const { stable: readings, errors } = await readUntilStable(world, { service, regions, members }, written, limitMs)
+  const { standbys = [], stable = [] } = Object.groupBy(readings, ({ isStandby }) =>
+    isStandby ? 'standbys' : 'stable',
+  )
 
   const inAny = (kind: keyof NonNullable<FinalReads['badRows']>) => [
     ...new Set(stable.flatMap((reading) => reading[kind])),
@@ -171,7 +196,10 @@ export async function readFinalKeys(
     status: differing > 0 ? 'fail' : read.status,
     reason: `${differing} keys are visible in some regions only`,
   }
-  return { finalReads: { ...reads, primary: { keys } }, checks: [read, agree] }
+  return {
+    finalReads: { ...reads, primary: { keys } },
+    checks: [read, agree, ...checkStandbys(standbys, keys, written)],
+  }
 }
 
 /** Reads one batch, and returns the keys that any of the hosts has. @throws Error if one of them cannot read */

@@ -30,6 +30,14 @@ const refusals: readonly (readonly [string, Record<string, string>, RegExp])[] =
   ['steering of TLS', steered('https://{local:db1,db2}', 'steering: dns'), /topology.yaml:8:.*http:\/\/ host/],
   ['steering without a remote area', steered(local, 'steering: dns'), /topology.yaml:8:.*areas: /],
   ['steering without a health URL', steered(local, `steering: dns\n${area}`), /topology.yaml:8:.*health check/],
+  [
+    'a read.value that verify would bypass',
+    topology(
+      url,
+      '{ write: { put: "http://db1/{key}" }, read: { get: "http://db1/{key}", value: /v }, verify: { url: "redis://db1,db2", query: KEYS } }',
+    ),
+    /topology.yaml:6:.*would not be checked/,
+  ],
   ['an unplaced service', compose('  cache: { image: redis }'), /topology.yaml:3:.*not placed: cache/],
   ['a service placed twice', topology('[db3]', '[db3, db1]'), /topology.yaml:5:16: .*already placed in regions.east/],
   ['an unknown service', topology('[db3]', '[db33]'), /topology.yaml:5:11: .*did you mean/],

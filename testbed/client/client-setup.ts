@@ -7,8 +7,8 @@ import type { Log } from '#runtime/log.ts'
 import { expectShape } from '#runtime/malformed.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { redactor } from '#runtime/secrets.ts'
-import { type ConfiguredDriver, type Driver, finalReadTimeoutMs } from './drivers/driver.ts'
-import { createDriver, createMemberDriver, createReplicaReader } from './drivers/drivers.ts'
+import { type Driver, finalReadTimeoutMs } from './drivers/driver.ts'
+import { createDriver, createReplicaReader, readMember } from './drivers/drivers.ts'
 import { createRoleMonitor } from './roles.ts'
 import { createVerifier } from './verify.ts'
 
@@ -63,19 +63,28 @@ export async function configuredClient(
       })
       control.post('/final-read', async (incoming, reply) => {
         const { writes, member, prefix } = expectShape(finalReadRequest, incoming.body)
-        let direct: ConfiguredDriver | undefined
         try {
-          if (member !== undefined) direct = await createMemberDriver(settings, member)
-          const rows = writes.length === 0 ? [] : await (direct ?? driver).finalRead(writes, finalReadTimeoutMs)
+          const direct =
+            member === undefined
+              ? null
+              : await readMember(
+                  settings,
+                  member,
+                  writes.map(({ key }) => key),
+                )
+          const rows = direct?.rows ?? (writes.length === 0 ? [] : await driver.finalRead(writes, finalReadTimeoutMs))
           const written = new Map(writes.map(({ key, value }) => [key, value?.toString()]))
           const altered = rows.filter(([key, value]) => value !== undefined && value !== (written.get(key) ?? value))
           const keys = rows.map(([key]) => key)
           const listed = prefix === undefined ? undefined : keys.filter((key) => key.startsWith(prefix))
-          return { present: keys.filter((key) => written.has(key)), altered: altered.map(([key]) => key), listed }
+          return {
+            present: keys.filter((key) => written.has(key)),
+            altered: altered.map(([key]) => key),
+            listed,
+            isStandby: direct?.isStandby,
+          }
         } catch (error) {
           return reply.code(503).send({ error: 'unavailable', reason: redact(messageOf(error)) })
-        } finally {
-          direct?.close()
         }
       })
     },

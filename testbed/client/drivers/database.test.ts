@@ -138,9 +138,14 @@ void describe('a database driver', { concurrency: true }, () => {
     const [proxy, member] = [await fakeRedis(context), await fakeRedis(context)]
     member.keys.add('firedrill:k1').add('firedrill:k2')
     const read = await memberReader(context, { kind: 'url', url: `redis://${proxy.address}` }, member.address)
-    assert.deepEqual((await read()).json(), { present: ['k1', 'k2'], altered: ['k2'], listed: ['k1', 'k2'] })
+    assert.deepEqual((await read()).json(), {
+      present: ['k1', 'k2'],
+      altered: ['k2'],
+      listed: ['k1', 'k2'],
+      isStandby: false,
+    })
     member.role = 'slave'
-    assert.equal((await read()).statusCode, 503)
+    assert.partialDeepStrictEqual((await read()).json(), { isStandby: true })
   })
 
   void it("returns the repeated and unrequested rows of a query, but not the user's own data", async (context) => {
@@ -148,7 +153,12 @@ void describe('a database driver', { concurrency: true }, () => {
     const request = { method: 'GET' as const, url: '', headers: {}, failed: [], absent: [] }
     const verify = { url: `redis://${address}`, query: 'SMEMBERS notes' }
     const read = await memberReader(context, { kind: 'http', write: request, read: request, verify }, address)
-    assert.deepEqual((await read()).json(), { present: ['k1', 'k1'], altered: [], listed: ['k1', 'k1', 'k9'] })
+    assert.deepEqual((await read()).json(), {
+      present: ['k1', 'k1'],
+      altered: [],
+      listed: ['k1', 'k1', 'k9'],
+      isStandby: false,
+    })
   })
 
   void it('refuses the final read while two primaries disagree', async (context) => {

@@ -1,14 +1,16 @@
 // Selects a driver. Modules are loaded on demand, so a client holds only the database library that it uses.
 import { type DatabaseUrl, parseDatabaseUrl } from '#protocol/database-url.ts'
 import { type ClientSettings, driverCommandPort, type DriverSettings } from '#protocol/driver.ts'
-import { invokeWith } from './attempt.ts'
+import { Attempt, invokeWith } from './attempt.ts'
 import { createDatabaseDriver, createServer, type Database, type DatabaseConnection } from './database.ts'
-import type { ConfiguredDriver, Driver } from './driver.ts'
+import { type ConfiguredDriver, type Driver, finalReadTimeoutMs } from './driver.ts'
 import type { Connection, ServerStatus } from './endpoint.ts'
 import { invokeOnItems } from './items.ts'
 
 /** Shared by all load clients. The rest of Postgres's default 100 is left for status checks and the stack itself. */
 const postgresConnections = 60
+/** A member is read from its own region, so a longer wait would only delay the report. */
+const memberConnectMs = 2000
 
 async function loadDatabase(url: DatabaseUrl, clients: number): Promise<Database> {
   if (url.scheme === 'etcd') return { connect: (await import('./etcd.ts')).connectEtcd.bind(null, url), poolSize: 1 }
@@ -36,11 +38,21 @@ export async function createDriver(settings: DriverSettings, clients: number): P
   return (await import('./http.ts')).createHttpDriver(settings, database)
 }
 
-/** A driver that bypasses proxies, Sentinels and the app. @throws if the workload has no database URL */
-export function createMemberDriver({ driver, replicas }: ClientSettings, member: string): Promise<ConfiguredDriver> {
+/** A final read that bypasses proxies, Sentinels and the app. @throws if the member has no URL or is unreadable */
+export async function readMember({ driver, replicas }: ClientSettings, member: string, keys: readonly string[]) {
   const url = replicas.find(({ service }) => service === member)?.url
   if (url === undefined) throw new Error('the workload has no database URL')
-  return createUrlDriver(url, 1, driver.kind === 'http' ? driver.verify?.query : undefined)
+  const query = driver.kind === 'http' ? driver.verify?.query : undefined
+  const link = (await loadMember(url))()
+  const attempt = new Attempt(finalReadTimeoutMs)
+  try {
+    await new Attempt(memberConnectMs).send(async () => link.open?.())
+    const { acceptsWrites } = await link.status(new Attempt(memberConnectMs))
+    const rows = await (query === undefined ? link.find(keys, attempt, !acceptsWrites) : link.query(query, attempt))
+    return { rows, isStandby: !acceptsWrites || !(await link.status(attempt)).acceptsWrites }
+  } finally {
+    link.close()
+  }
 }
 
 /** Returns a function that connects to the member at `text`. */
