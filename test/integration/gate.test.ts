@@ -201,7 +201,10 @@ describe('the order service behind its gate', () => {
 
   test('recovers at once when Postgres has ended all sessions', async () => {
     await Promise.all(Array.from({ length: 10 }, async () => await post()))
-    await postgres.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename IN ('app', 'firedrill')")
+    // Without the timeout, the function returns before the sessions have ended.
+    await postgres.sql(
+      "SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity WHERE usename IN ('app', 'firedrill')",
+    )
     assert.equal((await post()).statusCode, 201)
   })
 
