@@ -127,7 +127,7 @@ test('a refused write uses no sequence number', async () => {
 
 test('a workload is supported only if every rule for its keys accepts its writes', () => {
   assert.equal(supportedWorkloads(multiWriterTopology.rules).length, 5)
-  assert.deepEqual(supportedWorkloads({ reg: 'counter', 'bank:1': 'max', 'counter:': 'lww' }), [
+  assert.deepEqual(supportedWorkloads({ reg: 'counter', 'bank:': 'max', 'counter:': 'lww' }), [
     'set',
     'counter',
     'or-set',
