@@ -202,9 +202,8 @@ describe('the order service behind its gate', () => {
   test('recovers at once when Postgres has ended all sessions', async () => {
     await Promise.all(Array.from({ length: 10 }, async () => await post()))
     // Without the timeout, the function returns before the sessions have ended.
-    await postgres.sql(
-      "SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity WHERE usename IN ('app', 'firedrill')",
-    )
+    const sessions = "pg_stat_activity WHERE usename IN ('app', 'firedrill')"
+    await postgres.sql(`SELECT pg_terminate_backend(pid, 5000) FROM ${sessions}`)
     assert.equal((await post()).statusCode, 201)
   })
 
