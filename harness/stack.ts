@@ -109,6 +109,8 @@ export interface Stack<T extends Topology = Topology> {
     readonly key: string
     /** Needs no Docker. @throws RunbookInvalid with the file and line of each problem */
     load(path: string): Promise<T>
+    /** The passwords in the topology's files. Needs no Docker. */
+    secrets(topology: T): Promise<readonly string[]>
     /** Checks a `steering` setting from the command line against the rest of the file. */
     steeringProblems?(topology: T): readonly Problem[]
   }

@@ -15,6 +15,7 @@ import { reportDrill } from '#harness/report/past-drill.ts'
 import type { DrillResult } from '#harness/drill/run-drill.ts'
 import { loadRunbooks, type LoadedRunbook, RunbookInvalid, shippedRunbooks } from '#harness/runbook/validate.ts'
 import { loadTopology, selectedStack } from '#harness/runbook/topology-file.ts'
+import { stackOf } from '#harness/stack.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import { patternNames } from '#protocol/reference/patterns/patterns.ts'
@@ -115,7 +116,7 @@ async function run(names: readonly string[], options: RunOptions): Promise<void>
   let runbooks = await loadAll(names, options, present)
   if (options.dryRun === true && options.json === true)
     throw new EnvironmentError('--dry-run cannot be combined with --json, because a dry run produces no journal')
-  if (options.dryRun === true) return print(runbooks.map(renderPlan).join('\n\n\n'))
+  if (options.dryRun === true) return print((await Promise.all(runbooks.map(planOf))).join('\n\n\n'))
   // This remains if the process is killed, and detects an unwritable file before an hour of drills.
   if (options.junit !== undefined) await writeJunitError(options.junit, 'firedrill did not finish')
   const interrupted = createInterruptSignal('rolling back and healing the injected faults')
@@ -148,6 +149,11 @@ async function run(names: readonly string[], options: RunOptions): Promise<void>
     `world ${options.world} is still running; to remove it, run ./firedrill down${formatWorldFlag(options.world)}`,
   )
   process.exitCode = worstExitCode(outcomes)
+}
+
+async function planOf(loaded: LoadedRunbook): Promise<string> {
+  const { topology } = loaded.runbook
+  return renderPlan(loaded, await stackOf(topology).topologyFile?.secrets(topology))
 }
 
 const setsSites = ({ set }: RunSettings): boolean =>

@@ -136,8 +136,9 @@ function describeResolution(runbook: Runbook): string {
   return `about ${formatGap(gapMs)} for RTO${writes} at this load; coarser if writes hang or clients fall behind`
 }
 
-export function renderPlan({ name, runbook: stated }: LoadedRunbook): string {
-  const runbook = redactRunbook(stated, runbookRedactor(stated))
+/** @param secrets the stack's passwords, which a step may repeat */
+export function renderPlan({ name, runbook: stated }: LoadedRunbook, secrets: readonly string[] = []): string {
+  const runbook = redactRunbook(stated, runbookRedactor(stated, secrets))
   const metadata = { description: runbook.description?.trim(), owner: runbook.owner, tags: runbook.tags.join(', ') }
   const { load, 'steady-state-hypothesis': hypothesis, 'abort-when': conditions } = runbook
   const parameters = parameterValues(runbook)

@@ -5,11 +5,11 @@ import type { Runbook, SingleStep } from '#protocol/runbook.ts'
 import { mapStrings } from '#runtime/json-strings.ts'
 import { findSecrets, type Redact, redactor } from '#runtime/secrets.ts'
 
-/** Returns a function that removes the passwords found in the runbook's steps, probes and parameters. */
-export function runbookRedactor(runbook: Runbook): Redact {
+/** Returns a function that removes the `known` passwords and those found in the runbook's steps, probes and parameters. */
+export function runbookRedactor(runbook: Runbook, known: readonly string[] = []): Redact {
   const steps = allLeaves(runbook).map(({ step }) => step.exec?.command ?? step.http)
   const secrets = [...steps, runbook['abort-when']?.probes, parameterValues(runbook)].flatMap(findSecrets)
-  return redactor(secrets)
+  return redactor([...known, ...secrets])
 }
 
 /** Keeps the paths of the runbook and the topology, which may contain a password such as `redis` by coincidence. */

@@ -68,6 +68,7 @@ export const composeStack: Stack<ComposeTopology> = {
   topologyFile: {
     key: 'compose',
     load: async (path) => (await loadDefinition(path)).topology,
+    secrets: async ({ file }) => (await loadDefinition(file)).secrets,
     steeringProblems: steeringObstacles,
   },
   deployment: {
