@@ -1,6 +1,7 @@
 // The error rate after recovery, over a number of operations that is fixed beforehand. A sample that grew until it
 // looked good would pass any service.
 import type { Journal } from '#protocol/journal.ts'
+import type { Area } from '#protocol/sites.ts'
 import { sampleSize } from '#harness/runbook/load-plan.ts'
 import type { ClientOperation } from '../history/operations.ts'
 import type { AreaService } from '../incidents/area-service.ts'
@@ -37,6 +38,19 @@ export function errorRateOf(sample: readonly ClientOperation[]): Journal['errorR
   const margin = z * Math.sqrt(failed * (1 - failed / operations) + z ** 2 / 4)
   const bound = (offset: number): number => Math.max(0, (failed + z ** 2 / 2 + offset) / (operations + z ** 2))
   return { failed, operations, low: bound(-margin), high: bound(margin) }
+}
+
+interface AreaErrorRate {
+  readonly area: Area
+  readonly operations: readonly ClientOperation[]
+  readonly rate: NonNullable<Journal['errorRate']>
+}
+
+/** The areas whose own observed rate exceeds `limit` (0 to 1). A single error is not a rate. */
+export function areasAbove(sample: readonly ClientOperation[], limit: number): readonly AreaErrorRate[] {
+  return [...Map.groupBy(sample, ({ area }) => area)]
+    .map(([area, operations]) => ({ area, operations, rate: errorRateOf(operations)! }))
+    .filter(({ rate }) => rate.failed > Math.max(1, limit * rate.operations))
 }
 
 /** Example: `3 of 700 operations failed after recovery (95 % interval: 0.15-1.25 %)`. */

@@ -116,3 +116,18 @@ void test('probe writes do not shorten an outage of reads, and are not counted a
   const planned = Object.values(collection).reduce((sum, area) => sum + area.planned, 0)
   assert.equal(requests.ok! + requests.failed!, planned)
 })
+
+void test('healthy areas do not dilute the errors of another', () => {
+  const failingEvery = (period: number): Journal => {
+    let requests = 0
+    const isDown = ({ atMs, isLocal, healMs, kind }: Parameters<Service>[0]): boolean =>
+      isLocal && kind === 'read' && atMs > healMs && ++requests % period === 0
+    return modelledDrill(failover(failingIf(isDown)))
+  }
+  const broken = failingEvery(18)
+  assert.ok(broken.errorRate!.failed <= 7, 'the overall rate is within the limit')
+  assert.equal(failedChecks(broken), 'error rate')
+  const doubtful = failingEvery(30)
+  assert.equal(doubtful.verdict, 'pass')
+  assert.match(JSON.stringify(doubtful.findings), /In \S+, \d of \d+ operations failed/)
+})

@@ -7,7 +7,7 @@ import { describeRivalPrimaries } from '../metrics/roles.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
 import { sendsProbes } from '#harness/runbook/load-plan.ts'
 import { countsTowardsRto, formatMs, formatTiming } from '#harness/runbook/objectives.ts'
-import { errorRateOf } from '../metrics/error-rate.ts'
+import { areasAbove, errorRateOf, formatErrorRate } from '../metrics/error-rate.ts'
 
 const reusedWorld = 'An earlier drill changed this world, which may have affected the verdict. Repeat with --recreate.'
 
@@ -85,6 +85,9 @@ function smallSamples({ context: { record, thresholds, causes }, sample }: Drill
   const limit = 1 - thresholds.successRate
   if (rate !== null && rate.low < limit && limit < rate.high)
     messages.push("The error rate's interval includes its limit. To narrow it, raise load.sample.")
+  for (const own of areasAbove(sample, limit))
+    if (own.rate.low <= limit)
+      messages.push(`In ${own.area}, ${formatErrorRate(own.rate)}, which may exceed the limit.`)
   if (record.runbook.objectives.rpo === 0 && causes.length > 0 && !sendsProbes(record.runbook))
     messages.push('No probe writes were sent, so a short replication lag may have lost nothing by chance.')
   return messages

@@ -3,15 +3,23 @@ import type { Check } from '#protocol/journal.ts'
 import { expectsFinalOutage } from '#harness/runbook/method.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
 import { minWindowOperations, windowMs } from '../incidents/service.ts'
-import { errorRateOf, formatErrorRate } from '../metrics/error-rate.ts'
+import { areasAbove, errorRateOf, formatErrorRate } from '../metrics/error-rate.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
 
-/** Judges the observed rate, not its interval, so that a drill without errors passes however small its sample is. */
-function checkErrorRate({ context: { thresholds, load }, sample, excuses }: DrillMetrics): readonly Check[] {
-  const rate = errorRateOf(sample)
-  if (rate === null) return []
-  const allowed = sample.length - Math.ceil(Number((thresholds.successRate * sample.length).toFixed(6)))
-  const reason = `${formatErrorRate(rate)}; at most ${allowed} may fail`
+/**
+ * Judges the observed rate, not its interval, so that a drill without errors passes however small its sample is. An
+ * area whose whole interval exceeds the limit is judged alone, because the other areas would dilute its errors.
+ */
+function checkErrorRate({ context: { thresholds, load }, sample: pooled, excuses }: DrillMetrics): readonly Check[] {
+  const limit = 1 - thresholds.successRate
+  const allowedOf = (count: number): number => Math.floor(Number((limit * count).toFixed(6)))
+  const overall = errorRateOf(pooled)
+  if (overall === null) return []
+  const isWithin = overall.failed <= allowedOf(pooled.length)
+  const outlier = isWithin ? areasAbove(pooled, limit).find(({ rate }) => rate.low > limit) : undefined
+  const { rate, operations: sample } = outlier ?? { rate: overall, operations: pooled }
+  const allowed = allowedOf(sample.length)
+  const reason = `${outlier ? `${outlier.area}: ` : ''}${formatErrorRate(rate)}; at most ${allowed} may fail`
   const check = { name: 'error rate', kind: 'liveness' } as const
   if (rate.failed <= allowed) return [{ ...check, status: 'pass', reason }]
   const span = { fromMs: sample[0]!.intendedMs, toMs: load.toMs }

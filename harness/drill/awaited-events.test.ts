@@ -1,0 +1,19 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { recordOf } from '#test/fixtures/histories.ts'
+import { plainTopology } from '#test/fixtures/plain-stack.ts'
+import { AwaitedEvents, type Lane } from './awaited-events.ts'
+
+void test('a sample that is never completed makes the drill unknown', async ({ mock }) => {
+  const runbook = { ...recordOf([[0, { hold: '5s' }]], []).runbook, topology: plainTopology }
+  const events = new AwaitedEvents([{ runbook } as unknown as Lane], (areas) => areas)
+  let nowMs = 0
+  mock.method(performance, 'now', () => nowMs)
+  mock.method(events, 'missingForSteadyState', async () => {
+    nowMs += 3_600_000
+    return ['eu has not recovered']
+  })
+  assert.partialDeepStrictEqual(await events.waitForSample([0n], new AbortController().signal, () => {}), [
+    { name: 'stable at the end', status: 'unknown', reason: 'timed out: eu has not recovered' },
+  ])
+})
