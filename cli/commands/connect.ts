@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { Argument, type Command } from 'commander'
-import { connectedFile } from '#harness/drill/leftover-state.ts'
+import { keepFile } from '#harness/drill/leftover-state.ts'
 import { writeContainerFile } from '#world/docker/docker-files.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
 import { type Engine, requireEngine } from '#world/docker/docker-engine.ts'
@@ -41,7 +41,7 @@ export function registerConnect(program: Command): void {
           `${name} of world ${options.world} is not running (${state}); run ./firedrill heal --world ${options.world}`,
         )
       const wan = (await listContainers(engine.docker, options.world)).find(({ service }) => service === 'wan')
-      if (wan !== undefined) await writeContainerFile(engine.docker.getContainer(wan.id), connectedFile, '')
+      if (wan !== undefined) await writeContainerFile(engine.docker.getContainer(wan.id), keepFile, '')
       const client = topology.stack === 'compose' ? undefined : programs[target.service]
       if (port !== null) await forwardPort(engine, options.world, targetName(target), port)
       else process.exitCode = await runInteractively(docker, id, command.length > 0 ? command : (client ?? ['sh']))

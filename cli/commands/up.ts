@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { keepWorld } from '#harness/drill/leftover-state.ts'
 import { topologyNotes } from '#harness/runbook/topology-file.ts'
 import { describeTopology } from '#harness/runbook/describe-topology.ts'
 import { isReference } from '#protocol/reference/topology.ts'
@@ -48,6 +49,7 @@ async function up(options: UpOptions): Promise<void> {
   const engine = await connectEngine(config, printNotice)
   await using manager = await WorldManager.open({ ...options, engine, interrupted, doing: 'up' })
   const world = await manager.ready(topology)
+  await keepWorld(world)
   if (interrupted.aborted) throw new EnvironmentError(`interrupted; world ${world.name} is still running`)
   const where = formatWorldFlag(world.name)
   const first = topology.regions.length === 1 ? 'region-restart' : 'region-loss'

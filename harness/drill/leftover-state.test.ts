@@ -5,7 +5,7 @@ import { loadTopology } from '#harness/runbook/topology-file.ts'
 import { loadRunbooks } from '#harness/runbook/validate.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { connectedFile, isDueForRecreation, recordLeftoverState } from './leftover-state.ts'
+import { isDueForRecreation, keepWorld, recordLeftoverState } from './leftover-state.ts'
 
 function worldWith(files: Set<string>): RunningWorld {
   return {
@@ -35,7 +35,7 @@ for (const [stack, name, set, leavesState] of [
     const world = worldWith(files)
     assert.equal(await recordLeftoverState(world, runbook), false)
     assert.equal(await isDueForRecreation(world), leavesState)
-    files.add(connectedFile)
+    await keepWorld(world)
     assert.equal(await isDueForRecreation(world), false, "a user's data is kept")
     assert.equal(await recordLeftoverState(world, runbook), leavesState)
   })

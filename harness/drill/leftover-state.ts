@@ -7,8 +7,8 @@ import type { RunningWorld } from '#world/running-world.ts'
 const wan = { site: null, service: 'wan' }
 // These empty files are in the WAN's volume, so they last exactly as long as the world.
 const leftoverFile = '/var/lib/firedrill/wan/leftover-state'
-/** Created by `connect`, through which a user may have stored data. */
-export const connectedFile = '/var/lib/firedrill/wan/connected'
+/** Created by `up` and `connect`, after which a user may have stored data. */
+export const keepFile = '/var/lib/firedrill/wan/keep'
 
 export const leftoverReason = 'an earlier drill left state that could change the verdict'
 
@@ -31,7 +31,11 @@ export async function recordLeftoverState(world: RunningWorld, runbook: Runbook)
   return hadState
 }
 
+export async function keepWorld(world: RunningWorld): Promise<void> {
+  await world.writeFile(wan, keepFile, '')
+}
+
 /** Whether the next drill recreates the world: it has leftover state, and no data that a user may want to keep. */
 export async function isDueForRecreation(world: RunningWorld): Promise<boolean> {
-  return (await hasFile(world, leftoverFile)) && !(await hasFile(world, connectedFile))
+  return (await hasFile(world, leftoverFile)) && !(await hasFile(world, keepFile))
 }

@@ -28,6 +28,8 @@ test("etcd survives the loss of its leader's region", async () => {
     '--json',
     '--set',
     'objectives={ rpo: 0s }',
+    '--set',
+    'load.sample=100',
   )
   assert.notEqual(stdout, '', stderr)
   const journal = journalShape.parse(JSON.parse(stdout))

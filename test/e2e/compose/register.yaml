@@ -1,5 +1,5 @@
 title: Partition a follower briefly
-load: { workload: register, rate: 50/s, reads: 0.5 }
+load: { workload: register, rate: 50/s, reads: 0.5, sample: 100 }
 objectives: { linearizable: true }
 method:
   - hold: 2s

@@ -12,7 +12,7 @@ after(releaseSharedWorld)
 
 async function drill(workload: string, fault: object, expect: object): Promise<Journal> {
   const settings = {
-    load: { workload, rate: '45/s', reads: 0.3, ...(workload !== 'set' && { keys: 4 }) },
+    load: { workload, rate: '45/s', reads: 0.3, sample: 100, ...(workload !== 'set' && { keys: 4 }) },
     'steady-state-hypothesis': { p99: '<= 2500ms' },
     objectives: { rpo: '0s' },
     method: [
