@@ -10,7 +10,7 @@ export const finalReadTimeoutMs = 10_000
 
 type SetInvocation = Readonly<
   | { kind: 'write'; type: 'add'; key: string; value: number; seq: number }
-  | { kind: 'read'; type: 'contains'; key: string; id: string | null }
+  | { kind: 'read'; type: 'contains'; key: string; id: string | null; expected?: number }
 >
 
 export type Invocation = (SetInvocation | SharedInvocation) & {

@@ -32,7 +32,7 @@ async function start(context: TestContext, write = {}, read = {}) {
     app.reply = () => [200, body]
     return (await add(driver, 'key')).outcome
   }
-  return { app, finalRead, outcomeOf }
+  return { driver, app, finalRead, outcomeOf }
 }
 
 test('an error inside a 200 response does not acknowledge a write', async (context) => {
@@ -77,4 +77,11 @@ test('a read-only store and an erased store are readable', async (context) => {
   delete app.reply
   app.rows.clear()
   assert.deepEqual(await finalRead(), [])
+})
+
+test('a read during the load fails if it returns a wrong value', async (context) => {
+  const { driver } = await start(context, {}, { value: '/n' })
+  const read = (expected: number) =>
+    driver.invoke({ kind: 'read', type: 'contains', key: 'kept', id: null, expected }, 5000)
+  assert.deepEqual([(await read(8)).outcome, (await read(9)).outcome], ['ok', 'failed'])
 })

@@ -97,7 +97,7 @@ export function createHttpDriver({ write, read }: Settings, database?: Configure
       checkWrite(response, key)
       return { outcome: 'ok', status, id: write.id === undefined ? null : idAt(write.id, body) }
     },
-    async contains({ key, id, final }, attempt) {
+    async contains({ key, id, final, expected }, attempt) {
       // The write was not acknowledged, so the app offers no way to look it up.
       if (needsId && id === null) return readResult(false)
       const response = await attempt.http(pool, renderRequest(read, { key, id }))
@@ -107,7 +107,11 @@ export function createHttpDriver({ write, read }: Settings, database?: Configure
       checkRead(response, key)
       // After a failover, the ID of a lost write may belong to another key.
       const result = { ...readResult(read.found ? matches(read.found, response, key) : body.includes(key)), status }
-      return final && read.value ? { ...result, value: String(valueAt(read.value, parseJson(body))) } : result
+      if (read.value === undefined || result.stale) return result
+      const value = String(valueAt(read.value, parseJson(body)))
+      if (expected !== undefined && value !== String(expected))
+        return { outcome: 'failed', status, reason: 'the response has a value that was not written' }
+      return final ? { ...result, value } : result
     },
   })
   return {

@@ -11,7 +11,8 @@ const rememberedWrites = 1000
 const unknownReadEvery = 5
 
 export function createSetWorkload({ drill }: Pick<LoadPlan, 'drill'>, area: Area): Workload {
-  let acked: { readonly key: string; readonly id: string | null; readonly doneNs: bigint }[] = []
+  let acked: { readonly key: string; readonly id: string | null; readonly value: number; readonly doneNs: bigint }[] =
+    []
   const unknown: string[] = []
   return {
     generate({ kind, pick, seq }, intendedNs) {
@@ -21,15 +22,18 @@ export function createSetWorkload({ drill }: Pick<LoadPlan, 'drill'>, area: Area
         // A write with an unknown outcome has no ID, so it cannot be looked up if the server assigns IDs.
         if (chosen?.id === null && seq % unknownReadEvery === 0 && unknown.length > 0)
           return { kind, type: 'contains', key: unknown.pop()!, id: null }
-        if (chosen !== undefined) return { kind, type: 'contains', key: chosen.key, id: chosen.id }
+        if (chosen !== undefined)
+          return { kind, type: 'contains', key: chosen.key, id: chosen.id, expected: chosen.value }
       }
       // Reads become writes until there is a key to read.
       const key = `${drill}-${area}-${String(seq).padStart(6, '0')}`
       return { kind: 'write', type: 'add', key, seq, value: Math.floor(pick * valueLimit) }
     },
-    completed({ kind, key }, { outcome, id = null }, doneNs) {
-      if (kind === 'write' && outcome === 'ok') acked.push({ key, id, doneNs })
-      if (kind === 'write' && outcome === 'unknown') unknown.push(key)
+    completed(invocation, { outcome, id = null }, doneNs) {
+      if (invocation.type !== 'add') return
+      const { key, value } = invocation
+      if (outcome === 'ok') acked.push({ key, id, value, doneNs })
+      if (outcome === 'unknown') unknown.push(key)
       if (unknown.length > rememberedWrites) unknown.shift()
       if (acked.length > 2 * rememberedWrites) acked = acked.slice(-rememberedWrites)
     },
