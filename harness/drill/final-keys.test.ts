@@ -96,10 +96,10 @@ test('repeated rows and rows that nobody sent are recorded', async () => {
   assert.deepEqual(badRows, { duplicated: ['a'], altered: [], unexpected: ['?'] })
 })
 
-test('a standby that lacks an older write than it has fails a check, but one that only lags does not', async () => {
-  const failedChecks = async (standby: string): Promise<readonly string[]> => {
+test('a standby that lacks an older write than it has fails a check, but one that only lags does not; its wrong values count', async () => {
+  const failedChecks = async (standby: string, altered: string[] = []): Promise<readonly string[]> => {
     const control = async (_host: string, { body }: { body: { member?: string } }) =>
-      body.member ? { present: standby.split(''), isStandby: true } : { present: ['a', 'b', 'c'] }
+      body.member ? { present: standby.split(''), altered, isStandby: true } : { present: ['a', 'b', 'c'] }
     const world = { topology: { regions: ['east'] }, gateway: { control }, sleep: () => Promise.resolve() }
     const members = [{ service: 'db2', site: 'east', role: 'standby' } as Member]
     const progress: FinalStateContext['progress'] = { step: (_title, work) => work(() => {}) }
@@ -116,14 +116,16 @@ test('a standby that lacks an older write than it has fails a check, but one tha
       signal: AbortSignal.any([]),
       operations,
     } as unknown as FinalStateContext
-    const { checks } = await readFinalKeys(
+    const { checks, finalReads } = await readFinalKeys(
       world as unknown as RunningWorld,
       { service: 'client', members },
       context,
       -1,
     )
+    assert.deepEqual(finalReads.behind, { db2: 2 })
+    assert.deepEqual(finalReads.badRows?.altered, altered)
     return checks.filter(({ status }) => status !== 'pass').map(({ reason }) => reason)
   }
   assert.deepEqual(await failedChecks('c'), ['db2 lacks 2 acked writes although it has later ones'])
-  assert.deepEqual(await failedChecks('a'), [])
+  assert.deepEqual(await failedChecks('a', ['a']), [])
 })

@@ -175,7 +175,7 @@ export async function readFinalKeys(
   )
 
   const inAny = (kind: keyof NonNullable<FinalReads['badRows']>) => [
-    ...new Set(stable.flatMap((reading) => reading[kind])),
+    ...new Set(readings.flatMap((reading) => reading[kind])),
   ]
   const badRows = { duplicated: inAny('duplicated'), altered: inAny('altered'), unexpected: inAny('unexpected') }
   const reads: FinalReads = { primary: null, sides, badRows, derived: {} }
@@ -196,8 +196,10 @@ export async function readFinalKeys(
     status: differing > 0 ? 'fail' : read.status,
     reason: `${differing} keys are visible in some regions only`,
   }
+  const lags = standbys.map((standby) => [standby.member!, keys.difference(standby.keys).size] as const)
+  const behind = Object.fromEntries(lags.filter(([, count]) => count > 0))
   return {
-    finalReads: { ...reads, primary: { keys } },
+    finalReads: { ...reads, primary: { keys }, behind },
     checks: [read, agree, ...checkStandbys(standbys, keys, written)],
   }
 }

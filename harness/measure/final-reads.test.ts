@@ -59,3 +59,7 @@ test('rejected credentials are reported only if they stay rejected', () => {
     undefined,
   )
 })
+
+test('a standby that has stopped replicating is a finding', () => {
+  assert.match(JSON.stringify(withReads({ behind: { db3: 248 } }).findings), /standby db3 lacks 248 writes/)
+})

@@ -101,6 +101,7 @@ const finalReadsFile = z.object({
   primary: rowsRead.nullable(),
   sides: mapOf(ids.transform((keys) => new Set(keys)).nullable()).optional(),
   badRows: z.object({ duplicated: ids, altered: ids, unexpected: ids }).optional(),
+  behind: z.record(z.string(), z.int()).optional(),
   derived: z.record(z.string(), byRegion.nullable()),
   replicas: mapOf(mapOf(readValue).nullable()).optional(),
 })

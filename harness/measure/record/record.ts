@@ -38,6 +38,8 @@ export interface FinalReads {
   readonly sides?: ReadonlyMap<string, ReadonlySet<string> | null> | undefined
   /** The keys that have several rows, that have a wrong value, and that no collected write sent. */
   readonly badRows?: Readonly<Record<'duplicated' | 'altered' | 'unexpected', readonly string[]>> | undefined
+  /** The number of surviving writes that each standby still lacked when it had stopped catching up, if any. */
+  readonly behind?: Readonly<Record<string, number>> | undefined
   /** The other stores, by name. An omitted store was not read. */
   readonly derived: Readonly<Record<string, ReadonlyMap<Region, StoreContents> | null>>
   /** For a shared workload, the value of each written key by replica. */

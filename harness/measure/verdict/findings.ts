@@ -74,6 +74,10 @@ function availabilityFindings({ context, incidents, staleReads }: DrillMetrics):
       messages.push(
         `Clients in ${area} needed ${formatMs(afterHealMs)} after the heal, which the RTO does not include.`,
       )
+  for (const [standby, count] of Object.entries(context.record.finalReads.behind ?? {}))
+    messages.push(
+      `The standby ${standby} lacks ${count} writes and was not catching up. Check which primary it follows.`,
+    )
   if (staleReads > 0 && anomalies?.['stale-reads'] === undefined)
     messages.push(`Stale reads were served (${staleReads}). To limit them, set the objective anomalies.stale-reads.`)
   return messages
