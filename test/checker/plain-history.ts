@@ -76,7 +76,7 @@ function asObserved(
 ): readonly GeneratedOperation[] {
   const writes = new Map(operations.map((each) => [each.id, each]))
   const [hasNodes, hasIds] = [random.chance(0.6), random.chance(0.3)]
-  const staleShare = !plan.isOrderly && random.chance(0.2) ? random.one([0.03, 0.5]) : 0
+  const staleShare = !plan.isOrderly && random.chance(0.2) ? random.one([0.03, 0.5, 0.85]) : 0
   return operations.map((each): GeneratedOperation => {
     if (isGeneratedAck(each)) {
       const region = hasNodes ? (cutOf(plan, each)?.node ?? each.region) : null

@@ -5,7 +5,17 @@ import { nanoseconds, specOf, type Op, type RecordFile } from './files.ts'
 import { isFailedOrSlow, outcomeTime, type Thresholds } from './restored.ts'
 import { withStuckPeriods, type Setting } from './stuck.ts'
 
-function withDeletedRows({ faults, originNs }: RecordFile, operations: readonly Op[]): readonly Op[] {
+function isInBlindPeriod(read: Op, operations: readonly Op[]): boolean {
+  const reads = operations.filter((op) => op.area === read.area && !op.isWrite && op.outcome === 'ok')
+  const at = reads.indexOf(read)
+  const from = reads.findLastIndex((op, index) => index < at && !op.isStale) + 1
+  const to = reads.findIndex((op, index) => index > at && !op.isStale)
+  const period = reads.slice(from, to < 0 ? undefined : to)
+  if (at < 0 || period.length < 10) return false
+  return reads.slice(0, from).some((earlier) => !earlier.isStale && period.some(({ key }) => key === earlier.key))
+}
+
+function withUnavailableRows({ faults, originNs }: RecordFile, operations: readonly Op[]): readonly Op[] {
   const origin = BigInt(originNs)
   const deletions = faults
     .filter(({ kind }) => kind === 'bad-delete')
@@ -16,7 +26,7 @@ function withDeletedRows({ faults, originNs }: RecordFile, operations: readonly 
   return operations.map((op) => {
     if (!op.isStale) return op
     const isDeleted = deletions.some((span) => overlaps(span, { from: op.intended, to: op.done }))
-    return { ...op, outcome: isDeleted ? 'failed' : 'ok' }
+    return { ...op, outcome: isDeleted || isInBlindPeriod(op, operations) ? 'failed' : 'ok' }
   })
 }
 
@@ -45,7 +55,7 @@ function isScattered(bad: Op, segment: readonly Op[], thresholds: Thresholds, mu
 /** Returns one area's window operations and sporadic operations, in scheduled order. */
 export function judgedOperations(setting: Setting, all: readonly Op[]): readonly Op[] {
   const { files, causes, thresholds } = setting
-  const operations = withStuckPeriods(setting, windowOperations(withDeletedRows(files.record, all)))
+  const operations = withStuckPeriods(setting, windowOperations(withUnavailableRows(files.record, all)))
   const causeOf = (op: Op) => causes.findLast(({ t0 }) => t0 <= outcomeTime(op, thresholds))
   const segments = Map.groupBy(operations, (op) => causeOf(op))
   const waits = waitedOut(files.record)

@@ -68,8 +68,30 @@ function epochStarts({ record, acks }: History): MeasurementContext['epochs'] {
   return increasing(observed, ({ epoch }) => epoch)
 }
 
+/** Lag hides only recent keys. This many stale reads in a row, including a key that was found before, are an outage. */
+const minBlindReads = 10
+
+/** @param reads the served reads of one area, in scheduled order */
+function blindReads(reads: readonly ClientOperation[]): readonly ClientOperation[] {
+  const found = new Set<string>()
+  const outages: ClientOperation[][] = []
+  let run: ClientOperation[] = []
+  for (const read of [...reads, null]) {
+    if (read?.stale) {
+      run.push(read)
+      continue
+    }
+    if (run.length >= minBlindReads && run.some(({ key }) => found.has(key))) outages.push(run)
+    run = []
+    if (read !== null) found.add(read.key)
+  }
+  return outages.flat()
+}
+
 /** Returns a function that gives an operation the outcome that counts for availability. */
-function serviceOutcomes({ record }: History, voided: ReadonlySet<ClientOperation>) {
+function serviceOutcomes({ record, operations }: History, voided: ReadonlySet<ClientOperation>) {
+  const reads = operations.filter(({ kind, outcome }) => kind === 'read' && outcome === 'ok')
+  const blind = new Set([...Map.groupBy(reads, ({ area }) => area).values()].flatMap(blindReads))
   const deletions = record.faults
     .filter(({ kind }) => kind === 'bad-delete')
     .map(({ firstNs, healedNs }) => spanSince(record.originNs, { fromNs: firstNs, toNs: healedNs ?? record.endNs }))
@@ -78,7 +100,7 @@ function serviceOutcomes({ record }: History, voided: ReadonlySet<ClientOperatio
     if (!operation.stale) return operation
     // Deleted data is unavailable until it has been restored.
     const isDeleted = deletions.some(({ fromMs, toMs }) => operation.doneMs >= fromMs && operation.intendedMs < toMs)
-    return { ...operation, outcome: isDeleted ? 'failed' : 'ok' }
+    return { ...operation, outcome: isDeleted || blind.has(operation) ? 'failed' : 'ok' }
   }
 }
 

@@ -105,7 +105,14 @@ void test('a region that returns and finds no key at all fails the drill', () =>
   const blind = failover(({ atMs, kind, isLocal }) =>
     isLocal && kind === 'read' && atMs > faultMs ? { result: 'stale' } : {},
   )
-  assert.equal(failedChecks(modelledDrill(blind)), 'reads find data')
+  assert.match(failedChecks(modelledDrill(blind)), /service recovered/)
+})
+
+void test('a period in which no read finds its key is downtime', () => {
+  const blind: Service = ({ atMs, kind }) =>
+    kind === 'read' && atMs > faultMs && atMs < 20_000 ? { result: 'stale' } : {}
+  const { verdict, rto } = modelledDrill(blind, { forMs: 25_000, objectives: { rto: '5s' } })
+  assert.deepEqual([verdict, Math.round(rto.restoredMs! / 1000)], ['fail', 15])
 })
 
 void test('probe writes do not shorten an outage of reads, and are not counted as requests', () => {

@@ -2,7 +2,7 @@
 import type { Check } from '#protocol/journal.ts'
 import { expectsFinalOutage } from '#harness/runbook/method.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
-import { minWindowOperations, windowMs } from '../incidents/service.ts'
+import { windowMs } from '../incidents/service.ts'
 import { areasAbove, errorRateOf, formatErrorRate } from '../metrics/error-rate.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
 
@@ -44,19 +44,8 @@ function checkSampleLatency({ context: { services, thresholds }, sample, excuses
   return [{ name: 'latency after recovery', kind: 'liveness', status: excuse === null ? 'fail' : 'unknown', reason }]
 }
 
-/** A stale read is served, but an area that finds no key at all is broken, even if the database has every key. */
-function checkReadsFindData({ context: { acks, record }, sample }: DrillMetrics): readonly Check[] {
-  const acked = new Set(acks.flatMap(({ key, id }) => [key, id]))
-  const reads = sample.filter(({ kind, outcome, key }) => kind === 'read' && outcome === 'ok' && acked.has(key))
-  const blind = [...Map.groupBy(reads, ({ area }) => area)]
-    .filter(([, own]) => own.length >= minWindowOperations && own.every(({ stale }) => stale))
-    .map(([area, own]) => `${area}: none of the last ${own.length} reads found its key`)
-  if (blind.length === 0 || record.runbook.objectives.anomalies?.['stale-reads'] !== undefined) return []
-  return [{ name: 'reads find data', kind: 'liveness', status: 'fail', reason: blind.join('; ') }]
-}
-
 export function sampleChecks(metrics: DrillMetrics): readonly Check[] {
   const { interruption, runbook } = metrics.context.record
   if (interruption !== null || expectsFinalOutage(runbook)) return []
-  return [...checkErrorRate(metrics), ...checkSampleLatency(metrics), ...checkReadsFindData(metrics)]
+  return [...checkErrorRate(metrics), ...checkSampleLatency(metrics)]
 }
