@@ -2,6 +2,7 @@
 import { type FaultHooks, registerFaultHooks } from '#chaos/fault-hooks.ts'
 import { type FaultHandlers, registerFaults } from '#chaos/library.ts'
 import type { MemberRole } from '#protocol/driver.ts'
+import type { Capacity } from '#protocol/journal.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { ActionSpec, Runbook, RunbookDefaults } from '#protocol/runbook.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -41,6 +42,8 @@ export interface StackDescription {
   readonly entryRegions?: readonly Region[]
   /** A sentence for each part of the stack that no drill of this topology tests. */
   readonly notCovered?: readonly string[]
+  /** The resources that each region and the witness declare for normal operation (docs/explanation/cost.md). */
+  readonly capacity?: Capacity | undefined
   /** The supported operator commands. */
   readonly commands: readonly ActionSpec['kind'][]
   /** Values for the settings that a runbook omits. */

@@ -443,6 +443,8 @@ export const journal = z.object({
     label: z.string(),
     summary: z.string(),
     stores: z.array(z.object({ name: z.string(), label: z.string() })),
+    /** The resources that each region and the witness declare for normal operation. Absent if a service declares nothing. */
+    capacity: z.record(z.string(), z.object({ cpus: z.number(), memoryBytes: z.number() })).optional(),
   }),
   startedAt: z.string(),
   /** The world's monotonic clock at `startedAt`, for converting timestamps to wall-clock time. */
@@ -497,6 +499,7 @@ export const journal = z.object({
   interruption: z.string().nullable(),
 })
 export type Journal = z.infer<typeof journal>
+export type Capacity = NonNullable<Journal['stack']['capacity']>
 
 /** Counts requests that failed or had an unknown outcome; null if operation records are missing. */
 export function countUnsuccessfulRequests({ requests }: Pick<Journal, 'requests'>): number | null {

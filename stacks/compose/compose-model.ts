@@ -34,6 +34,7 @@ export type Mount = z.infer<typeof mount>
 
 const grant = z.looseObject({ source: z.string(), target: optionalText })
 const grants = z.array(z.preprocess((each) => (typeof each === 'string' ? { source: each } : each), grant)).optional()
+const resources = z.looseObject({}).nullish()
 const build = settings({ tags: z.array(z.string()).optional() })
 
 export const composeService = settings({
@@ -53,7 +54,7 @@ export const composeService = settings({
   labels: texts,
   sysctls: texts,
   profiles: names,
-  deploy: settings({}),
+  deploy: settings({ resources: z.looseObject({ reservations: resources, limits: resources }).nullish() }),
 })
 export type ComposeService = z.infer<typeof composeService>
 

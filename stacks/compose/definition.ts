@@ -7,10 +7,12 @@ import { hostProblems } from '#harness/runbook/site-names.ts'
 import { steeringSettingProblems } from '#harness/runbook/steering-setting.ts'
 import type { ClientSettings } from '#protocol/driver.ts'
 import { hostSettings } from '#protocol/hosts.ts'
+import type { Capacity } from '#protocol/journal.ts'
 import { type Layout, regionAt, siteEntries, siteKeys } from '#protocol/layout.ts'
 import { mergeRunbookDefaults, type RunbookDefaults } from '#protocol/runbook.ts'
 import type { Area } from '#protocol/sites.ts'
 import { loadHostConfig } from '#runtime/config.ts'
+import { capacityBySite, parseBytes } from '#world/reserved-capacity.ts'
 import type { ComposeService } from './compose-model.ts'
 import { ExpansionBudget } from './expansion.ts'
 import { findUnsafeSettings, type Outline, readOutline, readVariables } from './outline.ts'
@@ -20,7 +22,7 @@ import { displayPath, interpolate, readSourceFile, reject, type SourceFile, type
 import { mapStrings } from '#runtime/json-strings.ts'
 import { steeringObstacles } from './steering.ts'
 import { topologySchema, type TopologySettings } from './topology-schema.ts'
-import type { ComposeTopology } from './topology.ts'
+import type { ComposeTopology, Instance } from './topology.ts'
 import { resolveWorkload } from './workload.ts'
 
 /** Everything except `topology` may contain passwords. */
@@ -82,6 +84,7 @@ export async function loadDefinition(
     layout,
     instances: placeInstances(file, settings, outline),
   })
+  const capacity = declaredCapacity(layout, resolved.instances, outline)
   const topology = {
     stack: 'compose',
     ...layout,
@@ -89,6 +92,7 @@ export async function loadDefinition(
     file: file.path,
     label: settings.name ?? defaultLabel(file.path),
     ...resolved,
+    ...(capacity && { capacity }),
     defaults: mergeRunbookDefaults(defaults, settings),
     ...(settings.steering && { steering: settings.steering }),
     ...hostSettings.parse(settings),
@@ -98,6 +102,22 @@ export async function loadDefinition(
   if (problems.length > 0) throw new RunbookInvalid(problems.map((each) => file.describe(each)))
   const secrets = findSecrets([settings, used, Object.fromEntries(outline.services)])
   return { topology, file, settings, outline, clients, secrets }
+}
+
+/** Null unless every service in a region declares both CPU and memory. In Compose, 0 means no declaration. */
+function declaredCapacity(layout: Layout, instances: readonly Instance[], outline: Outline): Capacity | null {
+  const declared = []
+  for (const { site, source } of instances) {
+    if (site === null) continue
+    const service = outline.services.get(source)!
+    const { reservations, limits } = service.deploy.resources ?? {}
+    const cpus = [reservations?.['cpus'], limits?.['cpus'], service['cpus']].map(Number).find((cores) => cores > 0)
+    const sizes = [reservations?.['memory'], service['mem_reservation'], limits?.['memory'], service['mem_limit']]
+    const memoryBytes = sizes.map(parseBytes).find((bytes) => bytes > 0)
+    if (cpus === undefined || memoryBytes === undefined) return null
+    declared.push({ site, cpus, memoryBytes })
+  }
+  return capacityBySite(layout, declared)
 }
 
 /** `patroni/sync` for patroni/sync.yaml, and `etcd` for etcd/topology.yaml. */

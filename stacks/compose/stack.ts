@@ -100,6 +100,7 @@ export const composeStack: Stack<ComposeTopology> = {
     hasEpochs: false,
     entryRegions: servingRegions(topology),
     notCovered: describeNotCovered(topology),
+    capacity: topology.capacity,
     commands: [],
     defaults: topology.defaults,
   }),

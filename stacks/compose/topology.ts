@@ -1,4 +1,5 @@
 // The topology of a compose stack, and the containers that follow from it.
+import type { Capacity } from '#protocol/journal.ts'
 import { areasOf } from '#protocol/layout.ts'
 import type { RunbookDefaults } from '#protocol/runbook.ts'
 import { ports, type Region } from '#protocol/sites.ts'
@@ -38,6 +39,7 @@ export type ComposeTopology = Topology &
     consistencyLevels: readonly string[]
     /** How a member's role is determined: by the load client in its region, by a command, or not at all. */
     roleProbe: 'client' | 'exec' | 'none'
+    capacity?: Capacity
     defaults: RunbookDefaults
     /** The host of an HTTP workload in each region that has one, if steering can stand in front of them. */
     entryPoints?: Readonly<{ hosts: Record<Region, string>; port: number }>

@@ -13,6 +13,7 @@ import type { Deployment, StartContext } from '#world/deployment.ts'
 import { siteComposeFile } from '#world/docker/site-containers.ts'
 import { composeKey } from '#world/docker/testbed.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
+import { capacityBySite, fullSizeReservation } from '#world/reserved-capacity.ts'
 import { formatSettingValue } from '#world/topology-difference.ts'
 import { containersOf, originsOf } from './containers.ts'
 import { beginDrill } from './final-state.ts'
@@ -75,6 +76,7 @@ function describe(topology: MultiWriterTopology): StackDescription {
     workloads: supportedWorkloads(topology.rules),
     hasPrimary: false,
     hasEpochs: false,
+    capacity: capacityBySite(topology, containersOf(topology).map(fullSizeReservation)),
     commands: [],
     defaults: {
       objectives: { rto: 8000 + waitMs + cacheMs, rpo: 0 },

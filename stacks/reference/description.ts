@@ -1,14 +1,20 @@
 // The capabilities and runbook defaults of the reference stack.
 import { formatMs } from '#harness/runbook/objectives.ts'
 import type { StackDescription } from '#harness/stack.ts'
-import { storesIn } from '#protocol/reference/hosts.ts'
+import type { Capacity } from '#protocol/journal.ts'
+import { type RegionHost, storesIn } from '#protocol/reference/hosts.ts'
+import { patterns } from '#protocol/reference/patterns/patterns.ts'
 import type { Placement } from '#protocol/reference/placement.ts'
 import { storeLabels, storeNames } from '#protocol/reference/stores.ts'
 import type { ReferenceTopology } from '#protocol/reference/topology.ts'
 import type { RunbookDefaults } from '#protocol/runbook.ts'
 import { cacheLifetimeMs, steeringOf } from '#protocol/steering/settings.ts'
 import { workloadNames } from '#protocol/workload.ts'
+import { memoize } from '#runtime/memoize.ts'
+import { defaultAllocation } from '#world/docker/testbed.ts'
+import { capacityBySite, fullSizeReservation } from '#world/reserved-capacity.ts'
 import { formatSettingValue } from '#world/topology-difference.ts'
+import { containersOf } from './deployment/compose-entries.ts'
 
 const defaultsWith = (cacheMs: number, movesRoute: boolean): RunbookDefaults => ({
   // If a failback stops a region's app, its anycast route moves, which resets connections.
@@ -49,6 +55,19 @@ function formatSetting([name, value]: readonly [string, unknown]): string {
   return `${name} ${name === 'disk' ? `${value / 2 ** 20} MiB` : formatMs(value)}`
 }
 
+const capacityOf = memoize((topology: ReferenceTopology): Capacity => {
+  const { standby } = patterns[topology.pattern]
+  const reservations = containersOf(topology, defaultAllocation(0)).flatMap((container) => {
+    const full = fullSizeReservation(container)
+    if (standby === null || container.site === topology.home) return [full]
+    const host = container.service as RegionHost
+    if (standby.stopped.includes(host)) return []
+    const memoryBytes = standby.halved?.includes(host) === true ? full.memoryBytes / 2 : full.memoryBytes
+    return [{ ...full, cpus: standby.cpus[host] ?? full.cpus, memoryBytes }]
+  })
+  return capacityBySite(topology, reservations)
+})
+
 export function describeReference(topology: ReferenceTopology): StackDescription {
   return {
     label: topology.pattern,
@@ -62,6 +81,7 @@ export function describeReference(topology: ReferenceTopology): StackDescription
     hasPrimary: true,
     hasEpochs: true,
     routesWrites: steeringOf(topology)['health-check'].url === undefined,
+    capacity: capacityOf(topology),
     commands: ['switchover', 'failover', 'failback'],
     defaults: defaultsWith(
       cacheLifetimeMs(topology),

@@ -204,7 +204,12 @@ export function reportDetails({ context, losses, incidents, excuses, staleReads 
     description: record.runbook.description ?? null,
     owner: record.runbook.owner ?? null,
     tags: [...(record.runbook.tags ?? [])],
-    stack: { label: stack.label, summary: stack.summary, stores: [...stack.stores] },
+    stack: {
+      label: stack.label,
+      summary: stack.summary,
+      stores: [...stack.stores],
+      ...(stack.capacity && { capacity: stack.capacity }),
+    },
     startedAt: record.startedAt,
     originNs: record.originNs.toString(),
     durationMs: sinceMs(record.originNs, record.endNs),

@@ -97,6 +97,11 @@ function container(topology: ReferenceTopology, allocation: WorldAllocation, eac
   }
 }
 
+export function containersOf(topology: ReferenceTopology, allocation: WorldAllocation): readonly SiteContainer[] {
+  const containers = referenceServices(topology).map((service) => container(topology, allocation, service))
+  return withSteering(topology, containers)
+}
+
 export function originsOf(topology: ReferenceTopology): Origins {
   return {
     hosts: mapSites(topology.regions, (region) => `gate.${region}`),
@@ -111,9 +116,8 @@ export function originsOf(topology: ReferenceTopology): Origins {
 
 export function referenceEntries(topology: ReferenceTopology, allocation: WorldAllocation): ComposeFile {
   const disks = topology.disk === null ? [] : topology.regions
-  const containers = referenceServices(topology).map((each) => container(topology, allocation, each))
   return siteComposeFile(topology, allocation, {
-    containers: withSteering(topology, containers),
+    containers: containersOf(topology, allocation),
     origins: originsOf(topology),
     siteRole: (site) => siteRole(topology, site),
     wan: {
