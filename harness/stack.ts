@@ -1,7 +1,7 @@
 // Everything that the harness knows about a system under test. `cli/stacks.ts` registers the implementations.
 import { type FaultHooks, registerFaultHooks } from '#chaos/fault-hooks.ts'
 import { type FaultHandlers, registerFaults } from '#chaos/library.ts'
-import type { MemberRole } from '#protocol/driver.ts'
+import type { MemberRole, Replication } from '#protocol/driver.ts'
 import type { Capacity } from '#protocol/journal.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { ActionSpec, Runbook, RunbookDefaults } from '#protocol/runbook.ts'
@@ -53,6 +53,8 @@ export interface StackDescription {
 export interface Member extends Target {
   readonly site: Region
   readonly role: MemberRole
+  /** For a standby, if known. */
+  readonly replication?: Replication | undefined
 }
 
 export interface Roles {

@@ -72,13 +72,26 @@ export type ClientSettings = z.infer<typeof clientSettings>
 export const memberRoles = ['primary', 'standby', 'down'] as const
 export type MemberRole = (typeof memberRoles)[number]
 
+const replication = z.enum(['synchronous', 'asynchronous'])
+export type Replication = z.infer<typeof replication>
+/** A server's own IP address, and the standbys that stream from it, by IP address. */
+const peers = z.object({ address: z.string().nullable(), standbys: z.record(z.string(), replication).nullable() })
+export type Peers = z.infer<typeof peers>
+
 /**
  * GET /roles. `problem` explains why a member is down, or why a standby is not replicating. While a load plan runs,
  * GET /events reports each change as `promoted`, `demoted`, `member-down` or `member-up` (a standby is back), with
  * `detail.region` and `detail.service`.
  */
 export const rolesReply = z.object({
-  members: z.array(z.object({ service: z.string(), role: z.enum(memberRoles), problem: z.string().nullable() })),
+  members: z.array(
+    z.object({
+      service: z.string(),
+      role: z.enum(memberRoles),
+      problem: z.string().nullable(),
+      peers: peers.optional(),
+    }),
+  ),
 })
 
 const writtenKey = z.object({ key: z.string(), id: z.string().nullable() })

@@ -104,6 +104,8 @@ export const faultRecord = z.object({
   target: z.string(),
   /** The role that was resolved to `target`, such as `region of primary`. */
   requestedTarget: z.string().optional(),
+  /** For a role, the database members in `target` before the fault, such as `db2 (synchronous standby)`. */
+  members: z.array(z.string()).optional(),
   /** For a `host-loss`, the sites on the host. */
   regions: z.array(regionName).optional(),
   /** The local client areas that the fault took down or cut off together with their region. */

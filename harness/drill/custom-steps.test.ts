@@ -10,7 +10,10 @@ import { prepareExec, runCustomStep } from './custom-steps.ts'
 
 async function run(spec: object, signal = new AbortController().signal): ReturnType<typeof runCustomStep> {
   const world = createFakeWorld()
-  const step = await prepareExec({ world, dataSet: dataSetsIn(world)[0], random: () => 0 }, execSpec.parse(spec))
+  const step = await prepareExec(
+    { world, dataSet: dataSetsIn(world)[0], choose: (names) => names },
+    execSpec.parse(spec),
+  )
   return runCustomStep(step, (text) => text, signal)
 }
 

@@ -4,14 +4,15 @@ import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { constants } from 'node:os'
 import { stripVTControlCharacters } from 'node:util'
+import { crc32 } from 'node:zlib'
 import { formatMs } from '#harness/runbook/objectives.ts'
-import { resolveService } from '#harness/runbook/role-targets.ts'
+import { type Chooser, createChoosers, resolveService } from '#harness/runbook/role-targets.ts'
 import { type DataSetAdapter, readPrimaries } from '#harness/stack.ts'
 import type { ExecSpec, HttpSpec } from '#protocol/custom-steps.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import type { HttpResponse } from '#runtime/http.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import type { Random } from '#runtime/random.ts'
+import { createRandom } from '#runtime/random.ts'
 import { pause, throwIfInterrupted } from '#runtime/wait.ts'
 import { listServices } from '#world/deployment.ts'
 import { targetName, type RunningWorld, type Target } from '#world/running-world.ts'
@@ -20,11 +21,22 @@ import type { Redact } from '#runtime/secrets.ts'
 
 const maxCapturedLength = 1_000_000
 const maxRecordedLength = 2000
+/** Lower streams of the seed generate the load. */
+const targetStream = 100
 
 export interface TargetScope {
   readonly world: RunningWorld
   readonly dataSet: DataSetAdapter
-  readonly random: Random
+  readonly choose: Chooser
+}
+
+/** Each step has its own random numbers, so that the timing of parallel branches does not change the targets. */
+export function createTargetScopes(
+  { world, seed, targetChoice }: Readonly<{ world: RunningWorld; seed: number; targetChoice?: number | undefined }>,
+  dataSet: DataSetAdapter,
+): (at: string) => TargetScope {
+  const chooserOf = createChoosers(targetChoice)
+  return (at) => ({ world, dataSet, choose: chooserOf(createRandom((seed ^ crc32(at)) >>> 0, targetStream)) })
 }
 
 /** A step whose target is resolved, so that the lookup does not count towards its duration. */
@@ -41,13 +53,13 @@ export interface CustomStep {
 const killByVariable = 'for _ in 1 2; do kill -KILL $(grep -lsxzF -- "$1" /proc/[0-9]*/environ | cut -d/ -f3); done'
 
 /** @throws TargetUnresolved */
-async function findContainer({ world: { topology }, dataSet, random }: TargetScope, name: string): Promise<Target> {
+async function findContainer({ world: { topology }, dataSet, choose }: TargetScope, name: string): Promise<Target> {
   // The host of a URL is always lower-case.
   const matches = (each: string): boolean => each.toLowerCase() === name.toLowerCase()
   const named = listServices(topology).find(
     (each) => each.kind === 'stack' && [targetName(each), each.hostname].some(matches),
   )
-  return named ?? resolveService(topology, name, await dataSet.roles(), random)
+  return named ?? resolveService(topology, name, await dataSet.roles(), choose)
 }
 
 /** @throws TargetUnresolved */

@@ -35,7 +35,10 @@ interface LiveFault {
   readonly healsInBackground: boolean
 }
 
-type FaultIdentity = Pick<FaultRecord, 'id' | 'kind' | 'target' | 'requestedTarget' | 'isolatedAreas' | 'background'>
+type FaultIdentity = Pick<
+  FaultRecord,
+  'id' | 'kind' | 'target' | 'requestedTarget' | 'members' | 'isolatedAreas' | 'background'
+>
 
 const returnEveryMs = 1000
 const exitLog = { searchedLines: 500, maxLines: 10, maxLineLength: 300, timeoutMs: 5000 }
@@ -132,12 +135,17 @@ export class LiveFaults {
    * @returns when the fault took effect, or null if an optional fault was skipped
    * @throws Error if the fault could not be injected or fully verified
    */
-  async inject(spec: FaultSpec, note: Note, requestedTarget = spec.target): Promise<FaultEffect | null> {
+  async inject(
+    spec: FaultSpec,
+    note: Note,
+    requestedTarget = spec.target,
+    members: string[] = [],
+  ): Promise<FaultEffect | null> {
     const { world, drill, collector } = this.#context
     await this.#watch.start()
     const isOptional = handlerOf(spec.kind).isOptional?.(spec) ?? false
     const { id, kind, target, background } = spec
-    const role = requestedTarget === target ? {} : { requestedTarget }
+    const role = requestedTarget === target ? {} : { requestedTarget, members }
     const identity = { id, kind, target, background, ...role, isolatedAreas: [...isolatedAreas(world.topology, spec)] }
     this.#injecting.add(identity)
     const injection = injectFault(world, drill, spec).finally(() => this.#injecting.delete(identity))

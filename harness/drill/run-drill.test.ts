@@ -22,7 +22,7 @@ import { liveFolder } from '#world/host/world-files.ts'
 import { redactor } from '#runtime/secrets.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { renderPlan } from './plan.ts'
-import { runDrill } from './run-drill.ts'
+import { type DrillOptions, runDrill } from './run-drill.ts'
 
 const topology = { ...plainTopology, stack: 'simulated' }
 const areas = areasOf(topology)
@@ -144,7 +144,13 @@ function simulate(claimants: string[], host?: FakeHost, readStores = () => check
   return { world, fake, lost }
 }
 
-async function drill(fields: object, claimants = ['db1'], host?: FakeHost, readStores?: () => Check) {
+async function drill(
+  fields: object,
+  claimants = ['db1'],
+  host?: FakeHost,
+  readStores?: () => Check,
+  options: Partial<DrillOptions> = {},
+) {
   const { world, fake, lost } = simulate(claimants, host, readStores)
   const drillsFolder = await mkdtemp(join(tmpdir(), 'drills-'))
   await using cleanup = new AsyncDisposableStack()
@@ -159,6 +165,7 @@ async function drill(fields: object, claimants = ['db1'], host?: FakeHost, readS
     progress: { step: (_title, work) => work(() => {}) },
     approve: () => Promise.resolve(true),
     signal: new AbortController().signal,
+    ...options,
   })
   if (!host?.isDockerDown) assert.deepEqual([...fake.ledger, ...fake.links], [])
   for (const parent of [folder, liveFolder(world.name)])
@@ -175,6 +182,19 @@ const promote = {
 const failback = { action: 'failback', skipped: 'unsupported' }
 
 void describe('a drill without epochs', { concurrency: true }, () => {
+  void test('takes the chosen standby after the lead-in', async () => {
+    const method = [
+      { hold: '100ms' },
+      { fault: { ...cut.fault, target: 'region of a standby' } },
+      { hold: '3s' },
+      { heal: 'cut' },
+    ]
+    const { journal } = await drill({ method }, undefined, undefined, undefined, { targetChoice: 1, leadInMs: 2000 })
+    assert.partialDeepStrictEqual(journal.faults, [{ target: 'region ap-southeast-2', members: ['db3 (standby)'] }])
+    assert.doesNotMatch(JSON.stringify(journal.findings), /Only one standby/)
+    assert.ok(BigInt(journal.steps[0]!.fromNs) - BigInt(journal.originNs!) >= 2_000_000_000n)
+  })
+
   void test('fails over with a script, records the role and finds the lost writes', async () => {
     const method = [
       cut,

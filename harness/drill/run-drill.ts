@@ -69,6 +69,10 @@ export interface DrillOptions {
   /** Parent folder of `<time>-<runbook>/` and `latest`, usually `drills`. */
   readonly drillsFolder: string
   readonly seed: number
+  /** Selects the candidate of an ambiguous role such as `a standby`: from 0 to `countTargetChoices` - 1. */
+  readonly targetChoice?: number | undefined
+  /** Extra time under load before the first step, 0 to 2000, which varies the fault's timing between runs. */
+  readonly leadInMs?: number | undefined
   /** Command line that reproduces the drill, shown in the report. */
   readonly command?: string
   readonly progress: Progress
@@ -316,6 +320,7 @@ async function recordsOf(run: Run, outcome: Outcome, { clock, ...common }: Commo
         environment: common.environment && { ...common.environment, ...(hosts && { hosts }) },
         runbook: { ...runbook, topology: finalState.topology ?? runbook.topology },
         seed: dataSetSeed(options.seed, place),
+        targetChoice: options.targetChoice,
         load: outcome.loads[place] ?? null,
         epochBefore: epoch,
         operations: collector.operations,

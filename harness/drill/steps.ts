@@ -1,9 +1,9 @@
 // Executes a runbook's method and rollback, and records the start and end time of each step.
-import { crc32 } from 'node:zlib'
 import type { ExecutedStep } from '#harness/measure/record/record.ts'
 import { branchesOf, methodLeaves, rollbackLeaves, type LeafStep, trafficCommandOf } from '#harness/runbook/method.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
 import {
+  describeMembers,
   hasRole,
   resolveAction,
   resolveTarget,
@@ -20,13 +20,12 @@ import type { Overrides, TrafficCommand } from '#protocol/steering/commands.ts'
 import { isRegion } from '#protocol/layout.ts'
 import type { Failure } from '#runtime/failure.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { createRandom } from '#runtime/random.ts'
 import { Interrupted, toInterruptedError, pause, throwIfInterrupted, waitUntil } from '#runtime/wait.ts'
 import type { Redact } from '#runtime/secrets.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { convergeOverrides } from '#world/steering/traffic.ts'
 import { AwaitedEvents, type Baseline, type Lane } from './awaited-events.ts'
-import { type CustomStep, prepareExec, prepareHttp, runCustomStep, type TargetScope } from './custom-steps.ts'
+import { createTargetScopes, type CustomStep, prepareExec, prepareHttp, runCustomStep } from './custom-steps.ts'
 import type { HostWatch } from './host-watch.ts'
 import { type CountedAreas, trackIsolation } from './isolation.ts'
 import { LiveFaults } from './live-faults.ts'
@@ -59,8 +58,6 @@ const steadyWithinMs = 30_000
 const requiresDisturbance: ReadonlySet<AwaitedEvent> = new Set(['failover-complete', 'suspected'])
 /** Events that show that the stack has finished reacting to a disturbance. */
 const settling: ReadonlySet<AwaitedEvent> = new Set(['failover-complete', 'steady', 'resynced', 'home-primary'])
-/** Lower streams of the seed generate the load. */
-const targetStream = 100
 
 /** Receives step progress. `at` is the step's path, e.g. `method[2]`. */
 export interface StepsWatcher {
@@ -98,6 +95,8 @@ export interface StepsContext {
   readonly lanes: readonly [Lane, ...Lane[]]
   readonly hosts: HostWatch
   readonly seed: number
+  readonly targetChoice?: number | undefined
+  readonly leadInMs?: number | undefined
   readonly drill: string
   readonly progress: Progress
   /** `from` describes the source of the answer, e.g. "from the dashboard". */
@@ -112,6 +111,7 @@ export interface StepsContext {
 export class StepRunner {
   readonly countedAreas: CountedAreas
   readonly survivors: SurvivorReader
+  readonly scopeOf: ReturnType<typeof createTargetScopes>
   readonly #context: StepsContext & Lane
   readonly #events: AwaitedEvents
   /** When each command or custom step was sent. The steady-state check before it takes seconds. */
@@ -131,6 +131,7 @@ export class StepRunner {
   constructor(context: StepsContext) {
     const { lanes } = context
     this.#context = { ...lanes[0], ...context }
+    this.scopeOf = createTargetScopes(context, lanes[0].dataSet)
     this.#faults = new LiveFaults(this.#context)
     this.survivors = new SurvivorReader(lanes, () => this.faults)
     this.countedAreas = trackIsolation(context.runbook, lanes[0].collector, () => this.#faults.isolating)
@@ -159,7 +160,8 @@ export class StepRunner {
 
   /** @throws StepFailed, Interrupted */
   async method(): Promise<void> {
-    const { runbook, progress, signal } = this.#context
+    const { runbook, progress, signal, leadInMs } = this.#context
+    if (leadInMs !== undefined) await pause(leadInMs, signal)
     const main: Branch = { progress, signal, rollingBack: false, followsFault: false, ...this.#last }
     this.#last = main
     const leaves = methodLeaves(runbook)
@@ -299,8 +301,8 @@ export class StepRunner {
   async #commandOf(at: string, action: ActionSpec): Promise<OperatorCommand> {
     const { lanes } = this.#context
     const { dataSet } = lanes.find((each) => each.dataSet.name === action['data-set']) ?? lanes[0]
-    const { to = null } =
-      action.to === 'standby' ? resolveAction(dataSet.topology, action, await dataSet.roles()) : action
+    const roles = action.to === 'standby' ? await dataSet.roles() : { members: [] }
+    const { to = null } = resolveAction(dataSet.topology, action, roles, this.scopeOf(at).choose)
     this.#commands.set(at, { command: { kind: action.kind, to } })
     const { kind, force, outcomes } = action
     return { kind, to, force, outcomes, acceptDataLoss: action['accept-data-loss'], dataSet: action['data-set'] }
@@ -414,12 +416,6 @@ export class StepRunner {
     branch.isUnsettled = true
   }
 
-  /** Each step has its own random numbers, so that the timing of parallel branches does not change the targets. */
-  scopeOf(at: string): TargetScope {
-    const { world, dataSet, seed } = this.#context
-    return { world, dataSet, random: createRandom((seed ^ crc32(at)) >>> 0, targetStream) }
-  }
-
   async #runCustom(
     { at, step }: LeafStep,
     prepare: () => Promise<CustomStep>,
@@ -448,12 +444,13 @@ export class StepRunner {
 
   async #inject(at: string, requested: FaultSpec, branch: Branch, note: Note): Promise<void> {
     await this.#beforeDisturbance(branch, branch.followsFault, note)
-    const { world, dataSet, random } = this.scopeOf(at)
+    const { world, dataSet, choose } = this.scopeOf(at)
     const roles = hasRole(requested) ? await dataSet.roles() : { members: [] }
-    const spec = resolveTarget(world.topology, requested, roles, random)
+    const spec = resolveTarget(world.topology, requested, roles, choose)
     if (spec.for !== undefined) this.survivors.readBefore(spec.for)
     if (!spec.background) await startBurst(this.#context, branch.followsFault)
-    const effect = await this.#faults.inject(spec, note, requested.target)
+    const members = describeMembers(world.topology, spec.target, roles)
+    const effect = await this.#faults.inject(spec, note, requested.target, members)
     // Writes acked during the injection do not show recovery.
     if (effect !== null) branch.disturbedNs = effect.lastNs
   }

@@ -62,8 +62,9 @@ export function busyMachineWarning({ machineLoad }: Journal): string | null {
 }
 
 /** Names a fault, and the role that its target was resolved from. */
-export function faultLabel({ kind, target, requestedTarget }: Journal['faults'][number]): string {
-  return `${kind} of ${target}${requestedTarget === undefined ? '' : ` (${requestedTarget})`}`
+export function faultLabel({ kind, target, requestedTarget, members = [] }: Journal['faults'][number]): string {
+  const label = `${kind} of ${target}${requestedTarget === undefined ? '' : ` (${requestedTarget})`}`
+  return members.length === 0 ? label : `${label} with ${members.join(' and ')}`
 }
 
 export function describeOwnership({ owner, tags }: Journal): readonly string[] {

@@ -60,7 +60,11 @@ void test('reports show metadata, resolved roles, custom and skipped steps, and 
     owner: 'sre',
     tags: ['one', 'two'],
     rpoIsLowerBound: true,
-    faults: journal.faults.map((fault) => ({ ...fault, requestedTarget: 'region of primary' })),
+    faults: journal.faults.map((fault) => ({
+      ...fault,
+      requestedTarget: 'region of primary',
+      members: ['db1 (primary)'],
+    })),
     steps: [
       { ...step, kind: 'exec', title: 'Run promote.sh' },
       { ...step, kind: 'action', title: 'Go home', skipped: 'no such command' },
@@ -69,7 +73,7 @@ void test('reports show metadata, resolved roles, custom and skipped steps, and 
   const expected = [
     /Quarterly exercise/,
     /owner sre\W+tags one, two/,
-    /us-east-1 \(region of primary\)/,
+    /us-east-1 \(region of primary\) with db1 \(primary\)/,
     /promote\.sh\W+2\.50 s\W+succeeded/,
     /Go home.*no such command/,
     /lower bound.*page cache/,

@@ -11,7 +11,7 @@ import { healFault, injectFault, proveFault } from '#chaos/inject.ts'
 import { faultSemanticProblems } from './semantics.ts'
 import { problemsOf, problemText, type Problem } from './problems.ts'
 import { parseValue } from './read-yaml.ts'
-import { hasRole, resolveTarget } from './role-targets.ts'
+import { createChoosers, hasRole, resolveTarget } from './role-targets.ts'
 import { findUnknownSiteInTarget, insertSiteNames } from './site-names.ts'
 
 /** The fault specification is invalid. Nothing was injected. */
@@ -111,7 +111,8 @@ export async function injectManualFault(
   spec: FaultSpec,
 ): Promise<{ readonly entry: LedgerEntry; readonly proven: Promise<string> }> {
   const roles = hasRole(spec) ? await stackOf(world.topology).dataSets(world)[0].roles() : { members: [] }
-  const { entry } = await injectFault(world, manualDrill, resolveTarget(world.topology, spec, roles, Math.random))
+  const choose = createChoosers()(Math.random)
+  const { entry } = await injectFault(world, manualDrill, resolveTarget(world.topology, spec, roles, choose))
   return { entry, proven: verifyOrRollBack(world, entry) }
 }
 

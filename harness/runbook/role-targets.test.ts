@@ -3,9 +3,19 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Roles } from '#harness/stack.ts'
 import type { MemberRole } from '#protocol/driver.ts'
-import { actionSpec, defaultTopology } from '#protocol/runbook.ts'
+import { actionSpec, defaultTopology, type Runbook } from '#protocol/runbook.ts'
 import { plainStack, plainTopology } from '#test/fixtures/plain-stack.ts'
-import { hasRole, nominalTarget, resolveAction, resolveService, resolveTarget } from './role-targets.ts'
+import {
+  chooseFirst,
+  countTargetChoices,
+  createChoosers,
+  describeMembers,
+  hasRole,
+  nominalTarget,
+  resolveAction,
+  resolveService,
+  resolveTarget,
+} from './role-targets.ts'
 
 /** Reversed, because the result must not depend on the order of the members. */
 function rolesOf(...roles: readonly MemberRole[]): Roles {
@@ -18,7 +28,12 @@ function rolesOf(...roles: readonly MemberRole[]): Roles {
 
 const moved = rolesOf('standby', 'primary', 'standby')
 const resolve = (target: string, roles = moved, random = 0.9): string =>
-  resolveTarget(plainTopology, { kind: 'partition', target }, roles, () => random).target
+  resolveTarget(
+    plainTopology,
+    { kind: 'partition', target },
+    roles,
+    createChoosers()(() => random),
+  ).target
 
 void test('resolves every role against the current primary', () => {
   for (const [target, expected] of Object.entries({
@@ -51,12 +66,12 @@ void test('refuses to choose if there is no primary, or two', () => {
 void test('skips members that are down, and finds a standby without a primary', () => {
   const roles = rolesOf('down', 'standby', 'standby')
   assert.equal(resolve('random', roles, 0), 'db2.eu-central-1')
-  assert.deepEqual(
-    resolveService(plainTopology, 'a standby', roles, () => 0),
-    { service: 'db2', site: 'eu-central-1' },
-  )
+  assert.deepEqual(resolveService(plainTopology, 'a standby', roles, chooseFirst), {
+    service: 'db2',
+    site: 'eu-central-1',
+  })
   assert.equal(
-    resolveAction(plainTopology, actionSpec.parse({ kind: 'failover', to: 'standby' }), roles).to,
+    resolveAction(plainTopology, actionSpec.parse({ kind: 'failover', to: 'standby' }), roles, chooseFirst).to,
     'eu-central-1',
   )
 })
@@ -78,4 +93,68 @@ void test('a client area belongs to its nearest region, and keywords are not ser
     ['provisioner-down', 'provisioner', 'provisioner'],
   ] as const)
     assert.equal(nominalTarget(defaultTopology, { kind, target }).target, expected)
+})
+
+function withSynchronous(service: string, { members }: Roles): Roles {
+  return {
+    members: members.map((member) => (member.service === service ? { ...member, replication: 'synchronous' } : member)),
+  }
+}
+
+function drillWith(choice?: number): (target: string, roles: Roles) => string {
+  const chooserOf = createChoosers(choice)
+  return (target, roles) =>
+    resolveTarget(plainTopology, { kind: 'partition', target }, roles, chooserOf(Math.random)).target
+}
+
+void test('a choice means the same role in every world', () => {
+  const byRole = ['(primary)', '(synchronous standby)', '(standby)']
+  const cases = {
+    random: byRole,
+    'random region': byRole,
+    'a standby': byRole.slice(1),
+    'region of a standby': byRole.slice(1),
+  }
+  for (const roles of [withSynchronous('db3', moved), withSynchronous('db1', rolesOf('standby', 'standby', 'primary'))])
+    for (const [target, expected] of Object.entries(cases)) {
+      const members = expected.flatMap((_, choice) =>
+        describeMembers(plainTopology, drillWith(choice)(target, roles), roles),
+      )
+      assert.deepEqual(
+        members.map((member) => member.replace(/^db\d /, '')),
+        expected,
+      )
+    }
+})
+
+void test('the synchronous standby is the default, and later steps keep the order', () => {
+  const step = drillWith()
+  assert.equal(step('a standby', withSynchronous('db3', moved)), 'db3.ap-southeast-2')
+  assert.equal(step('standby -> second-standby', withSynchronous('db1', moved)), 'ap-southeast-2 -> us-east-1')
+})
+
+void test('only the first use of a choice needs its own candidate', () => {
+  const step = drillWith(1)
+  const degraded = rolesOf('standby', 'primary')
+  assert.throws(() => step('a standby', degraded), /no candidate number 2/)
+  assert.equal(step('standby -> second-standby', moved), 'ap-southeast-2 -> us-east-1')
+  assert.equal(step('a standby', degraded), 'db1.us-east-1')
+})
+
+const count = (...method: object[]): number =>
+  countTargetChoices({ topology: plainTopology, method, rollback: [] } as unknown as Runbook)
+const cut = (target: string) => ({ fault: { kind: 'partition', target } })
+
+void test('counts the candidates of every kind of step, and refuses a mix', () => {
+  const steps = [
+    cut('bridge standby'),
+    { exec: { in: 'a standby' } },
+    { action: { to: 'standby' } },
+    { drain: 'standby' },
+  ]
+  for (const step of steps) assert.equal(count(step), 2)
+  assert.equal(count(...steps), 2)
+  assert.equal(count(cut('random region')), 3)
+  assert.equal(count(cut('region of primary'), { ...cut('random'), skipped: 'unsupported' }), 1)
+  assert.throws(() => count(cut('random'), cut('a standby')), /method\[0\].*method\[1\].*different candidates/)
 })

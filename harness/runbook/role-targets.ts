@@ -4,13 +4,14 @@ import { describeStack, type Member, type Roles } from '#harness/stack.ts'
 import { anyOf, linkEndpointsOf, parseFaultTarget, rolePatterns } from '#protocol/fault-target.ts'
 import { targetsServices } from '#protocol/faults.ts'
 import { electorateOf, nearestRegion, otherRegions, remoteAreasOf } from '#protocol/layout.ts'
-import type { ActionSpec } from '#protocol/runbook.ts'
+import type { ActionSpec, Runbook } from '#protocol/runbook.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { TrafficCommand } from '#protocol/steering/commands.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
 import { UserError } from '#runtime/user-error.ts'
 import { listServices } from '#world/deployment.ts'
+import { methodLeaves, rollbackLeaves, trafficCommandOf } from './method.ts'
 
 /** A role or a service name matches nothing, or is ambiguous. */
 export class TargetUnresolved extends UserError {
@@ -23,11 +24,33 @@ interface Targeted {
   readonly class?: string | undefined
 }
 
+/** Reorders the candidates of an ambiguous role, so that the chosen one comes first. */
+export type Chooser = (candidates: readonly string[], isRandom: boolean) => readonly string[]
+
+export const chooseFirst: Chooser = (candidates) => candidates
+
+/** Returns a function that creates the chooser of each step of one drill. `random` returns a number in [0, 1). */
+export function createChoosers(targetChoice?: number): (random: () => number) => Chooser {
+  // A fault can make another standby synchronous, which must not swap `standby` and `second-standby` in later steps.
+  const orders = new Map<string, readonly string[]>()
+  return (random) => (candidates, isRandom) => {
+    if (isRandom && targetChoice === undefined) return candidates.slice(Math.floor(random() * candidates.length))
+    const key = candidates.toSorted().join(', ')
+    if (targetChoice !== undefined && orders.size === 0 && targetChoice >= candidates.length)
+      throw new TargetUnresolved(
+        `the role has no candidate number ${targetChoice + 1} (available: ${key || 'none'}). Wait for the stack to recover before this step, or name the target.`,
+      )
+    const first = (targetChoice ?? 0) % candidates.length
+    const order = orders.get(key) ?? [...candidates.slice(first), ...candidates.slice(0, first)]
+    orders.set(key, order)
+    return order
+  }
+}
+
 interface Scope {
   readonly topology: Topology
   readonly roles: Roles
-  /** Returns a number in [0, 1). */
-  readonly random: () => number
+  readonly choose: Chooser
 }
 
 const wholeRole = anyOf(rolePatterns.service, rolePatterns.region)
@@ -47,12 +70,19 @@ function unresolved({ roles }: Scope, problem: string): never {
   )
 }
 
-/** In the topology's order, so that the choice does not depend on which member responded first. */
+function rankOf({ role, replication }: Member): number {
+  if (role === 'primary') return 0
+  return replication === 'synchronous' ? 1 : 2
+}
+
+/** By role and then in the topology's order, so that a position means the same role in every world. */
 function runningMembers({ topology, roles }: Scope): readonly Member[] {
   const running = roles.members
     .filter(({ role }) => role !== 'down')
     .toSorted((one, other) => one.service.localeCompare(other.service, 'en'))
-  return topology.regions.flatMap((region) => running.filter(({ site }) => site === region))
+  return topology.regions
+    .flatMap((region) => running.filter(({ site }) => site === region))
+    .toSorted((one, other) => rankOf(one) - rankOf(other))
 }
 
 function primaryOf(scope: Scope): Member {
@@ -85,15 +115,25 @@ function standbyRegion(scope: Scope, index = 0): Region {
   const primaries = runningMembers(scope).filter((each) => !standbys.includes(each))
   const running = standbys.map(({ site }) => site).filter((region) => primaries.every(({ site }) => site !== region))
   const regions = standbys.length > 0 ? [...new Set(running)] : otherRegions(scope.topology, primaryRegion(scope))
-  const region = regions[index]
+  const chosen = scope.choose(regions, false)[index]
+  const region = regions.find((name) => name === chosen)
   if (region !== undefined) return region
   throw new TargetUnresolved(
     `there is no ${index === 0 ? '' : 'second '}standby region. Add one to the topology, or wait for it to recover.`,
   )
 }
 
-function pickRandom<Item>(scope: Scope, items: readonly Item[]): Item {
-  return items[Math.floor(scope.random() * items.length)] ?? unresolved(scope, 'no member is running')
+/** The only member of a region is the same candidate as its region. */
+function chooseMember(scope: Scope, members: readonly Member[], isRandom: boolean): Member | undefined {
+  const nameOf = (member: Member): string =>
+    members.some((other) => other !== member && other.site === member.site) ? targetName(member) : member.site
+  const [chosen] = scope.choose(members.map(nameOf), isRandom)
+  return members.find((member) => nameOf(member) === chosen)
+}
+
+function randomRegion(scope: Scope): string {
+  const byRole = new Set([...runningMembers(scope).map(({ site }) => site), ...scope.topology.regions])
+  return scope.choose([...byRole], true)[0]!
 }
 
 /** Returns a name that is not a role unchanged. */
@@ -101,14 +141,16 @@ function siteOf(scope: Scope, name: string): string {
   if (name === 'primary' || name === 'region of primary') return primaryRegion(scope)
   if (name === 'standby' || name === 'region of a standby') return standbyRegion(scope)
   if (name === 'second-standby') return standbyRegion(scope, 1)
-  if (name === 'random region') return pickRandom(scope, scope.topology.regions)
+  if (name === 'random region') return randomRegion(scope)
   return name === 'home' ? scope.topology.home : name
 }
 
 function containersOf(scope: Scope, name: string): readonly Target[] {
   if (name === 'primary') return [primaryOf(scope)]
-  if (name === 'a standby') return [standbysOf(scope)[0] ?? unresolved(scope, 'there is no running standby')]
-  if (name === 'random') return [pickRandom(scope, runningMembers(scope))]
+  if (name === 'a standby')
+    return [chooseMember(scope, standbysOf(scope), false) ?? unresolved(scope, 'there is no running standby')]
+  if (name === 'random')
+    return [chooseMember(scope, runningMembers(scope), true) ?? unresolved(scope, 'no member is running')]
   const [service = '', place] = name.split('.')
   const all = listServices(scope.topology).filter(({ kind }) => kind === 'stack')
   const region = place === undefined ? null : siteOf(scope, place === 'others' ? 'primary' : place)
@@ -162,22 +204,22 @@ export function resolveTarget<Spec extends Targeted>(
   topology: Topology,
   spec: Spec,
   roles: Roles,
-  random: () => number,
+  choose: Chooser,
 ): Spec {
-  return { ...spec, target: concreteTarget({ topology, roles, random }, spec) }
+  return { ...spec, target: concreteTarget({ topology, roles, choose }, spec) }
 }
 
 /** Returns the container of an `exec` step. @throws TargetUnresolved */
-export function resolveService(topology: Topology, name: string, roles: Roles, random: () => number): Target {
-  const found = containersOf({ topology, roles, random }, name)
+export function resolveService(topology: Topology, name: string, roles: Roles, choose: Chooser): Target {
+  const found = containersOf({ topology, roles, choose }, name)
   const [only] = found
   if (only !== undefined && found.length === 1) return { service: only.service, site: only.site }
   throw new TargetUnresolved(`${name} matches several containers. Use one of ${found.map(targetName).join(', ')}.`)
 }
 
 /** Resolves `to: standby`. @throws TargetUnresolved */
-export function resolveAction(topology: Topology, action: ActionSpec, roles: Roles): ActionSpec {
-  return action.to === 'standby' ? { ...action, to: standbyRegion({ topology, roles, random: () => 0 }) } : action
+export function resolveAction(topology: Topology, action: ActionSpec, roles: Roles, choose: Chooser): ActionSpec {
+  return action.to === 'standby' ? { ...action, to: standbyRegion({ topology, roles, choose }) } : action
 }
 
 export function isRegionRole(name: string): boolean {
@@ -209,5 +251,42 @@ export function nominalRoles(topology: Topology): Roles {
 
 /** Resolves a target for validation and dry runs. @throws TargetUnresolved */
 export function nominalTarget<Spec extends Targeted>(topology: Topology, spec: Spec): Spec {
-  return resolveTarget(topology, spec, hasRole(spec) ? nominalRoles(topology) : { members: [] }, () => 0)
+  return resolveTarget(topology, spec, hasRole(spec) ? nominalRoles(topology) : { members: [] }, chooseFirst)
+}
+
+/** Describes the members that a resolved target names or contains, such as `db2 (synchronous standby)`. */
+export function describeMembers(topology: Topology, target: string, { members }: Roles): string[] {
+  if (!describeStack(topology).hasPrimary) return []
+  const names = target.split(/[ ,|]/)
+  return members
+    .filter((member) => names.includes(member.site) || names.includes(targetName(member)))
+    .map((member) => {
+      const { service, role, replication } = member
+      const name = members.some((other) => other !== member && other.service === service) ? targetName(member) : service
+      return replication === undefined ? `${name} (${role})` : `${name} (${replication} ${role})`
+    })
+}
+
+/** The number of regions or members that the runbook's ambiguous roles could mean, or 1. @throws UserError */
+export function countTargetChoices(runbook: Runbook): number {
+  const { topology } = runbook
+  const roles = nominalRoles(topology)
+  let first: { readonly at: string; readonly names: string; readonly count: number } | undefined
+  for (const { at, step } of [...methodLeaves(runbook), ...rollbackLeaves(runbook)]) {
+    if (step.skipped !== undefined) continue
+    const choose: Chooser = (candidates) => {
+      const names = candidates.toSorted().join(', ')
+      first ??= { at, names, count: candidates.length }
+      if (names === first.names) return candidates
+      throw new UserError(
+        `cannot try each target, because the roles in ${first.at} (${first.names}) and ${at} (${names}) have different candidates. Name one of the targets.`,
+      )
+    }
+    const traffic = trafficCommandOf(step)
+    if (traffic !== undefined) resolveTraffic({ topology, roles, choose }, traffic)
+    if (step.fault !== undefined) resolveTarget(topology, step.fault, roles, choose)
+    if (step.action !== undefined) resolveAction(topology, step.action, roles, choose)
+    if (step.exec?.in !== undefined) resolveService(topology, step.exec.in, roles, choose)
+  }
+  return first?.count ?? 1
 }

@@ -17,7 +17,7 @@ import { faultTimeProblems } from './fault-times.ts'
 import { measurabilityProblems } from './measurability.ts'
 import { branchesOf, mapLeaves, mayDisturb, mustSucceed, rollbackLeaves, type LeafStep, type Path } from './method.ts'
 import type { Problem } from './problems.ts'
-import { hasRole, nominalRoles, nominalTarget, resolveAction } from './role-targets.ts'
+import { chooseFirst, hasRole, nominalRoles, nominalTarget, resolveAction } from './role-targets.ts'
 import { minTimeToSteadyMs } from './spans.ts'
 
 /** Maximum number of IDs to list in an error message. */
@@ -79,7 +79,7 @@ function withKnownTargets(runbook: Runbook): Runbook {
         ? !mayDisturb(step)
         : fault.background && !(hasRole(fault) && claimsOf(topology, nominalTarget(topology, fault)).length > 0)
     if (action !== undefined && wasInitial && topology.regions.length > 1)
-      return { ...step, action: resolveAction(topology, action, nominalRoles(topology)) }
+      return { ...step, action: resolveAction(topology, action, nominalRoles(topology), chooseFirst) }
     if (fault === undefined || (hasRole(fault) && (!wasInitial || fault.target.includes('random')))) return step
     return { ...step, fault: nominalTarget(topology, fault) }
   }

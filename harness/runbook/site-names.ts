@@ -22,7 +22,14 @@ import { unsupportedBySteering } from './capabilities.ts'
 import { modes } from '#world/steering/modes.ts'
 import { formatPath, type Path } from './method.ts'
 import type { Problem, SchemaProblem } from './problems.ts'
-import { isRegionRole, nominalRoles, nominalTarget, resolveService, TargetUnresolved } from './role-targets.ts'
+import {
+  chooseFirst,
+  isRegionRole,
+  nominalRoles,
+  nominalTarget,
+  resolveService,
+  TargetUnresolved,
+} from './role-targets.ts'
 import type { TopologyDraft } from './rules.ts'
 
 type Mismatch = Pick<SchemaProblem, 'expected' | 'found'>
@@ -145,7 +152,7 @@ function unknownAt(topology: Topology, { path, text, kind }: Text): NameProblem 
     return unknownRegion(topology, text)
   if (place === 'exec.in')
     return unlessUnresolved(() => {
-      resolveService(topology, text, nominalRoles(topology), () => 0)
+      resolveService(topology, text, nominalRoles(topology), chooseFirst)
       return null
     })
   if (place === 'http.url' || place === 'prometheus.url') {

@@ -1,6 +1,6 @@
 // Determines the roles of a compose stack's members, and whether the stack is healthy.
 import type { Member } from '#harness/stack.ts'
-import { rolesReply } from '#protocol/driver.ts'
+import { type Peers, rolesReply } from '#protocol/driver.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { targetName, type ContainerFacts, type RunningWorld, type Target } from '#world/running-world.ts'
 import { composeServices, type ComposeTopology, membersOf } from './topology.ts'
@@ -13,7 +13,7 @@ export const wan: Target = { site: null, service: 'wan' }
 
 const probeTimeoutMs = 5000
 
-type MemberStatus = Member & { readonly problem: string | null }
+type MemberStatus = Member & { readonly problem: string | null; readonly peers?: Peers | undefined }
 
 export interface HealthProblem {
   readonly message: string
@@ -52,7 +52,7 @@ export async function readMembers(world: ComposeWorld): Promise<readonly MemberS
     const { members } = await world.gateway.control(`client.${member.site}`, call)
     return members.find(({ service }) => service === member.service) ?? { role: 'down', problem: 'it was not probed' }
   }
-  return Promise.all(
+  const statuses: readonly MemberStatus[] = await Promise.all(
     membersOf(world.topology).map(async ({ service, site }) => ({
       ...(await probe({ service, site }).catch((error: unknown) => ({
         role: 'down' as const,
@@ -62,6 +62,13 @@ export async function readMembers(world: ComposeWorld): Promise<readonly MemberS
       site,
     })),
   )
+  const standbys = statuses.find(({ role }) => role === 'primary')?.peers?.standbys
+  return statuses.map(({ peers, ...member }) => {
+    // Members behind local poolers all report the loopback address.
+    const isUnique = statuses.filter((other) => other.peers?.address === peers?.address).length === 1
+    if (member.role !== 'standby' || !peers?.address || !isUnique) return member
+    return { ...member, replication: standbys?.[peers.address] }
+  })
 }
 
 export function findContainer(containers: readonly ContainerFacts[], target: Target): ContainerFacts | undefined {

@@ -1,12 +1,12 @@
 // Polls the roles of the database servers in the client's own region, which a partition between regions cannot hide.
-import type { ClientSettings, MemberRole } from '#protocol/driver.ts'
+import type { ClientSettings, MemberRole, Peers } from '#protocol/driver.ts'
 import { repeat } from '#runtime/repeat.ts'
 import { loadRoleProbe } from './drivers/drivers.ts'
 import { Endpoint, type ServerStatus } from './drivers/endpoint.ts'
 
 const pollMs = 250
 
-type Member = Readonly<{ service: string; role: MemberRole; problem: string | null }>
+type Member = Readonly<{ service: string; role: MemberRole; problem: string | null; peers?: Peers | undefined }>
 type Report = (kind: string, service: string, reason: string) => void
 
 interface RoleMonitor {
@@ -27,7 +27,8 @@ export async function createRoleMonitor(
   async function read(endpoint: Endpoint<ServerStatus>): Promise<Member> {
     await endpoint.refresh()
     const { name: service, status, error, isSilent } = endpoint
-    if (status !== null && !isSilent) return { service, role: status.role, problem: status.problem }
+    if (status !== null && !isSilent)
+      return { service, role: status.role, problem: status.problem, peers: status.peers }
     return { service, role: 'down', problem: redact(error?.message ?? 'no response') }
   }
 

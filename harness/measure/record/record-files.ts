@@ -35,6 +35,7 @@ const recordFile = z.object({
   schemaVersion: z.literal(2),
   drill: z.string(),
   runbookName: z.string(),
+  targetChoice: z.int().optional(),
   hadLeftoverState: z.boolean().optional(),
   runbook: z.custom<Runbook>((value) => validatedRunbook.safeParse(value).success, 'expected a validated runbook'),
   seed: z.number(),

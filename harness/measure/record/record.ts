@@ -67,6 +67,8 @@ export interface DrillRecord extends StackEvidence {
   readonly runbook: Runbook
   /** Whether the world was reused although an earlier drill had changed it. */
   readonly hadLeftoverState?: boolean | undefined
+  /** Set if the drill is one of a series that tries each candidate of a role. */
+  readonly targetChoice?: number | undefined
   readonly seed: number
   /** Command line that reproduces the drill; null if it was not started from the CLI. */
   readonly command: string | null

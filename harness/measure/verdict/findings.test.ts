@@ -35,5 +35,6 @@ void test('a skipped fault is a finding, and its heal is not', () => {
 
 void test('a fault on one of several standbys is a finding', () => {
   const faults = clean.faults.map((fault) => ({ ...fault, requestedTarget: 'region of a standby' }))
-  assert.match(messagesOf('not-covered', { ...clean, faults }), /Only one standby/)
+  assert.match(messagesOf('not-covered', { ...clean, faults }), /Only one standby.*--vary target=each/)
+  assert.equal(messagesOf('not-covered', { ...clean, faults, targetChoice: 0 }), '')
 })

@@ -50,12 +50,13 @@ function skippedSteps({ record }: History): readonly string[] {
     .flatMap(({ title, skipped }) => (skipped === undefined ? [] : `The step "${title}" was skipped.`))
 }
 
-function untriedStandbys({ record: { faults, runbook }, stack }: History): readonly string[] {
+function untriedStandbys({ record: { faults, runbook, targetChoice }, stack }: History): readonly string[] {
+  if (targetChoice !== undefined) return []
   const targets = faults.flatMap(({ requestedTarget, target }) =>
     requestedTarget?.endsWith('a standby') ? target : [],
   )
   if (new Set(targets).size !== 1 || !stack.hasPrimary || runbook.topology.regions.length < 3) return []
-  return [`Only one standby was tried (${targets[0]}). Another may behave differently, for example a synchronous one.`]
+  return [`Only one standby was tried (${targets[0]}). Others may behave differently; use --vary target=each.`]
 }
 
 function availabilityFindings({ context, incidents, staleReads }: DrillMetrics): readonly string[] {

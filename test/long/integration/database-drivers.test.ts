@@ -9,6 +9,7 @@ import { Rig, type StartedRigContainer } from '#test/rigs/rig.ts'
 import type { Completion, Driver, Invocation } from '#testbed/client/drivers/driver.ts'
 import { createDriver, createReplicaReader } from '#testbed/client/drivers/drivers.ts'
 import { readReplicas } from '#testbed/client/final-values.ts'
+import { createRoleMonitor } from '#testbed/client/roles.ts'
 import { createVerifier } from '#testbed/client/verify.ts'
 
 const etcd = (name: string): string =>
@@ -107,6 +108,28 @@ for (const scheme of ['postgres', 'redis', 'etcd'] as const)
       for (const value of [1, 7]) await write(driver, 'remove', 's-1', value)
       assert.deepEqual(await read(driver, 'members', 's-1'), [0, 10, total])
     })
+
+    if (scheme === 'postgres')
+      test('the role probe finds a synchronous standby, and tolerates missing privileges', async (context) => {
+        await connect(context, one.url)
+        const sql = async (text: string) =>
+          assert.equal((await one.container.exec(['psql', '-h', 'localhost', '-c', text])).exitCode, 0)
+        await sql('CREATE USER limited')
+        const limited = { service: 'limited', url: `${one.url.replace('//', '//limited@')}/postgres` }
+        const monitor = await createRoleMonitor([one, two, limited], String)
+        context.after(() => monitor.close())
+        for (const [expected, names] of Object.entries({ synchronous: '*', asynchronous: '' })) {
+          await sql(`ALTER SYSTEM SET synchronous_standby_names = '${names}'`)
+          await sql('SELECT pg_reload_conf()')
+          await until(async () => {
+            const [primary, standby] = await monitor.read()
+            return primary?.peers?.standbys?.[standby?.peers?.address ?? ''] === expected
+          }, 60_000)
+        }
+        assert.partialDeepStrictEqual((await monitor.read())[2], { role: 'primary', peers: { standbys: null } })
+        await sql('REVOKE SELECT ON pg_stat_replication FROM PUBLIC')
+        assert.partialDeepStrictEqual((await monitor.read())[2], { role: 'primary', peers: undefined })
+      })
 
     if (scheme === 'redis')
       test('a user who can run only `set` passes verification, and refused transactions fail', async (context) => {

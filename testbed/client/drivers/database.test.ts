@@ -194,7 +194,7 @@ void describe('a database driver', { concurrency: true }, () => {
     const events: string[] = []
     context.after(roles.watch((kind) => events.push(kind)))
     context.after(() => roles.close())
-    assert.deepEqual(await roles.read(), [
+    assert.partialDeepStrictEqual(await roles.read(), [
       { service: 'one', role: 'standby', problem: 'the link to the primary is down' },
     ])
     const [down, up] = [{ hangsOn: /./ }, { hangsOn: /^$/ }]

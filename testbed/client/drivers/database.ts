@@ -1,4 +1,5 @@
 // The driver for database URLs. It polls all servers in the background, so no operation waits for an unreachable host.
+import type { Peers } from '#protocol/driver.ts'
 import type { DatabaseHost } from '#protocol/database-url.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { Attempt, invokeWith } from './attempt.ts'
@@ -7,6 +8,8 @@ import { byPreference, type Connection, Endpoint, type ServerStatus } from './en
 import { invokeOnItems, type Items } from './items.ts'
 
 export interface DatabaseConnection extends Connection<ServerStatus> {
+  /** Only role probes call this, so that it does not delay a client's search for the primary. */
+  peers?(attempt: Attempt): Promise<Peers>
   setup?(attempt: Attempt): Promise<void>
   add(key: string, value: number, attempt: Attempt): Promise<Result>
   find(keys: readonly string[], attempt: Attempt, isLocal?: boolean): Promise<readonly Row[]>

@@ -58,7 +58,18 @@ export async function readMember({ driver, replicas }: ClientSettings, member: s
 /** Returns a function that connects to the member at `text`. */
 export async function loadRoleProbe(text: string): Promise<() => Connection<ServerStatus>> {
   if (/^https?:/.test(text)) return (await import('./http.ts')).connectHttpProbe.bind(null, text)
-  return loadMember(text)
+  const connect = await loadMember(text)
+  return () => {
+    const connection = connect()
+    return {
+      ...connection,
+      status: async (attempt) => ({
+        ...(await connection.status(attempt)),
+        // The user may lack the privilege.
+        peers: await connection.peers?.(attempt).catch(() => undefined),
+      }),
+    }
+  }
 }
 
 async function loadMember(text: string): Promise<() => DatabaseConnection> {

@@ -1,5 +1,6 @@
 // One server address with its latest status and its connection pool. Status checks have their own connection, so that
 // blocked writes cannot delay them.
+import type { Peers } from '#protocol/driver.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { ConditionVariable } from '#runtime/condition-variable.ts'
 import { Attempt, connectTimeoutMs } from './attempt.ts'
@@ -11,6 +12,7 @@ export interface ServerStatus {
   readonly acceptsWrites: boolean
   /** The number of attached replicas, if the server reports it. */
   readonly replicas?: number
+  readonly peers?: Peers | undefined
 }
 
 /** Never reconnects. Requests may overlap. */

@@ -1,6 +1,7 @@
 // Connections for `postgres:` URLs. Keys are rows of the table firedrill_set, and items are rows of firedrill_items.
 import { Client, DatabaseError } from 'pg'
 import type { DatabaseHost, DatabaseUrl } from '#protocol/database-url.ts'
+import type { Peers } from '#protocol/driver.ts'
 import type { Attempt } from './attempt.ts'
 import type { DatabaseConnection } from './database.ts'
 import { DriverError, type Row } from './driver.ts'
@@ -9,6 +10,10 @@ import type { Item, Items } from './items.ts'
 /** The receiver's status is null for a user without pg_read_all_stats. */
 const statusQuery = `SELECT pg_is_in_recovery(), current_setting('transaction_read_only') = 'off',
   EXISTS (SELECT FROM pg_stat_wal_receiver WHERE coalesce(status, 'streaming') = 'streaming')`
+/** Without pg_read_all_stats, the state is null. If an address has several streams, the last one counts. */
+const peersQuery = `SELECT host(inet_server_addr()), json_object_agg(host(client_addr),
+    CASE WHEN sync_state IN ('sync', 'quorum') THEN 'synchronous' ELSE 'asynchronous' END ORDER BY sync_state)
+  FROM pg_stat_replication WHERE client_addr IS NOT NULL AND state = 'streaming'`
 const nodeName = `host(inet_server_addr()) || ':' || inet_server_port()`
 const insert = `INSERT INTO firedrill_set VALUES ($1, $2) RETURNING ${nodeName}`
 /** Concurrent CREATE TABLE IF NOT EXISTS statements can conflict. The block is one transaction, which holds the lock. */
@@ -93,6 +98,10 @@ export function connectPostgres(url: DatabaseUrl, address: DatabaseHost): Databa
       const [[isStandby, isWritable, isStreaming] = []] = await run(attempt, statusQuery)
       const problem = isStandby && !isStreaming ? 'not streaming from the primary' : null
       return { role: isStandby ? 'standby' : 'primary', problem, acceptsWrites: isWritable === true }
+    },
+    async peers(attempt) {
+      const [[address, standbys] = []] = await run(attempt, peersQuery)
+      return { address, standbys } as Peers
     },
     setup: async (attempt) => void (await run(attempt, createTables)),
     async add(key, value, attempt) {
