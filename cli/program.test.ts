@@ -49,17 +49,10 @@ for (const [line, expected] of [
   ['history --out /no/such/folder', /\/no\/such\/folder/],
   ['compare stacks standard standard', /at least two topologies, each once/],
   ['compare stacks no-one.yaml standard no-two.yaml', /no-one\.yaml[^]*no-two\.yaml/],
-  ['bench scale --regions 1,8', /--regions must be an integer from 1 to 7/],
-  ['bench steady --set commit=async', /--set applies only to scale/],
   ['history --out=', /Specify a folder/],
-  ...[
-    'run region-loss',
-    'soak',
-    'fuzz',
-    'bench footprint',
-    'compare patterns',
-    'compare stacks standard five-regions',
-  ].map((line) => [`${line} --out /dev/null/results`, /cannot write results to .*--out/] as const),
+  ...['run region-loss', 'soak', 'fuzz', 'compare patterns', 'compare stacks standard five-regions'].map(
+    (line) => [`${line} --out /dev/null/results`, /cannot write results to .*--out/] as const,
+  ),
 ] as const)
   void test(`rejects "${line}"`, async () => {
     const { exitCode, stderr } = await firedrillInProcess(...line.split(' '))
@@ -87,7 +80,6 @@ void test('commands that use drill results accept --out, which defaults to ./dri
     'soak',
     'soak --recompute x',
     'fuzz',
-    'bench footprint',
   ]) {
     assert.equal((await parseOptions(line))['out'], resolve('drills'), line)
     assert.equal((await parseOptions(`${line} --out results`))['out'], resolve('results'), line)

@@ -49,7 +49,6 @@ const commandGroups: Readonly<Record<string, Readonly<Record<string, () => Promi
     help: async () => (await import('./commands/help.ts')).registerHelp,
   },
   'Maintainers:': {
-    bench: async () => (await import('./commands/bench.ts')).registerBench,
     simulate: async () => (await import('./commands/simulate.ts')).registerSimulate,
     fuzz: async () => (await import('./commands/fuzz.ts')).registerFuzz,
     lint: async () => (await import('./commands/lint.ts')).registerLint,

@@ -1,4 +1,4 @@
-// A stack's optional settings for fuzzing, soak tests and benchmarks, and their defaults.
+// A stack's optional settings for fuzzing and soak tests, and their defaults.
 import type { z } from 'zod'
 import { describeStack, stackOf } from '#harness/stack.ts'
 import type { FaultKind } from '#protocol/faults.ts'
@@ -38,8 +38,6 @@ export interface FuzzProfile {
 }
 
 export interface StackLab<T extends Topology = Topology> {
-  /** Default runbooks of `bench failover`, in addition to those that fit any stack. */
-  readonly benchRunbooks: readonly string[]
   fuzzProfile(topology: T): FuzzProfile
 }
 

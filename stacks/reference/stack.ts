@@ -20,7 +20,7 @@ export const referenceStack: Stack<ReferenceTopology> = {
   drills: referenceDrillSupport,
   faults: referenceFaults,
   faultHooks: referenceFaultHooks,
-  lab: { benchRunbooks: ['postgres-crash', 'planned-switchover'], fuzzProfile: referenceFuzzProfile },
+  lab: { fuzzProfile: referenceFuzzProfile },
   report: async (input) => (await import('./report/additions.ts')).reportAdditions(input),
   observer: async () => (await import('./observe/observer.ts')).referenceObserver,
   analysis: referenceAnalysis,

@@ -5,7 +5,7 @@ import type { DeveloperBenchOptions } from './options.ts'
 import { ports } from '#protocol/sites.ts'
 import { percentile } from '#harness/measure/incidents/service.ts'
 import { renderTable } from '#harness/report/distribution.ts'
-import type { BenchResult } from '#harness/lab/bench/bench.ts'
+import type { BenchResult } from './bench.ts'
 import { runScript } from './run-script.ts'
 
 /** Several alternating rounds spread changes in machine load over both variants. */

@@ -11,8 +11,8 @@ import { formatMs } from '#harness/runbook/objectives.ts'
 import { runDrill } from '#harness/drill/run-drill.ts'
 import { pause } from '#runtime/wait.ts'
 import { renderTable, sum } from '#harness/report/distribution.ts'
-import { containerUsage, type ResourceUsage } from '#harness/lab/bench/usage.ts'
-import type { BenchResult } from '#harness/lab/bench/bench.ts'
+import { containerUsage, type ResourceUsage } from './usage.ts'
+import type { BenchResult } from './bench.ts'
 
 const sampleCount = 10
 const mebibyte = 2 ** 20

@@ -1,10 +1,9 @@
 // Benchmarks for developers of firedrill: npm run bench -- KIND
 import '#cli/stacks.ts'
 import { Argument, Command } from 'commander'
-import { type BenchCommandOptions, runBenchmark } from '#cli/commands/bench.ts'
 import { checkFaultKind } from '#cli/fault-kind.ts'
 import { outOption } from '#cli/out-option.ts'
-import { durationParser, printNotice, rateParser, worldOption } from '#cli/shared.ts'
+import { durationParser, integerParser, printNotice, rateParser, worldOption } from '#cli/shared.ts'
 import { addTopologyFile, collectRepeatedOption, patternOption, topologyFromOptions } from '#cli/topology-options.ts'
 import { addRecreateOption } from '#cli/world-manager.ts'
 import { isReference } from '#protocol/reference/topology.ts'
@@ -12,13 +11,18 @@ import { UserError } from '#runtime/user-error.ts'
 import { asReference, type ReferenceWorld } from '#stacks/reference/control/data-set-view.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { benchCheckers } from './checkers.ts'
+import { benchFootprint } from './footprint.ts'
 import { benchGate } from './gate.ts'
 import { benchGrowth } from './growth.ts'
 import { benchMoveUser, moveUserTopology } from './move-user.ts'
 import { benchObjects, objectsTopology } from './objects.ts'
+import { benchRestore, restoreTopology } from './restore.ts'
+import { benchSteady } from './steady.ts'
 import { benchWan } from './wan.ts'
 import { benchWatchdog, watchdogTopology } from './watchdog.ts'
+import { benchBridge, type BenchCommandOptions, benchScale, runBenchmark } from './worlds.ts'
 
+/** The benchmarks that run in one world of the reference stack. */
 const benches = {
   wan: { run: benchWan, settings: {}, summary: 'WAN latency and throughput' },
   growth: { run: benchGrowth, settings: {}, summary: 'disk and memory usage after a long write load' },
@@ -26,21 +30,44 @@ const benches = {
   gate: { run: benchGate, settings: {}, summary: 'overhead of the gate in front of an app' },
   objects: { run: benchObjects, settings: objectsTopology, summary: 'replication lag of attachments' },
   'move-user': { run: benchMoveUser, settings: moveUserTopology, summary: 'client impact of moving a user' },
+  steady: { run: benchSteady, settings: {}, summary: 'false failovers under steady load' },
+  restore: { run: benchRestore, settings: restoreTopology, summary: 'cold-standby RTO by data size' },
+}
+
+const listed = {
+  ...benches,
+  footprint: { summary: 'CPU and memory of any stack and of the testbed, idle and under load' },
+  bridge: { summary: 'lag, CPU and memory of the built-in Kafka bridge and of MirrorMaker 2' },
+  scale: { summary: 'resource use by region count, and WAN capacity' },
+  checkers: { summary: 'time to check 100,000 operations (needs no Docker)' },
 }
 
 interface Options extends BenchCommandOptions {
   readonly duration: number
-  readonly rate: number
+  readonly rate?: number
+  readonly megabytes: readonly number[]
+  readonly regions?: string
+  readonly set: readonly string[]
   readonly kind: readonly string[]
 }
 
-async function bench(name: keyof typeof benches | 'checkers', options: Options): Promise<void> {
-  if (name === 'checkers') return benchCheckers(options.json === true)
-  const { run, settings } = benches[name]
-  const { duration: durationMs, rate, kind: kinds } = options
+async function bench(name: keyof typeof listed, options: Options): Promise<void> {
+  const { duration: durationMs, rate = name === 'growth' ? 300 : 50, kind: kinds } = options
   for (const kind of kinds) checkFaultKind(kind)
-  if (name !== 'wan' && (options.topology ?? options.pattern) !== undefined)
-    throw new UserError(`--topology and --pattern apply only to wan; omit them for ${name}`)
+  if (name !== 'wan' && name !== 'footprint' && (options.topology ?? options.pattern) !== undefined)
+    throw new UserError(`--topology and --pattern apply only to wan and footprint; omit them for ${name}`)
+  if (name !== 'scale' && options.set.length > 0)
+    throw new UserError(`--set applies only to scale; omit it for ${name}`)
+  if (name === 'checkers') return benchCheckers(options.json === true)
+  if (name === 'scale') return benchScale({ ...options, rate })
+  if (name === 'bridge') return benchBridge({ ...options, rate })
+  if (name === 'footprint')
+    return runBenchmark(name, await topologyFromOptions(options), options, (common) =>
+      benchFootprint({ ...common, rate }),
+    )
+
+  const { run, settings } = benches[name]
+  const sizes = options.megabytes.map((megabytes) => megabytes * 1e6)
   const topology = await topologyFromOptions({
     ...options,
     set: Object.entries(settings).map((each) => each.join('=')),
@@ -54,18 +81,30 @@ async function bench(name: keyof typeof benches | 'checkers', options: Options):
       return asReference(world)
     }
     const recreate = (why: string): Promise<ReferenceWorld> => common.recreate(why).then(handOver)
-    return run({ ...common, world: await handOver(common.world), recreate, durationMs, rate, kinds })
+    return run({ ...common, world: await handOver(common.world), recreate, durationMs, rate, kinds, sizes })
   })
 }
 
-const listed = { ...benches, checkers: { summary: 'time to check 100,000 operations (needs no Docker)' } }
 const help = Object.entries(listed).map(([name, { summary }]) => `  ${name.padEnd(10)} ${summary}`)
 const command = new Command('npm run bench --')
+  .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 3))
   .addArgument(new Argument('<kind>', 'benchmark to run').choices(Object.keys(listed)))
   .addOption(worldOption())
   .addOption(patternOption())
-  .option('--duration <time>', 'growth, objects: duration of the load', durationParser('--duration'), 600_000)
-  .option('--rate <number>', 'growth: operations per second', rateParser(10), 300)
+  .option('--duration <time>', 'growth, objects, steady: duration of the load', durationParser('--duration'), 600_000)
+  .option(
+    '--rate <number>',
+    'operations per second in growth (default: 300), and in footprint, scale and each region of bridge (default: 50)',
+    rateParser(10),
+  )
+  .option(
+    '--megabytes <numbers>',
+    'restore: comma-separated data sizes',
+    (text) => text.split(',').map(integerParser('--megabytes', 50, 1_000_000)),
+    [100, 1000, 4000],
+  )
+  .option('--regions <numbers>', 'scale: comma-separated region counts (default: 1 to 7)')
+  .option('--set <key=value>', 'scale: set a topology value (repeatable)', collectRepeatedOption, [])
   .option('--kind <fault>', 'watchdog: test only this fault kind (repeatable)', collectRepeatedOption, [])
   .addOption(outOption())
   .option('--json', 'print the results as JSON')
@@ -78,3 +117,5 @@ try {
   printNotice(error.message)
   process.exitCode = 3
 }
+// Flush the output and exit explicitly, because keep-alive connections would keep the process running.
+process.stdout.write('', () => process.exit())

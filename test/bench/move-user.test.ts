@@ -1,4 +1,4 @@
-// `bench move-user` must not pass if an order is lost or duplicated, or if no request was redirected.
+// `npm run bench -- move-user` must not pass if an order is lost or duplicated, or if no request was redirected.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { evaluateMoves, type UserActivity } from './move-user.ts'

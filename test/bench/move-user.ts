@@ -12,7 +12,7 @@ import type { HttpRequest } from '#runtime/http.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { type UserMoveResult, moveUser, openHomeSessions, orderIdsIn } from '#stacks/reference/control/move-user.ts'
 import { sendViaGateway } from '#world/site-http.ts'
-import type { BenchResult } from '#harness/lab/bench/bench.ts'
+import type { BenchResult } from './bench.ts'
 
 export const moveUserTopology = { pattern: 'active-active' }
 

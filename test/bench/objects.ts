@@ -12,7 +12,7 @@ import { waitUntil } from '#runtime/wait.ts'
 import { currentEpoch } from '#stacks/reference/control/conditions.ts'
 import { objectReplicationLagMs } from '#stacks/reference/control/object-stores.ts'
 import { readWorldView } from '#stacks/reference/control/view-world.ts'
-import type { BenchResult } from '#harness/lab/bench/bench.ts'
+import type { BenchResult } from './bench.ts'
 import { runScript } from './run-script.ts'
 
 export const objectsTopology = { attachments: true }

@@ -1,11 +1,13 @@
-import type { BenchOptions } from '#harness/lab/bench/bench.ts'
+import type { BenchOptions } from './bench.ts'
 import type { ReferenceWorld } from '#stacks/reference/control/data-set-view.ts'
 
 export interface DeveloperBenchOptions extends BenchOptions<ReferenceWorld> {
-  /** Duration of `growth` and `objects`. */
+  /** Duration of `growth`, `objects` and `steady`. */
   readonly durationMs: number
   /** Operations per second in `growth`. */
   readonly rate: number
+  /** Data sizes for `restore`, in bytes. */
+  readonly sizes: readonly number[]
   /** Fault kinds for `watchdog`; empty means all. */
   readonly kinds: readonly string[]
 }

@@ -11,8 +11,8 @@ import { createLoadPlan } from '#harness/runbook/load-plan.ts'
 import { percentile } from '#harness/measure/incidents/service.ts'
 import { pause } from '#runtime/wait.ts'
 import { distribution } from '#harness/report/distribution.ts'
-import type { BenchResult } from '#harness/lab/bench/bench.ts'
-import { probeLink } from '#harness/lab/bench/wan-capacity.ts'
+import type { BenchResult } from './bench.ts'
+import { probeLink } from './wan-capacity.ts'
 import { runScript } from './run-script.ts'
 
 const pings = 500

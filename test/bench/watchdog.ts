@@ -25,7 +25,7 @@ import { renderTable } from '#harness/report/distribution.ts'
 import { unsupportedBySteering } from '#harness/runbook/capabilities.ts'
 import { faultExamples } from '#protocol/fault-examples.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import type { BenchResult } from '#harness/lab/bench/bench.ts'
+import type { BenchResult } from './bench.ts'
 
 /** The watchdog must finish cleaning up within this time. */
 const cleanupLimitMs = 30_000

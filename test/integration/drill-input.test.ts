@@ -1,4 +1,4 @@
-// Bad input to `run`, `validate` and `bench`: one clear line for each mistake, exit code 3, and nothing is started. Needs no world.
+// Bad input to `run` and `validate`: one clear line for each mistake, exit code 3, and nothing is started. Needs no world.
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -106,9 +106,6 @@ describe('invalid drill input', () => {
       ['run', 'region-loss', '--junit', '/dev/null/junit.xml'],
       /cannot write the --junit file \/dev\/null\/junit\.xml \(/,
     ],
-    [['bench', 'failover', '--runbook', 'luck'], /unknown runbook "luck"/],
-    [['bench', 'failover', '--runs', '0'], /--runs must be an integer from 1/],
-    [['bench', 'steady', '--duration', 'long'], /--duration: invalid duration "long"; use a value such as 250ms/],
     [['failover', '--to', 'd'], /--to must be one of a, b, c, not "d"/],
   ] as const)
     test(`firedrill ${argv.join(' ')}: one clear line`, async () => {

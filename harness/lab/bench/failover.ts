@@ -1,6 +1,5 @@
 // Runs many short drills in one world and reports the distributions of downtime and data loss.
-import { stackOf } from '#harness/stack.ts'
-import { selectedStack, type TopologySettings } from '#harness/runbook/topology-file.ts'
+import { type TopologySettings } from '#harness/runbook/topology-file.ts'
 import { type Step } from '#protocol/runbook.ts'
 import { countUnsuccessfulRequests, type Journal } from '#protocol/journal.ts'
 import { messageOf } from '#runtime/message-of.ts'
@@ -12,7 +11,7 @@ import { type DrillOptions, runDrill } from '#harness/drill/run-drill.ts'
 import { topologyOptions } from '#world/topology-environment.ts'
 import { loadRunbook, type LoadedRunbook } from '#harness/runbook/validate.ts'
 import { distribution, renderTable, type Distribution } from '#harness/report/distribution.ts'
-import type { BenchOptions, BenchResult } from './bench.ts'
+import type { BenchOptions, BenchResult } from '#test/bench/bench.ts'
 import { resumeState, writeState, type FinishedRun } from './state.ts'
 
 export interface FailoverBenchOptions extends BenchOptions {
@@ -23,9 +22,8 @@ export interface FailoverBenchOptions extends BenchOptions {
   readonly stateFile: string
 }
 
-function defaultRunbooks(topology: TopologySettings): readonly string[] {
-  const { lab } = stackOf({ stack: selectedStack(topology) })
-  return ['region-loss', 'region-partition', 'region-freeze', ...(lab?.benchRunbooks ?? [])]
+function defaultRunbooks(): readonly string[] {
+  return ['region-loss', 'region-partition', 'region-freeze']
 }
 
 const firstHoldMs = 5000
@@ -117,7 +115,7 @@ const benchedRate = 'load.rate=100/s'
 
 /** Loads a runbook with shortened holds. Only the default runbooks get the higher load rate. */
 export async function loadBenchRunbook(name: string, topology: TopologySettings = {}): Promise<LoadedRunbook> {
-  const set = defaultRunbooks(topology).includes(name) ? [benchedRate] : []
+  const set = defaultRunbooks().includes(name) ? [benchedRate] : []
   const loaded = await loadRunbook(name, { set, topology, canApprove: false })
   return { ...loaded, runbook: { ...loaded.runbook, method: [...shortenHolds(loaded.runbook.method)] } }
 }
@@ -128,8 +126,7 @@ export async function loadBenchRunbooks(
   topology: TopologySettings,
 ): Promise<readonly LoadedRunbook[]> {
   const runbooks: LoadedRunbook[] = []
-  for (const name of names.length > 0 ? names : defaultRunbooks(topology))
-    runbooks.push(await loadBenchRunbook(name, topology))
+  for (const name of names.length > 0 ? names : defaultRunbooks()) runbooks.push(await loadBenchRunbook(name, topology))
   return runbooks
 }
 

@@ -1,4 +1,4 @@
-// `node lag-probe.ts RATE COUNT` runs in all regions at once for `bench bridge`. It publishes COUNT records at RATE per
+// `node lag-probe.ts RATE COUNT` runs in all regions at once for the bridge benchmark. It publishes COUNT records at RATE per
 // second, and prints those of the other regions as a JSON array of `{ origin, seq, lagMs }` on the last line.
 import { monotonicMs } from '#runtime/clock.ts'
 import { loadMultiWriterConfig } from '#runtime/config.ts'

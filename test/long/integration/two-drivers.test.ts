@@ -23,7 +23,7 @@ const socket = '/var/run/docker.sock'
 const isRoot = process.getuid?.() === 0
 const refused = [['run', 'region-loss'], ['down']] as const
 /** Tested for only one pair, because these commands take the lock in the same way. */
-const refusedToo = [['up'], ['heal'], ['failover'], ['failback'], ['fuzz'], ['bench', 'steady']] as const
+const refusedToo = [['up'], ['heal'], ['failover'], ['failback'], ['fuzz']] as const
 
 /** Copies the checkout and makes `uid` its owner. */
 function copyCheckout(to: string, uid: number | null): void {

@@ -5,11 +5,13 @@ import { journal as journalShape } from '#protocol/journal.ts'
 import { groupNames } from '#protocol/multi-writer/delivery.ts'
 import { bridgeNames } from '#protocol/multi-writer/topology.ts'
 import { loadHostConfig } from '#runtime/config.ts'
-import type { BridgeMetrics } from '#stacks/multi-writer/bus/bench-bridge.ts'
+import type { BridgeMetrics } from '#test/bench/bridge.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
 import { removeWorld } from '#world/down.ts'
+import { checkout } from '#world/host/checkout.ts'
+import { runProcess } from '#world/host/child-process.ts'
 
 const world = testWorldName('bus')
 afterEach(() => removeWorld(dockerOf(loadHostConfig()), world))
@@ -37,8 +39,12 @@ for (const bridge of bridgeNames)
     }
   })
 
-void test('bench bridge measures both bridges under the same load', async () => {
-  const { exitCode, stdout, stderr } = await firedrill('bench', 'bridge', '--world', world, '--json')
+void test('the bridge benchmark measures both bridges under the same load', async () => {
+  const argv = ['test/bench/main.ts', 'bridge', '--world', world, '--json']
+  const { exitCode, stdout, stderr } = await runProcess([process.execPath, ...argv], {
+    cwd: checkout,
+    environment: process.env,
+  })
   assert.equal(exitCode, 0, stderr)
   const { builtIn, mirrormaker } = JSON.parse(stdout) as Record<'builtIn' | 'mirrormaker', BridgeMetrics>
   assert.equal(builtIn.delivered, mirrormaker.delivered)

@@ -1,7 +1,7 @@
 // Measures the bridges of a new world under a fixed load, and compares the two kinds.
 import { z } from 'zod'
-import type { BenchResult } from '#harness/lab/bench/bench.ts'
-import { containerUsage, footprintBetween } from '#harness/lab/bench/usage.ts'
+import type { BenchResult } from './bench.ts'
+import { containerUsage, footprintBetween } from './usage.ts'
 import { percentile } from '#harness/measure/incidents/service.ts'
 import { renderTable, sum } from '#harness/report/distribution.ts'
 import { mapSites, otherRegions } from '#protocol/layout.ts'
@@ -12,7 +12,7 @@ import { lastLines } from '#world/host/child-process.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { readClockOffset } from '#world/host-clocks.ts'
-import { countDelivery } from './delivery.ts'
+import { countDelivery } from '#stacks/multi-writer/bus/delivery.ts'
 
 /** Not measured: both runtimes are still compiling code. */
 const warmUpS = 20

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import '#cli/stacks.ts'
-import { scaleTopology } from '#cli/commands/bench.ts'
+import { scaleTopology } from './worlds.ts'
 import { formatScaleRow, usageBetween } from './scale.ts'
 
 function rowWith(idleTicks: number): string {

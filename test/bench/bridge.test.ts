@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { compareBridges } from './bench-bridge.ts'
+import { compareBridges } from './bridge.ts'
 
 const metrics = { p50Ms: 80, p99Ms: 120, cores: 0.02, memoryMb: 30, delivered: 100, lost: 0, duplicated: 0 }
 

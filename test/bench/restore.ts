@@ -1,17 +1,17 @@
 // Measures how the RTO of cold standby grows with database size, by fitting a line to region losses at several sizes.
-import { ordersView, type ReferenceWorld } from '../control/data-set-view.ts'
+import { ordersView, type ReferenceWorld } from '#stacks/reference/control/data-set-view.ts'
 import { prepareWorld } from '#harness/drill/ready-world.ts'
+import { runDrill } from '#harness/drill/run-drill.ts'
 import { renderTable } from '#harness/report/distribution.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
 import { type LoadedRunbook, loadRunbook } from '#harness/runbook/validate.ts'
+import type { Verdict } from '#protocol/journal.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
-import { listBackups, primaryOf, runSql, takeBackup } from '../control/backups.ts'
-import { tryFailback } from '../control/step-home.ts'
-import type { BenchOptions, BenchResult } from '#harness/lab/bench/bench.ts'
-import { runOnce, describeRunProblems, worstVerdict } from '#harness/lab/bench/failover.ts'
-import type { FinishedRun } from '#harness/lab/bench/state.ts'
+import { listBackups, primaryOf, runSql, takeBackup } from '#stacks/reference/control/backups.ts'
+import { tryFailback } from '#stacks/reference/control/step-home.ts'
+import type { BenchOptions, BenchResult } from './bench.ts'
 
 export const restoreTopology = { pattern: 'cold-standby' } as const
 
@@ -31,6 +31,14 @@ const clusterBytes = 'SELECT sum(pg_database_size(oid)) FROM pg_database'
 /** Row count and an order-independent checksum. */
 const checksum = `SELECT count(*) || ' rows, ' || coalesce(sum(('x' || left(md5(ballast::text), 15))::bit(60)::bigint), 0) FROM ballast`
 
+interface RestoreRun {
+  readonly folder: string
+  readonly verdict: Verdict
+  readonly firstWriteMs: number | null
+  readonly restoredMs: number | null
+  readonly lost: number | null
+}
+
 export interface RestoreMeasurement {
   /** Size of the database cluster, and size of its full backup in the object store. */
   readonly bytes: number
@@ -38,7 +46,7 @@ export interface RestoreMeasurement {
   /** Count and checksum of the rows in the source, and in the restored primary. Null: no other region became primary. */
   readonly source: string
   readonly restored: string | null
-  readonly run: FinishedRun
+  readonly run: RestoreRun
 }
 
 /** Loads `region-loss` without its failback, and with timeouts long enough for large restores. */
@@ -98,7 +106,10 @@ async function measureSize(
     waitUntil(poll, settlesWithinMs, signal, note),
   )
   const backup = (await listBackups(ordersView(world), home)).backups.find((each) => each.label === label)
-  const run = await runOnce({ ...options, loaded, seed: 1 })
+  const { journal, folder } = await runDrill({ ...options, loaded, seed: 1, approve: () => Promise.resolve(false) })
+  const { firstWriteMs, restoredMs } = journal.rto
+  const lost = journal.rpo['postgres']?.lostCount ?? null
+  const run = { folder, verdict: journal.verdict, firstWriteMs, restoredMs, lost }
   signal.throwIfAborted()
   const primary = await primaryOf(ordersView(world))
   const restored = primary === home ? null : await runSql(ordersView(world), primary, checksum)
@@ -146,12 +157,15 @@ export function restoreSummary(measured: readonly RestoreMeasurement[]): BenchRe
           `First write = ${formatMs(fit.fixedMs)} + data at ${Math.round(1 / fit.msPerByte / 1000)} MB/s; no drill is more than ${formatMs(fit.worstMissMs)} from that line.`,
           `1 TB would take ${((fit.fixedMs + fit.msPerByte * terabyte) / 3_600_000).toFixed(1)} h by extrapolation, assuming the same disk and CPUs, equally compressible data, and a full backup just before the loss. In this benchmark the backup may be in the page cache.`,
         ]
-  const runs = measured.map(({ run }) => run)
+  const notPassed = measured.map(({ run }) => run).filter(({ verdict }) => verdict !== 'pass')
+  const hasFailed = measured.some(({ source, restored, run }) => source !== restored || run.verdict === 'fail')
   const table = renderTable([['data', 'backup', 'first write', 'restored', 'lost', 'rows and their checksum'], ...rows])
   return {
-    screen: [table, '', ...conclusion, ...describeRunProblems(runs)].join('\n'),
+    screen: [table, '', ...conclusion, ...notPassed.map(({ verdict, folder }) => `${verdict}: see ${folder}`)].join(
+      '\n',
+    ),
     json: { sizes: measured, fit },
-    verdict: measured.some(({ source, restored }) => source !== restored) ? 'fail' : worstVerdict(runs),
+    verdict: hasFailed ? 'fail' : (notPassed[0]?.verdict ?? 'pass'),
   }
 }
 

@@ -1,14 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { fitLine, restoreSummary, type RestoreMeasurement } from './bench-restore.ts'
-import type { FinishedRun } from '#harness/lab/bench/state.ts'
+import { fitLine, restoreSummary, type RestoreMeasurement } from './restore.ts'
 
 const size = (megabytes: number, firstWriteMs: number | null, restored = '5 rows, 7'): RestoreMeasurement => ({
   bytes: megabytes * 1e6,
   storedBytes: 0,
   source: '5 rows, 7',
   restored,
-  run: { verdict: 'pass', firstWriteMs, restoredMs: firstWriteMs, lost: 3, unknown: {} } as FinishedRun,
+  run: { verdict: 'pass', firstWriteMs, restoredMs: firstWriteMs, lost: 3, folder: 'drills/one' },
 })
 
 void test('the fit recovers 10 s + 100 MB/s and ignores unknown times', () => {
@@ -34,4 +33,15 @@ void test('a checksum mismatch fails the benchmark even if the drill passed', ()
   const { screen, verdict } = restoreSummary([size(100, 11_000, '4 rows, 7')])
   assert.match(screen, /DIFFER: 5 rows, 7; restored: 4 rows, 7/)
   assert.equal(verdict, 'fail')
+})
+
+void test('the worst drill decides the verdict, and its folder is named', () => {
+  const passed = size(100, 11_000)
+  const sizes = (['pass', 'unknown', 'fail'] as const).map((verdict) => ({
+    ...passed,
+    run: { ...passed.run, verdict },
+  }))
+  assert.equal(restoreSummary(sizes.slice(0, 2)).verdict, 'unknown')
+  assert.equal(restoreSummary(sizes).verdict, 'fail')
+  assert.match(restoreSummary(sizes).screen, /^fail: see drills\/one$/m)
 })

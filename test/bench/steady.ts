@@ -4,7 +4,7 @@ import { runbook } from '#protocol/runbook.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
 import { formatMetric, formatRequestCounts, groupUnknownMetrics } from '#harness/report/format-metrics.ts'
 import { runDrill } from '#harness/drill/run-drill.ts'
-import type { BenchOptions, BenchResult } from '#harness/lab/bench/bench.ts'
+import type { BenchOptions, BenchResult } from './bench.ts'
 
 export async function benchSteady(options: BenchOptions & { readonly durationMs: number }): Promise<BenchResult> {
   const { topology } = options.world

@@ -1,0 +1,106 @@
+// Provides the worlds in which benchmarks run, and prints the results.
+import type { BenchOptions, BenchResult } from './bench.ts'
+import { formatScaleRow, measureLoaded, measureUsage, scaleHeader, type ScaleRow } from './scale.ts'
+import { describeCapacity, measureCapacity, type WanCapacity } from './wan-capacity.ts'
+import { type BridgeMetrics, compareBridges, measureBridge } from './bridge.ts'
+import { exitCodes } from '#protocol/journal.ts'
+import { bridgeNames } from '#protocol/multi-writer/topology.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { deploymentOf } from '#world/deployment.ts'
+import { buildImages } from '#world/images/build-images.ts'
+import { type WorldLock } from '#world/locks/world-lock.ts'
+import { connectEngine } from '#world/docker/docker-engine.ts'
+import { drillProgress } from '#cli/drill-progress.ts'
+import { type OutOptions, requireWritableOut } from '#cli/out-option.ts'
+import { hostConfig, createInterruptSignal, print, printNotice, integerParser } from '#cli/shared.ts'
+import { topologyFromOptions } from '#cli/topology-options.ts'
+import { withTemporaryWorld } from '#cli/temporary-world.ts'
+import { type RecreateOptions, WorldManager } from '#cli/world-manager.ts'
+
+export interface BenchCommandOptions extends OutOptions, RecreateOptions {
+  readonly world: string
+  readonly topology?: string
+  readonly pattern?: string
+  readonly json?: true
+}
+
+interface KindOptions extends BenchCommandOptions {
+  readonly rate: number
+  readonly regions?: string
+  readonly set: readonly string[]
+}
+
+/** Gives each bridge a new world, one after the other. */
+export async function benchBridge({ world: name, rate, json }: KindOptions): Promise<void> {
+  const interrupted = createInterruptSignal('removing the world')
+  const measured: BridgeMetrics[] = []
+  for (const bridge of bridgeNames) {
+    const topology = await topologyFromOptions({ topology: 'multi-writer', set: [`bridge=${bridge}`] })
+    await withTemporaryWorld({ name, doing: 'bench bridge', interrupted }, async (ready, signal) => {
+      const world = await ready({ topology })
+      measured.push(await drillProgress.step(`Measure the ${bridge} bridge`, () => measureBridge(world, rate, signal)))
+    })
+  }
+  const result = compareBridges(rate, measured[0]!, measured[1]!)
+  print(json === true ? JSON.stringify(result.json, null, 2) : result.screen)
+  process.exitCode = exitCodes[result.verdict]
+}
+
+export function scaleTopology(count: number, set: readonly string[]): Promise<Topology> {
+  const topology = ['one-region', 'two-regions-and-a-witness'][count - 1] ?? 'standard'
+  return topologyFromOptions({ topology, set: [`regions=[${'abcdefg'.split('', count).join()}]`, ...set] })
+}
+
+/** Gives each size a new world, and measures the WAN's capacity in the first. */
+export async function benchScale({ world: name, regions, set, rate, json }: KindOptions): Promise<void> {
+  const counts = (regions ?? '1,2,3,4,5,6,7').split(',').map(integerParser('--regions', 1, 7))
+  const topologies = await Promise.all(counts.map((count) => scaleTopology(count, set)))
+  const interrupted = createInterruptSignal('removing the world')
+  const engine = await connectEngine(hostConfig(), printNotice)
+  const report = json === true ? printNotice : print
+  const result = { rate, rows: [] as ScaleRow[], wan: null as WanCapacity | null }
+  for (const topology of topologies)
+    await withTemporaryWorld({ name, doing: 'bench scale', interrupted }, async (ready, signal) => {
+      await buildImages(engine, hostConfig(), deploymentOf(topology).images(topology), signal)
+      const row: ScaleRow = { regions: topology.regions.length }
+      const startMs = performance.now()
+      try {
+        const world = await ready({ topology })
+        row.startUpSeconds = (performance.now() - startMs) / 1000
+        row.containers = (await world.containers()).length
+        row.idle = await drillProgress.step('Measure the idle world', () => measureUsage(world, signal))
+        if (row.idle.saturated === undefined)
+          row.loaded = await drillProgress.step(`Measure at ${rate}/s`, () => measureLoaded(world, rate, signal))
+        result.wan ??= await drillProgress.step('Measure the WAN capacity', () => measureCapacity(world, signal))
+      } catch (error) {
+        signal.throwIfAborted()
+        row.error = `${row.startUpSeconds === undefined ? 'did not start' : 'not measured'}: ${messageOf(error)}`
+      }
+      if (result.rows.push(row) === 1 || process.stdout.isTTY) report(scaleHeader) // Progress lines separate the rows.
+      report(formatScaleRow(row))
+    })
+  if (result.wan) report(describeCapacity(result.wan))
+  if (json === true) print(JSON.stringify(result, null, 2))
+  process.exitCode = result.wan?.highest && result.rows.every((row) => !row.error) ? exitCodes.pass : exitCodes.unknown
+}
+
+/** Locks and prepares a world, runs the benchmark in it, prints the result and sets the exit code. */
+export async function runBenchmark(
+  kind: string,
+  topology: Topology,
+  options: BenchCommandOptions,
+  run: (common: BenchOptions, lock: WorldLock) => Promise<BenchResult>,
+): Promise<void> {
+  const interrupted = createInterruptSignal('healing the injected faults')
+  requireWritableOut(options)
+  const engine = await connectEngine(hostConfig(), printNotice)
+  const dashboard = kind === 'footprint'
+  await using manager = await WorldManager.open({ ...options, engine, interrupted, dashboard, doing: `bench ${kind}` })
+  const { lock, signal } = manager
+  const world = await manager.ready(topology)
+  const recreate: BenchOptions['recreate'] = (why) => manager.recreate(why, topology)
+  const result = await run({ world, recreate, drillsFolder: options.out, progress: drillProgress, signal }, lock)
+  print(options.json === true ? JSON.stringify(result.json, null, 2) : result.screen)
+  process.exitCode = signal.aborted ? exitCodes.unknown : exitCodes[result.verdict]
+}
