@@ -5,6 +5,7 @@ x-etcd: &etcd
 x-etcd-environment: &etcd-environment
   ETCD_LISTEN_CLIENT_URLS: http://0.0.0.0:2379
   ETCD_LISTEN_PEER_URLS: http://0.0.0.0:2380
+  ETCD_ELECTION_TIMEOUT: ${ELECTION_TIMEOUT:-1000}
   ETCD_INITIAL_CLUSTER: etcd1=http://etcd1:2380,etcd2=http://etcd2:2380,etcd3=http://etcd3:2380
 
 services:

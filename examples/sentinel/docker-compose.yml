@@ -6,7 +6,7 @@ x-redis: &redis
 
 x-sentinel: &sentinel
   build: .
-  command: redis-server /conf/sentinel.conf --sentinel
+  command: redis-server /conf/sentinel.conf --sentinel down-after-milliseconds mymaster ${DOWN_AFTER:-5000}
   restart: unless-stopped
   depends_on:
     redis2: { condition: service_healthy }
