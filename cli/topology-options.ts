@@ -6,15 +6,7 @@ import { commitModes } from '#protocol/reference/topology.ts'
 import { type Topology } from '#protocol/topology.ts'
 import { formatProblem } from '#harness/runbook/problems.ts'
 import { parseValueOrText } from '#harness/runbook/read-yaml.ts'
-import {
-  checkTopology,
-  fixedTopologyMessage,
-  isWholeTopology,
-  loadTopology,
-  commonOption,
-  type TopologySettings,
-  withCommonOptions,
-} from '#harness/runbook/topology-file.ts'
+import { checkTopology, loadTopology, type TopologySettings, withOverrides } from '#harness/runbook/topology-file.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 
 export interface TopologyOptions {
@@ -60,30 +52,14 @@ export function collectRepeatedOption(value: string, previous: readonly string[]
 
 /**
  * Merges the topology file with the command-line options, which take precedence. Does not validate the result.
- * @throws EnvironmentError if a `--set` is malformed
- * @throws RunbookInvalid if the file cannot be read or parsed
+ * @throws EnvironmentError if options conflict
+ * @throws RunbookInvalid if the file cannot be read or parsed, or a `--set` is malformed
  */
 export async function mergeTopologyOptions(options: TopologyOptions): Promise<TopologySettings> {
   const file = options.topology === undefined ? {} : await loadTopology(options.topology)
-  const values: Record<string, unknown> = {}
-  const prefixed = (each: string): string => (each.startsWith('topology.') ? each : `topology.${each}`)
-  for (const each of options.set.filter((one) => !commonOption.test(prefixed(one)))) {
-    const match = topologySetting.exec(each)
-    if (match?.[1] === undefined)
-      throw new EnvironmentError(
-        `--set must be key=value with a topology key, such as max-loss=2s, not ${JSON.stringify(each)}`,
-      )
-    values[match[1]] = parseValueOrText(match[2] ?? '')
-  }
   const { pattern, commit, home, steering } = options
-  const changes = {
-    ...values,
-    ...Object.fromEntries(expandShorthandOptions({ pattern, commit, home }, options.set)),
-  }
-  const changed = Object.keys(changes).join(', ')
-  if (changed !== '' && isWholeTopology(file)) throw new EnvironmentError(fixedTopologyMessage(file, changed))
-  const mode = expandShorthandOptions({ steering }, options.set).map((pair) => pair.join('='))
-  return withCommonOptions({ ...file, ...changes }, [...mode, ...options.set].map(prefixed))
+  const short = expandShorthandOptions({ pattern, commit, home, steering }, options.set)
+  return withOverrides(file, [...short.map((pair) => pair.join('=')), ...options.set])
 }
 
 /**

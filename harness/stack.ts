@@ -16,7 +16,6 @@ import type { Progress } from './drill/progress.ts'
 import type { Analysis } from './measure/analysis.ts'
 import type { DataSetSupport, DrillSupport } from './drill/stack-support.ts'
 import type { DrillRecord } from './measure/record/record.ts'
-import type { Problem } from './runbook/problems.ts'
 import type { RunbookRules, TopologyRules } from './runbook/rules.ts'
 import type { StackObserver } from './observe/stack-observer.ts'
 import type { ReportAdditions, ReportInput } from './report/report-input.ts'
@@ -116,8 +115,8 @@ export interface Stack<T extends Topology = Topology> {
     load(path: string): Promise<T>
     /** The passwords in the topology's files. Needs no Docker. */
     secrets(topology: T): Promise<readonly string[]>
-    /** Checks a `steering` setting from the command line against the rest of the file. */
-    steeringProblems?(topology: T): readonly Problem[]
+    /** Loads the file again with further `Topology.overrides`. Needs no Docker. @throws RunbookInvalid */
+    override(topology: T, overrides: readonly string[]): Promise<T>
   }
   readonly settings?: TopologyRules<T>
   readonly runbooks?: RunbookRules<T>

@@ -44,7 +44,7 @@ export const standardLayout: Layout = layoutSchema.parse({
 })
 
 /** Default one-way delays. */
-const betweenRegionsMs = 40
+export const betweenRegionsMs = 40
 export const areaToNearMs = 10
 const areaToOtherMs = 50
 

@@ -12,23 +12,34 @@ export const cloudPreset = 'cloud'
 const name = z
   .string()
   .regex(
-    new RegExp(`^${siteNamePattern} <?-> ${siteNamePattern}$`),
+    new RegExp(`^(${siteNamePattern} <?-> ${siteNamePattern}|others)$`),
     'expected the two sites of a link, such as "a <-> b" or "a -> b", with spaces around the arrow',
   )
 const bounds = 'expected a one-way delay of 0.1ms to 500ms, which is half of a round trip'
 const delayMs = z.number().min(0.1, bounds).max(500, bounds)
 
 export const linksInMs = z.record(name, delayMs)
-/** The YAML form: `{ a <-> b: 35ms }` or `cloud`. The preset parses to no links, because `resolveLinks` expands it. */
+
+/** Matches a mapping whose unlisted links have the delays of the preset. */
+export const basedOnCloud = z
+  .looseObject({ others: z.literal(cloudPreset) })
+  .transform(({ others: _preset, ...listed }) => listed)
+
+/** `links: 20ms` and `links: cloud` are short for a mapping with only `others`. */
+const shortForm = new RegExp(`^(${cloudPreset}$|\\d)`)
+export const linksAsMapping = (stated: unknown): unknown =>
+  typeof stated === 'string' && shortForm.test(stated) ? { others: stated } : stated
+
+/** The YAML form, such as `{ a <-> b: 35ms, others: 20ms }`. `resolveLinks` expands `others` and the preset. */
 export const linksInText = z
   .preprocess(
-    (stated) => (stated === cloudPreset ? {} : stated),
+    (stated) => basedOnCloud.safeParse(linksAsMapping(stated)).data ?? linksAsMapping(stated),
     z.record(name, z.union([z.string(), z.literal(0)], { error: bounds }).pipe(anyDurationText.pipe(delayMs)), {
       error: ({ code }) =>
-        code === 'invalid_type' ? `expected ${cloudPreset}, or delays such as { a <-> b: 35ms }` : undefined,
+        code === 'invalid_type' ? `expected ${cloudPreset}, or delays such as 20ms or { a <-> b: 35ms }` : undefined,
     }),
   )
-  .meta({ type: ['object', 'string'], pattern: `^${cloudPreset}$` })
+  .meta({ type: ['object', 'string'], pattern: shortForm.source })
 
 export function linkName(one: string, other: string): string {
   return `${one} <-> ${other}`

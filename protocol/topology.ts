@@ -15,6 +15,8 @@ export type Topology = Layout &
     home: Region
     /** How remote client areas find a region; see `steeringOf`. */
     steering?: StatedSteering | undefined
+    /** For a stack with a topology file of its own: the `--set` options applied to that file, as `KEY[.path]=value`. */
+    overrides?: readonly string[] | undefined
     /** Only in the topology of an existing world that has remote hosts. It is not a setting. */
     swarm?: SwarmPlacement | undefined
   }>

@@ -4,8 +4,9 @@ import { closest, distance } from 'fastest-levenshtein'
 export function didYouMean(word: string, candidates: readonly string[]): string {
   if (candidates.length === 0 || candidates.includes(word)) return ''
   const typed = word.toLowerCase()
-  const nearest = closest(typed, candidates)
+  const lowercase = candidates.map((candidate) => candidate.toLowerCase())
+  const nearest = closest(typed, lowercase)
   // A swap of two letters counts as two edits.
   const maxEdits = typed.length < 4 ? 1 : Math.max(2, Math.floor(typed.length / 4))
-  return distance(typed, nearest) <= maxEdits ? ` (did you mean "${nearest}"?)` : ''
+  return distance(typed, nearest) <= maxEdits ? ` (did you mean "${candidates[lowercase.indexOf(nearest)]}"?)` : ''
 }

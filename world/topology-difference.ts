@@ -17,6 +17,11 @@ export function formatSettingValue(value: unknown): string {
 function formatSetting(topology: Topology, name: string): string {
   if (name === 'links') return encodeLinks(topology.links) || 'default'
   if (name === 'encrypted') return String(topology.encrypted === true)
+  if (name === 'overrides') {
+    // These settings are compared by their results.
+    const rest = topology.overrides?.filter((override) => !/^(steering|hosts|encrypted|links)[.=]/.test(override))
+    return rest?.toSorted().join(', ') || 'none'
+  }
   const { [name]: value = {} }: Readonly<Record<string, unknown>> = topology
   const placement = z.record(z.string(), z.array(z.enum(topology.regions))).safeParse(value).data
   if (placement === undefined) return formatSettingValue(value)

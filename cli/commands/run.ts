@@ -15,6 +15,7 @@ import { reportDrill } from '#harness/report/past-drill.ts'
 import type { DrillResult } from '#harness/drill/run-drill.ts'
 import { loadRunbooks, type LoadedRunbook, RunbookInvalid, shippedRunbooks } from '#harness/runbook/validate.ts'
 import { loadTopology, selectedStack } from '#harness/runbook/topology-file.ts'
+import { setsTopology } from '#harness/runbook/topology-overrides.ts'
 import { stackOf } from '#harness/stack.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { standardLayout } from '#protocol/layout.ts'
@@ -291,10 +292,11 @@ export function commandOf(loaded: LoadedRunbook, options: RunSettings, seed: num
   const topology = options.topology === undefined ? inherited : ['--topology', options.topology]
   const argv = ['./firedrill', 'run', isShipped ? loaded.name : loaded.file, ...topology, '--seed', String(seed)]
   if (options.allowExec === true) argv.push('--allow-exec')
+  const listsOverrides = options.topology === undefined && used.overrides !== undefined
   return [
     ...argv,
     ...[...new Set([...sites, ...settingsOf(options)])]
-      .filter((each) => !argv.includes(each))
+      .filter((each) => !argv.includes(each) && !(listsOverrides && setsTopology(each)))
       .flatMap((each) => ['--set', each]),
   ]
     .map(shellQuote)

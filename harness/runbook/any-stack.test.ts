@@ -144,11 +144,8 @@ for (const [step, rest, expected] of [
     })
   })
 
-void test('refuses a topology setting or a workload that the stack lacks', () => {
-  assert.throws(
-    () => parse(['hold: 1s'], '', { ...onPlain, set: ['topology.commit=async'] }),
-    /defined by its file alone/,
-  )
+void test('refuses a topology setting or a workload that the stack lacks', async () => {
+  await assert.rejects(loadRunbook('region-loss', { ...onPlain, set: ['topology.commit=async'] }), /has no settings/)
   assert.throws(
     () => parse(['hold: 1s'], '', { ...onPlain, set: ['load.workload=counter'] }),
     /does not support the counter workload/,

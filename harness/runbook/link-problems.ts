@@ -3,6 +3,7 @@
 import { z } from 'zod'
 import {
   areaToNearMs,
+  baseDelayMs,
   electorateOf,
   isRegion,
   isSite,
@@ -12,7 +13,15 @@ import {
   roundTripMs,
   sitesOf,
 } from '#protocol/layout.ts'
-import { cloudPreset, directionsOf, linkName, type Links, linksInText, parseLinkName } from '#protocol/links.ts'
+import {
+  basedOnCloud,
+  directionsOf,
+  linkName,
+  type Links,
+  linksAsMapping,
+  linksInText,
+  parseLinkName,
+} from '#protocol/links.ts'
 import type { Site } from '#protocol/sites.ts'
 import { cloudDelayMs, cloudRegions } from './cloud-latency.ts'
 import { type Problem, problemsOf } from './problems.ts'
@@ -25,7 +34,7 @@ export interface ResolvedLinks {
   readonly problems: readonly Problem[]
 }
 
-const setting = z.object({ links: linksInText.optional() })
+const setting = z.object({ links: linksInText })
 
 function pairsOf(sites: readonly Site[]): readonly Pair[] {
   return sites.flatMap((one, index) => sites.slice(index + 1).map((other) => [one, other] as const))
@@ -52,17 +61,20 @@ function wrongNames(layout: Layout): readonly Problem[] {
   })
 }
 
-function missingLinks(layout: Layout): readonly Problem[] {
-  const stated = new Set(Object.keys(layout.links ?? {}).flatMap(directionsOf))
-  const incomplete = (which: string, group: readonly Pair[]): readonly Problem[] => {
+/** The links or single directions of a group that have no stated delay. */
+function unlisted({ links = {} }: Layout, group: readonly string[]): readonly string[] {
+  const stated = new Set(Object.keys(links).flatMap(directionsOf))
+  return group.flatMap((link) => {
+    const directions = directionsOf(link).filter((each) => !stated.has(each))
+    return directions.length === 2 ? [link] : directions
+  })
+}
+
+function incompleteGroups(layout: Layout): readonly { readonly which: string; readonly missing: readonly string[] }[] {
+  const incomplete = (which: string, group: readonly Pair[]) => {
     const links = group.map((ends) => linkName(...ends))
-    const missing = links.flatMap((link) => {
-      const directions = directionsOf(link).filter((each) => !stated.has(each))
-      return directions.length === 2 ? [link] : directions
-    })
-    if (missing.length === 0 || links.every((link) => missing.includes(link))) return []
-    const names = missing.join(', ')
-    return [{ path: ['links'], message: `the links ${which} are incomplete. Add ${names}, or list none of them.` }]
+    const missing = unlisted(layout, links)
+    return missing.length === 0 || links.every((link) => missing.includes(link)) ? [] : [{ which, missing }]
   }
   const electors = electorateOf(layout)
   const toRegions = (area: Site) => layout.regions.map((region) => [area, region] as const)
@@ -70,6 +82,26 @@ function missingLinks(layout: Layout): readonly Problem[] {
     ...incomplete(`between ${electors.join(', ')}`, pairsOf(electors)),
     ...remoteAreasOf(layout).flatMap((area) => incomplete(`from ${area} to the regions`, toRegions(area))),
   ]
+}
+
+function missingLinks(layout: Layout): readonly Problem[] {
+  return incompleteGroups(layout).map(({ which, missing }) => ({
+    path: ['links'],
+    message: `the links ${which} are incomplete. Add ${missing.join(', ')}, or list none of them.`,
+  }))
+}
+
+/** Adds the unlisted links of `others`, and completes the links of client areas with their default delays. */
+function withOthers(layout: Layout, others: Links): Links {
+  const added = [
+    ...unlisted(layout, Object.keys(others)),
+    ...incompleteGroups(layout).flatMap(({ missing }) => missing),
+  ]
+  const delays = added.map((link) => [
+    link,
+    baseDelayMs({ ...layout, links: others }, ...(parseLinkName(link) as Pair)),
+  ])
+  return { ...layout.links, ...Object.fromEntries(delays) }
 }
 
 function wrongDistances(layout: Layout): readonly Problem[] {
@@ -103,10 +135,16 @@ function cloudLinks(layout: Layout): ResolvedLinks {
 
 /** Assumes that the sites are valid. @param stated the unparsed YAML value of `links`, if any */
 export function resolveLinks(layout: Omit<Layout, 'links'>, stated: unknown): ResolvedLinks {
-  if (stated === cloudPreset) return cloudLinks(layout)
+  if (stated === undefined) return { links: undefined, problems: [] }
   const parsed = setting.safeParse({ links: stated })
   if (!parsed.success) return { links: undefined, problems: problemsOf(setting, { links: stated }, parsed.error) }
-  const { links } = parsed.data
+  const { others: othersMs, ...listed } = parsed.data.links
+  const preset = basedOnCloud.safeParse(linksAsMapping(stated)).success ? cloudLinks(layout) : null
+  if (preset !== null && preset.problems.length > 0) return preset
+  let others = preset?.links
+  if (othersMs !== undefined)
+    others = Object.fromEntries(pairsOf(electorateOf(layout)).map((ends) => [linkName(...ends), othersMs]))
+  const links = others === undefined ? listed : withOthers({ ...layout, links: listed }, others)
   const found = [wrongNames, missingLinks, wrongDistances].map((check) => check({ ...layout, links }))
   // Report only the first failing check, because a misspelled link would also be reported as missing.
   return { links, problems: found.find((each) => each.length > 0) ?? [] }

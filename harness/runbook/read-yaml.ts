@@ -109,6 +109,10 @@ export function toPlain(document: Document, file: string, { label, maxAliases } 
   }
 }
 
+export function isMapping(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
+}
+
 /** The library's alias limit ignores the size of the anchored value, and does not count empty collections at all. */
 function expandedLength(node: unknown, anchors: Map<string, { length: number }>): number {
   if (isAlias(node)) return anchors.get(node.source)?.length ?? 0

@@ -3,17 +3,15 @@ import { dirname } from 'node:path'
 import { LineCounter } from 'yaml'
 import { z } from 'zod'
 import { registeredStacks, stackOf } from '#harness/stack.ts'
-import { hostSettings } from '#protocol/hosts.ts'
 import { electorateOf } from '#protocol/layout.ts'
 import { defaultTopology, runbookDefaultsShape } from '#protocol/runbook.ts'
-import { statedSteering } from '#protocol/steering/settings.ts'
 import { storedTopology, type Topology } from '#protocol/topology.ts'
 import { type OptionFile, parseAndValidate, readOptionFile, shippedNames } from './option-file.ts'
-import { formatProblem, type Problem, problemsOf, RunbookInvalid } from './problems.ts'
-import { parseValueOrText, readYaml } from './read-yaml.ts'
+import { type Problem, problemsOf, RunbookInvalid } from './problems.ts'
+import { readYaml } from './read-yaml.ts'
 import type { TopologyDraft, TopologyRules, TopologySettings } from './rules.ts'
-import { hostProblems, withSiteProblems } from './site-names.ts'
-import { overrideSteering, steeringSettingProblems } from './steering-setting.ts'
+import { withSiteProblems } from './site-names.ts'
+import { applyOverride } from './topology-overrides.ts'
 
 const kind: OptionFile = {
   label: 'a topology',
@@ -31,32 +29,16 @@ export function isWholeTopology(settings: unknown): settings is Topology {
   return registeredStacks().some(({ deployment, settings }) => deployment.name === name && settings === undefined)
 }
 
-/** The error for an option that changes a whole topology. */
-export function fixedTopologyMessage({ stack }: Topology, setting: string): string {
-  return `cannot set ${setting}, because a ${stack} topology is defined by its file alone. Edit that file, or select the ${defaultTopology.stack} stack with --topology standard.`
-}
-
-/** Matches a `--set` for one of the settings that can be changed in every stack. */
-export const commonOption = /^topology\.(steering|hosts|encrypted)(?:\.([\w.-]+))?=(.*)$/s
-
-/** Applies those `--set` options that match `commonOption`. @throws RunbookInvalid if a whole topology becomes invalid */
-export function withCommonOptions<T extends TopologySettings>(settings: T, options: readonly string[]): T {
-  const changes: Record<string, unknown> = {}
-  for (const [, key, path, text = ''] of options.map((each) => commonOption.exec(each) ?? [])) {
-    if (key === undefined) continue
-    const [current, value] = [changes[key] ?? settings[key], parseValueOrText(text)]
-    if (key === 'steering') changes[key] = overrideSteering(current, path?.split('.') ?? [], value)
-    else changes[key] = path === undefined ? value : { ...(typeof current === 'object' && current), [path]: value }
-  }
-  if (Object.keys(changes).length === 0 || !isWholeTopology(settings)) return { ...settings, ...changes }
-  const shape = hostSettings.extend({ steering: statedSteering.optional() })
-  const { data, error } = shape.safeParse(changes)
-  if (error) throw new RunbookInvalid(problemsOf(shape, changes, error).map(formatProblem))
-  const topology = { ...settings, ...data }
-  const wrong = [...steeringSettingProblems(topology, changes['steering']), ...hostProblems(topology)]
-  const problems = wrong.length > 0 ? wrong : (stackOf(topology).topologyFile?.steeringProblems?.(topology) ?? [])
-  if (problems.length > 0) throw new RunbookInvalid(problems.map(formatProblem))
-  return topology
+/**
+ * Applies `--set` options, in which the prefix `topology.` is optional.
+ * @throws RunbookInvalid if an option is malformed, or a whole topology becomes invalid
+ */
+export async function withOverrides(settings: TopologySettings, options: readonly string[]): Promise<TopologySettings> {
+  const overrides = options.map((option) => option.replace(/^topology\./, ''))
+  if (overrides.length === 0 || !isWholeTopology(settings)) return overrides.reduce(applyOverride, settings)
+  const { topologyFile } = stackOf(settings)
+  if (topologyFile === undefined) throw new RunbookInvalid([`--set: a ${settings.stack} topology has no settings`])
+  return topologyFile.override(settings, overrides)
 }
 
 /** The stacks that a `topology` block can select, by name. */
@@ -86,6 +68,14 @@ export function wrongStackProblems(stated: unknown): readonly Problem[] {
       { path: ['stack'], expected: `expected one of ${[...stacks.keys()].join(', ')}`, found: JSON.stringify(name) },
     ]
   for (const key of Object.keys(stated ?? {})) {
+    if (key === 'environment')
+      return [
+        {
+          path: [key],
+          message: `the ${name} stack has no variables. Select a compose stack with --topology.`,
+          atKey: true,
+        },
+      ]
     const owners = [...stacks].flatMap(([owner, { schema }]) => (Object.hasOwn(schema.shape, key) ? owner : []))
     const message = `this setting is available in the ${owners[0]} stack, but not in the ${name} stack. Remove it, or set topology.stack to ${owners[0]}.`
     if (owners.length > 0 && !owners.includes(name)) return [{ path: [key], message, atKey: true }]

@@ -23,24 +23,23 @@ import {
 } from './parameters.ts'
 import { formatLocation, sortByLocation } from './locations.ts'
 import { truncate, maxReportedProblems, problemsOf, formatProblem, RunbookInvalid, type Problem } from './problems.ts'
-import { readText, readYaml, toPlain, parseValueOrText } from './read-yaml.ts'
+import { isMapping, readText, readYaml, toPlain, parseValueOrText } from './read-yaml.ts'
 import { withSiteProblems } from './site-names.ts'
 import { capabilityProblems } from './capabilities.ts'
 import { completeRunbook, completionProblems } from './complete.ts'
 import { selectStack } from './stack-variants.ts'
 import { overrideSteering } from './steering-setting.ts'
 import {
-  fixedTopologyMessage,
   isWholeTopology,
   rulesFor,
   selectedStack,
-  commonOption,
   type TopologySettings,
   withoutRunbookDefaults,
   withResolvedLinks,
-  withCommonOptions,
+  withOverrides,
   wrongStackProblems,
 } from './topology-file.ts'
+import { overrideLink, setsTopology } from './topology-overrides.ts'
 
 export interface ValidateOptions {
   /** Settings from `--topology`. They override the runbook, and `--set` overrides them. */
@@ -111,9 +110,14 @@ async function readSource(nameOrPath: string): Promise<Source> {
   return { file, shown, text: await readText(file) }
 }
 
-function parseSource({ file, shown, text }: Source, options: ValidateOptions): LoadedRunbook {
+async function parseSource({ file, shown, text }: Source, options: ValidateOptions): Promise<LoadedRunbook> {
   const name = toPrintable(basename(file).replace(/\.ya?ml$/, '')) || 'runbook'
-  return { name, file: toPrintable(file), ...parseWithLocations(shown, text, options) }
+  let { topology, set } = options
+  if (isWholeTopology(topology)) {
+    topology = await withOverrides(topology, set.filter(setsTopology))
+    set = set.filter((option) => !setsTopology(option))
+  }
+  return { name, file: toPrintable(file), ...parseWithLocations(shown, text, { ...options, topology, set }) }
 }
 
 async function readDocument(nameOrPath: string): Promise<ReturnType<typeof readYaml>> {
@@ -156,7 +160,7 @@ export async function loadRunbooks(
     try {
       const source = await readSource(name)
       const topology = options.world == null ? options.topology : await inheritedTopology(name, options.world)
-      valid.push(parseSource(source, { ...options, topology }))
+      valid.push(await parseSource(source, { ...options, topology }))
     } catch (error) {
       if (!(error instanceof RunbookInvalid)) throw error
       const own = names.length === 1 ? '' : `${toPrintable(name)}: `
@@ -182,13 +186,11 @@ function parseWithLocations(
   const document = readYaml(file, text, lineCounter)
   const used = referencedParameters(document)
   const { topology = {} } = options
-  const whole = isWholeTopology(topology) ? withCommonOptions(withoutSwarm(topology), options.set) : null
-  const set = options.set.filter((each) => whole === null || !commonOption.test(each))
+  const whole = isWholeTopology(topology) ? withoutSwarm(topology) : null
+  const set = options.set.map((option) => option.replace(/^environment\./, 'topology.$&'))
   const overridden = options.set.findLast((each) => each.startsWith('topology.stack='))?.split('=')[1]
   const stack = overridden ?? topology['stack'] ?? document.getIn(['topology', 'stack'])
   const stackProblems = selectStack(document, selectedStack({ stack }))
-  const refused = set.find((each) => /^topology[.=]/.test(each))
-  if (whole !== null && refused !== undefined) throw new RunbookInvalid([fixedTopologyMessage(whole, refused)])
   const changed = new Map([
     ...applyTopology(document, whole === null ? withoutRunbookDefaults(topology) : {}),
     ...applySettings(document, set),
@@ -228,10 +230,6 @@ function parseWithLocations(
 }
 
 const statedDefaults = z.object(runbookDefaultsShape)
-
-function isMapping(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
-}
 
 interface CheckedRunbook {
   readonly runbook: Runbook | null
@@ -340,7 +338,11 @@ function applyOne(document: Document, path: Path, text: string, setting: string)
   try {
     if (isParameter) setParameter(document, String(name), text)
     else if (name === 'topology' && rest[0] === 'steering') return setSteering(document, path, parseValueOrText(text))
-    else {
+    else if (name === 'topology' && rest[0] === 'links' && rest.length === 2) {
+      const node = document.getIn(['topology', 'links'])
+      const links = overrideLink(isMap(node) ? node.toJS(document) : node, String(rest[1]), parseValueOrText(text))
+      document.setIn(['topology', 'links'], document.createNode(links))
+    } else {
       checkPath(document, path)
       document.setIn(path, parseValueOrText(text))
     }

@@ -58,7 +58,7 @@ export const referenceTopology = z.strictObject({
   }),
   links: linksInText.optional().meta({
     description:
-      'One-way link delays, such as `a <-> b: 35ms` or `a -> b: 30ms`, or `cloud` for published delays between AWS or Azure regions. List either all or none of the links between regions, and likewise for each client area. By default regions are 40ms apart.',
+      'One-way link delays: `20ms` between all regions, a mapping such as `a <-> b: 35ms` or `a -> b: 30ms`, or `cloud` for published delays between AWS or Azure regions. Unless the mapping has `others`, list either all or none of the links between regions, and likewise for each client area. By default regions are 40ms apart.',
   }),
   home: regionName
     .default(regionAt(standardLayout.regions, 0))

@@ -18,7 +18,7 @@ function settings<Shape extends z.ZodRawShape>(shape: Shape) {
 
 const optionalText = z.coerce.string().optional()
 const names = z.array(z.coerce.string()).default([])
-const texts = mapping(z.coerce.string().nullable())
+export const texts = mapping(z.coerce.string().nullable())
 
 function parseShortMount(text: string): object {
   const [source = '', target, mode = ''] = text.split(':')

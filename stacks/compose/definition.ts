@@ -2,9 +2,10 @@
 import { existsSync } from 'node:fs'
 import { basename, dirname, parse, resolve } from 'node:path'
 import { resolveLinks } from '#harness/runbook/link-problems.ts'
-import { type Problem, problemsOf, RunbookInvalid } from '#harness/runbook/problems.ts'
+import { formatProblem, type Problem, problemsOf, RunbookInvalid } from '#harness/runbook/problems.ts'
 import { hostProblems } from '#harness/runbook/site-names.ts'
 import { steeringSettingProblems } from '#harness/runbook/steering-setting.ts'
+import { applyOverride, effectiveOverrides, parseOverride } from '#harness/runbook/topology-overrides.ts'
 import type { ClientSettings } from '#protocol/driver.ts'
 import { hostSettings } from '#protocol/hosts.ts'
 import type { Capacity } from '#protocol/journal.ts'
@@ -13,6 +14,7 @@ import { mergeRunbookDefaults, type RunbookDefaults } from '#protocol/runbook.ts
 import type { Area } from '#protocol/sites.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import { capacityBySite, parseBytes } from '#world/reserved-capacity.ts'
+import { didYouMean } from '#runtime/did-you-mean.ts'
 import type { ComposeService } from './compose-model.ts'
 import { ExpansionBudget } from './expansion.ts'
 import { findUnsafeSettings, type Outline, readOutline, readVariables } from './outline.ts'
@@ -56,23 +58,27 @@ const defaults: RunbookDefaults = {
 export async function loadDefinition(
   path: string,
   environment: Variables = loadHostConfig().environment,
+  overrides: readonly string[] = [],
 ): Promise<Definition> {
-  const file = await readSourceFile(resolve(path))
+  const file = overrides.reduce(overrideFile, await readSourceFile(resolve(path)))
   const stated = parseSettings(file)
   const compose = stated.compose.map((each) => resolve(dirname(file.path), each))
   for (const each of compose)
     if (!existsSync(each))
       reject(file, ['compose'], `${displayPath(each)} does not exist. Paths are relative to the topology file.`)
 
+  const usedInEnvironment: Record<string, string> = {}
   const used: Record<string, string> = {}
   const inherited = readVariables(compose[0] ?? '', environment)
-  const own = expandVariables(file, { environment: stated.environment }, inherited, used)
+  const own = expandVariables(file, { environment: stated.environment }, inherited, usedInEnvironment)
   const variables = { ...inherited, ...own.environment }
   const { workload, primary } = stated
   const outline = await readOutline(compose, variables)
   const services = [...outline.services.values()]
   const expanded = expandVariables(file, { workload, primary }, variables, used, services)
   const settings = { ...stated, compose, ...own, ...expanded }
+  const secrets = findSecrets([settings, usedInEnvironment, used, Object.fromEntries(outline.services)])
+  for (const override of overrides) checkOverride(file, override, [...outline.variables, ...Object.keys(used)], secrets)
 
   const unsafe = findUnsafeSettings(outline, settings.allow)
   if (unsafe.length > 0) throw new RunbookInvalid(unsafe)
@@ -96,11 +102,11 @@ export async function loadDefinition(
     defaults: mergeRunbookDefaults(defaults, settings),
     ...(settings.steering && { steering: settings.steering }),
     ...hostSettings.parse(settings),
+    ...(overrides.length > 0 && { overrides: effectiveOverrides(overrides) }),
   }
   const problems = [...steeringSettingProblems(layout, settings.steering), ...steeringObstacles(topology)]
   problems.push(...hostProblems(topology))
   if (problems.length > 0) throw new RunbookInvalid(problems.map((each) => file.describe(each)))
-  const secrets = findSecrets([settings, used, Object.fromEntries(outline.services)])
   return { topology, file, settings, outline, clients, secrets }
 }
 
@@ -118,6 +124,40 @@ function declaredCapacity(layout: Layout, instances: readonly Instance[], outlin
     declared.push({ site, cpus, memoryBytes })
   }
   return capacityBySite(layout, declared)
+}
+
+function overrideFile(file: SourceFile, override: string): SourceFile {
+  const { path } = parseOverride(override)
+  const isCause = (problem: Problem): boolean =>
+    problem.path.length > 0 && path.every((key, at) => key === (problem.path[at] ?? key))
+  return {
+    path: file.path,
+    data: applyOverride({ ...(file.data as object) }, override),
+    describe: (problem) => (isCause(problem) ? `--set ${formatProblem(problem)}` : file.describe(problem)),
+  }
+}
+
+function checkOverride(
+  file: SourceFile,
+  override: string,
+  variables: readonly string[],
+  secrets: readonly string[],
+): void {
+  const { path, text } = parseOverride(override)
+  const [key, name = ''] = path
+  const own = findSecrets(applyOverride({}, override))
+  if (own.length > 0 || secrets.some((secret) => text.includes(secret)))
+    reject(
+      file,
+      path,
+      'the value contains a password, which would be stored in the journal. Export it as a variable, or put it in the topology file.',
+    )
+  if (key === 'environment' && !variables.includes(name))
+    reject(
+      file,
+      path,
+      `neither the compose files nor the topology use this variable${didYouMean(name, variables)}. Correct the name, or refer to it as \${${name}}.`,
+    )
 }
 
 /** `patroni/sync` for patroni/sync.yaml, and `etcd` for etcd/topology.yaml. */

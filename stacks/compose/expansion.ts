@@ -23,6 +23,8 @@ export class ExpansionBudget {
   /** An upper bound on the expanded length of each variable. */
   readonly #lengths: Map<string, number>
   #total = 0
+  /** The variables that the texts refer to. */
+  readonly references = new Set<string>()
 
   constructor(variables: Variables = {}) {
     this.#lengths = new Map(Object.entries(variables).map(([name, value = '']) => [name, value.length]))
@@ -39,8 +41,10 @@ export class ExpansionBudget {
   /** @returns an upper bound on the expanded length */
   addText(path: string, text: string, lengths = this.#lengths): number {
     let { length } = text
-    for (const [, name = ''] of text.matchAll(/\$\$|\$\{?(\w+)/g))
+    for (const [, name = ''] of text.matchAll(/\$\$|\$\{?(\w+)/g)) {
+      this.references.add(name)
       length += Math.max(lengths.get(name) ?? 0, this.#lengths.get(name) ?? 0)
+    }
     this.add(path, length)
     return length
   }

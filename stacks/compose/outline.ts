@@ -4,7 +4,7 @@ import { dirname, join, resolve } from 'node:path'
 import { parseEnv } from 'node:util'
 import { z } from 'zod'
 import { isReservedLabel } from '#world/docker/reserved-labels.ts'
-import { type ComposeService, composeService, isDockerSocket, replicaCount } from './compose-model.ts'
+import { type ComposeService, composeService, isDockerSocket, replicaCount, texts } from './compose-model.ts'
 import { ExpansionBudget } from './expansion.ts'
 import { interpolate, type Path, readSourceFile, reject, type SourceFile, type Variables } from './source-file.ts'
 import { mapStrings, stringsIn } from '#runtime/json-strings.ts'
@@ -13,6 +13,8 @@ export interface Outline {
   readonly files: readonly SourceFile[]
   /** The services that `docker compose up` would start. */
   readonly services: ReadonlyMap<string, ComposeService>
+  /** The names of the variables that the files interpolate or pass through. */
+  readonly variables: readonly string[]
   /** Formats a problem in a service with its file and line. */
   describe(service: string, path: Path, message: string): string
 }
@@ -109,16 +111,20 @@ export async function readOutline(paths: readonly string[], variables: Variables
       budget.add(file.path, JSON.stringify(settings).length)
       const scope = new Map<string, number>()
       const service = parseAt(composeService, settings, file, ['services', name])
-      const texts = parseAt(pathList, service['env_file'], file, ['services', name, 'env_file']).map((path) =>
+      const envFiles = parseAt(pathList, service['env_file'], file, ['services', name, 'env_file']).map((path) =>
         budget.readEnvFile(resolve(dirname(file.path), path), scope),
       )
-      const inherited = parseEnv(interpolate(texts.join('\n'), variables)) as Record<string, string>
+      const inherited = parseEnv(interpolate(envFiles.join('\n'), variables)) as Record<string, string>
       return [name, { ...service, environment: { ...inherited, ...service.environment } }] as const
     })
     .filter(([, { profiles }]) => profiles.length === 0 || profiles.some((each) => active.includes(each)))
     .filter(([, service]) => replicaCount(service) !== 0)
+  const passedThrough = services
+    .flatMap(([, { environment, build }]) => [environment, texts.safeParse(build?.['args']).data ?? {}])
+    .flatMap((values) => Object.keys(values).filter((name) => values[name] === null))
   return {
     files,
+    variables: ['COMPOSE_PROFILES', ...budget.references, ...passedThrough],
     services: new Map(services),
     describe: (service, path, message) =>
       found.get(service)?.file.describe({ path: ['services', service, ...path], message, atKey: true }) ?? message,

@@ -11,7 +11,7 @@ import { type ComposeWorld, findHealthProblems, readMembers } from './health.ts'
 import { checkHosts } from './hosts.ts'
 import { displayPath, reject } from './source-file.ts'
 import { verifyWorkload, waitUntilReady } from './startup.ts'
-import { dataSetName, servingRegions, steeringObstacles } from './steering.ts'
+import { dataSetName, servingRegions } from './steering.ts'
 import { composeServices, type ComposeTopology, membersOf } from './topology.ts'
 
 function adapterFor(world: ComposeWorld): DataSetAdapter {
@@ -55,11 +55,14 @@ function describeNotCovered({ instances, bypassed = [] }: ComposeTopology): read
   return messages
 }
 
+function reload({ file, overrides = [] }: ComposeTopology, more: readonly string[] = []): Promise<Definition> {
+  return loadDefinition(file, undefined, [...overrides, ...more])
+}
+
 async function definitionOf(topology: ComposeTopology): Promise<Definition> {
-  const definition = await loadDefinition(topology.file)
-  // The topology may have been inherited from a running world, and these settings may come from --set.
-  const { steering, hosts, encrypted } = topology
-  const changed = topologyDifferences({ ...definition.topology, steering, hosts, encrypted }, topology)
+  const definition = await reload(topology)
+  // The topology may have been inherited from a running world.
+  const changed = topologyDifferences(definition.topology, topology)
   const message = `the file has changed since the world was created. Add --topology ${displayPath(topology.file)} --recreate.`
   return changed.length > 0 ? reject(definition.file, [], message) : { ...definition, topology }
 }
@@ -68,8 +71,8 @@ export const composeStack: Stack<ComposeTopology> = {
   topologyFile: {
     key: 'compose',
     load: async (path) => (await loadDefinition(path)).topology,
-    secrets: async ({ file }) => (await loadDefinition(file)).secrets,
-    steeringProblems: steeringObstacles,
+    secrets: async (topology) => (await reload(topology)).secrets,
+    override: async (topology, overrides) => (await reload(topology, overrides)).topology,
   },
   deployment: {
     name: 'compose',
@@ -81,13 +84,11 @@ export const composeStack: Stack<ComposeTopology> = {
       return prepareStack(await definitionOf(topology), context)
     },
     precheck: async (topology, docker) => topology.swarm && checkHosts(await definitionOf(topology), docker),
-    waitUntilReady: async (world, options) => waitUntilReady(world, await loadDefinition(world.topology.file), options),
-    commandOptions: ({ file, steering, hosts, encrypted }) => [
+    waitUntilReady: async (world, options) => waitUntilReady(world, await reload(world.topology), options),
+    commandOptions: ({ file, overrides = [] }) => [
       '--topology',
       displayPath(file),
-      ...Object.entries({ steering, hosts, encrypted }).flatMap(([key, value]) =>
-        value === undefined ? [] : ['--set', `topology.${key}=${JSON.stringify(value)}`],
-      ),
+      ...overrides.flatMap((override) => ['--set', `topology.${override}`]),
     ],
   },
   describe: (topology) => ({
