@@ -123,7 +123,8 @@ for (const scheme of ['postgres', 'redis', 'etcd'] as const)
           await sql('SELECT pg_reload_conf()')
           await until(async () => {
             const [primary, standby] = await monitor.read()
-            return primary?.peers?.standbys?.[standby?.peers?.address ?? ''] === expected
+            // The addresses differ here, because the published ports are on another network than replication.
+            return Boolean(standby?.peers?.address) && Object.values(primary?.peers?.standbys ?? {}).join() === expected
           }, 60_000)
         }
         assert.partialDeepStrictEqual((await monitor.read())[2], { role: 'primary', peers: { standbys: null } })
