@@ -47,8 +47,8 @@ for (const [line, expected] of [
   ['switchover', /required option '--to <region>'/],
   ['run region-loss --dry-run --rate 60 --set load.rate=70/s', /--rate conflicts with --set load\.rate=70\/s/],
   ['history --out /no/such/folder', /\/no\/such\/folder/],
-  ['compare stacks standard standard', /at least two topologies, each once/],
-  ['compare stacks no-one.yaml standard no-two.yaml', /no-one\.yaml[^]*no-two\.yaml/],
+  ['compare stacks standard standard', /standard is listed twice/],
+  ['compare stacks no-one.yaml standard no-two.yaml', /no-one\.yaml/],
   ['history --out=', /Specify a folder/],
   ...['run region-loss', 'soak', 'fuzz', 'compare patterns', 'compare stacks standard five-regions'].map(
     (line) => [`${line} --out /dev/null/results`, /cannot write results to .*--out/] as const,
@@ -75,7 +75,6 @@ void test('commands that use drill results accept --out, which defaults to ./dri
     'history',
     'compare a b',
     'compare patterns',
-    'advise',
     'metrics',
     'soak',
     'soak --recompute x',

@@ -18,7 +18,6 @@ const commandGroups: Readonly<Record<string, Readonly<Record<string, () => Promi
     report: async () => (await import('./commands/report.ts')).registerReport,
     history: async () => (await import('./commands/history.ts')).registerHistory,
     compare: async () => (await import('./commands/compare.ts')).registerCompare,
-    advise: async () => (await import('./commands/advise.ts')).registerAdvise,
     metrics: async () => (await import('./commands/metrics.ts')).registerMetrics,
   },
   'Worlds:': {

@@ -3,7 +3,7 @@ import { parseArgs } from 'node:util'
 import { CommanderError } from 'commander'
 import { environmentExitCode } from '#world/host/environment-error.ts'
 import { formatError } from './format-error.ts'
-import { writeJunitError } from './junit-error.ts'
+import { writeJunitError, writeOutput } from './output-file.ts'
 import { createProgram } from './program.ts'
 
 /** Runs one command line (without the program name). A failure prints one line and sets `process.exitCode`. */
@@ -18,8 +18,12 @@ export async function runCommand(argv: readonly string[]): Promise<void> {
     const message = error instanceof CommanderError ? error.message : formatError(error)
     // Commander prints its own errors.
     if (!(error instanceof CommanderError)) process.stderr.write(`firedrill: ${message}\n`)
-    // Commander stops at the first invalid option, which may precede --junit.
-    const { junit } = parseArgs({ args: argv, strict: false, options: { junit: { type: 'string' } } }).values
-    if (argv[0] === 'run' && typeof junit === 'string') await writeJunitError(junit, message).catch(() => {})
+    if (argv[0] !== 'run' && argv[0] !== 'compare') return
+    // Commander stops at the first invalid option, which may precede these.
+    const options = { junit: { type: 'string' }, markdown: { type: 'string' } } as const
+    const { junit, markdown } = parseArgs({ args: argv, strict: false, options }).values
+    if (typeof junit === 'string') await writeJunitError(junit, message).catch(() => {})
+    if (typeof markdown === 'string')
+      await writeOutput('--markdown', markdown, '### ERROR firedrill did not finish\n').catch(() => {})
   }
 }

@@ -1,5 +1,4 @@
 // Output, option parsing and signal handling shared by the commands.
-import { writeFile } from 'node:fs/promises'
 import { Option } from 'commander'
 import { toLogEntry, toPrintable, worldNameOf } from '#protocol/names.ts'
 import { load } from '#protocol/runbook-load.ts'
@@ -19,14 +18,6 @@ export function print(text: string): void {
 /** Prints one result that may quote untrusted text, and marks its continuation lines. */
 export function printEntry(text: string): void {
   print(toLogEntry(text))
-}
-
-/** Writes the file named by `--html`. @throws EnvironmentError if it cannot be written */
-export async function writeHtmlReport(file: string, html: string): Promise<void> {
-  await writeFile(file, html).catch((error: unknown) => {
-    throw new EnvironmentError(`--html: ${(error as Error).message}`, { cause: error })
-  })
-  printNotice(`report: ${file}`)
 }
 
 /** Returns ` --world NAME` for a suggested command line, or an empty string for the default world. */

@@ -8,7 +8,7 @@ import { encodeLinks } from '#protocol/links.ts'
 import { loadDefinition } from '#stacks/compose/definition.ts'
 import { threeDatabases, threeRegions, writeProject } from '#test/fixtures/compose-project.ts'
 import { topologyDifferences } from '#world/topology-difference.ts'
-import { commandOf } from './commands/run.ts'
+import { commandOf } from './run-settings.ts'
 import { topologyFromOptions } from './topology-options.ts'
 
 function project(context: TestContext): string {

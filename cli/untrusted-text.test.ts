@@ -1,7 +1,7 @@
 // Text from a runbook, a container or a drill folder cannot forge output lines, CI commands or Markdown.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { mkdir, mkdtempDisposable, symlink, writeFile } from 'node:fs/promises'
+import { mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -74,33 +74,6 @@ test('no text in a journal creates Markdown blocks, links or mentions', () => {
     const markdown = renderMarkdown(data).replace(/^Reproduce: `[^`\n]+`$/m, '')
     assert.doesNotMatch(markdown, /^- x|^### FORGED|!\[|https:|www\.|@evil| &commat|<img>/m, key)
   }
-})
-
-test('compare --from neither reads outside the drills folder nor writes through a link', async () => {
-  await using folder = await mkdtempDisposable(join(tmpdir(), 'firedrill-text-'))
-  const from = (await mkdtempDisposable(join(folder.path, 'from-'))).path
-  const compare = async (report: string | null, expected: RegExp): Promise<void> => {
-    const rows = [{ name: 'x', runs: { x: { verdict: 'pass', notes: [], report } } }]
-    await writeFile(join(from, 'strategies.json'), JSON.stringify({ rows }))
-    const { status, stderr } = node('main.ts', 'compare', 'strategies', '--from', from, '--dry-run')
-    assert.match(stderr, expected)
-    assert.equal(status, 3)
-  }
-  await compare('../../../victim/report.html', /outside the drills folder/)
-  await symlink(join(folder.path, 'victim'), join(from, 'strategies.html'))
-  await compare(null, /strategies\.html is a link/)
-})
-
-test('compare --from does not follow a linked folder out of the drills folder', async () => {
-  await using folder = await mkdtempDisposable(join(tmpdir(), 'firedrill-text-'))
-  const from = join(folder.path, 'drills/strategies/one')
-  await mkdir(from, { recursive: true })
-  await mkdir(join(folder.path, 'victim'))
-  await symlink(folder.path, join(from, 'link'))
-  const rows = [{ name: 'x', runs: { x: { verdict: 'pass', notes: [], report: 'link/victim/report.html' } } }]
-  await writeFile(join(from, 'strategies.json'), JSON.stringify({ rows }))
-  const { stderr } = await firedrillInProcess('compare', 'strategies', '--from', from, '--dry-run')
-  assert.match(stderr, /outside the drills folder/)
 })
 
 test('a problem cannot forge lines in the status', () => {

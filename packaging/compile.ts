@@ -9,7 +9,7 @@ const root = join(import.meta.dirname, '..')
 const sourceFolders = Object.keys(manifest.imports)
   .map((pattern) => pattern.slice('#'.length, -'/*'.length))
   .filter((folder) => folder !== 'test')
-const data = ['runbooks', 'topologies', 'prices', 'docker-compose.yml', 'package.json', 'package-lock.json']
+const data = ['runbooks', 'topologies', 'experiments', 'docker-compose.yml', 'package.json', 'package-lock.json']
 
 const executable = `#!/usr/bin/env node
 if (Number.parseInt(process.versions.node) < 24) {

@@ -14,6 +14,11 @@ export const verdicts = ['pass', 'fail', 'unknown'] as const
 export type Verdict = (typeof verdicts)[number]
 export const exitCodes: Readonly<Record<Verdict, number>> = { pass: 0, fail: 1, unknown: 2 }
 
+/** `error` stands for a drill that could not run. */
+export function worstVerdict<Outcome extends Verdict | 'error'>(all: readonly Outcome[]): Outcome | 'pass' {
+  return ['error', 'fail', 'unknown'].flatMap((worst) => all.filter((outcome) => outcome === worst))[0] ?? 'pass'
+}
+
 const ms = z.number().nullable()
 const count = z.number().int().nullable()
 
@@ -342,6 +347,14 @@ export const findingKinds = [
 const finding = z.object({ kind: z.enum(findingKinds), message: z.string() })
 export type Finding = z.infer<typeof finding>
 
+/** The reads or the writes of one client area. */
+const clientResults = z.object({
+  /** The median latency before the first fault or command. */
+  healthyMedianMs: ms,
+  /** From the first fault until one timeout before its heal; null if it was not healed or operations are missing. */
+  duringFault: z.object({ ok: z.int(), total: z.int() }).nullable(),
+})
+
 const metrics = {
   /** At the top level, this includes the findings of all data sets. */
   findings: z.array(finding).default([]),
@@ -375,6 +388,9 @@ const metrics = {
   splitBrain: z.object({ count, ms }),
   /** Null where operations are missing. */
   requests: z.object({ ok: count, failed: count, unknown: count }),
+  /** Includes probe writes, as the lost writes do. */
+  ackedWrites: z.int().default(0),
+  clients: z.record(areaName, z.object({ read: clientResults, write: clientResults })).default({}),
   duplicates: z.object({ delivered: count, appliedTwice: count }),
   falseFailovers: count,
   /** The sample after recovery, and the 95 % interval of its error rate as ratios from 0 to 1. */

@@ -126,8 +126,8 @@ async function takePattern(browser: Browser, pattern: PatternName): Promise<void
 
 /** Captures the plot of the latest `compare KIND`. */
 async function takePlot(kind: string, browser: Browser): Promise<void> {
-  const all = join(checkout, 'drills', kind)
-  const latest = globSync(`*/${kind}.html`, { cwd: all }).toSorted().at(-1)
+  const all = join(checkout, 'drills', 'experiments')
+  const latest = globSync(`*-${kind}-*/report.html`, { cwd: all }).toSorted().at(-1)
   if (latest === undefined) {
     process.stderr.write(`${kind}-plot was skipped because there is no comparison; run ./firedrill compare ${kind}\n`)
     return

@@ -1,52 +1,94 @@
 import type { Command } from 'commander'
-import { compareGroups, renderComparisonHtml, renderComparisonText, splitByStack } from '#harness/report/compare.ts'
-import { allDrills, findGroup, findDuplicateGroups } from '#harness/report/find-drills.ts'
+import { defaultColumns, type Definition, loadDefinition } from '#harness/lab/experiment/definition.ts'
+import { isStoredResult, readResult, type Result, runOf } from '#harness/lab/experiment/result.ts'
+import { allDrills, findDuplicateGroups, findGroup } from '#harness/report/find-drills.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
-import { comparisonTables } from '../comparison-tables.ts'
-import { outOption, type OutOptions } from '../out-option.ts'
-import { print, printNotice, writeHtmlReport } from '../shared.ts'
-import { registerComparePatterns } from './compare-patterns.ts'
-import { registerCompareStacks } from './compare-stacks.ts'
-import { registerCompareTable } from './compare-table.ts'
+import { addExperimentOptions, type ExperimentOptions, planWithOptions } from '../experiment-options.ts'
+import { reportExperiment, runExperiment } from '../experiment.ts'
+import { outOption } from '../out-option.ts'
+import { integerParser, printNotice, rateParser, worldOption } from '../shared.ts'
+import { runbookSettingOption } from '../topology-options.ts'
+
+interface Options extends ExperimentOptions {
+  readonly only?: string
+  readonly runbook?: string
+}
 
 export function registerCompare(program: Command): void {
   const command = program
     .command('compare')
-    .description('compare drills, patterns, stacks, strategies, caches, steering')
+    .description('run an experiment file, or show stored results')
     .argument(
-      '<drills...>',
-      "two or more of: a drill, a runbook name, a glob such as '*-region-loss', NAME=drill,drill",
+      '<experiment>',
+      'patterns, strategies, steering, caches, stacks, a YAML file, a stored experiment, or "drills"',
     )
-    .option('--html <file>', 'write an HTML report with plots')
+    .argument(
+      '[variants...]',
+      'topologies that replace the variants; after "drills", a drill, runbook, glob or NAME=drill,drill each',
+    )
+  addExperimentOptions(command)
+    .option('--only <variants>', 'comma-separated variants to run')
+    .option('--runbook <name>', 'runbook for all tables')
+    .addOption(runbookSettingOption())
+    .option('--rate <number>', 'operations per second; short for --set load.rate=<number>/s', rateParser(1))
+    .option(
+      '--seed <number>',
+      'random seed of the experiment (default: generated)',
+      integerParser('--seed', 0, 2 ** 31 - 1),
+    )
+    .option('--dry-run', 'validate and list the drills; does not need Docker')
+    .option('--yes', 'confirm approve steps, and a duration of more than an hour')
+    .option('--allow-exec', 'let exec steps run commands on this machine')
+    .option('--junit <file>', 'write a JUnit file')
+    .option('--json', 'print the result as JSON')
+    .addOption(worldOption())
     .addOption(outOption())
-    .option('--json', 'print the results as JSON')
     .action(compare)
-  registerComparePatterns(command)
-  registerCompareStacks(command)
-  for (const table of comparisonTables) registerCompareTable(command, table)
 }
 
-async function compare(
-  selectors: readonly string[],
-  options: OutOptions & { readonly html?: string; readonly json?: true },
-): Promise<void> {
-  if (selectors.length < 2) throw new EnvironmentError('specify at least two drills or groups to compare')
-  const drillsFolder = options.out
-  const all = await allDrills(drillsFolder, printNotice)
-  const selected = await Promise.all(selectors.map((word) => findGroup(word, drillsFolder, all, printNotice)))
-  const groups = selected.flatMap(splitByStack)
-  const names = groups.map(({ name }) => name)
-  if (new Set(names).size < names.length)
-    throw new EnvironmentError(
-      `group names must be unique (${names.join(', ')}); name each group with NAME=drill,drill`,
-    )
-  const same = findDuplicateGroups(selected)
-  if (same !== null) throw new EnvironmentError(`${same.join(' and ')} select the same drills; specify different ones`)
-  const compared = compareGroups(groups)
-  if (options.json !== true) print(renderComparisonText(groups, compared))
-  else {
-    print(JSON.stringify(compared, null, 2))
-    for (const each of groups.flatMap(({ changed }) => changed)) printNotice(each)
+async function compare(experiment: string, variants: readonly string[], options: Options): Promise<void> {
+  if (experiment !== 'drills' && !isStoredResult(experiment)) {
+    const definition = select(await loadDefinition(experiment), variants, options)
+    return runExperiment(await planWithOptions(definition, options), options)
   }
-  if (options.html !== undefined) await writeHtmlReport(options.html, renderComparisonHtml(groups, compared))
+  if ((options.runs ?? options.vary ?? options.resume ?? options.only) !== undefined)
+    throw new EnvironmentError(
+      'stored results can only be shown; to add runs, repeat the original command with --resume',
+    )
+  if (experiment === 'drills') return reportExperiment(await groupDrills(variants, options.out), options)
+  if (variants.length > 0)
+    throw new EnvironmentError('specify one stored experiment; to test against it, use run --baseline')
+  return reportExperiment(await readResult(experiment), options)
+}
+
+function select(definition: Definition, topologies: readonly string[], { only, runbook }: Options): Definition {
+  const all =
+    topologies.length > 0 ? topologies.map((topology) => ({ name: topology, topology, set: [] })) : definition.variants
+  const known = all.map(({ name }) => name)
+  const wanted = only?.split(/, */) ?? known
+  const wrong = wanted.find((name) => !known.includes(name))
+  if (wrong !== undefined)
+    throw new EnvironmentError(`unknown variant ${JSON.stringify(wrong)} in --only; choose from ${known.join(', ')}`)
+  const tables = definition.tables.map((table) => ({ ...table, runbook: runbook ?? table.runbook }))
+  return { ...definition, tables, variants: all.filter(({ name }) => wanted.includes(name)) }
+}
+
+/** Treats each group of stored drills as a variant. Drills of different stacks are not one distribution. */
+async function groupDrills(selectors: readonly string[], drillsFolder: string): Promise<Result> {
+  if (selectors.length === 0)
+    throw new EnvironmentError('specify the drills to compare; ./firedrill history lists them')
+  const all = await allDrills(drillsFolder, printNotice)
+  const groups = await Promise.all(selectors.map((selector) => findGroup(selector, drillsFolder, all, printNotice)))
+  const same = findDuplicateGroups(groups)
+  if (same !== null) throw new EnvironmentError(`${same.join(' and ')} select the same drills; specify different ones`)
+  const runbook = 'drills'
+  const series = groups.flatMap(({ name, drills, changed }) =>
+    [...Map.groupBy(drills, ({ stack }) => stack.label)].map(([label, own]) => {
+      const runs = own.map((journal) => runOf(journal))
+      return { variant: `${name} (${label})`, runbook, notes: [...changed], planned: runs.length, runs }
+    }),
+  )
+  const notes = ['These drills did not alternate, and their settings may differ']
+  const tables = [{ runbook, columns: defaultColumns }]
+  return { title: 'Stored drills', startedAt: new Date().toISOString(), tables, notes, series }
 }

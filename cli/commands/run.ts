@@ -1,5 +1,4 @@
 import { writeFile } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
 import { type Command, Option } from 'commander'
 import {
   groupByTopology,
@@ -15,24 +14,20 @@ import { reportDrill } from '#harness/report/past-drill.ts'
 import type { DrillResult } from '#harness/drill/run-drill.ts'
 import { loadRunbooks, type LoadedRunbook, RunbookInvalid, shippedRunbooks } from '#harness/runbook/validate.ts'
 import { loadTopology, selectedStack } from '#harness/runbook/topology-file.ts'
-import { setsTopology } from '#harness/runbook/topology-overrides.ts'
 import { stackOf } from '#harness/stack.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import { patternNames } from '#protocol/reference/patterns/patterns.ts'
-import { commitModes, isReference } from '#protocol/reference/topology.ts'
+import { commitModes } from '#protocol/reference/topology.ts'
 import { type Topology } from '#protocol/topology.ts'
-import { checkout } from '#world/host/checkout.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
-import { deploymentOf } from '#world/deployment.ts'
-import { siteSettings } from '#stacks/reference/deployment/settings.ts'
 import { promptYesNo, canPrompt } from '../prompt.ts'
 import { checkDiskMemory } from '../disk-memory.ts'
 import { drillProgress } from '../drill-progress.ts'
 import { readExistingTopology } from '../existing-topology.ts'
-import { writeJunitError } from '../junit-error.ts'
-import { outOption, type OutOptions, requireWritableOut } from '../out-option.ts'
+import { writeJunitError } from '../output-file.ts'
+import { outOption, requireWritableOut } from '../out-option.ts'
 import {
   hostConfig,
   createInterruptSignal,
@@ -44,39 +39,24 @@ import {
   worldOption,
   formatWorldFlag,
 } from '../shared.ts'
-import { shellQuote } from '#world/topology-environment.ts'
-import {
-  addTopologyFile,
-  expandShorthandOptions,
-  steeringModeOption,
-  runbookSettingOption,
-} from '../topology-options.ts'
+import { addTopologyFile, steeringModeOption, runbookSettingOption } from '../topology-options.ts'
 import { addRecreateOption, type RecreateOptions, WorldManager } from '../world-manager.ts'
+import {
+  addExperimentOptions,
+  addGateOptions,
+  type ExperimentOptions,
+  isExperiment,
+  planFromRunOptions,
+} from '../experiment-options.ts'
+import { commandOf, setsSites, settingsOf } from '../run-settings.ts'
 
-interface RunOptions extends OutOptions, RecreateOptions {
-  readonly world: string
-  readonly topology?: string
-  readonly set: readonly string[]
-  readonly pattern?: string
-  readonly commit?: string
-  readonly steering?: string
-  readonly rate?: number
-  readonly seed?: number
+interface RunOptions extends ExperimentOptions, RecreateOptions {
   readonly all?: true
-  readonly junit?: string
-  readonly dryRun?: true
-  readonly allowExec?: true
   readonly approveInDashboard?: true
   readonly verbose?: true
-  readonly json?: true
   readonly otlp?: string
   readonly dashboard: boolean
 }
-
-export type RunSettings = Pick<
-  RunOptions,
-  'topology' | 'set' | 'pattern' | 'commit' | 'steering' | 'rate' | 'allowExec'
->
 
 export function registerRun(program: Command): void {
   const command = program
@@ -92,7 +72,7 @@ export function registerRun(program: Command): void {
     .option('--rate <number>', 'operations per second; short for --set load.rate=<number>/s', rateParser(1))
     .option('--seed <number>', 'random seed for the load (default: generated)', integerParser('--seed', 0, 2 ** 31 - 1))
     .option('--dry-run', 'print the steps, their targets and the duration; does not need Docker')
-    .option('--yes', 'confirm all approve steps and --recreate')
+    .option('--yes', 'confirm approve steps, --recreate, and an experiment of more than an hour')
     .option('--allow-exec', 'let exec steps run commands on this machine')
     .option('--approve-in-dashboard', 'wait for approvals in the dashboard, even without a terminal')
     .option('--junit <file>', 'write one JUnit file, with a suite for each runbook')
@@ -109,11 +89,19 @@ export function registerRun(program: Command): void {
       'after',
       '\nExit codes: 0 pass, 1 fail, 2 unknown, 3 usage or environment error.\nWith several runbooks, 3 takes precedence over 1, and 1 over 2.',
     )
-  addRecreateOption(addTopologyFile(command)).action(run)
+  addRecreateOption(addTopologyFile(command))
+  addGateOptions(addExperimentOptions(command.optionsGroup('Experiments:'))).action(run)
 }
 
 async function run(names: readonly string[], options: RunOptions): Promise<void> {
   const present = await findInheritedTopology(options)
+  if (isExperiment(options)) {
+    if ((options.all ?? options.approveInDashboard ?? options.otlp) !== undefined)
+      throw new EnvironmentError('an experiment does not support --all, --approve-in-dashboard or --otlp; remove it')
+    const plan = await planFromRunOptions(names, options, present)
+    const { runExperiment } = await import('../experiment.ts')
+    return runExperiment(plan, options)
+  }
   let runbooks = await loadAll(names, options, present)
   if (options.dryRun === true && options.json === true)
     throw new EnvironmentError('--dry-run cannot be combined with --json, because a dry run produces no journal')
@@ -156,9 +144,6 @@ async function planOf(loaded: LoadedRunbook): Promise<string> {
   const { topology } = loaded.runbook
   return renderPlan(loaded, await stackOf(topology).topologyFile?.secrets(topology))
 }
-
-const setsSites = ({ set }: RunSettings): boolean =>
-  set.some((each) => /^topology\.(stack|regions|areas|witness)=/.test(each))
 
 /** Returns the topology of the existing world, or null if there is none or the options override its sites. */
 async function findInheritedTopology(options: RunOptions): Promise<Topology | null> {
@@ -226,22 +211,6 @@ async function listCompatibleRunbooks(loadOptions: Parameters<typeof loadRunbook
   return fit
 }
 
-export function settingsOf({ pattern, commit, steering, rate, set }: RunSettings): readonly string[] {
-  const rateSettings = rate === undefined ? [] : [`load.rate=${rate}/s`]
-  const conflict = set.find((each) => each.startsWith('load.rate='))
-  if (rate !== undefined && conflict !== undefined)
-    throw new EnvironmentError(`--rate conflicts with --set ${conflict}; remove one of them`)
-  // Without `topology.` a setting names a parameter.
-  const short = expandShorthandOptions(
-    { pattern, commit, steering },
-    set.filter((each) => each.startsWith('topology.')),
-  )
-  const expanded = short.map(([key, value]) => `topology.${key}=${value}`)
-  // The mode comes before its settings, since selecting it discards those of other modes.
-  const mode = steering === undefined ? [] : expanded.splice(-1)
-  return [...mode, ...set, ...rateSettings, ...expanded]
-}
-
 async function drillIn(manager: WorldManager, loaded: LoadedRunbook, options: RunOptions): Promise<DrillResult> {
   const world = await manager.ready(loaded.runbook.topology, loaded.runbook)
   const seed = options.seed ?? Math.floor(Math.random() * 2 ** 31)
@@ -278,29 +247,6 @@ async function printResult({ journal, folder }: DrillResult, options: RunOptions
   }
   for (const line of cleanupHints(journal)) printNotice(line)
   process.exitCode = journal.exitCode
-}
-
-/** Returns the command line that reproduces the drill. */
-export function commandOf(loaded: LoadedRunbook, options: RunSettings, seed: number): string {
-  const isShipped = dirname(loaded.file) === join(checkout, 'runbooks')
-  const isStated = options.topology !== undefined || setsSites(options)
-  // Include the sites explicitly, because a different world may be running when the command is repeated.
-  const { topology: used } = loaded.runbook
-  const isSet = (each: string) => settingsOf(options).some((own) => own.split('=')[0] === each.split('=')[0])
-  const sites = isStated || !isReference(used) ? [] : siteSettings(used).filter((each) => !isSet(each))
-  const inherited = isReference(used) ? [] : deploymentOf(used).commandOptions(used)
-  const topology = options.topology === undefined ? inherited : ['--topology', options.topology]
-  const argv = ['./firedrill', 'run', isShipped ? loaded.name : loaded.file, ...topology, '--seed', String(seed)]
-  if (options.allowExec === true) argv.push('--allow-exec')
-  const listsOverrides = options.topology === undefined && used.overrides !== undefined
-  return [
-    ...argv,
-    ...[...new Set([...sites, ...settingsOf(options)])]
-      .filter((each) => !argv.includes(each) && !(listsOverrides && setsTopology(each)))
-      .flatMap((each) => ['--set', each]),
-  ]
-    .map(shellQuote)
-    .join(' ')
 }
 
 /** Describes the state that a drill left behind, with the commands to clean it up. */

@@ -5,8 +5,14 @@ import { basename, join, matchesGlob } from 'node:path'
 import type { Journal } from '#protocol/journal.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import { checkManifest } from '#harness/measure/record/drill-manifest.ts'
-import type { DrillGroup } from './compare.ts'
 import { readJournal } from './past-drill.ts'
+
+interface DrillGroup {
+  readonly name: string
+  readonly drills: readonly Journal[]
+  /** One warning for each file that was modified after its drill. */
+  readonly changed: readonly string[]
+}
 
 /** Brace expansion is exponential, so limit the number of groups. */
 const maxBraces = 4

@@ -2,9 +2,8 @@
 import { sanitizeLine } from '#protocol/names.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { standardLayout } from '#protocol/layout.ts'
-import { distribution, renderTable, type Distribution } from './distribution.ts'
+import { distribution, renderTable, sum, type Distribution } from './distribution.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
-import { formatExcludedCounts } from './compare.ts'
 import { formatMetric, formatLostWrites, formatRestored, storeLosses } from './format-metrics.ts'
 import { truncate } from './format.ts'
 import { formatUpperBound } from './uncertainty.ts'
@@ -31,11 +30,11 @@ export interface History {
   readonly stack: string
   readonly n: number
   readonly passed: number
-  /** Mean over the drills in which service was restored. */
+  /** A drill that did not recover, or whose outage was cut off, counts with the time that was observed. */
   readonly mttrMeanMs: number | null
   readonly restored: Distribution | null
-  /** Describes the drills excluded from MTTR, such as `1 unknown, 2 not recovered`; empty if there are none. */
-  readonly notRestored: string
+  /** The number of such drills. Unless it is 0, the mean and `restored` are lower bounds. */
+  readonly unfinished: number
   readonly firstWrite: Distribution | null
   readonly lost: Distribution | null
   readonly drills: readonly PastDrill[]
@@ -84,16 +83,17 @@ export function historiesOf(journals: readonly Journal[]): readonly History[] {
       const [first] = own
       if (first === undefined) return []
       const drills = own.map(pastDrill)
-      const restored = drills.flatMap(({ restoredMs }) => restoredMs ?? [])
-      const without = own.filter(({ rto, t0 }) => rto.restoredMs === null && t0 !== null)
-      const stillOut = without.filter(({ rto }) => rto.stillOutMs !== null).length
+      const restored = own.flatMap(
+        ({ rto, atLeast }) => rto.restoredMs ?? rto.stillOutMs ?? atLeast['rto.restoredMs'] ?? [],
+      )
+      const finished = own.filter(({ rto }) => rto.restoredMs !== null && rto.restoredRange?.highMs !== null)
       return {
         ...subjectOf(first),
         n: drills.length,
         passed: drills.filter(({ verdict }) => verdict === 'pass').length,
-        mttrMeanMs: restored.length === 0 ? null : restored.reduce((sum, each) => sum + each, 0) / restored.length,
-        restored: distribution(drills.map((each) => each.restoredMs)),
-        notRestored: formatExcludedCounts({ stillOut, unknown: without.length - stillOut }),
+        mttrMeanMs: restored.length === 0 ? null : sum(restored) / restored.length,
+        restored: distribution(restored),
+        unfinished: restored.length - finished.length,
         firstWrite: distribution(drills.map((each) => each.firstWriteMs)),
         lost: distribution(drills.map((each) => each.lost)),
         drills,
@@ -107,10 +107,11 @@ export function sparkline(values: readonly (number | null)[]): string {
   return values.map((each) => (each === null ? '·' : '▁▂▃▄▅▆▇█'[Math.min(7, Math.floor((each / max) * 8))])).join('')
 }
 
-function mttrText({ mttrMeanMs, restored, notRestored }: History): string {
-  const rest = notRestored === '' ? '' : `; ${notRestored} excluded`
-  if (mttrMeanMs === null || restored === null) return `MTTR unknown (n 0${rest})`
-  return `MTTR mean ${formatMs(mttrMeanMs)}, median ${formatMs(restored.median)} (n ${restored.n}${rest})`
+function mttrText({ mttrMeanMs, restored, unfinished }: History): string {
+  if (mttrMeanMs === null || restored === null) return 'MTTR unknown'
+  const times = `mean ${formatMs(mttrMeanMs)}, median ${formatMs(restored.median)}`
+  if (unfinished === 0) return `MTTR ${times} (n ${restored.n})`
+  return `MTTR at least: ${times} (n ${restored.n}; ${unfinished} without an observed recovery)`
 }
 
 /** @param changed warnings about files that were modified after their drill */

@@ -25,7 +25,7 @@ function escapeMarkdown(text: string): string {
 }
 
 /** At the start of a line, text could also open a list or draw a rule. */
-function escapeParagraph(text: string): string {
+export function escapeParagraph(text: string): string {
   return escapeMarkdown(text)
     .trim()
     .replace(/^[-+=]|(?<=^\d+)[.)](?= )/, (sign) => `\\${sign}`)
@@ -36,7 +36,7 @@ function cell(value: Value): string {
   return escapeMarkdown(textOf(value))
 }
 
-function table({ title, note, columns, rows }: ReportTable): readonly string[] {
+export function markdownTable({ title, note, columns, rows }: ReportTable): readonly string[] {
   if (rows.length === 0) return []
   const grid = [columns, columns.map(() => '---'), ...rows].map((row) => `| ${row.map(cell).join(' | ')} |`)
   return [`**${escapeMarkdown(title)}**`, escapeParagraph(note), '', ...grid, '']
@@ -57,7 +57,7 @@ function lines(journal: Journal, changed: readonly string[]): readonly string[] 
     '',
     ...(journal.description === null ? [] : [escapeParagraph(journal.description), '']),
     ...warningsOf(journal, changed).flatMap((warning) => [...fact(warning), '']),
-    ...table(objectivesTable(journal)),
+    ...markdownTable(objectivesTable(journal)),
     `**Checks:** ${troubles.length === 0 ? `all ${journal.checks.length} passed` : ''}`.trimEnd(),
     ...troubles.map((each) => `- ${marks[each.status]} ${escapeMarkdown(each.name)}: ${escapeMarkdown(each.reason)}`),
     '',
@@ -65,7 +65,7 @@ function lines(journal: Journal, changed: readonly string[]): readonly string[] 
     ...textFacts(journal, Infinity).flatMap(fact),
     ...(lost === '' ? [] : fact({ label: 'first lost writes', text: `${lost} (details in report.html)` })),
     '',
-    ...[...textTables(journal, maxIncidents), ...resultTables(journal)].flatMap(table),
+    ...[...textTables(journal, maxIncidents), ...resultTables(journal)].flatMap(markdownTable),
     ...(page ? [`[Porcupine’s visualization of the history](${encodeURIComponent(page)})`, ''] : []),
     ...(journal.command === null ? [] : [`Reproduce: \`${journal.command.replaceAll('`', "'")}\``, '']),
   ]

@@ -7,7 +7,6 @@ import { tracesOf } from '#harness/observe/telemetry/send-traces.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { goodRecord, ns } from '#test/fixtures/histories.ts'
 import { plainRecord } from '#test/fixtures/plain-histories.ts'
-import { compareGroups, splitByStack } from './compare.ts'
 import { historiesOf } from './history.ts'
 import { renderHtml } from './html.ts'
 import { renderJunit } from './junit.ts'
@@ -86,11 +85,8 @@ void test('reports show metadata, resolved roles, custom and skipped steps, and 
   assert.match(renderJunit(full), /Go home"><skipped message="no such command"/)
 })
 
-void test('history and compare keep stacks apart, and compare their data loss in one row', () => {
+void test('the history keeps stacks apart', () => {
   assert.equal(historiesOf([journal, journal, { ...journal, stack: { ...journal.stack, label: 'other' } }]).length, 2)
-  const groups = splitByStack({ name: 'all', drills: [journal, measure(goodRecord())], changed: [] })
-  const lost = compareGroups(groups).find(({ metric }) => metric === 'lost, Database / Postgres')
-  assert.deepEqual(lost?.values, { 'all (plain)': [320], 'all (active-passive)': [0] })
 })
 
 void test('a failover has a trace with its phases', () => {

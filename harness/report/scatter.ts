@@ -79,7 +79,7 @@ export function renderScatterPlot(
   const axes = [
     ...[...times, ...between].map((ms) => `<path class="grid" d="M${xOf(ms)} ${margin.top}V${bottom}"/>`),
     ...[...times, ...(hasRoom ? between : [])].map((ms) =>
-      text(xOf(ms), bottom + 18, 'middle', minMs < 100 ? `${ms} ms` : `${ms / 1000} s`),
+      text(xOf(ms), bottom + 18, 'middle', ms < 1000 ? `${ms} ms` : `${ms / 1000} s`),
     ),
     ...values.map((value) => `<path class="grid" d="M${margin.left} ${yOf(value)}H${right}"/>`),
     ...values.map((value) =>

@@ -1,7 +1,7 @@
 import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { settingsOf } from '#cli/commands/run.ts'
+import { settingsOf } from '#cli/run-settings.ts'
 import { topologyFromOptions } from '#cli/topology-options.ts'
 import { statedSteering, steeringOf } from '#protocol/steering/settings.ts'
 import { deploymentOf } from '#world/deployment.ts'

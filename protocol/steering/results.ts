@@ -11,10 +11,10 @@ const steeringTime = z.discriminatedUnion('status', [
 export type SteeringTime = z.infer<typeof steeringTime>
 
 /** From `ms` until the next point, between `low` and `high` percent of the affected clients had recovered. */
-const curvePoint = z.object({ ms: z.number(), low: z.number(), high: z.number() })
+export const curvePoint = z.object({ ms: z.number(), low: z.number(), high: z.number() })
 export type CurvePoint = z.infer<typeof curvePoint>
 
-const prediction = z.object({
+export const prediction = z.object({
   /** Clients recover uniformly in this interval; null if they never do. */
   uniform: z.object({ fromMs: z.number(), toMs: z.number() }).nullable(),
   /** Whether the measured curve agrees within its resolution; null if the measurement cannot decide. */

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../runbook.schema.json
-# See docs/reference/comparisons.md.
+# See docs/reference/experiments.md.
 title: Cut off one region and its clients for 30 s
 description: Measures both sides. There are no objectives, because refusing the minority is a valid strategy.
 load: { workload: register, rate: 60/s, reads: 0.5, timeout: 3s }

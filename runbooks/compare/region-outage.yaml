@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../runbook.schema.json
-# See docs/reference/comparisons.md.
+# See docs/reference/experiments.md.
 title: Lose the leader's or home region for 15 s
 description: The region returns with its disks, whether or not the others have recovered by then.
 load: { workload: register, rate: 60/s, reads: 0.5, timeout: 3s }

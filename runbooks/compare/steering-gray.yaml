@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../runbook.schema.json
-# See docs/reference/comparisons.md.
+# See docs/reference/experiments.md.
 title: Steer around a region whose database hangs
 parameters:
   wait: { default: 10s, description: The time that clients have to leave the region }

@@ -27,7 +27,6 @@ function regionHosts(topology: MultiWriterTopology, region: Region): Hosts {
     },
   }
   // The script hands the volume to the user postgres, to whom the init process must forward signals.
-  // `compare patterns` measures that user's files as root.
   const postgres = {
     command: ['sh', '/etc/firedrill/standalone.sh'],
     cap_add: ['CHOWN', 'DAC_OVERRIDE', 'KILL', 'SETGID', 'SETUID'],

@@ -27,7 +27,6 @@ const commands = [
   'failback',
   'backup',
   'down',
-  'advise',
   'report',
   'metrics',
   'fuzz',

@@ -2,7 +2,7 @@
 import { rm } from 'node:fs/promises'
 import { isWholeTopology, type TopologySettings } from '#harness/runbook/topology-file.ts'
 import { topologyOptions } from '#world/topology-environment.ts'
-import type { Verdict } from '#protocol/journal.ts'
+import { type Verdict, worstVerdict } from '#protocol/journal.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
@@ -27,7 +27,6 @@ import { keepDrill } from './keep-drill.ts'
 import { describeChecks, describeRun, formatFuzzSummary, formatInvariantCounts } from './format.ts'
 import { type DataSetEvidence, type InvariantCheck, type InvariantWatcher, readEvidence } from './invariant.ts'
 import { checkPlannedMoves, moveInvariant } from './planned-moves.ts'
-import { worstVerdict } from '../bench/failover.ts'
 
 export interface FuzzOptions {
   readonly world: RunningWorld
@@ -110,7 +109,7 @@ export async function runFuzz(options: FuzzOptions, ports: FuzzPorts = realPorts
   const wallMs = performance.now() - beganMs
   const summary = [...formatInvariantCounts(names, checks), ...formatFuzzSummary(done, runs.length, wallMs, maxRunMs)]
   for (const line of ['', coverage, '', ...summary]) print(line)
-  const verdict = worstVerdict(done)
+  const verdict = worstVerdict(done.map((run) => run.verdict))
   return { runs: done, verdict: verdict === 'pass' && done.length < runs.length ? 'unknown' : verdict }
 }
 

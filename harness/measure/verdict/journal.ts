@@ -25,6 +25,7 @@ import { adjustLoss, type DrillMetrics, type MeasuredIncident } from '../uncerta
 import { countAmongAcks, type Reasons } from './reasons.ts'
 import { errorRateOf } from '../metrics/error-rate.ts'
 import type { CutOff } from '../uncertainty/cut-off.ts'
+import { clientMetrics } from '../metrics/clients.ts'
 
 function rangeOf({ lowMs, highMs, unknown }: Timing, cutOff: string | null = null): Range {
   return unknown === null ? { lowMs, highMs: Number.isFinite(highMs) && cutOff === null ? highMs : null } : null
@@ -270,6 +271,8 @@ export function journalMetrics(metrics: DrillMetrics, reasons: Reasons) {
     beforeHeal: compareSurvivorReads(context),
     rpoIsLowerBound: record.faults.some(({ kind }) => kind === 'power-loss'),
     splitBrain: splitBrainOf(context, split ?? [], 'splitBrain', reasons),
+    ackedWrites: context.acks.length,
+    clients: clientMetrics(context),
     errorRate: errorRateOf(metrics.sample),
     requests: requestsOf(context, reasons),
     incidents: incidents.map((each, index) => incidentOf(metrics, each, `incidents[${index}]`, reasons)),

@@ -5,7 +5,6 @@ import type { Pattern } from './pattern.ts'
 export const activeActive: Pattern = {
   level: 4,
   summary: 'every region accepts writes for its own users, and a failover moves only the users of the failed region',
-  quoted: { rto: 'about 0', rpo: 'about 0' },
   implies: ({ regions, home }) => ({
     'more-data-sets': Object.fromEntries(
       regions.filter((region) => region !== home).map((region, index) => [`${firstDataSet}${index + 2}`, region]),

@@ -4,6 +4,5 @@ import type { Pattern } from './pattern.ts'
 export const activePassive: Pattern = {
   level: 3,
   summary: 'standbys run everything at full size, and a failover starts nothing',
-  quoted: { rto: 'seconds to a minute', rpo: 'seconds' },
   standby: null,
 }

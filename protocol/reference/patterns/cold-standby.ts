@@ -4,7 +4,6 @@ import type { Pattern } from './pattern.ts'
 export const coldStandby: Pattern = {
   level: 1,
   summary: 'standbys hold backups only, and a failover restores one',
-  quoted: { rto: 'hours to days', rpo: 'minutes to hours' },
   // There is no streaming standby that could confirm a commit.
   implies: () => ({ commit: 'async', backups: true }),
   standby: {

@@ -19,8 +19,6 @@ export interface Pattern {
   readonly level: 1 | 2 | 3 | 4
   /** A lower-case clause that describes the standby regions. */
   readonly summary: string
-  /** Typical orders of magnitude from design guides. These are not measurements. */
-  readonly quoted: { readonly rto: string; readonly rpo: string }
   /** Topology settings that the pattern requires, in YAML form. Conflicting settings are rejected. */
   readonly implies?: (sites: {
     readonly regions: readonly Region[]

@@ -4,7 +4,6 @@ import type { Pattern } from './pattern.ts'
 export const warmStandby: Pattern = {
   level: 3,
   summary: 'standbys run everything at reduced size, and a failover scales them up',
-  quoted: { rto: 'minutes', rpo: 'seconds' },
   // Postgres confirms every commit, and its agent's heartbeats must not wait for a quota.
   standby: {
     stopped: [],

@@ -1,0 +1,144 @@
+// Runs a planned experiment, each drill in a new world, and prints its result.
+import { hash, randomInt } from 'node:crypto'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { runDrill } from '#harness/drill/run-drill.ts'
+import { verdictOfExperiment } from '#harness/lab/experiment/conclusions.ts'
+import { renderPage } from '#harness/lab/experiment/page.ts'
+import type { Plan, Trial } from '#harness/lab/experiment/plan.ts'
+import { renderJunit, renderMarkdown, renderText } from '#harness/lab/experiment/render.ts'
+import { findResult, readResult, type Result, type Run, runOf, writeResult } from '#harness/lab/experiment/result.ts'
+import { adoptRuns, nextTrial, randomizeRun, remainingMs, remainingRuns } from '#harness/lab/experiment/schedule.ts'
+import { formatFileTimestamp } from '#harness/measure/record/drill-folder.ts'
+import { sum } from '#harness/report/distribution.ts'
+import { formatCount } from '#harness/report/format.ts'
+import { exitCodes } from '#protocol/journal.ts'
+import { slugOf } from '#protocol/names.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { environmentExitCode, EnvironmentError } from '#world/host/environment-error.ts'
+import { drillProgress } from './drill-progress.ts'
+import type { ExperimentOptions } from './experiment-options.ts'
+import { writeOutput } from './output-file.ts'
+import { requireWritableOut } from './out-option.ts'
+import { canPrompt, promptYesNo } from './prompt.ts'
+import { commandOf } from './run-settings.ts'
+import { createInterruptSignal, print, printNotice } from './shared.ts'
+import { withTemporaryWorld } from './temporary-world.ts'
+
+const confirmAboveMs = 3_600_000
+
+function describeRemaining(plan: Plan): string {
+  return `${formatCount(sum(plan.trials.map(remainingRuns)), 'drill')}, about ${Math.ceil(remainingMs(plan) / 60_000)} min`
+}
+
+/** @returns the experiment's folder. With `--resume`, the plan receives the runs that are stored there. */
+async function openFolder(plan: Plan, { out, resume }: ExperimentOptions): Promise<string> {
+  const parent = join(out, 'experiments')
+  if (resume !== true) return join(parent, `${formatFileTimestamp(new Date())}-${slugOf(plan.name)}-${plan.id}`)
+  const folder = findResult(parent, plan.id)
+  if (folder === undefined)
+    throw new EnvironmentError(
+      `${parent} has no experiment with these runbooks, topologies and settings; repeat the original command, or omit --resume`,
+    )
+  adoptRuns(plan, await readResult(folder))
+  printNotice(`resuming the experiment of ${plan.result.startedAt} (remaining: ${describeRemaining(plan)})`)
+  return folder
+}
+
+async function writeSummaries(result: Result, { junit, markdown }: ExperimentOptions): Promise<void> {
+  if (junit !== undefined) await writeOutput('--junit', junit, renderJunit(result))
+  if (markdown !== undefined) await writeOutput('--markdown', markdown, renderMarkdown(result))
+}
+
+/** Writes the requested files, prints the result and sets the exit code. */
+export async function reportExperiment(result: Result, options: ExperimentOptions): Promise<void> {
+  const verdict = verdictOfExperiment(result)
+  print(options.json === true ? JSON.stringify({ verdict, ...result }, null, 2) : renderText(result))
+  await writeSummaries(result, options)
+  process.exitCode = verdict === 'error' ? environmentExitCode : exitCodes[verdict]
+}
+
+interface Execution {
+  readonly options: ExperimentOptions
+  readonly world: string
+  readonly seed: number
+  readonly folder: string
+  readonly interrupted: AbortSignal
+  readonly save: () => Promise<void>
+}
+
+/** Appends one run to the trial's series, unless it is interrupted. */
+async function runTrial(
+  trial: Trial,
+  { options, world: name, seed, folder, interrupted, save }: Execution,
+): Promise<void> {
+  const { loaded, variant, series, targetChoice } = trial
+  const random = randomizeRun(trial, seed)
+  const everyTarget = targetChoice === undefined ? '' : ' --vary target=each'
+  const command = commandOf(loaded, { ...variant, allowExec: options.allowExec }, random.seed) + everyTarget
+  const drill = { ...random, loaded, targetChoice, command, drillsFolder: folder, progress: drillProgress }
+  const startedMs = performance.now()
+  await withTemporaryWorld({ name, doing: 'an experiment', interrupted }, async (ready, signal, lost) => {
+    let run: Omit<Run, 'durationMs'>
+    try {
+      const world = await ready(loaded.runbook)
+      const inputs = (await world.fingerprint())?.slice(0, 8)
+      if (series.runs[0] !== undefined && series.runs[0].inputs !== inputs)
+        throw new Error(
+          'a file, variable or image of the stack has changed since the first run; start a new experiment',
+        )
+      const { journal } = await runDrill({ ...drill, world, signal, lost, approve: () => Promise.resolve(true) })
+      run = { ...runOf(journal, variant['write-path']), inputs }
+    } catch (error) {
+      run = { verdict: 'error', problems: { error: messageOf(error) }, metrics: {} }
+    }
+    if (interrupted.aborted) return
+    lost.throwIfAborted()
+    series.runs.push({ ...run, durationMs: performance.now() - startedMs })
+    await save()
+    printNotice(`${series.variant}: ${run.problems['error'] ?? run.verdict.toUpperCase()}`)
+  })
+}
+
+/** @throws UserError before the first world starts, or after printing the finished runs */
+export async function runExperiment(plan: Plan, options: ExperimentOptions): Promise<void> {
+  const { result, trials } = plan
+  const folder = await openFolder(plan, options)
+  if (options.dryRun === true) {
+    for (const trial of trials)
+      print(`${trial.series.variant}: ${formatCount(remainingRuns(trial), 'run')} of ${trial.loaded.name}`)
+    return print(`in all: ${describeRemaining(plan)}`)
+  }
+  requireWritableOut(options)
+  await writeSummaries(result, options)
+  const interrupted = createInterruptSignal('healing the injected faults and removing the world')
+  if (remainingMs(plan) > confirmAboveMs && options.yes !== true) {
+    const isConfirmed = canPrompt() && (await promptYesNo(`Run ${describeRemaining(plan)}?`, interrupted))
+    if (!isConfirmed)
+      throw new EnvironmentError(`the experiment needs ${describeRemaining(plan)}; pass --yes to run it`)
+  }
+  const save = async (): Promise<void> => {
+    await writeResult(folder, result)
+    await writeFile(join(folder, 'report.html'), renderPage(result))
+    await writeFile(join(folder, 'report.md'), renderMarkdown(result))
+    await writeSummaries(result, options)
+  }
+  // The same command gets the same name, and so removes the world that a killed attempt has left.
+  const world = `${options.world.slice(0, 22)}-${hash('sha256', options.out + plan.id).slice(0, 8)}`
+  const execution = { options, world, folder, interrupted, save, seed: options.seed ?? randomInt(2 ** 31) }
+  await withTemporaryWorld({ name: world, doing: 'an experiment', interrupted, isOwnName: true }, save)
+  try {
+    for (let trial = nextTrial(plan); trial !== undefined && !interrupted.aborted; trial = nextTrial(plan)) {
+      const { variant, runs, planned } = trial.series
+      printNotice(
+        `${variant}: ${trial.loaded.name}, run ${runs.length + 1} of ${planned} (remaining: ${describeRemaining(plan)})`,
+      )
+      await runTrial(trial, execution)
+    }
+  } finally {
+    await reportExperiment(result, options)
+    printNotice(`report: ${join(folder, 'report.html')}`)
+    if (trials.some(({ series }) => series.runs.length < series.planned))
+      printNotice('to continue, repeat the command with --resume')
+  }
+}

@@ -1,0 +1,63 @@
+// The options that change a runbook, and the command line that reproduces a drill.
+import { dirname, join } from 'node:path'
+import { setsTopology } from '#harness/runbook/topology-overrides.ts'
+import { checkout } from '#world/host/checkout.ts'
+import { deploymentOf } from '#world/deployment.ts'
+import { siteSettings } from '#stacks/reference/deployment/settings.ts'
+import { shellQuote } from '#world/topology-environment.ts'
+import type { LoadedRunbook } from '#harness/runbook/validate.ts'
+import { isReference } from '#protocol/reference/topology.ts'
+import { EnvironmentError } from '#world/host/environment-error.ts'
+import { expandShorthandOptions } from './topology-options.ts'
+
+export interface RunSettings {
+  readonly topology?: string | undefined
+  readonly set: readonly string[]
+  readonly pattern?: string
+  readonly commit?: string
+  readonly steering?: string
+  readonly rate?: number
+  readonly allowExec?: true | undefined
+}
+
+export const setsSites = ({ set }: RunSettings): boolean =>
+  set.some((each) => /^topology\.(stack|regions|areas|witness)=/.test(each))
+
+export function settingsOf({ pattern, commit, steering, rate, set }: RunSettings): readonly string[] {
+  const rateSettings = rate === undefined ? [] : [`load.rate=${rate}/s`]
+  const conflict = set.find((each) => each.startsWith('load.rate='))
+  if (rate !== undefined && conflict !== undefined)
+    throw new EnvironmentError(`--rate conflicts with --set ${conflict}; remove one of them`)
+  // Without `topology.` a setting names a parameter.
+  const short = expandShorthandOptions(
+    { pattern, commit, steering },
+    set.filter((each) => each.startsWith('topology.')),
+  )
+  const expanded = short.map(([key, value]) => `topology.${key}=${value}`)
+  // The mode comes before its settings, since selecting it discards those of other modes.
+  const mode = steering === undefined ? [] : expanded.splice(-1)
+  return [...mode, ...set, ...rateSettings, ...expanded]
+}
+
+/** Returns the command line that reproduces the drill. */
+export function commandOf(loaded: LoadedRunbook, options: RunSettings, seed: number): string {
+  const isShipped = dirname(loaded.file) === join(checkout, 'runbooks')
+  const isStated = options.topology !== undefined || setsSites(options)
+  // Include the sites explicitly, because a different world may be running when the command is repeated.
+  const { topology: used } = loaded.runbook
+  const isSet = (each: string) => settingsOf(options).some((own) => own.split('=')[0] === each.split('=')[0])
+  const sites = isStated || !isReference(used) ? [] : siteSettings(used).filter((each) => !isSet(each))
+  const inherited = isReference(used) ? [] : deploymentOf(used).commandOptions(used)
+  const topology = options.topology === undefined ? inherited : ['--topology', options.topology]
+  const argv = ['./firedrill', 'run', isShipped ? loaded.name : loaded.file, ...topology, '--seed', String(seed)]
+  if (options.allowExec === true) argv.push('--allow-exec')
+  const listsOverrides = options.topology === undefined && used.overrides !== undefined
+  return [
+    ...argv,
+    ...[...new Set([...sites, ...settingsOf(options)])]
+      .filter((each) => !argv.includes(each) && !(listsOverrides && setsTopology(each)))
+      .flatMap((each) => ['--set', each]),
+  ]
+    .map(shellQuote)
+    .join(' ')
+}

@@ -1,0 +1,162 @@
+// Arranges a result as tables, plots and notes, for all output formats.
+import { parse } from 'node:path'
+import type { ReportTable } from '#harness/report/content.ts'
+import type { Curve } from '#harness/report/curve-chart.ts'
+import {
+  describeCleanRuns,
+  describeOrder,
+  describeWorstTarget,
+  judgeGate,
+  measurementOf,
+  verdictOfExperiment,
+  verdictOfSeries,
+} from './conclusions.ts'
+import type { Table } from './definition.ts'
+import { formatMeasurement, formats, medianOf, ranked, summarize, tally, valueOf } from './measurement.ts'
+import { metrics } from './metrics.ts'
+import type { Result, Series } from './result.ts'
+
+/** Positions are fractions of the axis. A run without an upper bound is open. */
+export interface DotPlot {
+  readonly caption: string
+  readonly rows: readonly {
+    readonly name: string
+    readonly median: number | undefined
+    readonly dots: readonly { position: number; isOpen: boolean; label: string; drill: string | undefined }[]
+  }[]
+}
+
+export interface Section {
+  readonly table: ReportTable
+  readonly plot?: DotPlot | undefined
+  readonly curves: readonly Curve[]
+  readonly conclusions: readonly string[]
+}
+
+export interface Content {
+  readonly heading: string
+  /** The gate's result, if there is one. */
+  readonly lead: readonly string[]
+  readonly sections: readonly Section[]
+  readonly notes: readonly string[]
+}
+
+export function rowsOf({ series }: Result, { runbook, variants }: Table): readonly Series[] {
+  return series.filter((own) => own.runbook === runbook && (variants?.includes(own.variant) ?? true))
+}
+
+export function describeRuns({ runs, planned }: Series): string {
+  return tally(Array.from({ length: planned }, (_, index) => runs[index]?.verdict ?? 'not run'))
+}
+
+function dotPlot(rows: readonly Series[], metric: string): DotPlot | undefined {
+  const { title, unit } = metrics[metric]!
+  const valuesOf = ({ runs }: Series) => ranked(runs.map((run) => measurementOf(run, metric)))
+  const max = Math.max(0, ...rows.flatMap(valuesOf).map(valueOf))
+  if (max === 0) return undefined
+  const lines = rows.map((series) => {
+    const median = medianOf(valuesOf(series))
+    const dots = series.runs.flatMap((run) =>
+      ranked([measurementOf(run, metric)]).map((value) => ({
+        position: value.status === 'not recovered' ? 1 : valueOf(value) / max,
+        isOpen: value.high === undefined,
+        label: formatMeasurement(value, unit),
+        drill: run.drill,
+      })),
+    )
+    return { name: series.variant, dots, median: median?.status === 'measured' ? valueOf(median) / max : undefined }
+  })
+  return { caption: `${title} of each run, from 0 to ${formats[unit](max)}`, rows: lines }
+}
+
+/** @param footnotes receives the caveats of the cells */
+export function tableOf(result: Result, table: Table, footnotes: string[]): ReportTable {
+  const cell = ({ runs }: Series, metric: string): string => {
+    const values = runs.map((run) => measurementOf(run, metric))
+    const text = summarize(values, metrics[metric]!.unit)
+    const why = values.find((value) => value.why != null)?.why
+    if (why == null) return text
+    if (!footnotes.includes(why)) footnotes.push(why)
+    return `${text} [${footnotes.indexOf(why) + 1}]`
+  }
+  const rows = rowsOf(result, table)
+  return {
+    title: table.title ?? parse(table.runbook).name,
+    note: rows.some(({ runs }) => runs.length > 1)
+      ? 'Median (lowest to highest) of the runs.'
+      : 'One run each. A range is the uncertainty of that run.',
+    columns: ['variant', 'runs', ...table.columns.map((metric) => metrics[metric]!.title)],
+    rows: rows.map((series) => [
+      series.variant,
+      describeRuns(series),
+      ...table.columns.map((metric) => cell(series, metric)),
+    ]),
+  }
+}
+
+function sectionOf(result: Result, table: Table, footnotes: string[]): Section {
+  const rows = rowsOf(result, table)
+  const metric = table.columns[0]!
+  const conclusions = table.columns.includes('target') ? [...describeWorstTarget(rows, metric)] : []
+  if (rows.length > 1 && result.gate === undefined && metrics[metric]!.isTestable)
+    conclusions.push(describeOrder(rows, metric))
+  const curves = rows.flatMap(({ variant, runs: [first] }) =>
+    table.columns.flatMap((column) => {
+      const recovery = first?.metrics[column]?.recovery
+      return recovery ? { ...recovery, label: rows.length > 1 ? variant : metrics[column]!.title } : []
+    }),
+  )
+  return { table: tableOf(result, table, footnotes), plot: dotPlot(rows, metric), curves, conclusions }
+}
+
+function factsOf({ series }: Result): readonly Section[] {
+  const byVariant = new Map(series.map(({ variant, facts = {} }) => [variant, facts]))
+  const columns = [...new Set([...byVariant.values()].flatMap((facts) => Object.keys(facts)))]
+  if (columns.length === 0) return []
+  const rows = [...byVariant].map(([variant, facts]) => [variant, ...columns.map((column) => facts[column] ?? '-')])
+  const table = { title: 'Properties', note: 'Stated, not measured.', columns: ['variant', ...columns], rows }
+  return [{ table, curves: [], conclusions: [] }]
+}
+
+/** Quotes the first message on each subject. */
+export function problemsOf({ runs }: Series): readonly string[] {
+  const all = runs.flatMap(({ problems }, index) =>
+    Object.entries(problems).map(([subject, message]) => ({ subject, message, run: index + 1 })),
+  )
+  return [...Map.groupBy(all, ({ subject }) => subject).values()].map(([first, ...more]) => {
+    const isConstant = more.length + 1 === runs.length && more.every(({ message }) => message === first!.message)
+    if (isConstant) return first!.message
+    return `Run ${first!.run}${more.length > 0 ? ` and ${more.length} more` : ''}: ${first!.message}`
+  })
+}
+
+/** Prints each note once, with the variants that it concerns unless it concerns all. */
+function notesOf({ series }: Result): readonly string[] {
+  const sources: ((own: Series) => readonly string[])[] = [
+    problemsOf,
+    (own) => (verdictOfSeries(own) === 'pass' ? [describeCleanRuns(own.runs.length)] : []),
+    (own) => own.notes,
+    (own) => own.runs.flatMap(({ environment }) => environment ?? []),
+  ]
+  const all = sources.flatMap((source) => series.flatMap((own) => source(own).map((note) => ({ note, own }))))
+  return [...Map.groupBy(all, ({ note }) => note)].map(([note, entries]) => {
+    const owners = new Set(entries.map(({ own }) => own))
+    if (owners.size === series.length) return note
+    const names = [...owners].map(({ variant, runbook }) => {
+      const isWholeVariant = series.every((other) => other.variant !== variant || owners.has(other))
+      return isWholeVariant ? variant : `${variant} in ${parse(runbook).name}`
+    })
+    return `${[...new Set(names)].join('; ')}: ${note}`
+  })
+}
+
+export function contentOf(result: Result): Content {
+  const footnotes: string[] = []
+  const sections = [...result.tables.map((table) => sectionOf(result, table, footnotes)), ...factsOf(result)]
+  return {
+    heading: `${verdictOfExperiment(result).toUpperCase()}  ${result.title}`,
+    lead: result.gate === undefined ? [] : [judgeGate(result.gate, result.series).message],
+    sections,
+    notes: [...footnotes.map((why, index) => `[${index + 1}] ${why}`), ...notesOf(result), ...result.notes],
+  }
+}
