@@ -11,6 +11,7 @@ import { createProgram } from '#cli/program.ts'
 import { loadRunbook } from '#harness/runbook/validate.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { referencePages } from './reference-pages.ts'
+import { withResultTables } from './result-tables.ts'
 
 const pages = globSync(['*.md', '{docs,runbooks,examples}/**/*.md', 'examples/*.yml'], { cwd: checkout })
 const read = (file: string): string => readFileSync(join(checkout, file), 'utf8')
@@ -82,6 +83,11 @@ function brokenLinks(page: string, text: string): readonly string[] {
 void test('the generated references are current (regenerate with `npm run docs`)', async (context) => {
   for (const [name, text] of Object.entries(await referencePages()))
     context.assert.fileSnapshot(text, join(checkout, 'docs', 'reference', name), { serializers: [String] })
+})
+
+void test('the published tables match the stored results (regenerate with `npm run docs`)', async (context) => {
+  for (const page of ['README.md', 'docs/benchmarks.md'])
+    context.assert.fileSnapshot(await withResultTables(read(page)), join(checkout, page), { serializers: [String] })
 })
 
 void test('the parser accepts every documented command', async () => {

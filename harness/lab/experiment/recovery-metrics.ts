@@ -83,7 +83,13 @@ function recoveries(journal: Journal, select: (incident: Incident) => boolean, s
     if (!select(incident)) return []
     if (side === undefined) return restored(journal, `incidents[${index}]`, incident)
     const areas = areasOn(journal, side).filter((area) => area in incident.areas)
-    return areas.map((area) => restored(journal, `incidents[${index}].areas.${area}`, incident.areas[area]!))
+    return areas.map((area) => {
+      const own = incident.areas[area]!
+      // The journal marks only the incident as cut off, not its areas.
+      const isCutOff = own.restoredRange !== null && incident.restoredRange?.highMs === null
+      const restoredRange = isCutOff ? { lowMs: own.restoredRange!.lowMs, highMs: null } : own.restoredRange
+      return restored(journal, `incidents[${index}].areas.${area}`, { ...own, restoredRange })
+    })
   })
 }
 

@@ -1,0 +1,39 @@
+// Generates the tables between `<!-- results: NAME [METRIC...] -->` and `<!-- end -->` from docs/results/NAME.json.
+import { join } from 'node:path'
+import { contentOf, tableOf } from '#harness/lab/experiment/content.ts'
+import { readResult, type Result } from '#harness/lab/experiment/result.ts'
+import { escapeParagraph, markdownTable } from '#harness/report/markdown.ts'
+import { checkout } from '#world/host/checkout.ts'
+
+function allTables(result: Result): readonly string[] {
+  const { sections, notes } = contentOf(result)
+  const tables = sections.flatMap(({ table, conclusions }) => [
+    ...markdownTable(table),
+    ...conclusions.flatMap((line) => [escapeParagraph(line), '']),
+  ])
+  const list = notes.map((note) => `- ${escapeParagraph(note)}`)
+  return [...tables, '<details><summary>Notes, commit and machine</summary>', '', ...list, '', '</details>', '']
+}
+
+function excerpt(result: Result, columns: string[]): readonly string[] {
+  const footnotes: string[] = []
+  const grid = markdownTable(tableOf(result, { ...result.tables[0]!, columns }, footnotes)).filter((line) =>
+    line.startsWith('|'),
+  )
+  return [
+    ...grid.map((line) => line.replaceAll(/ ?\| ?/g, '|')),
+    '',
+    ...footnotes.map((why, index) => escapeParagraph(`[${index + 1}] ${why}`)),
+  ]
+}
+
+export async function withResultTables(page: string): Promise<string> {
+  let filled = page
+  for (const [block, opening, request] of page.matchAll(/(<!-- results: (.+) -->)[^]*?<!-- end -->/g)) {
+    const [name, ...columns] = request!.split(' ')
+    const result = await readResult(join(checkout, 'docs', 'results', `${name}.json`))
+    const lines = columns.length === 0 ? allTables(result) : excerpt(result, columns)
+    filled = filled.replace(block, () => [opening, '', ...lines, '<!-- end -->'].join('\n'))
+  }
+  return filled
+}
