@@ -34,11 +34,3 @@ export async function objectReplicationLagMs(world: WithGateway, region: Region,
     ...Object.values((await readObjectStoreStatus(world, region, attachmentBucket, timeoutMs)).behindMs),
   )
 }
-
-/** Total size of all object versions in a region. 0 without an object store. */
-export async function storedBytes(world: ReferenceWorld, region: Region): Promise<number> {
-  const { attachments, backups } = world.topology
-  const buckets = [...(backups ? [backupBucket] : []), ...(attachments ? [attachmentBucket] : [])]
-  const all = await Promise.all(buckets.map((bucket) => readObjectStoreStatus(world, region, bucket)))
-  return all.reduce((sum, { bytes }) => sum + bytes, 0)
-}
