@@ -20,7 +20,7 @@ const runWith = (verdict: Run['verdict']): Run => ({ verdict, durationMs: 1, pro
 for (const [line, expected] of [
   [`${sentinel} --vary environment.DOWN_AFTR=1,2`, /did you mean "DOWN_AFTER"/],
   [`${sentinel} --vary nothing=1,2`, /found "nothing"/],
-  [`${sentinel} --vary topology.links=10ms,9s`, /links=9s.*500ms/],
+  [`${sentinel} --vary topology.links=10ms,9s`, /500ms.*found "9s"/],
   [`${sentinel} --vary load.rate=`, /--vary needs/],
   [`${sentinel} --vary load.rate=20/s,20/s`, /listed twice/],
   [`${sentinel} --vary load.rate=20/s,30/s --rate 40`, /both set and varied/],
@@ -34,6 +34,9 @@ for (const [line, expected] of [
   [`${sentinel} --metric cost`, /unknown --metric/],
   [`${sentinel} --runs 100`, /100 drills, about \d+ min; pass --yes/],
   [`${sentinel} --rate 17 --resume`, /has no experiment/],
+  [`${sentinel} --vary environment.DOWN_AFTER=1,2 --set topology.environment.DOWN_AFTER=3`, /both set and varied/],
+  ['compare caches --set topology.cache=ttl', /both set and varied/],
+  ['compare steering --vary topology.steering=glb,dns', /both set and varied/],
   ['compare pattern', /did you mean "patterns"/],
   ['compare caches --only none', /choose from ttl/],
 ] as const)
@@ -78,6 +81,12 @@ test('variants alternate with their own seeds, and a resumed experiment repeats 
   adoptRuns(resumed, first.result)
   assert.deepEqual([resumed.id, resumed.trials.map(remainingRuns)], [first.id, [1, 3, 1]])
   assert.notEqual((await plan('region-loss', { ...options, commit: 'async' })).id, first.id)
+})
+
+test('a gate with another margin or metric is another experiment', async () => {
+  const changes = [{}, { metric: 'rpo' }, { margin: { kind: 'relative', value: 5 } }] as const
+  const plans = await Promise.all(changes.map((change) => plan('region-loss', { baseline: 'standard', ...change })))
+  assert.equal(new Set(plans.map(({ id }) => id)).size, 3)
 })
 
 test('a stored experiment can be shown, and is a baseline only for its own runbook', async () => {

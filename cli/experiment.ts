@@ -16,13 +16,16 @@ import { exitCodes } from '#protocol/journal.ts'
 import { slugOf } from '#protocol/names.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { environmentExitCode, EnvironmentError } from '#world/host/environment-error.ts'
+import { ensureCompose } from '#world/docker/compose.ts'
+import { connectEngine } from '#world/docker/docker-engine.ts'
+import { prepareInputs } from '#world/up.ts'
 import { drillProgress } from './drill-progress.ts'
 import type { ExperimentOptions } from './experiment-options.ts'
-import { writeOutput } from './output-file.ts'
+import { writeJunitError, writeOutput } from './output-file.ts'
 import { requireWritableOut } from './out-option.ts'
 import { canPrompt, promptYesNo } from './prompt.ts'
 import { commandOf } from './run-settings.ts'
-import { createInterruptSignal, print, printNotice } from './shared.ts'
+import { createInterruptSignal, hostConfig, print, printNotice } from './shared.ts'
 import { withTemporaryWorld } from './temporary-world.ts'
 
 const confirmAboveMs = 3_600_000
@@ -67,6 +70,20 @@ interface Execution {
   readonly save: () => Promise<void>
 }
 
+class StackChanged extends EnvironmentError {}
+
+/** @returns a hash of the stack's files, variables and images. @throws StackChanged if an earlier run had others */
+async function verifyInputs({ loaded, series }: Trial, world: string, signal: AbortSignal): Promise<string> {
+  const config = hostConfig()
+  const [engine, compose] = [await connectEngine(config, printNotice), await ensureCompose(config, printNotice)]
+  const { images, stack } = await prepareInputs(loaded.runbook.topology, { engine, config, compose, world, signal })
+  const inputs = hash('sha256', images.tag + stack.fingerprint).slice(0, 8)
+  if (series.runs.every((run) => (run.inputs ?? inputs) === inputs)) return inputs
+  throw new StackChanged(
+    `a file, variable or image of ${series.variant} has changed since its first run; start a new experiment, without --resume`,
+  )
+}
+
 /** Appends one run to the trial's series, unless it is interrupted. */
 async function runTrial(
   trial: Trial,
@@ -81,15 +98,12 @@ async function runTrial(
   await withTemporaryWorld({ name, doing: 'an experiment', interrupted }, async (ready, signal, lost) => {
     let run: Omit<Run, 'durationMs'>
     try {
+      const inputs = await verifyInputs(trial, name, signal)
       const world = await ready(loaded.runbook)
-      const inputs = (await world.fingerprint())?.slice(0, 8)
-      if (series.runs[0] !== undefined && series.runs[0].inputs !== inputs)
-        throw new Error(
-          'a file, variable or image of the stack has changed since the first run; start a new experiment',
-        )
       const { journal } = await runDrill({ ...drill, world, signal, lost, approve: () => Promise.resolve(true) })
       run = { ...runOf(journal, variant['write-path']), inputs }
     } catch (error) {
+      if (error instanceof StackChanged) throw error
       run = { verdict: 'error', problems: { error: messageOf(error) }, metrics: {} }
     }
     if (interrupted.aborted) return
@@ -110,7 +124,7 @@ export async function runExperiment(plan: Plan, options: ExperimentOptions): Pro
     return print(`in all: ${describeRemaining(plan)}`)
   }
   requireWritableOut(options)
-  await writeSummaries(result, options)
+  if (options.junit !== undefined) await writeJunitError(options.junit, 'firedrill did not finish')
   const interrupted = createInterruptSignal('healing the injected faults and removing the world')
   if (remainingMs(plan) > confirmAboveMs && options.yes !== true) {
     const isConfirmed = canPrompt() && (await promptYesNo(`Run ${describeRemaining(plan)}?`, interrupted))
@@ -126,7 +140,11 @@ export async function runExperiment(plan: Plan, options: ExperimentOptions): Pro
   // The same command gets the same name, and so removes the world that a killed attempt has left.
   const world = `${options.world.slice(0, 22)}-${hash('sha256', options.out + plan.id).slice(0, 8)}`
   const execution = { options, world, folder, interrupted, save, seed: options.seed ?? randomInt(2 ** 31) }
-  await withTemporaryWorld({ name: world, doing: 'an experiment', interrupted, isOwnName: true }, save)
+  await withTemporaryWorld({ name: world, doing: 'an experiment', interrupted, isOwnName: true }, async () => {
+    // Finished variants are verified too, or their old runs could pass a stack that has since been broken.
+    for (const trial of trials) if (trial.series.runs.length > 0) await verifyInputs(trial, world, interrupted)
+    await save()
+  })
   try {
     for (let trial = nextTrial(plan); trial !== undefined && !interrupted.aborted; trial = nextTrial(plan)) {
       const { variant, runs, planned } = trial.series

@@ -4,7 +4,7 @@ import { connectEngine } from '#world/docker/docker-engine.ts'
 import { listWorlds } from '#world/docker/world-containers.ts'
 import { removeWorld } from '#world/down.ts'
 import { EnvironmentError } from '#world/host/environment-error.ts'
-import type { DockerWorld } from '#world/docker/docker-world.ts'
+import type { RunningWorld } from '#world/running-world.ts'
 import { hostConfig, printNotice } from './shared.ts'
 import { WorldManager } from './world-manager.ts'
 
@@ -20,7 +20,7 @@ interface TemporaryWorld {
 export async function withTemporaryWorld(
   { name, doing, interrupted, isOwnName }: TemporaryWorld,
   use: (
-    ready: (plan: Runbook | Pick<Runbook, 'topology'>) => Promise<DockerWorld>,
+    ready: (plan: Runbook | Pick<Runbook, 'topology'>) => Promise<RunningWorld>,
     signal: AbortSignal,
     lost: AbortSignal,
   ) => Promise<void>,

@@ -29,7 +29,7 @@ function regionHosts(topology: MultiWriterTopology, region: Region): Hosts {
   // The script hands the volume to the user postgres, to whom the init process must forward signals.
   const postgres = {
     command: ['sh', '/etc/firedrill/standalone.sh'],
-    cap_add: ['CHOWN', 'DAC_OVERRIDE', 'KILL', 'SETGID', 'SETUID'],
+    cap_add: ['CHOWN', 'KILL', 'SETGID', 'SETUID'],
   }
   return {
     postgres: { ...store('postgres'), role: 'replica', settings: { ...postgres, stop_signal: 'SIGINT' } },

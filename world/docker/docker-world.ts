@@ -51,7 +51,6 @@ import { type Redact } from '#runtime/secrets.ts'
 import { pause, pollFor } from '#runtime/wait.ts'
 import { buildImages } from '../images/build-images.ts'
 import { createJob, runInToolbox } from './toolbox.ts'
-import { fingerprintLabel } from './testbed.ts'
 
 /** Version of the compose that created a container. */
 const composeVersionLabel = 'com.docker.compose.version'
@@ -88,12 +87,6 @@ export class DockerWorld implements RunningWorld {
     const { containers: found } = await readInventory(this.docker, this.name, this.topology)
     this.ids = new Map(found.filter(({ state }) => state !== 'unreachable').map((each) => [targetName(each), each.id]))
     return found
-  }
-
-  /** The `PreparedStack.fingerprint` with which the world was created. */
-  async fingerprint(): Promise<string | undefined> {
-    const { Config } = await this.docker.getContainer(await this.id(wanTarget)).inspect()
-    return Config.Labels[fingerprintLabel]
   }
 
   async engine(): Promise<EngineFacts> {

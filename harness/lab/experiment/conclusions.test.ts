@@ -85,3 +85,11 @@ test('every run is a dot, and a name cannot inject markup', () => {
   for (const text of [renderPage(result), renderJunit(result)]) assert.doesNotMatch(text, /<img>/)
   assert.doesNotMatch(renderMarkdown(result).replaceAll(/^ {4}.*/gm, ''), /<img>|^# x/m)
 })
+
+test('variants that ran the same system are pointed out', () => {
+  const result = gateOf(quick, quick)
+  for (const { runs } of result.series) runs[0]!.inputs = 'same'
+  assert.match(renderText(result), /Identical systems: old and new/)
+  result.series[1]!.configuration = 'other'
+  assert.doesNotMatch(renderText(result), /Identical/)
+})

@@ -97,5 +97,16 @@ export function describeWorstTarget(rows: readonly Series[], metric: string): re
 }
 
 export function describeCleanRuns(count: number): string {
-  return `With ${formatCount(count, 'clean run')}, up to ${Math.round(100 * failureRateBound(count))} % of such drills may still fail, at 95 % confidence`
+  return `With ${formatCount(count, 'passed run')}, up to ${Math.round(100 * failureRateBound(count))} % of such drills may still fail, at 95 % confidence`
+}
+
+/** A misspelled or overridden setting can make a comparison pointless. */
+export function describeIdenticalVariants(rows: readonly Series[]): readonly string[] {
+  const started = rows.filter(({ runs }) => runs[0]?.inputs !== undefined)
+  return [...Map.groupBy(started, ({ configuration, runs }) => `${configuration} ${runs[0]!.inputs}`).values()]
+    .filter((group) => group.length > 1)
+    .map(
+      (group) =>
+        `Identical systems: ${group.map(({ variant }) => variant).join(' and ')}. No file, image or setting differs.`,
+    )
 }

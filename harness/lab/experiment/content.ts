@@ -4,6 +4,7 @@ import type { ReportTable } from '#harness/report/content.ts'
 import type { Curve } from '#harness/report/curve-chart.ts'
 import {
   describeCleanRuns,
+  describeIdenticalVariants,
   describeOrder,
   describeWorstTarget,
   judgeGate,
@@ -53,7 +54,7 @@ function dotPlot(rows: readonly Series[], metric: string): DotPlot | undefined {
   const { title, unit } = metrics[metric]!
   const valuesOf = ({ runs }: Series) => ranked(runs.map((run) => measurementOf(run, metric)))
   const max = Math.max(0, ...rows.flatMap(valuesOf).map(valueOf))
-  if (max === 0) return undefined
+  if (max === 0 || rows.flatMap(valuesOf).length < 2) return undefined
   const lines = rows.map((series) => {
     const median = medianOf(valuesOf(series))
     const dots = series.runs.flatMap((run) =>
@@ -97,7 +98,8 @@ export function tableOf(result: Result, table: Table, footnotes: string[]): Repo
 function sectionOf(result: Result, table: Table, footnotes: string[]): Section {
   const rows = rowsOf(result, table)
   const metric = table.columns[0]!
-  const conclusions = table.columns.includes('target') ? [...describeWorstTarget(rows, metric)] : []
+  const conclusions = [...describeIdenticalVariants(rows)]
+  if (table.columns.includes('target')) conclusions.push(...describeWorstTarget(rows, metric))
   if (rows.length > 1 && result.gate === undefined && metrics[metric]!.isTestable)
     conclusions.push(describeOrder(rows, metric))
   const curves = rows.flatMap(({ variant, runs: [first] }) =>

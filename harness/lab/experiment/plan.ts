@@ -44,7 +44,11 @@ export interface PlanOptions {
   readonly world?: Topology | null
 }
 
-const digest = (value: unknown): string => hash('sha256', JSON.stringify(value)).slice(0, 8)
+function digest(value: unknown, ignoredKeys: readonly string[] = []): string {
+  const json = JSON.stringify(value, (key, own: unknown) => (ignoredKeys.includes(key) ? undefined : own))
+  return hash('sha256', json).slice(0, 8)
+}
+
 const joinNames = (...names: readonly string[]): string => names.filter(Boolean).join(', ')
 const withoutSecrets = (runbook: Runbook): Runbook => redactRunbook(runbook, runbookRedactor(runbook))
 const isEachTarget = (key: string, values: readonly string[] = []): boolean =>
@@ -87,9 +91,7 @@ function conditionsOf({ topology, load, 'steady-state-hypothesis': hypothesis }:
 
 /** Omits wait limits, objectives and the clients' timeout, which belong to the topology. */
 function procedureOf({ method, rollback, load, 'steady-state-hypothesis': hypothesis }: Runbook): string {
-  const ignored = ['within', 'notes', 'timeout']
-  const parts = [method, rollback, { ...load, from: null }, hypothesis]
-  return digest(JSON.stringify(parts, (key, value: unknown) => (ignored.includes(key) ? undefined : value)))
+  return digest([method, rollback, { ...load, from: null }, hypothesis], ['within', 'notes', 'timeout'])
 }
 
 async function trialsOf(
@@ -102,8 +104,8 @@ async function trialsOf(
   const world = topology === undefined ? (options.world ?? null) : null
   const { valid, problems } = await loadRunbooks([runbook], { ...options, topology, world, set: variant.set })
   const [loaded] = valid
-  if (loaded === undefined)
-    throw new RunbookInvalid(problems.map((problem) => [variant.name, problem].filter(Boolean).join(': ')))
+  // The variant's name is omitted, because it may repeat a value that was refused as a password.
+  if (loaded === undefined) throw new RunbookInvalid(problems)
   const trial = (name: string, targetChoice?: number): Trial => ({
     variant,
     loaded,
@@ -111,6 +113,10 @@ async function trialsOf(
     series: {
       variant: name,
       runbook,
+      configuration: digest(
+        [withoutSecrets(loaded.runbook), targetChoice],
+        ['file', 'label', 'overrides', 'objectives'],
+      ),
       procedure: procedureOf(withoutSecrets(loaded.runbook)),
       notes: [...conditionsOf(loaded.runbook), variant.note ?? []].flat(),
       facts: variant.facts,
@@ -128,11 +134,32 @@ async function trialsOf(
   return Array.from({ length: choices }, (_, choice) => trial(joinNames(variant.name, `target ${choice + 1}`), choice))
 }
 
+/** Omits the optional prefixes of compose variables and parameters. */
+const keyOf = (setting: string): string =>
+  setting.replace(/=.*/s, '').replace(/^(topology\.(?=environment\.)|parameters\.)/, '')
+
+/** A later setting would silently erase the difference between two variants. @throws UserError */
+function refuseConflicts({ variants, vary }: Definition, set: readonly string[]): void {
+  const distinguishing = variants.flatMap((variant) => variant.set).map(keyOf)
+  const varied = Object.keys(vary)
+    .filter((key) => key !== 'topology')
+    .map(keyOf)
+  const fixed = set.map(keyOf)
+  const replaces = (key: string, others: readonly string[]): boolean =>
+    others.some((other) => `${other}.`.startsWith(`${key}.`))
+  const conflict =
+    fixed.find((key) => variants.length > 1 && replaces(key, distinguishing)) ??
+    varied.find((key, index) => replaces(key, [...distinguishing, ...fixed, ...varied.slice(0, index)]))
+  if (conflict !== undefined)
+    throw new UserError(`${conflict} is both set and varied; remove one of them, or edit the experiment's variants`)
+}
+
 /** @throws UserError */
 export async function planExperiment(definition: Definition, options: PlanOptions): Promise<Plan> {
-  const { name, title, scatter, notes, vary } = definition
-  const conflict = Object.keys(vary).find((key) => options.set.some((setting) => setting.startsWith(`${key}=`)))
-  if (conflict !== undefined) throw new UserError(`${conflict} is both set and varied; remove one of them`)
+  const { name, title, scatter, vary } = definition
+  refuseConflicts(definition, options.set)
+  const notes = [...definition.notes]
+  if (options.set.length > 0) notes.push(`Set on the command line: ${options.set.map(keyOf).join(', ')}`)
   const tables = definition.tables.map((table) => ({ ...table, variants: [] as string[] }))
   const trials: Trial[] = []
   const stated: readonly Variant[] = definition.variants.length > 0 ? definition.variants : [{ name: '', set: [] }]
@@ -181,7 +208,7 @@ export function withGate(plan: Plan, gate: Gate, stored?: Result): Plan {
     runbook: table.runbook,
     notes: [...series.notes, 'These runs were stored earlier, so a difference between the machines affects the gate'],
     planned: Math.max(1, series.runs.length),
-    runs: series.runs.map((run) => ({ ...run, drill: undefined })),
+    runs: series.runs.map((run) => ({ ...run, drill: undefined, durationMs: 0 })),
   }))
   const series = [...earlier, ...result.series]
   if (series.length !== 2 || result.tables.length > 1)
@@ -192,5 +219,7 @@ export function withGate(plan: Plan, gate: Gate, stored?: Result): Plan {
     throw new UserError(
       'the baseline has another runbook: its steps, load or steady-state hypothesis differ, so the results are not comparable. Use the same ones on both sides',
     )
-  return { ...plan, result: { ...result, gate, series, tables: [{ ...table, variants: undefined }] } }
+  // A resumed experiment must not change its test after the results are known.
+  const id = digest([plan.id, gate, stored?.startedAt])
+  return { ...plan, id, result: { ...result, gate, series, tables: [{ ...table, variants: undefined }] } }
 }

@@ -42,6 +42,8 @@ const series = z.object({
   runbook: z.string(),
   /** A hash of the steps, the load and the steady-state hypothesis. A gate requires equal ones. */
   procedure: z.string().optional(),
+  /** A hash of the settings that a run's `inputs` do not cover. */
+  configuration: z.string().optional(),
   notes: z.array(z.string()),
   facts: z.record(z.string(), z.string()).optional(),
   planned: z.int().min(1).max(maxRuns),

@@ -11,7 +11,7 @@ import { readResult } from '#harness/lab/experiment/result.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import { requireEngine } from '#world/docker/docker-engine.ts'
 import { listWorlds } from '#world/docker/world-containers.ts'
-import { cliEntryPoint, firedrill } from '../../rigs/firedrill.ts'
+import { cliEntryPoint, firedrill, firedrillWith } from '../../rigs/firedrill.ts'
 import { testWorldName } from '../../rigs/world-name.ts'
 
 const runbook = `
@@ -56,6 +56,10 @@ test('a killed experiment resumes, and a variant that cannot start is an error r
   assert.deepEqual(first, before.series[0])
   assert.ok(slow!.runs[0]!.metrics['rto']!.high! > 3000, 'an election takes at least one timeout')
   assert.match(slow!.runs[0]!.environment!, /^firedrill .* cores .* Docker \d/)
+
+  const changed = await firedrillWith({ ELECTION_TIMEOUT: '2000' }, ...argv, '--resume')
+  assert.match(changed.stderr, /image of default has changed/)
+  assert.deepEqual([changed.exitCode, changed.stdout], [3, ''])
   const { docker } = await requireEngine(loadHostConfig())
   assert.deepEqual(
     (await listWorlds(docker)).filter((name) => name.startsWith(world)),
