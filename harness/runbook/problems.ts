@@ -60,7 +60,11 @@ export class RunbookInvalid extends UserError {
 }
 
 function valueAt(root: unknown, path: readonly PropertyKey[]): unknown {
-  return path.reduce<unknown>((value, key) => (value as Record<PropertyKey, unknown> | null | undefined)?.[key], root)
+  let value = root
+  // A string may be the short form of a mapping, such as `links: 20ms`.
+  for (const key of path)
+    if (typeof value !== 'string') value = (value as Record<PropertyKey, unknown> | null | undefined)?.[key]
+  return value
 }
 
 const maxQuotedLength = 200
