@@ -63,3 +63,19 @@ test('rejected credentials are reported only if they stay rejected', () => {
 test('a standby that has stopped replicating is a finding', () => {
   assert.match(JSON.stringify(withReads({ behind: { db3: 248 } }).findings), /standby db3 lacks 248 writes/)
 })
+
+test('a replica that lacks only the keys from after the fault is stale, not down', () => {
+  const healthy = plainRecord(() => 'db1')
+  const restoredMs = (foundFromMs: number): number => {
+    const operations = healthy.operations.map((operation): Operation => {
+      const ms = Number(BigInt(operation.intendedNs) - healthy.originNs) / 1e6
+      const isFound = ms > foundFromMs && ms < foundFromMs + 1000
+      const isStale = ms > 13_000 && ms < 17_000
+      if (operation.seq % 2 === 0 || !(isFound || isStale)) return operation
+      return { ...operation, kind: 'read', key: keys[0]!, stale: isStale || undefined }
+    })
+    return measure({ ...healthy, operations }).rto.restoredMs!
+  }
+  assert.ok(restoredMs(5000) > 6000)
+  assert.ok(restoredMs(11_000) < 1000)
+})

@@ -5,17 +5,21 @@ import { nanoseconds, specOf, type Op, type RecordFile } from './files.ts'
 import { isFailedOrSlow, outcomeTime, type Thresholds } from './restored.ts'
 import { withStuckPeriods, type Setting } from './stuck.ts'
 
-function isInBlindPeriod(read: Op, operations: readonly Op[]): boolean {
+function isInBlindPeriod(read: Op, operations: readonly Op[], causes: Setting['causes']): boolean {
   const reads = operations.filter((op) => op.area === read.area && !op.isWrite && op.outcome === 'ok')
   const at = reads.indexOf(read)
   const from = reads.findLastIndex((op, index) => index < at && !op.isStale) + 1
   const to = reads.findIndex((op, index) => index > at && !op.isStale)
   const period = reads.slice(from, to < 0 ? undefined : to)
   if (at < 0 || period.length < 10) return false
-  return reads.slice(0, from).some((earlier) => !earlier.isStale && period.some(({ key }) => key === earlier.key))
+  return period.some(({ key, intended }) => {
+    const before = causes.findLast(({ t0 }) => t0 <= intended)?.t0 ?? intended
+    return reads.slice(0, from).some((earlier) => !earlier.isStale && earlier.key === key && earlier.intended < before)
+  })
 }
 
-function withUnavailableRows({ faults, originNs }: RecordFile, operations: readonly Op[]): readonly Op[] {
+function withUnavailableRows({ files, causes }: Setting, operations: readonly Op[]): readonly Op[] {
+  const { faults, originNs } = files.record
   const origin = BigInt(originNs)
   const deletions = faults
     .filter(({ kind }) => kind === 'bad-delete')
@@ -26,7 +30,7 @@ function withUnavailableRows({ faults, originNs }: RecordFile, operations: reado
   return operations.map((op) => {
     if (!op.isStale) return op
     const isDeleted = deletions.some((span) => overlaps(span, { from: op.intended, to: op.done }))
-    return { ...op, outcome: isDeleted || isInBlindPeriod(op, operations) ? 'failed' : 'ok' }
+    return { ...op, outcome: isDeleted || isInBlindPeriod(op, operations, causes) ? 'failed' : 'ok' }
   })
 }
 
@@ -55,7 +59,7 @@ function isScattered(bad: Op, segment: readonly Op[], thresholds: Thresholds, mu
 /** Returns one area's window operations and sporadic operations, in scheduled order. */
 export function judgedOperations(setting: Setting, all: readonly Op[]): readonly Op[] {
   const { files, causes, thresholds } = setting
-  const operations = withStuckPeriods(setting, windowOperations(withUnavailableRows(files.record, all)))
+  const operations = withStuckPeriods(setting, windowOperations(withUnavailableRows(setting, all)))
   const causeOf = (op: Op) => causes.findLast(({ t0 }) => t0 <= outcomeTime(op, thresholds))
   const segments = Map.groupBy(operations, (op) => causeOf(op))
   const waits = waitedOut(files.record)

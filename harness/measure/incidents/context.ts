@@ -68,12 +68,14 @@ function epochStarts({ record, acks }: History): MeasurementContext['epochs'] {
   return increasing(observed, ({ epoch }) => epoch)
 }
 
-/** Lag hides only recent keys. This many stale reads in a row, including a key that was found before, are an outage. */
+/** This many stale reads in a row are an outage if they include a key found before the fault, which lag cannot hide. */
 const minBlindReads = 10
 
 /** @param reads the served reads of one area, in scheduled order */
-function blindReads(reads: readonly ClientOperation[]): readonly ClientOperation[] {
-  const found = new Set<string>()
+function blindReads(reads: readonly ClientOperation[], causes: readonly Cause[]): readonly ClientOperation[] {
+  const firstFoundMs = new Map<string, number>()
+  const isOld = ({ key, intendedMs }: ClientOperation): boolean =>
+    (firstFoundMs.get(key) ?? Infinity) < (causes.findLast(({ t0Ms }) => t0Ms <= intendedMs)?.t0Ms ?? intendedMs)
   const outages: ClientOperation[][] = []
   let run: ClientOperation[] = []
   for (const read of [...reads, null]) {
@@ -81,17 +83,21 @@ function blindReads(reads: readonly ClientOperation[]): readonly ClientOperation
       run.push(read)
       continue
     }
-    if (run.length >= minBlindReads && run.some(({ key }) => found.has(key))) outages.push(run)
+    if (run.length >= minBlindReads && run.some(isOld)) outages.push(run)
     run = []
-    if (read !== null) found.add(read.key)
+    if (read !== null && !firstFoundMs.has(read.key)) firstFoundMs.set(read.key, read.intendedMs)
   }
   return outages.flat()
 }
 
 /** Returns a function that gives an operation the outcome that counts for availability. */
-function serviceOutcomes({ record, operations }: History, voided: ReadonlySet<ClientOperation>) {
+function serviceOutcomes(
+  { record, operations }: History,
+  causes: readonly Cause[],
+  voided: ReadonlySet<ClientOperation>,
+) {
   const reads = operations.filter(({ kind, outcome }) => kind === 'read' && outcome === 'ok')
-  const blind = new Set([...Map.groupBy(reads, ({ area }) => area).values()].flatMap(blindReads))
+  const blind = new Set([...Map.groupBy(reads, ({ area }) => area).values()].flatMap((own) => blindReads(own, causes)))
   const deletions = record.faults
     .filter(({ kind }) => kind === 'bad-delete')
     .map(({ firstNs, healedNs }) => spanSince(record.originNs, { fromNs: firstNs, toNs: healedNs ?? record.endNs }))
@@ -109,7 +115,7 @@ export function createMeasurementContext(history: History): MeasurementContext {
   const causes = causesOf(history)
   const lostByCause = attributeLoss(history, causes, history.lost ?? [])
   const voided = voidWrites(lostByCause, causes)
-  const asServed = serviceOutcomes(history, voided)
+  const asServed = serviceOutcomes(history, causes, voided)
   const served = operations.map(asServed)
   const probes = account.probes.filter(({ shed }) => shed !== true).map(asServed)
   probes.sort((left, right) => left.intendedMs - right.intendedMs)
