@@ -21,7 +21,7 @@ export const measurement = z.object({
 export type Measurement = z.infer<typeof measurement>
 
 export const measured = (low: number, high = low): Measurement => ({ status: 'measured', low, high })
-export const unknown = (why: string, low = 0): Measurement => ({ status: 'unknown', low, why })
+export const unknown = (why: string): Measurement => ({ status: 'unknown', low: 0, why })
 export const textual = (text: string): Measurement => ({ status: 'n/a', low: 0, text })
 export const notApplicable = textual('-')
 
@@ -43,7 +43,12 @@ export function byRank(left: Measurement, right: Measurement): number {
   return severity.indexOf(left.status) - severity.indexOf(right.status) || valueOf(left) - valueOf(right)
 }
 
-export const worstOf = (all: readonly Measurement[]): Measurement => all.toSorted(byRank).at(-1) ?? notApplicable
+/** The bounds of the largest value, which may come from different measurements. */
+export function worstOf(all: readonly Measurement[]): Measurement {
+  const worst = all.toSorted(byRank).at(-1) ?? notApplicable
+  if (worst.status !== 'measured') return worst
+  return { ...worst, low: Math.max(...all.map(({ low }) => low)), high: Math.max(...all.map(({ high = 0 }) => high)) }
+}
 
 /** The runs that have a value or a lower bound, best first. */
 export function ranked(runs: readonly Measurement[]): readonly Measurement[] {

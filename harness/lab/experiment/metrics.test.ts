@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { summarizeDataSet } from '#harness/measure/verdict/data-sets.ts'
 import { failover, faultMs, modelledDrill } from '#test/fixtures/modelled-drill.ts'
-import { valueOf } from './measurement.ts'
+import { measured, valueOf, worstOf } from './measurement.ts'
 import { runOf } from './result.ts'
 
 const lossy = failover(({ atMs, kind, isLocal }) => {
@@ -51,4 +51,8 @@ test('a data set that never recovers decides the times, even if it is not the fi
 test('availability is unknown if the fault ended prematurely', () => {
   const faults = journal.faults.map((fault) => ({ ...fault, endedNs: fault.lastNs }))
   assert.equal(runOf({ ...journal, faults }).metrics['majority-writes']?.status, 'unknown')
+})
+
+test('the worst of overlapping ranges has the highest of each bound', () => {
+  assert.deepEqual(worstOf([measured(0, 10), measured(6, 7)]), measured(6, 10))
 })
