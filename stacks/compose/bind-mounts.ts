@@ -77,6 +77,19 @@ export function planCopies(project: ComposeProject, definition: Definition, isRe
   return copies
 }
 
+/** Folders that tools change without affecting the stack. */
+const ignoredFolders = ['drills', 'node_modules', '.git', '.firedrill']
+
+/** Includes hidden files, which a recursive glob skips. */
+function fileVersions(path: string): readonly string[] {
+  const stats = lstatSync(path, { throwIfNoEntry: false })
+  if (stats?.isFile() === true) return [`${path} ${stats.size} ${stats.mtimeMs}`]
+  if (stats?.isDirectory() !== true) return []
+  return globSync(['*', '.*'], { cwd: path })
+    .filter((name) => !ignoredFolders.includes(name))
+    .flatMap((name) => fileVersions(join(path, name)))
+}
+
 /** The size and modification time of every mounted file, so that an edited configuration makes a world out of date. */
 export function mountedFileVersions(project: ComposeProject, driverFolder?: string): readonly string[] {
   const sources = new Set(
@@ -84,14 +97,9 @@ export function mountedFileVersions(project: ComposeProject, driverFolder?: stri
       .map(({ source }) => realPath(source))
       .concat(driverFolder ?? []),
   )
-  const exclude = ['**/drills', '**/node_modules']
   return [...sources]
     .filter((source) => !systemPath.test(source))
-    .flatMap((source) => [source, ...globSync('**/*', { cwd: source, exclude }).map((path) => join(source, path))])
-    .flatMap((path) => {
-      const stats = lstatSync(path, { throwIfNoEntry: false })
-      return stats?.isFile() === true ? [`${path} ${stats.size} ${stats.mtimeMs}`] : []
-    })
+    .flatMap(fileVersions)
     .toSorted()
 }
 

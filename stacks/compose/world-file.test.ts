@@ -82,6 +82,8 @@ volumes:
   const before = mountedFileVersions(project)
   appendFileSync(join(data, 'config'), 'changed')
   assert.notDeepEqual(mountedFileVersions(project), before)
+  appendFileSync(join(data, '.hidden'), 'changed')
+  assert.match(mountedFileVersions(project).join(), /\.hidden 7 /)
 })
 
 test('refuses a writable system folder and a subnet without room', async (context) => {
