@@ -21,7 +21,7 @@ for (const [line, expected] of [
   [`${sentinel} --vary environment.DOWN_AFTR=1,2`, /did you mean "DOWN_AFTER"/],
   [`${sentinel} --vary nothing=1,2`, /found "nothing"/],
   [`${sentinel} --vary topology.links=10ms,9s`, /500ms.*found "9s"/],
-  [`${sentinel} --vary load.rate=`, /--vary needs/],
+  [`${sentinel} --vary load.rate=`, /--vary must name/],
   [`${sentinel} --vary load.rate=20/s,20/s`, /listed twice/],
   [`${sentinel} --vary load.rate=20/s,30/s --rate 40`, /both set and varied/],
   [`${sentinel} --vary environment.PASSWORD=one,two`, /would contain a password/],

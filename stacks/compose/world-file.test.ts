@@ -82,7 +82,7 @@ volumes:
   const before = mountedFileVersions(project)
   appendFileSync(join(data, 'config'), 'changed')
   assert.notDeepEqual(mountedFileVersions(project), before)
-  appendFileSync(join(data, '.hidden'), 'changed')
+  appendFileSync(join(data, 'shared/.hidden'), 'changed')
   assert.match(mountedFileVersions(project).join(), /\.hidden 7 /)
 })
 

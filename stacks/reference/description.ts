@@ -81,7 +81,10 @@ export function describeReference(topology: ReferenceTopology): StackDescription
     hasPrimary: true,
     hasEpochs: true,
     routesWrites: steeringOf(topology)['health-check'].url === undefined,
-    capacity: capacityOf(topology),
+    // Lazy, because reports also describe the unvalidated topology of a stored journal.
+    get capacity() {
+      return capacityOf(topology)
+    },
     commands: ['switchover', 'failover', 'failback'],
     defaults: defaultsWith(
       cacheLifetimeMs(topology),
