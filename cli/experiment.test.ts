@@ -62,6 +62,12 @@ test('several keys give every combination', async () => {
   assert.match(stdout, /^load.from=\[na,eu\], target 1: .*\[ap\], target 2: .*in all: 4 drills/s)
 })
 
+test('the targets of each variant form a group', async () => {
+  const { result } = await plan('standby-loss', { vary: { 'load.rate': ['30/s', '40/s'], target: ['each'] } })
+  const groups = Map.groupBy(result.series, ({ targetGroup }) => targetGroup)
+  assert.deepEqual([...groups.keys()], ['load.rate=30/s', 'load.rate=40/s'])
+})
+
 test('the runbook is not changed', async () => {
   const { trials } = await plan('links-flapping', { runs: 3 })
   assert.deepEqual(trials[0]?.loaded, await loadRunbook('links-flapping', { set: [], canApprove: false }))

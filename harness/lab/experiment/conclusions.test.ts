@@ -47,7 +47,10 @@ test('one failed run fails a fast candidate, but a failed baseline does not', ()
   result.series[0]!.runs[3]!.verdict = 'fail'
   assert.equal(verdictOfExperiment(result), 'pass')
   Object.assign(result.series[1]!.runs[3]!, { verdict: 'fail', problems: { check: 'split brain' } })
-  assert.match(renderText(result), /^FAIL.*RTO -50 %.*9 pass, 1 fail.*new: Run 4: split brain/s)
+  assert.match(
+    renderText(result),
+    /^FAIL[^\n]*\n +Not every run of new passed.*RTO -50 %.*9 pass, 1 fail.*new: Run 4: split brain/s,
+  )
   assert.match(renderJunit(result), /failures="1".*name="drill: new"><failure/s)
 })
 
@@ -71,10 +74,18 @@ test('runs that never recovered rank last in the median and the range', () => {
   assert.equal(summarize([quick, unknown(''), measured(4000)], 'ms'), '3.00 s (2.00 s to 4.00 s); 1 unknown')
 })
 
-test('the worst target is named, and a target that two worlds chose is pointed out', () => {
-  const rows = [seriesOf('target 1', [measured(34_000)]), seriesOf('target 2', [quick])]
-  for (const { runs } of rows) runs[0]!.metrics['target'] = textual('db2')
-  assert.match(describeWorstTarget(rows, 'rto').join(), /34\.00 s with target 1, db2.*Only 1 different target/)
+test('the worst target is named, and the result is unknown if two worlds chose the same one', () => {
+  const series = [seriesOf('target 1', [measured(34_000)]), seriesOf('target 2', [quick])]
+  for (const own of series) {
+    own.targetGroup = ''
+    own.runs[0]!.metrics['target'] = textual('db2')
+  }
+  const result = { ...gateOf(quick, quick), gate: undefined, series }
+  assert.match(describeWorstTarget(series, 'rto').join(), /34\.00 s with target 1, db2/)
+  assert.match(renderText(result), /^UNKNOWN.*Only 1 of 2 targets/s)
+  assert.match(renderJunit(result), /name="every target was tried"><error/)
+  series[1]!.runs[0]!.metrics['target'] = textual('db3')
+  assert.equal(verdictOfExperiment(result), 'pass')
 })
 
 test('every run is a dot, and a name cannot inject markup', () => {

@@ -57,9 +57,22 @@ export function judgedSeries({ gate, series }: Result): readonly Series[] {
   return series.filter((own, index) => gate === undefined || index > 0 || verdictOfSeries(own) === 'error')
 }
 
+/** Each world assigns its own roles, so two choices of `target=each` can select the same member. */
+export function describeUntriedTargets({ series }: Result): readonly string[] {
+  const grouped = series.filter(({ targetGroup }) => targetGroup !== undefined)
+  return [...Map.groupBy(grouped, ({ targetGroup, runbook }) => `${targetGroup} ${runbook}`)].flatMap(
+    ([name, group]) => {
+      const tried = new Set(group.flatMap(({ runs }) => runs.flatMap((run) => run.metrics['target']?.text ?? [])))
+      if (tried.size >= group.length) return []
+      return `Only ${tried.size} of ${group.length} targets of ${name.trim()} were tried. Each world assigns its own roles, so repeat the command with --resume and a higher --runs.`
+    },
+  )
+}
+
 export function verdictOfExperiment(result: Result): Run['verdict'] {
   const gate = result.gate === undefined ? 'pass' : judgeGate(result.gate, result.series).verdict
-  return worstVerdict([...judgedSeries(result).map(verdictOfSeries), gate])
+  const coverage = describeUntriedTargets(result).length === 0 ? 'pass' : 'unknown'
+  return worstVerdict([...judgedSeries(result).map(verdictOfSeries), gate, coverage])
 }
 
 /** Lists the pairs that differ in two-sided tests at 5 % in all (Bonferroni). */
@@ -87,13 +100,7 @@ export function describeWorstTarget(rows: readonly Series[], metric: string): re
   if (worst === undefined) return []
   const { title, unit } = metrics[metric]!
   const target = formatMeasurement(measurementOf(worst.run, 'target'), unit)
-  const lines = [`Worst run: ${title} ${formatMeasurement(worst.value, unit)} with ${worst.variant}, ${target}.`]
-  const tried = new Set(runs.flatMap(({ run }) => run.metrics['target']?.text ?? []))
-  if (tried.size < rows.length)
-    lines.push(
-      `Only ${formatCount(tried.size, 'different target')} occurred. Each world assigns its own roles, so more runs may find others.`,
-    )
-  return lines
+  return [`Worst run: ${title} ${formatMeasurement(worst.value, unit)} with ${worst.variant}, ${target}.`]
 }
 
 export function describeCleanRuns(count: number): string {

@@ -6,7 +6,9 @@ import {
   describeCleanRuns,
   describeIdenticalVariants,
   describeOrder,
+  describeUntriedTargets,
   describeWorstTarget,
+  judgedSeries,
   judgeGate,
   measurementOf,
   verdictOfExperiment,
@@ -36,7 +38,7 @@ export interface Section {
 
 export interface Content {
   readonly heading: string
-  /** The gate's result, if there is one. */
+  /** The reasons for the verdict that the tables do not show. */
   readonly lead: readonly string[]
   readonly sections: readonly Section[]
   readonly notes: readonly string[]
@@ -152,12 +154,22 @@ function notesOf({ series }: Result): readonly string[] {
   })
 }
 
+function describeGate(result: Result): readonly string[] {
+  if (result.gate === undefined) return []
+  const overriding = judgedSeries(result)
+    .filter((series) => verdictOfSeries(series) !== 'pass')
+    .map(
+      (series) => `Not every run of ${series.variant} passed (${describeRuns(series)}), so the experiment cannot pass.`,
+    )
+  return [...overriding, judgeGate(result.gate, result.series).message]
+}
+
 export function contentOf(result: Result): Content {
   const footnotes: string[] = []
   const sections = [...result.tables.map((table) => sectionOf(result, table, footnotes)), ...factsOf(result)]
   return {
     heading: `${verdictOfExperiment(result).toUpperCase()}  ${result.title}`,
-    lead: result.gate === undefined ? [] : [judgeGate(result.gate, result.series).message],
+    lead: [...describeUntriedTargets(result), ...describeGate(result)],
     sections,
     notes: [...footnotes.map((why, index) => `[${index + 1}] ${why}`), ...notesOf(result), ...result.notes],
   }

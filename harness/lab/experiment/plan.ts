@@ -2,6 +2,7 @@
 import { hash } from 'node:crypto'
 import { redactRunbook, runbookRedactor } from '#harness/drill/redaction.ts'
 import { formatExactPercent } from '#harness/report/format-metrics.ts'
+import { allLeaves } from '#harness/runbook/method.ts'
 import { formatMs } from '#harness/runbook/objectives.ts'
 import { countTargetChoices } from '#harness/runbook/role-targets.ts'
 import { loadTopology } from '#harness/runbook/topology-file.ts'
@@ -106,7 +107,7 @@ async function trialsOf(
   const [loaded] = valid
   // The variant's name is omitted, because it may repeat a value that was refused as a password.
   if (loaded === undefined) throw new RunbookInvalid(problems)
-  const trial = (name: string, targetChoice?: number): Trial => ({
+  const trial = (name: string, targetChoice?: number, targetGroup?: string): Trial => ({
     variant,
     loaded,
     targetChoice,
@@ -117,6 +118,7 @@ async function trialsOf(
         [withoutSecrets(loaded.runbook), targetChoice],
         ['file', 'label', 'overrides', 'objectives'],
       ),
+      targetGroup,
       procedure: procedureOf(withoutSecrets(loaded.runbook)),
       notes: [...conditionsOf(loaded.runbook), variant.note ?? []].flat(),
       facts: variant.facts,
@@ -127,11 +129,16 @@ async function trialsOf(
   if (!isEachTarget('target', definition.vary['target']))
     return [trial(variant.name || describeStack(loaded.runbook.topology).label)]
   const choices = countTargetChoices(loaded.runbook)
+  // The journal records only a fault's target, so only then can the coverage be verified.
+  const faults = allLeaves(loaded.runbook).flatMap(({ step }) => (step.fault ? step : []))
+  const variesFault = countTargetChoices({ ...loaded.runbook, method: faults, rollback: [] }) > 1
   if (choices < 2)
     throw new UserError(
       `every target of ${loaded.name} has only one meaning; remove target=each, or use a role such as "a standby" or "random region"`,
     )
-  return Array.from({ length: choices }, (_, choice) => trial(joinNames(variant.name, `target ${choice + 1}`), choice))
+  return Array.from({ length: choices }, (_, choice) =>
+    trial(joinNames(variant.name, `target ${choice + 1}`), choice, variesFault ? variant.name : undefined),
+  )
 }
 
 /** Omits the optional prefixes of compose variables and parameters. */

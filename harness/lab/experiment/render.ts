@@ -5,7 +5,7 @@ import { alignColumns, sum } from '#harness/report/distribution.ts'
 import { renderSuites } from '#harness/report/junit.ts'
 import { escapeParagraph, markdownTable } from '#harness/report/markdown.ts'
 import { sanitizeLine } from '#protocol/names.ts'
-import { judgedSeries, judgeGate, verdictOfSeries } from './conclusions.ts'
+import { describeUntriedTargets, judgedSeries, judgeGate, verdictOfSeries } from './conclusions.ts'
 import { contentOf, describeRuns, type DotPlot, problemsOf } from './content.ts'
 import type { Result } from './result.ts'
 
@@ -69,6 +69,8 @@ export function renderJunit(result: Result): string {
     const { verdict, message } = judgeGate(gate, series)
     cases.push({ name: `gate ${gate.metric}`, outcome: outcomes[verdict], message })
   }
+  for (const message of describeUntriedTargets(result))
+    cases.push({ name: 'every target was tried', outcome: 'unknown', message })
   const durationMs = sum(series.flatMap(({ runs }) => runs.map((run) => run.durationMs)))
   return renderSuites([
     { name: title, className: 'experiment', startedAt, durationMs, cases, output: renderText(result).split('\n') },

@@ -44,6 +44,8 @@ const series = z.object({
   procedure: z.string().optional(),
   /** A hash of the settings that a run's `inputs` do not cover. */
   configuration: z.string().optional(),
+  /** With `target=each`, the name that the series for all targets of one variant share. */
+  targetGroup: z.string().optional(),
   notes: z.array(z.string()),
   facts: z.record(z.string(), z.string()).optional(),
   planned: z.int().min(1).max(maxRuns),
