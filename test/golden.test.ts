@@ -1,0 +1,31 @@
+// Measures recorded real drills again and compares each result with its expected journal. See "Recorded drills" in
+// HACKING.md.
+import '#cli/stacks.ts'
+import assert from 'node:assert/strict'
+import { cpSync, globSync, mkdtempDisposableSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { gunzipSync } from 'node:zlib'
+import { journalText } from '#harness/measure/record/drill-folder.ts'
+import { recomputeDrill, reportDrill } from '#harness/report/past-drill.ts'
+
+const recordings = join(import.meta.dirname, 'golden')
+
+function unpack(name: string, folder: string): void {
+  cpSync(join(recordings, name), folder, { recursive: true })
+  for (const archive of globSync(join(folder, '**/*.gz')))
+    writeFileSync(archive.slice(0, -'.gz'.length), gunzipSync(readFileSync(archive)))
+}
+
+for (const name of readdirSync(recordings))
+  test(`the recorded drill ${name} gives its expected journal, and a report`, async (context) => {
+    using folder = mkdtempDisposableSync(join(tmpdir(), 'firedrill-golden-'))
+    unpack(name, folder.path)
+    const { journal } = await recomputeDrill(folder.path, '.')
+    context.assert.fileSnapshot(journal, join(recordings, name, 'journal.json'), { serializers: [journalText] })
+
+    writeFileSync(join(folder.path, 'journal.json'), journalText(journal))
+    const { summary } = await reportDrill(folder.path, '.')
+    assert.match(summary, new RegExp(journal.verdict, 'i'))
+  })
