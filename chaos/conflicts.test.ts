@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { z } from 'zod'
-import { referenceTopology } from '#protocol/reference/topology.ts'
+import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { defaultTopology } from '#protocol/runbook.ts'
 import { faultSpec, type FaultSpec } from '#protocol/faults.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'

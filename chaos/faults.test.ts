@@ -1,7 +1,7 @@
 // The fault life cycle in a fake world: ledger ordering, healing from the ledger entry, and detection of silent failures.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { AgentStatus } from '#protocol/reference/agent.ts'
+import type { AgentStatus } from '#services/shared/reference/agent.ts'
 import { faultSpec, type FaultSpec } from '#protocol/faults.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'

@@ -1,4 +1,4 @@
-import { ensureDashboard } from '#harness/observe/dashboard/address.ts'
+import { ensureDashboard } from '#lab/dashboard/address.ts'
 import { hostConfig, printNotice } from './shared.ts'
 
 /**

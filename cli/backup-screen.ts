@@ -1,8 +1,8 @@
 // The output and the exit code of `backup list` and `backup verify`.
 import { renderTable } from '#harness/report/distribution.ts'
 import { exitCodes } from '#protocol/journal.ts'
-import type { BackupsReply } from '#protocol/reference/backups.ts'
-import type { RecoveryWindow } from '#protocol/reference/recovery.ts'
+import type { BackupsReply } from '#services/shared/reference/backups.ts'
+import type { RecoveryWindow } from '#services/shared/reference/recovery.ts'
 import type { Region } from '#protocol/sites.ts'
 import {
   type DamageSummary,

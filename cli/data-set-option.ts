@@ -1,6 +1,6 @@
 import { Option } from 'commander'
 import { toPrintable } from '#protocol/names.ts'
-import { EnvironmentError } from '#world/host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { asReference, type DataSetView, dataSetViews } from '#stacks/reference/control/data-set-view.ts'
 

@@ -5,9 +5,9 @@ import { copyFile, mkdtempDisposable, readFile, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { metrics } from '#harness/lab/experiment/metrics.ts'
-import { type Run, writeResult } from '#harness/lab/experiment/result.ts'
-import { adoptRuns, nextTrial, randomizeRun, remainingRuns } from '#harness/lab/experiment/schedule.ts'
+import { metrics } from '#lab/experiment/metrics.ts'
+import { type Run, writeResult } from '#lab/experiment/result.ts'
+import { adoptRuns, nextTrial, randomizeRun, remainingRuns } from '#lab/experiment/schedule.ts'
 import { loadRunbook } from '#harness/runbook/validate.ts'
 import { type ExperimentOptions, planFromRunOptions } from './experiment-options.ts'
 

@@ -1,7 +1,7 @@
 import { faultKinds } from '#protocol/faults.ts'
 import { unsupportedFaults } from '#protocol/unsupported-faults.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
-import { EnvironmentError } from '#world/host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 
 /** @throws EnvironmentError if the fault kind is unknown or unsupported */
 export function checkFaultKind(kind: string): void {

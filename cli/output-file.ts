@@ -3,7 +3,7 @@ import { dirname } from 'node:path'
 import { errorSuite, renderSuites } from '#harness/report/junit.ts'
 import { makeFolder } from '#runtime/make-folder.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { EnvironmentError } from '#world/host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 
 /** Writes the file that an option names. @throws EnvironmentError */
 export async function writeOutput(option: string, file: string, text: string): Promise<void> {

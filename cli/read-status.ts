@@ -1,5 +1,5 @@
 import { type Roles, stackOf } from '#harness/stack.ts'
-import { isReference } from '#protocol/reference/topology.ts'
+import { isReference } from '#services/shared/reference/topology.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { asReference } from '#stacks/reference/control/data-set-view.ts'
 import { readReferenceDetails, type ReferenceDetails } from '#stacks/reference/deployment/status.ts'

@@ -1,8 +1,8 @@
 // Parses the target of a restore.
 import { InvalidArgumentError } from 'commander'
 import { z } from 'zod'
-import { lsn, lsnFromBigInt, lsnToBigInt } from '#protocol/reference/epoch.ts'
-import type { RecoveryTarget } from '#protocol/reference/recovery.ts'
+import { lsn, lsnFromBigInt, lsnToBigInt } from '#services/shared/reference/epoch.ts'
+import type { RecoveryTarget } from '#services/shared/reference/recovery.ts'
 
 /** ISO 8601, or the format of psql and of Postgres's log. The time zone is required, because a guess could be hours off. */
 const timePattern =

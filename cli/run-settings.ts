@@ -6,8 +6,8 @@ import { deploymentOf } from '#world/deployment.ts'
 import { siteSettings } from '#stacks/reference/deployment/settings.ts'
 import { shellQuote } from '#world/topology-environment.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
-import { isReference } from '#protocol/reference/topology.ts'
-import { EnvironmentError } from '#world/host/environment-error.ts'
+import { isReference } from '#services/shared/reference/topology.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { expandShorthandOptions } from './topology-options.ts'
 
 export interface RunSettings {

@@ -4,7 +4,7 @@ import { toLogEntry, toPrintable, worldNameOf } from '#protocol/names.ts'
 import { load } from '#protocol/runbook-load.ts'
 import { parseDuration } from '#protocol/values.ts'
 import { type HostConfig, loadHostConfig } from '#runtime/config.ts'
-import { EnvironmentError } from '#world/host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 
 /** Prints a message on standard error, with control characters neutralized. Standard output is reserved for results. */
 export function printNotice(line: string): void {

@@ -1,4 +1,4 @@
-import { referenceTopology } from '#protocol/reference/topology.ts'
+import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { referenceDeployment } from '#stacks/reference/deployment/deployment.ts'
 
 /** The images of all stacks with their default steering. The object store is optional, because compiling it takes minutes. */

@@ -1,13 +1,13 @@
 // Command-line options that correspond to the `topology` block of a runbook.
 import { type Command, Option } from 'commander'
-import { patternNames } from '#protocol/reference/patterns/patterns.ts'
+import { patternNames } from '#services/shared/reference/patterns/patterns.ts'
 import { steeringModes } from '#protocol/steering/settings.ts'
-import { commitModes } from '#protocol/reference/topology.ts'
+import { commitModes } from '#services/shared/reference/topology.ts'
 import { type Topology } from '#protocol/topology.ts'
 import { formatProblem } from '#harness/runbook/problems.ts'
 import { parseValueOrText } from '#harness/runbook/read-yaml.ts'
 import { checkTopology, loadTopology, type TopologySettings, withOverrides } from '#harness/runbook/topology-file.ts'
-import { EnvironmentError } from '#world/host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 
 export interface TopologyOptions {
   readonly topology?: string

@@ -17,7 +17,7 @@ import { toPrintable } from '#protocol/names.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import { firedrillInProcess } from '#test/rigs/in-process.ts'
-import { EnvironmentError } from '#world/host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { formatError } from './format-error.ts'
 import { formatStatus } from './status-screen.ts'
 

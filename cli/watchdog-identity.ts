@@ -9,7 +9,9 @@ import type { Engine } from '#world/docker/docker-engine.ts'
 export const watchdogSourcePaths = [
   'chaos',
   'harness',
+  'lab',
   'stacks',
+  'services/shared',
   'protocol',
   'runtime',
   'world',

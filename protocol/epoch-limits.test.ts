@@ -1,9 +1,9 @@
 // Every message that can raise a component's epoch has an upper limit.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { promiseRequest, restoreRequest } from './reference/agent.ts'
-import { controllerHeartbeat } from './reference/heartbeat.ts'
-import { drainRequest, permit, writeRegion } from './reference/permit.ts'
+import { promiseRequest, restoreRequest } from '#services/shared/reference/agent.ts'
+import { controllerHeartbeat } from '#services/shared/reference/heartbeat.ts'
+import { drainRequest, permit, writeRegion } from '#services/shared/reference/permit.ts'
 import { fenceRequest } from './wan.ts'
 
 const messages = {

@@ -11,7 +11,7 @@ import {
 } from './fault-target.ts'
 import { unsupportedFaults } from './unsupported-faults.ts'
 import { linkClasses, regionNameRule } from './sites.ts'
-import { regionHosts } from './reference/hosts.ts'
+import { regionHosts } from '#services/shared/reference/hosts.ts'
 import { maxFaultIdLength, nonEmptyText } from './names.ts'
 import {
   bandwidthBps,

@@ -4,7 +4,7 @@ import { type Region, regionName } from './sites.ts'
 import { deviceFaultState } from './wan.ts'
 import { epochNumber } from './epoch-limits.ts'
 
-/** Each pattern in protocol/reference/patterns/ defines its standby size. A region is `full` until it is first resized. */
+/** Each pattern in services/shared/reference/patterns/ defines its standby size. A region is `full` until it is first resized. */
 const sizes = ['full', 'standby'] as const
 
 /**

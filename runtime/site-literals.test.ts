@@ -5,10 +5,10 @@ import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { areasOf, sitesOf, standardLayout } from '#protocol/layout.ts'
-import { areaHosts, regionHosts } from '#protocol/reference/hosts.ts'
+import { areaHosts, regionHosts } from '#services/shared/reference/hosts.ts'
 
 const checkout = join(import.meta.dirname, '..')
-const folders = 'chaos,cli,harness,orchestrator,protocol,runtime,services,stacks,testbed,world'
+const folders = 'chaos,cli,harness,lab,orchestrator,protocol,runtime,services,stacks,testbed,world'
 /** The default topology, and examples written for it. */
 const exemptFiles = ['protocol/layout.ts', 'protocol/fault-examples.ts', 'cli/starter-files.ts', 'cli/examples.ts']
 

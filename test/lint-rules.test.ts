@@ -21,7 +21,7 @@ const forbidden: readonly (readonly [string, string, string?])[] = [
   ['harness/measure', "import '#harness/drill/run-drill.ts'"],
   ['harness/report', "import '#harness/drill/run-drill.ts'"],
   ['harness/drill', "import '#services/gate/app.ts'"],
-  ['harness/lab', "import '#harness/observe/dashboard/server.ts'"],
+  ['lab', "import '#lab/dashboard/server.ts'"],
   ['harness/observe', "import '../../lab/stack-lab.ts'"],
   ['cli', "import '#services/gate/app.ts'"],
   ['orchestrator/agent/core', "import 'node:fs/promises'"],

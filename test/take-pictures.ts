@@ -14,7 +14,7 @@ import {
   patternNames,
   patterns,
   defaultPattern,
-} from '#protocol/reference/patterns/patterns.ts'
+} from '#services/shared/reference/patterns/patterns.ts'
 import { checkout, stateFolder } from '#world/host/checkout.ts'
 import { openChromium } from './rigs/chromium.ts'
 import { dashboardUrl } from './rigs/dashboard-url.ts'

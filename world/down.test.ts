@@ -4,7 +4,7 @@ import { afterEach, beforeEach, mock, test } from 'node:test'
 import type Dockerode from 'dockerode'
 import { freeProjectName } from './docker/compose.ts'
 import { removeWorld } from './down.ts'
-import { EnvironmentError } from './host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { siteLabel } from './docker/world-containers.ts'
 
 const endpointsError = 'error while removing network: network n has active endpoints'

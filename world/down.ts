@@ -4,7 +4,7 @@ import { messageOf } from '#runtime/message-of.ts'
 import { removeChild } from '#runtime/remove-child.ts'
 import { pause } from '#runtime/wait.ts'
 import { worldsFolder } from './host/checkout.ts'
-import { EnvironmentError } from './host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { containersOf, ownNetworks, recordedHosts, siteLabel, worldFilter } from './docker/world-containers.ts'
 import { dockerAt, readHost, requireHost } from './swarm/host-client.ts'
 

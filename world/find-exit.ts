@@ -1,6 +1,6 @@
 import { includesTarget } from './deployment.ts'
 import { lastLines } from './host/child-process.ts'
-import { EnvironmentError } from './host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { type RunningWorld, type Target, targetName } from './running-world.ts'
 
 /** Containers are not restarted, so there is no point in waiting after an exit. @param among by default, all */

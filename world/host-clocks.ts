@@ -2,7 +2,7 @@
 import type { HostClock, HostEstimate } from '#protocol/hosts.ts'
 import { eventsReply } from '#protocol/timeline.ts'
 import { hostOfTarget, listServices } from './deployment.ts'
-import { EnvironmentError } from './host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { type RunningWorld, targetName } from './running-world.ts'
 import { readHostEstimates } from './wan-calls.ts'
 

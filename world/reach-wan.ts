@@ -3,7 +3,7 @@ import { ports } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { pause, retryUntilSuccess } from '#runtime/wait.ts'
 import type { DockerWorld } from './docker/docker-world.ts'
-import { EnvironmentError } from './host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { clockNs } from './wan-calls.ts'
 import { wanTarget } from './running-world.ts'
 

@@ -2,7 +2,7 @@ import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { regionName } from '#protocol/sites.ts'
-import { referenceTopology } from '#protocol/reference/topology.ts'
+import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { type RecreatedContainer, describeRecreated } from './recreate-containers.ts'
 import { describePermanentLosses } from '#stacks/reference/deployment/lost-disks.ts'
 

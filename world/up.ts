@@ -23,7 +23,7 @@ import { type DockerWorld, openWorldOn } from './docker/docker-world.ts'
 import { readContainerOutput } from './docker/docker-output.ts'
 import type { WorldLock } from './locks/world-lock.ts'
 import { removeWorld } from './down.ts'
-import { EnvironmentError } from './host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { checkHostResources, missingImages } from './prerequisites.ts'
 import {
   DecisionNeeded,

@@ -2,7 +2,7 @@
 import type Dockerode from 'dockerode'
 import { retryUntilSuccess } from '#runtime/wait.ts'
 import { openWorldOn } from './docker/docker-world.ts'
-import { EnvironmentError } from './host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { clockNs } from './wan-calls.ts'
 import { findContainer, currentRecreateCommand } from './docker/world-containers.ts'
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { faultSpec, type FaultSpec } from '#protocol/faults.ts'
-import { referenceTopology } from '#protocol/reference/topology.ts'
+import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { ap } from '#test/fixtures/layouts.ts'
 import { skipPauses } from '#test/fixtures/skip-pauses.ts'

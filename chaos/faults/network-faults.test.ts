@@ -1,7 +1,7 @@
 // Link and replication faults in a fake world: WAN requests, failed verification, and healing.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { AgentStatus } from '#protocol/reference/agent.ts'
+import type { AgentStatus } from '#services/shared/reference/agent.ts'
 import { faultSpec, type FaultSpec } from '#protocol/faults.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { LinkChange } from '#protocol/wan.ts'

@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander'
-import { isReference } from '#protocol/reference/topology.ts'
+import { isReference } from '#services/shared/reference/topology.ts'
 import { handlerOf } from '#chaos/library.ts'
 import { clockNs, linkChanges, readFence, readLedger } from '#world/wan-calls.ts'
 import { faultDurationParameter } from '#harness/runbook/fault-descriptions.ts'

@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
-import { isReference } from '#protocol/reference/topology.ts'
-import { EnvironmentError } from '#world/host/environment-error.ts'
+import { isReference } from '#services/shared/reference/topology.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { print } from '../shared.ts'
 import { addTopologyOptions, topologyFromOptions, type TopologyOptions } from '../topology-options.ts'
 import { composeText } from '../compose-text.ts'

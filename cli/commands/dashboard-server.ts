@@ -12,7 +12,7 @@ export function registerDashboardServer(program: Command): void {
       const config = hostConfig()
       const engine = await requireEngine(config)
       // Loaded late, because --help imports every command.
-      const { runDashboard } = await import('#harness/observe/dashboard/run-dashboard.ts')
+      const { runDashboard } = await import('#lab/dashboard/run-dashboard.ts')
       await runDashboard({
         docker: engine.docker,
         world,

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { ensureDashboard } from '#harness/observe/dashboard/address.ts'
+import { ensureDashboard } from '#lab/dashboard/address.ts'
 import { hostConfig, print, worldOption } from '../shared.ts'
 
 export function registerDashboard(program: Command): void {

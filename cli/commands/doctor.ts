@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { environmentExitCode } from '#world/host/environment-error.ts'
+import { environmentExitCode } from '#runtime/environment-error.ts'
 import { checkPrerequisites } from '#world/prerequisites.ts'
 import { checkHosts } from '#world/swarm/placement.ts'
 import { createInterruptSignal, hostConfig, print } from '../shared.ts'

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import type { Command } from 'commander'
 import { allDrills, integrityWarnings } from '#harness/report/find-drills.ts'
 import { historiesOf, renderHistoryText } from '#harness/report/history.ts'
-import { EnvironmentError } from '#world/host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { outOption, type OutOptions } from '../out-option.ts'
 import { print, printNotice } from '../shared.ts'
 

@@ -6,7 +6,7 @@ import { checkActualRole, observedRoles } from '#stacks/reference/deployment/rol
 import { checkout } from '#world/host/checkout.ts'
 import { readComposeRoles } from '#world/docker/compose-roles.ts'
 import { type Engine, probeEngine } from '#world/docker/docker-engine.ts'
-import { EnvironmentError } from '#world/host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { checkRoleLabel, type LocatedResource, type Resource, type RoleFinding } from '#world/failover-roles.ts'
 import { liveResources } from '#world/live-roles.ts'
 import { listWorlds } from '#world/docker/world-containers.ts'

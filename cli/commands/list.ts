@@ -7,7 +7,7 @@ import { describeFaults, faultDurationParameter } from '#harness/runbook/fault-d
 import { shippedTopologies } from '#harness/runbook/topology-file.ts'
 import { loadRunbook, shippedRunbooks } from '#harness/runbook/validate.ts'
 import { checkout } from '#world/host/checkout.ts'
-import { EnvironmentError } from '#world/host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { checkFaultKind } from '../fault-kind.ts'
 import { formatFaultDetails } from '../fault-screen.ts'
 import { readExistingTopology } from '../existing-topology.ts'

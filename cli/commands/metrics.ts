@@ -14,7 +14,7 @@ export function registerMetrics(program: Command): void {
       const { docker } = await requireEngine(hostConfig())
       await using world = await openWorldOn(docker, options.world)
       // Loaded late, because --help imports every command.
-      const { renderWorldMetrics } = await import('#harness/observe/metrics/world-metrics.ts')
+      const { renderWorldMetrics } = await import('#lab/metrics/world-metrics.ts')
       print(await renderWorldMetrics(world, options.out))
     })
 }

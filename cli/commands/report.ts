@@ -4,7 +4,7 @@ import { renderMarkdown } from '#harness/report/markdown.ts'
 import { recomputeDrill, reportDrill } from '#harness/report/past-drill.ts'
 import { exitCodes } from '#protocol/journal.ts'
 import { UserError } from '#runtime/user-error.ts'
-import { EnvironmentError } from '#world/host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { outOption, type OutOptions } from '../out-option.ts'
 import { parseOtlpEndpoint, print, printNotice } from '../shared.ts'
 
@@ -48,7 +48,7 @@ async function report(drill: string | undefined, options: ReportOptions): Promis
     printNotice(`report: ${join(folder, 'report.html')}`)
   if (options.otlp !== undefined) {
     // OpenTelemetry is slow to load.
-    const { sendTraces } = await import('#harness/observe/telemetry/send-traces.ts')
+    const { sendTraces } = await import('#lab/telemetry/send-traces.ts')
     printNotice(await sendTraces(folder, options.otlp))
   }
   reportProblems(integrity.changed)

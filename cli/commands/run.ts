@@ -17,11 +17,11 @@ import { loadTopology, selectedStack } from '#harness/runbook/topology-file.ts'
 import { stackOf } from '#harness/stack.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { standardLayout } from '#protocol/layout.ts'
-import { patternNames } from '#protocol/reference/patterns/patterns.ts'
-import { commitModes } from '#protocol/reference/topology.ts'
+import { patternNames } from '#services/shared/reference/patterns/patterns.ts'
+import { commitModes } from '#services/shared/reference/topology.ts'
 import { type Topology } from '#protocol/topology.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'
-import { EnvironmentError } from '#world/host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { promptYesNo, canPrompt } from '../prompt.ts'
 import { checkDiskMemory } from '../disk-memory.ts'
 import { drillProgress } from '../drill-progress.ts'
@@ -232,7 +232,7 @@ async function drillIn(manager: WorldManager, loaded: LoadedRunbook, options: Ru
   const endpoint = options.otlp ?? hostConfig().otlpEndpoint
   if (endpoint !== null) {
     // Imported lazily because OpenTelemetry is slow to load.
-    const { sendTraces } = await import('#harness/observe/telemetry/send-traces.ts')
+    const { sendTraces } = await import('#lab/telemetry/send-traces.ts')
     printNotice(await sendTraces(result.folder, endpoint))
   }
   return result

@@ -1,6 +1,6 @@
 // Mutation testing: removes one safety rule at a time from a copy of the code, and searches for an invariant violation.
 import { requireClone } from '#world/host/checkout.ts'
-import { EnvironmentError } from '#world/host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import {
   searchMutation,
   type MutationSearchResult,

@@ -4,7 +4,7 @@ import type { ProbeSpec } from '#protocol/custom-steps.ts'
 import type { AbortConditions } from '#protocol/runbook.ts'
 import type { Area } from '#protocol/sites.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
-import { formatMs } from '#harness/runbook/objectives.ts'
+import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
 import { percentile } from '#harness/measure/incidents/service.ts'
 import type { CompletedOperationsQuery, PendingOperationCounter } from './steadiness.ts'
 

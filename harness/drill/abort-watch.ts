@@ -12,7 +12,7 @@ import {
   type AbortView,
   type AbortTrigger,
 } from './abort-conditions.ts'
-import { formatMs } from '#harness/runbook/objectives.ts'
+import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
 
 const pollIntervalMs = 500
 const probeIntervalMs = 1000

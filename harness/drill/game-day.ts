@@ -2,7 +2,7 @@
 import { exitCodes } from '#protocol/journal.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { renderTable } from '#harness/report/distribution.ts'
-import { formatMs } from '#harness/runbook/objectives.ts'
+import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
 import { errorSuite, renderSuites, suiteOf } from '#harness/report/junit.ts'
 import { formatMetric, formatLostWrites, formatRestored } from '#harness/report/format-metrics.ts'
 import type { DrillResult } from './run-drill.ts'

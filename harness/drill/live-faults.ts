@@ -25,7 +25,7 @@ import type { Note } from './progress.ts'
 import type { Collector } from './collector.ts'
 import { checkExternalFaultMonitoring } from '#harness/measure/verdict/checks.ts'
 import { truncate } from '#harness/report/format.ts'
-import { formatMs } from '#harness/runbook/objectives.ts'
+import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
 
 interface LiveFault {
   readonly entry: LedgerEntry

@@ -2,7 +2,7 @@
 import { describeStack } from '#harness/stack.ts'
 import { commandProblem } from '#harness/runbook/capabilities.ts'
 import * as commands from '#protocol/steering/commands.ts'
-import { EnvironmentError } from '#world/host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { type RunningWorld, targetName } from '#world/running-world.ts'
 import { newestOverrides, readAgents, writeOverrides } from '#world/steering/traffic.ts'
 

@@ -1,7 +1,7 @@
 // Resets a world between drills, so that each drill starts healthy and in the stack's initial configuration.
 import { dataSetsIn, stackOf, waitLimitMs } from '#harness/stack.ts'
 import type { Runbook } from '#protocol/runbook.ts'
-import { EnvironmentError } from '#world/host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { healWorld } from './heal-world.ts'

@@ -1,6 +1,6 @@
 // Report sections on a drill's environment, the machine load, and how to reproduce the drill.
 import type { Journal } from '#protocol/journal.ts'
-import { formatMs } from '#harness/runbook/objectives.ts'
+import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
 import type { HostClock } from '#protocol/hosts.ts'
 import { escapeMarkup } from './escape.ts'
 import { definitionList } from './markup.ts'

@@ -1,6 +1,6 @@
 // Formats metrics for all reports: a value with its uncertainty, or `unknown` with the reason.
 import type { AreaRto, Incident, Journal, StoreLoss } from '#protocol/journal.ts'
-import { formatLossWindow, formatMs, formatRangeMs } from '#harness/runbook/objectives.ts'
+import { formatLossWindow, formatMs, formatRangeMs } from '#harness/measure/verdict/evaluate-objective.ts'
 import { metricLabel } from './metric-names.ts'
 import { formatEstimate, formatUpperBound } from './uncertainty.ts'
 

@@ -1,7 +1,7 @@
 // Renders the recovery phases of each incident as a Gantt chart.
 import { commandKinds } from '#protocol/runbook.ts'
 import type { Incident, Journal, Phases } from '#protocol/journal.ts'
-import { formatMs } from '#harness/runbook/objectives.ts'
+import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
 import { ticksRow, xOf, type Axis } from './chart.ts'
 import { escapeMarkup } from './escape.ts'
 import { phaseErrorSuffix, phaseNames, phaseSpans } from './format.ts'

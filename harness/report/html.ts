@@ -1,6 +1,6 @@
 // Renders report.html: a self-contained page without scripts that supports dark mode, narrow screens and printing.
 import type { FaultRecord, Journal } from '#protocol/journal.ts'
-import { formatMs } from '#harness/runbook/objectives.ts'
+import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
 import { clockOf } from './clock.ts'
 import { renderResultSections } from './consistency.ts'
 import { dataSetsTable } from './data-set-rows.ts'

@@ -1,6 +1,6 @@
 // Per-incident results, shared by the terminal, HTML and Markdown reports.
 import type { Incident, Journal } from '#protocol/journal.ts'
-import { formatMs, countsTowardsRto } from '#harness/runbook/objectives.ts'
+import { formatMs, countsTowardsRto } from '#harness/measure/verdict/evaluate-objective.ts'
 import { stableRecoveryMs } from '#harness/measure/incidents/service.ts'
 import { clockOf } from './clock.ts'
 import type { ReportTable, Value } from './content.ts'

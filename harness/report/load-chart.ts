@@ -2,7 +2,7 @@
 import type { Journal } from '#protocol/journal.ts'
 import { areasOf, isRemoteArea, nearestRegion } from '#protocol/layout.ts'
 import type { Area } from '#protocol/sites.ts'
-import { formatMs } from '#harness/runbook/objectives.ts'
+import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
 import { gridPath, laneRows, legendItem, legendLine, linePath, panelRows, ticksRow } from './chart.ts'
 import { backgroundLegend, frameOf, renderMissingDataHatching, type ChartFrame } from './chart-frame.ts'
 import { lanesOf } from './chart-lanes.ts'

@@ -1,5 +1,5 @@
 // The HTML report's section on data loss.
-import { formatLossWindow, formatMs } from '#harness/runbook/objectives.ts'
+import { formatLossWindow, formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
 import { lostIds, storeLosses, formatMetric } from './format-metrics.ts'
 import { idList, collapsibleTable, renderResultTable } from './markup.ts'
 import { clockOf } from './clock.ts'

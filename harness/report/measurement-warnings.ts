@@ -2,7 +2,7 @@
 import type { AreaCollection, FaultRecord, Journal, Stall } from '#protocol/journal.ts'
 import { formatFaultPeriod } from '#harness/measure/uncertainty/excuses.ts'
 import { sinceMs } from '#harness/measure/history/operations.ts'
-import { formatMs } from '#harness/runbook/objectives.ts'
+import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
 import { clockOf, type ReportClock } from './clock.ts'
 import type { Fact, ReportTable } from './content.ts'
 import { formatCount, busyMachineWarning } from './format.ts'

@@ -2,7 +2,7 @@
 import { createReadStream, existsSync } from 'node:fs'
 import type { z } from 'zod'
 import { firstIssue } from '#runtime/first-issue.ts'
-import { EnvironmentError } from '#world/host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 
 const batchBytes = 1 << 20
 /** In characters; far longer than any valid record. */

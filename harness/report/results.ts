@@ -2,7 +2,7 @@
 import type { Journal, Phases } from '#protocol/journal.ts'
 import { sinceMs } from '#harness/measure/history/operations.ts'
 import { formatErrorRate } from '#harness/measure/metrics/error-rate.ts'
-import { formatMs } from '#harness/runbook/objectives.ts'
+import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
 import { describeStack } from '#harness/stack.ts'
 import { conflictCaveat } from './consistency.ts'
 import type { Fact, ReportTable } from './content.ts'

@@ -1,6 +1,6 @@
 // The top of the HTML report: verdict, summary, warnings, key metrics and objectives.
 import { countUnsuccessfulRequests, type Journal } from '#protocol/journal.ts'
-import { formatMs } from '#harness/runbook/objectives.ts'
+import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
 import { conflictCaveat } from './consistency.ts'
 import type { Fact } from './content.ts'
 import { escapeMarkup } from './escape.ts'

@@ -4,7 +4,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { referenceTopology } from '#protocol/reference/topology.ts'
+import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { inheritedTopology } from './validate.ts'
 
 void test('a runbook inherits attachments from the world unless it has a custom app', async (context) => {

@@ -7,7 +7,7 @@ import {
   backupBucket,
   storeStatus,
   type StoreStatus,
-} from '#protocol/reference/backups.ts'
+} from '#services/shared/reference/backups.ts'
 import {
   type EpochManifest,
   recoveryPlan,
@@ -15,11 +15,11 @@ import {
   type RecoveryTarget,
   recoveryWindows,
   type RecoveryWindows,
-} from '#protocol/reference/recovery.ts'
+} from '#services/shared/reference/recovery.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import type { Secrets } from '#runtime/config.ts'
 import { call } from '#runtime/http.ts'
-import { pgbackrest, type PgbackrestOptions, repositoryOptions } from '#runtime/pgbackrest.ts'
+import { pgbackrest, type PgbackrestOptions, repositoryOptions } from '#services/shared/clients/pgbackrest.ts'
 import type { Cluster } from './paths.ts'
 import type { Account } from './postgres-server.ts'
 

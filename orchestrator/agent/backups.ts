@@ -1,7 +1,7 @@
 // The agent's backup features: archiving, restoring the node, and point-in-time restores.
 import type { FastifyInstance, FastifyReply } from 'fastify'
-import { backupRequest } from '#protocol/reference/backups.ts'
-import { compareLsns, comparePositions, type History } from '#protocol/reference/epoch.ts'
+import { backupRequest } from '#services/shared/reference/backups.ts'
+import { compareLsns, comparePositions, type History } from '#services/shared/reference/epoch.ts'
 import {
   type RestoredQueryReply,
   restoredQueryRequest,
@@ -9,18 +9,18 @@ import {
   type RowRestoreReply,
   rowRestoreRequest,
   type RowRestoreRequest,
-} from '#protocol/reference/point-in-time.ts'
+} from '#services/shared/reference/point-in-time.ts'
 import {
   formatTarget,
   type RecoveryPlan,
   type RecoveryTarget,
   type RecoveryWindows,
-} from '#protocol/reference/recovery.ts'
+} from '#services/shared/reference/recovery.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { EventLog } from '#runtime/event-log.ts'
 import { expectShape, expectSite } from '#runtime/malformed.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import type { Session } from '#runtime/postgres.ts'
+import type { Session } from '#services/shared/clients/postgres.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import { Archive, type PrimaryTerm } from './archive.ts'
 import { BackupStore, type BackupStoreOptions } from './backup-store.ts'

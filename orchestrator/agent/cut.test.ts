@@ -1,7 +1,7 @@
 // Tests waiting for the walreceiver to exit, with scripted Postgres responses.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Session } from '#runtime/postgres.ts'
+import type { Session } from '#services/shared/clients/postgres.ts'
 import { awaitNoReceiver } from './cut.ts'
 
 /** A session that returns the given rows in order, and throws any entry that is an Error. */

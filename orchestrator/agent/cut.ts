@@ -1,7 +1,7 @@
 // Verifies that a standby receives no more WAL and finds where its WAL ends (rule 1 of docs/explanation/safety.md).
 import { endOfReplay, type ReplaySample, appendRetryWait } from './core/decisions.ts'
-import { compareLsns } from '#protocol/reference/epoch.ts'
-import type { Session } from '#runtime/postgres.ts'
+import { compareLsns } from '#services/shared/reference/epoch.ts'
+import type { Session } from '#services/shared/clients/postgres.ts'
 import { countSleeps, sendSignal } from './processes.ts'
 import { pause } from './waits.ts'
 

@@ -2,8 +2,8 @@
 // next WAL segment. The agent therefore reports it as unresponsive.
 import { statfsSync } from 'node:fs'
 import { statfs } from 'node:fs/promises'
-import type { DiskCapacity } from '#protocol/reference/capacity.ts'
-import { onBeat } from '#runtime/beat.ts'
+import type { DiskCapacity } from '#services/shared/reference/capacity.ts'
+import { onBeat } from '#services/shared/clients/beat.ts'
 
 const intervalMs = 200
 /** One WAL segment per data set, plus space for the agent's state. */

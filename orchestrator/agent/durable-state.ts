@@ -3,7 +3,7 @@ import { open, readFile, rename } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { z } from 'zod'
 import type { PersistedState } from './core/decisions.ts'
-import { history } from '#protocol/reference/epoch.ts'
+import { history } from '#services/shared/reference/epoch.ts'
 import { regionName } from '#protocol/sites.ts'
 
 const shape = z.strictObject({

@@ -1,7 +1,7 @@
 // The first commit of an epoch records the epoch number and proves that a quorum follows the new primary.
 import { createHash, createHmac, pbkdf2Sync } from 'node:crypto'
 import type { Region } from '#protocol/sites.ts'
-import { Session } from '#runtime/postgres.ts'
+import { Session } from '#services/shared/clients/postgres.ts'
 import type { Cluster } from './paths.ts'
 import { localTarget } from './postgres-server.ts'
 import { pause } from './waits.ts'

@@ -1,9 +1,9 @@
 // Sends the agent's heartbeats periodically, and immediately after a status change.
 import { lookup } from 'node:dns/promises'
-import type { AgentStatus } from '#protocol/reference/agent.ts'
+import type { AgentStatus } from '#services/shared/reference/agent.ts'
 import type { Region } from '#protocol/sites.ts'
-import type { Beat } from '#runtime/beat.ts'
-import type { HeartbeatSender } from '#runtime/heartbeat.ts'
+import type { Beat } from '#services/shared/clients/beat.ts'
+import type { HeartbeatSender } from '#services/shared/clients/heartbeat.ts'
 import type { Log } from '#runtime/log.ts'
 import { LatenessTracker } from '../controller/core/lateness.ts'
 

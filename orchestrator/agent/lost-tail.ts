@@ -1,8 +1,8 @@
 // Exports the transactions that a rewind will discard to a file, so that reports can refer to them.
 import { mkdir, readdir, readFile } from 'node:fs/promises'
 import type { Region } from '#protocol/sites.ts'
-import { exportedTail, type ExportedTail } from '#protocol/reference/agent.ts'
-import type { Session } from '#runtime/postgres.ts'
+import { exportedTail, type ExportedTail } from '#services/shared/reference/agent.ts'
+import type { Session } from '#services/shared/clients/postgres.ts'
 import { oldestContiguousLsn, walRemovedSqlState } from './core/wal-files.ts'
 import { writeDurably } from './durable-state.ts'
 import type { Cluster } from './paths.ts'

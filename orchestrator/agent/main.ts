@@ -1,10 +1,10 @@
 // Entry point of a region's Postgres container. Starts one agent per data set.
 import { randomUUID } from 'node:crypto'
-import { type DataSet, dataSetsInRegion } from '#protocol/reference/data-set.ts'
+import { type DataSet, dataSetsInRegion } from '#services/shared/reference/data-set.ts'
 import { electorateOf } from '#protocol/layout.ts'
 import { ports } from '#protocol/sites.ts'
 import { loadRegionConfig, loadSecrets } from '#runtime/config.ts'
-import { HeartbeatSender } from '#runtime/heartbeat.ts'
+import { HeartbeatSender } from '#services/shared/clients/heartbeat.ts'
 import { createLog } from '#runtime/log.ts'
 import { type Agent, startAgent } from './agent.ts'
 import { findControllers } from './heartbeats.ts'

@@ -1,8 +1,8 @@
 // The agent's Prometheus metrics: node status and command durations.
 import { Gauge, Histogram, Registry } from 'prom-client'
-import { type AgentStatus, nodeStates } from '#protocol/reference/agent.ts'
-import { lsnToBigInt } from '#protocol/reference/epoch.ts'
-import type { DiskCapacity } from '#protocol/reference/capacity.ts'
+import { type AgentStatus, nodeStates } from '#services/shared/reference/agent.ts'
+import { lsnToBigInt } from '#services/shared/reference/epoch.ts'
+import type { DiskCapacity } from '#services/shared/reference/capacity.ts'
 import { registerGauge, registerGauges } from '#runtime/metrics.ts'
 
 export interface AgentMetrics {

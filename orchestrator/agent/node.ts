@@ -11,13 +11,13 @@ import type {
   PromoteReply,
   RestoreRequest,
   RestoreReply,
-} from '#protocol/reference/agent.ts'
-import type { Position } from '#protocol/reference/epoch.ts'
+} from '#services/shared/reference/agent.ts'
+import type { Position } from '#services/shared/reference/epoch.ts'
 import { otherRegions } from '#protocol/layout.ts'
-import type { CommitMode } from '#protocol/reference/topology.ts'
+import type { CommitMode } from '#services/shared/reference/topology.ts'
 import { monotonicNs } from '#runtime/clock.ts'
-import { Session } from '#runtime/postgres.ts'
-import { runProcedure, type CommandHandlers } from '#runtime/procedure.ts'
+import { Session } from '#services/shared/clients/postgres.ts'
+import { runProcedure, type CommandHandlers } from '#services/shared/procedure.ts'
 import { ConditionVariable } from '#runtime/condition-variable.ts'
 import { awaitEndOfReplay, awaitNoReceiver, awaitReplayOf } from './cut.ts'
 import { saveState } from './durable-state.ts'

@@ -1,5 +1,5 @@
 // Paths in the Postgres container. Everything outside `volume` is part of the image.
-import { type DataSet, portsOf } from '#protocol/reference/data-set.ts'
+import { type DataSet, portsOf } from '#services/shared/reference/data-set.ts'
 import type { Region } from '#protocol/sites.ts'
 
 export const paths = {

@@ -1,8 +1,8 @@
 // Announces the new timeline to the other regions' agents after a promotion.
-import { agentStatus, agentCommandBody, timelineReply, type TimelineNotice } from '#protocol/reference/agent.ts'
-import { type DataSet, portsOf } from '#protocol/reference/data-set.ts'
+import { agentStatus, agentCommandBody, timelineReply, type TimelineNotice } from '#services/shared/reference/agent.ts'
+import { type DataSet, portsOf } from '#services/shared/reference/data-set.ts'
 import type { Region } from '#protocol/sites.ts'
-import { onBeat } from '#runtime/beat.ts'
+import { onBeat } from '#services/shared/clients/beat.ts'
 import { call, WarmConnections } from '#runtime/http.ts'
 import type { Log } from '#runtime/log.ts'
 

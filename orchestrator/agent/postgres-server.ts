@@ -2,7 +2,7 @@
 import { spawn, execFileSync, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { rm, writeFile } from 'node:fs/promises'
-import { Session, type ConnectionTarget } from '#runtime/postgres.ts'
+import { Session, type ConnectionTarget } from '#services/shared/clients/postgres.ts'
 import type { Log } from '#runtime/log.ts'
 import type { ServerState } from './core/node-commands.ts'
 import { type Cluster, paths } from './paths.ts'

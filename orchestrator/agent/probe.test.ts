@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { QueryResponse } from '#runtime/postgres.ts'
+import type { QueryResponse } from '#services/shared/clients/postgres.ts'
 import { Probe, type Sample } from './probe.ts'
 
 void test('a probe that misses its deadline is reported, and keeps its session', async (context) => {

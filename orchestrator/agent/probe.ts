@@ -1,5 +1,5 @@
 // The agent's health check of its Postgres. It has its own session, so that a hung Postgres blocks nothing else.
-import { Session } from '#runtime/postgres.ts'
+import { Session } from '#services/shared/clients/postgres.ts'
 import type { Cluster } from './paths.ts'
 import { localTarget, type PostgresServer } from './postgres-server.ts'
 

@@ -1,7 +1,7 @@
 // An agent must kill only its own Postgres processes, never those of another data set.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { dataSetsOf } from '#protocol/reference/data-set.ts'
+import { dataSetsOf } from '#services/shared/reference/data-set.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
 import { clusterOf } from './paths.ts'
 import { belongsToCluster } from './processes.ts'

@@ -1,5 +1,5 @@
 // Promotes Postgres and verifies that the new timeline starts at the epoch's recorded start LSN.
-import type { Session } from '#runtime/postgres.ts'
+import type { Session } from '#services/shared/clients/postgres.ts'
 import type { Cluster } from './paths.ts'
 import { parseForkLsn, readTimeline } from './timelines.ts'
 import { pause } from './waits.ts'

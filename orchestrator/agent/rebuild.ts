@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process'
 import { rename, rm } from 'node:fs/promises'
 import type { Region } from '#protocol/sites.ts'
-import { Session } from '#runtime/postgres.ts'
+import { Session } from '#services/shared/clients/postgres.ts'
 import type { Log } from '#runtime/log.ts'
 import { syncFolder } from './durable-state.ts'
 import type { Cluster } from './paths.ts'

@@ -1,4 +1,4 @@
-// The agent's control API. The schemas are in protocol/reference/agent.ts.
+// The agent's control API. The schemas are in services/shared/reference/agent.ts.
 import type { FastifyInstance } from 'fastify'
 import type { z } from 'zod'
 import {
@@ -12,7 +12,7 @@ import {
   timelineNotice,
   type AgentStatus,
   restoreRequest,
-} from '#protocol/reference/agent.ts'
+} from '#services/shared/reference/agent.ts'
 import type { Region } from '#protocol/sites.ts'
 import { createControlListener } from '#runtime/control-listener.ts'
 import { addEventsRoute, type EventLog } from '#runtime/event-log.ts'

@@ -1,7 +1,7 @@
 // Copies lost rows from a restored instance to the primary, in one transaction.
-import { type RowRestoreReply, type RowRestoreRequest, tableResult } from '#protocol/reference/point-in-time.ts'
+import { type RowRestoreReply, type RowRestoreRequest, tableResult } from '#services/shared/reference/point-in-time.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import type { Session } from '#runtime/postgres.ts'
+import type { Session } from '#services/shared/clients/postgres.ts'
 import {
   copySql,
   insertMissingSql,

@@ -1,8 +1,8 @@
 // Lets the primary of a two-node cluster commit alone. A local replication connection acts as a standby and reports all
 // WAL as flushed, which is true because Postgres only sends flushed WAL (docs/decisions/008).
 import { Client } from 'pg'
-import { lsnToBigInt } from '#protocol/reference/epoch.ts'
-import type { Session } from '#runtime/postgres.ts'
+import { lsnToBigInt } from '#services/shared/reference/epoch.ts'
+import type { Session } from '#services/shared/clients/postgres.ts'
 import { endOfWalIn, statusUpdate } from './core/wal-replies.ts'
 import type { Cluster } from './paths.ts'
 import { localTarget } from './postgres-server.ts'

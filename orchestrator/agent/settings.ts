@@ -2,10 +2,10 @@
 import { rename, writeFile } from 'node:fs/promises'
 import { followerName } from './core/decisions.ts'
 import { startupPacket } from './core/replication-framing.ts'
-import { regionHosts } from '#protocol/reference/hosts.ts'
+import { regionHosts } from '#services/shared/reference/hosts.ts'
 import { type AddressPlan, addressOf } from '#protocol/site-networks.ts'
 import { type Region } from '#protocol/sites.ts'
-import type { CommitMode } from '#protocol/reference/topology.ts'
+import type { CommitMode } from '#services/shared/reference/topology.ts'
 import { type Cluster, paths } from './paths.ts'
 
 /** A replication source and the epoch in which it is followed. */

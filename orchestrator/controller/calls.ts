@@ -15,14 +15,20 @@ import {
   type RestoreRequest,
   restoreReply,
   type RestoreReply,
-} from '#protocol/reference/agent.ts'
-import { type DataSet, portsOf } from '#protocol/reference/data-set.ts'
-import type { History } from '#protocol/reference/epoch.ts'
-import { diskCapacity } from '#protocol/reference/capacity.ts'
-import { checkReply, drainReply, type Permit, permitRequest, type PermitRequest } from '#protocol/reference/permit.ts'
+} from '#services/shared/reference/agent.ts'
+import { type DataSet, portsOf } from '#services/shared/reference/data-set.ts'
+import type { History } from '#services/shared/reference/epoch.ts'
+import { diskCapacity } from '#services/shared/reference/capacity.ts'
+import {
+  checkReply,
+  drainReply,
+  type Permit,
+  permitRequest,
+  type PermitRequest,
+} from '#services/shared/reference/permit.ts'
 import { provisionJob } from '#protocol/provisioner.ts'
 import { ports, type Region } from '#protocol/sites.ts'
-import type { CommitMode } from '#protocol/reference/topology.ts'
+import type { CommitMode } from '#services/shared/reference/topology.ts'
 import { fenceReply } from '#protocol/wan.ts'
 import { CallRefused, refusalReason } from '#runtime/call-refused.ts'
 import { type Call, call, type WarmConnections } from '#runtime/http.ts'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { settingsOf } from '#test/fixtures/core-states.ts'
-import type { EpochRecord } from '#protocol/reference/epoch.ts'
+import type { EpochRecord } from '#services/shared/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
 import { EventLog } from '#runtime/event-log.ts'
 import { createLog } from '#runtime/log.ts'

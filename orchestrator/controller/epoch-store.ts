@@ -1,10 +1,10 @@
 // Stores the epoch record, the leader keys and this process's lease in etcd.
-import { epochRecord, type EpochRecord } from '#protocol/reference/epoch.ts'
+import { epochRecord, type EpochRecord } from '#services/shared/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
 import { monotonicMs } from '#runtime/clock.ts'
-import type { Etcd } from '#runtime/etcd.ts'
+import type { Etcd } from '#services/shared/clients/etcd.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { runProcedure, type CommandHandlers } from '#runtime/procedure.ts'
+import { runProcedure, type CommandHandlers } from '#services/shared/procedure.ts'
 import { ConditionVariable } from '#runtime/condition-variable.ts'
 import type { SwapOutcome } from './core/inputs.ts'
 import { type RecordChange, type LeaseGrant, type LeaseCommands, LeaseSteps } from './core/lease-steps.ts'

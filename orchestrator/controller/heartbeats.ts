@@ -1,9 +1,9 @@
 // Receives the heartbeats of controllers and agents, for all data sets on one UDP port.
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
-import type { Heartbeat } from '#protocol/reference/heartbeat.ts'
+import type { Heartbeat } from '#services/shared/reference/heartbeat.ts'
 import { ports, type Region } from '#protocol/sites.ts'
-import { decodeHeartbeats } from '#runtime/heartbeat.ts'
+import { decodeHeartbeats } from '#services/shared/clients/heartbeat.ts'
 import { hybridClock } from '#runtime/hybrid-clock.ts'
 import { HeartbeatOrder } from './core/heartbeat-order.ts'
 

@@ -1,7 +1,7 @@
 // The controller's Prometheus metrics. Events are counted as they occur; state is read at scrape time.
 import { Registry } from 'prom-client'
-import { type Heartbeat, standbyHeartbeatIntervalMs } from '#protocol/reference/heartbeat.ts'
-import type { ControllerStatus } from '#protocol/reference/controller.ts'
+import { type Heartbeat, standbyHeartbeatIntervalMs } from '#services/shared/reference/heartbeat.ts'
+import type { ControllerStatus } from '#services/shared/reference/controller.ts'
 import type { Region } from '#protocol/sites.ts'
 import { registerCounters, registerGauge, registerGauges } from '#runtime/metrics.ts'
 import type { Announcement } from './core/effects.ts'

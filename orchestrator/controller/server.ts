@@ -1,4 +1,4 @@
-// The controller's HTTP API (protocol/reference/controller.ts).
+// The controller's HTTP API (services/shared/reference/controller.ts).
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import {
   controllerStatus,
@@ -8,7 +8,7 @@ import {
   type MoveReply,
   restoreTimeoutMs,
   switchoverRequest,
-} from '#protocol/reference/controller.ts'
+} from '#services/shared/reference/controller.ts'
 import type { Region } from '#protocol/sites.ts'
 import { CallRefused } from '#runtime/call-refused.ts'
 import { createControlListener } from '#runtime/control-listener.ts'

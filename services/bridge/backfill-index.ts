@@ -1,7 +1,7 @@
 // Tracks the event IDs in the local Kafka during a backfill. Every source has every event, but each is copied only once.
-import { bridgedPartitions, eventHeaders } from '#protocol/bridge.ts'
+import { bridgedPartitions, eventHeaders } from '#services/shared/bridge.ts'
 import type { Region } from '#protocol/sites.ts'
-import type { KafkaSession } from '#runtime/kafka.ts'
+import type { KafkaSession } from '#services/shared/clients/kafka.ts'
 
 export class BackfillIndex {
   /** Regions from which a backfill is in progress. */

@@ -1,7 +1,7 @@
 // Replicates Kafka events into one region, with one copier per source region.
-import type { PositionsReply } from '#protocol/bridge.ts'
+import type { PositionsReply } from '#services/shared/bridge.ts'
 import { ports, type Region } from '#protocol/sites.ts'
-import type { OpenKafka } from '#runtime/kafka.ts'
+import type { OpenKafka } from '#services/shared/clients/kafka.ts'
 import type { Log } from '#runtime/log.ts'
 import { Copier } from './copier.ts'
 import type { SharedCopyState } from './core/copy-steps.ts'

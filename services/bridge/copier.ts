@@ -1,9 +1,9 @@
 // Runs the procedure in core/copy-steps.ts against real Kafka brokers.
-import { longPollMs, bridgedPartitions, type BridgeSource } from '#protocol/bridge.ts'
+import { longPollMs, bridgedPartitions, type BridgeSource } from '#services/shared/bridge.ts'
 import type { Region } from '#protocol/sites.ts'
-import { type FetchedRecord, KafkaError, type KafkaSession, type OpenKafka } from '#runtime/kafka.ts'
+import { type FetchedRecord, KafkaError, type KafkaSession, type OpenKafka } from '#services/shared/clients/kafka.ts'
 import type { Log } from '#runtime/log.ts'
-import { runProcedure, type CommandHandlers } from '#runtime/procedure.ts'
+import { runProcedure, type CommandHandlers } from '#services/shared/procedure.ts'
 import { readCheckpoint, writeCheckpoint } from './checkpoints.ts'
 import type { LogSpan } from './core/copy-rules.ts'
 import { type CopyCommands, CopySteps, type SharedCopyState } from './core/copy-steps.ts'

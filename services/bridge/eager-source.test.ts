@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
-import type { KafkaSession } from '#runtime/kafka.ts'
+import type { KafkaSession } from '#services/shared/clients/kafka.ts'
 import { eagerSource } from './eager-source.ts'
 
 /** Has one record at every offset below 10. */

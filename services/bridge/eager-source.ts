@@ -1,5 +1,5 @@
 // Tunes a bridge's sessions with remote brokers for low lag and for quick recovery after a partition.
-import type { FetchedPartition, KafkaSession, OpenKafka } from '#runtime/kafka.ts'
+import type { FetchedPartition, KafkaSession, OpenKafka } from '#services/shared/clients/kafka.ts'
 
 /** TCP would retransmit a lost SYN only after 1 s (RFC 6298). */
 const dialEveryMs = 150

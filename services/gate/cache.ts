@@ -1,6 +1,6 @@
 // Caches the app's read responses in the region's Redis. An entry is valid for its max-age and only within one epoch.
 import { z } from 'zod'
-import { redisKeys } from '#protocol/reference/order.ts'
+import { redisKeys } from '#services/shared/reference/order.ts'
 import type { RedisPort } from '#runtime/redis.ts'
 import type { ReadResponse } from './region-app.ts'
 

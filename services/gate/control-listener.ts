@@ -1,6 +1,6 @@
 // The gate's control API for controllers and the harness: permits, write region, drains, events and event bus status.
 import type { FastifyInstance, FastifyReply } from 'fastify'
-import type { BusReply } from '#protocol/reference/bus.ts'
+import type { BusReply } from '#services/shared/reference/bus.ts'
 import {
   checkRequest,
   drainRequest,
@@ -11,7 +11,7 @@ import {
   type Permit,
   type PermitRequest,
   type WriteRegion,
-} from '#protocol/reference/permit.ts'
+} from '#services/shared/reference/permit.ts'
 import type { Region } from '#protocol/sites.ts'
 import { createControlListener } from '#runtime/control-listener.ts'
 import { addEventsRoute, type EventLog } from '#runtime/event-log.ts'

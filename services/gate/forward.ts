@@ -2,7 +2,7 @@
 import { setTimeout } from 'node:timers/promises'
 import { request } from 'undici'
 import { z } from 'zod'
-import { errorReply, forwardedHeader, misdirectedStatus, orderReply } from '#protocol/reference/order.ts'
+import { errorReply, forwardedHeader, misdirectedStatus, orderReply } from '#services/shared/reference/order.ts'
 import { createKeepAlivePool } from '#runtime/http.ts'
 import type { ForwardResult } from './core/gate-commands.ts'
 import { type ReadResponse, toReadResponse, type WriteRequest } from './region-app.ts'

@@ -1,13 +1,13 @@
 // Entry point of a region's gates, one per data set.
-import { type DataSet, dataSetsInRegion, portsOf, topicPrefixOf } from '#protocol/reference/data-set.ts'
+import { type DataSet, dataSetsInRegion, portsOf, topicPrefixOf } from '#services/shared/reference/data-set.ts'
 import { otherRegions } from '#protocol/layout.ts'
-import { regionsWith } from '#protocol/reference/hosts.ts'
+import { regionsWith } from '#services/shared/reference/hosts.ts'
 import { ports } from '#protocol/sites.ts'
 import { loadRegionConfig, loadSecrets } from '#runtime/config.ts'
-import { withTopicPrefix } from '#runtime/kafka.ts'
-import { openKafka } from '#runtime/kafkajs-session.ts'
+import { withTopicPrefix } from '#services/shared/clients/kafka.ts'
+import { openKafka } from '#services/shared/clients/kafkajs-session.ts'
 import { createLog } from '#runtime/log.ts'
-import { Session } from '#runtime/postgres.ts'
+import { Session } from '#services/shared/clients/postgres.ts'
 import { Gate } from './gate.ts'
 import { ReadinessFeed } from './readiness-feed.ts'
 

@@ -1,6 +1,6 @@
 // Prometheus metrics of the gate.
 import { Counter, Gauge, Histogram, Registry } from 'prom-client'
-import type { BusReply } from '#protocol/reference/bus.ts'
+import type { BusReply } from '#services/shared/reference/bus.ts'
 
 export interface Metrics {
   readonly registry: Registry

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Session } from '#runtime/postgres.ts'
+import type { Session } from '#services/shared/clients/postgres.ts'
 import { PostgresWatch } from './postgres-watch.ts'
 
 test('the drain lock is acquired and released on the same session, even if that session is still connecting', async () => {

@@ -1,8 +1,8 @@
 // Implements the Postgres commands of core/gate-steps.ts, using a dedicated session for each purpose.
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Region } from '#protocol/sites.ts'
-import type { CommandHandlers } from '#runtime/procedure.ts'
-import { preparedStatement, QueryTimeout, type Session } from '#runtime/postgres.ts'
+import type { CommandHandlers } from '#services/shared/procedure.ts'
+import { preparedStatement, QueryTimeout, type Session } from '#services/shared/clients/postgres.ts'
 import type { GateCommands, PostgresSnapshot } from './core/gate-commands.ts'
 
 const answerTimeoutMs = 1000

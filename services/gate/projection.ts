@@ -1,11 +1,16 @@
 // The region's consumer: applies each event of the region's Kafka exactly once to the projection in the region's Redis.
 // Effect, event id and position change in one Lua call; a Redis without our position has lost its data and is rebuilt.
-import { type BusReply } from '#protocol/reference/bus.ts'
+import { type BusReply } from '#services/shared/reference/bus.ts'
 import { maxEpoch } from '#protocol/epoch-limits.ts'
-import { bridgeHeaders, longPollMs, bridgedPartitions, eventHeaders } from '#protocol/bridge.ts'
-import { orderEvent, ordersTopic, redisKeys } from '#protocol/reference/order.ts'
+import { bridgeHeaders, longPollMs, bridgedPartitions, eventHeaders } from '#services/shared/bridge.ts'
+import { orderEvent, ordersTopic, redisKeys } from '#services/shared/reference/order.ts'
 import type { Region } from '#protocol/sites.ts'
-import { KafkaError, type FetchedPartition, type FetchedRecord, type OpenKafka } from '#runtime/kafka.ts'
+import {
+  KafkaError,
+  type FetchedPartition,
+  type FetchedRecord,
+  type OpenKafka,
+} from '#services/shared/clients/kafka.ts'
 import type { Log } from '#runtime/log.ts'
 import type { RedisPort } from '#runtime/redis.ts'
 

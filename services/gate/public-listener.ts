@@ -1,14 +1,14 @@
 // The gate's public HTTP server. It serves the health and metrics endpoints and proxies all other paths to the app.
 import fastify, { type FastifyError, type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify'
 import { z } from 'zod'
-import { maxRequestBodyBytes } from '#protocol/reference/attachments.ts'
+import { maxRequestBodyBytes } from '#services/shared/reference/attachments.ts'
 import type { ReadHealth } from '#protocol/steering/readiness.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { WriteResponse } from './core/gate-commands.ts'
 import type { Readiness } from './core/readiness.ts'
 import { maxForwardedDelayMs } from './core/write-path.ts'
 import { holdHeader } from './forward.ts'
-import { forwardedHeader } from '#protocol/reference/order.ts'
+import { forwardedHeader } from '#services/shared/reference/order.ts'
 import { type ReadResponse, parseRefusal, type WriteRequest } from './region-app.ts'
 
 export interface ReadResult {

@@ -1,7 +1,7 @@
 // HTTP client for the local app. docs/how-to/bring-your-own-app.md defines the meaning of the app's responses.
 import type { IncomingHttpHeaders } from 'node:http'
 import { z } from 'zod'
-import { orderReply } from '#protocol/reference/order.ts'
+import { orderReply } from '#services/shared/reference/order.ts'
 import { attemptRequest, createConnectionPool, type DetailedAttemptOutcome } from '#runtime/attempt.ts'
 import { parseJson } from '#runtime/parse-json.ts'
 import type { AppWriteResult } from './core/gate-commands.ts'

@@ -1,11 +1,11 @@
-// Assembles one region's service and its routes (protocol/multi-writer/api.ts).
+// Assembles one region's service and its routes (services/shared/multi-writer/api.ts).
 import fastify, { type FastifyError, type FastifyInstance } from 'fastify'
 import type { PoolConfig } from 'pg'
 import { z } from 'zod'
 import { finalReadRequest } from '#protocol/driver.ts'
 import { otherRegions } from '#protocol/layout.ts'
-import { maxKeyLength, readParams, writeParams, writeRequest } from '#protocol/multi-writer/api.ts'
-import type { MultiWriterTopology } from '#protocol/multi-writer/topology.ts'
+import { maxKeyLength, readParams, writeParams, writeRequest } from '#services/shared/multi-writer/api.ts'
+import type { MultiWriterTopology } from '#services/shared/multi-writer/topology.ts'
 import type { Region } from '#protocol/sites.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import type { Log } from '#runtime/log.ts'

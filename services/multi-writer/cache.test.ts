@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { MultiWriterTopology } from '#protocol/multi-writer/topology.ts'
+import type { MultiWriterTopology } from '#services/shared/multi-writer/topology.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
 import { Cache } from './cache.ts'
 

@@ -1,7 +1,7 @@
 // A region's read cache in Redis. A failure of Redis or of the home region is a miss, never an error.
 import { randomUUID } from 'node:crypto'
-import { type ReadReply, readReply } from '#protocol/multi-writer/api.ts'
-import type { MultiWriterTopology } from '#protocol/multi-writer/topology.ts'
+import { type ReadReply, readReply } from '#services/shared/multi-writer/api.ts'
+import type { MultiWriterTopology } from '#services/shared/multi-writer/topology.ts'
 import { type ReadType, readTypes } from '#protocol/workload.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { parseJson } from '#runtime/parse-json.ts'

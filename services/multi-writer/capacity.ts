@@ -1,6 +1,6 @@
 // Models a region's capacity as a queue with a fixed service rate, so that an overload does not depend on the machine.
 import type { FastifyInstance } from 'fastify'
-import type { MultiWriterTopology } from '#protocol/multi-writer/topology.ts'
+import type { MultiWriterTopology } from '#services/shared/multi-writer/topology.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { pause } from '#runtime/wait.ts'
 

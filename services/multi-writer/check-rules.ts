@@ -1,5 +1,5 @@
 // Tests the topology's rule modules before the regions start. Prints the first defect and exits with code 1.
-import type { MultiWriterTopology } from '#protocol/multi-writer/topology.ts'
+import type { MultiWriterTopology } from '#services/shared/multi-writer/topology.ts'
 import { loadTestbedConfig } from '#runtime/config.ts'
 import { findDefect } from './user-rule.ts'
 

@@ -1,7 +1,7 @@
 // Entry point of a region's app in the multi-writer stack.
 import { z } from 'zod'
 import { otherRegions, roundTripMs } from '#protocol/layout.ts'
-import { readReply } from '#protocol/multi-writer/api.ts'
+import { readReply } from '#services/shared/multi-writer/api.ts'
 import { ports } from '#protocol/sites.ts'
 import { loadMultiWriterConfig, loadSecrets } from '#runtime/config.ts'
 import { createControlListener } from '#runtime/control-listener.ts'

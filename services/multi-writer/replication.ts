@@ -1,8 +1,8 @@
 // Publishes the outbox and merges the changes of other regions. Acknowledgements go from Postgres to Postgres, so a
 // record that Kafka loses is resent. Both directions are idle once everything is acknowledged.
 import { randomUUID } from 'node:crypto'
-import { type Progress, progress } from '#protocol/multi-writer/api.ts'
-import type { MultiWriterTopology } from '#protocol/multi-writer/topology.ts'
+import { type Progress, progress } from '#services/shared/multi-writer/api.ts'
+import type { MultiWriterTopology } from '#services/shared/multi-writer/topology.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { ConditionVariable } from '#runtime/condition-variable.ts'
 import type { Log } from '#runtime/log.ts'

@@ -1,6 +1,6 @@
 // Selects the merge rule of a key.
-import { supportedWrites } from '#protocol/multi-writer/rules.ts'
-import type { MultiWriterTopology, RuleSetting } from '#protocol/multi-writer/topology.ts'
+import { supportedWrites } from '#services/shared/multi-writer/rules.ts'
+import type { MultiWriterTopology, RuleSetting } from '#services/shared/multi-writer/topology.ts'
 import { byValue, max } from './core/by-value.ts'
 import { counter } from './core/counter.ts'
 import { lww } from './core/lww.ts'

@@ -1,8 +1,8 @@
 // Applies local writes and replicated changes in memory. store.ts loads the inputs and commits the results.
 import { isDeepStrictEqual } from 'node:util'
 import { ZodError } from 'zod'
-import { type Change, change, type Write } from '#protocol/multi-writer/api.ts'
-import { covers } from '#protocol/multi-writer/delivery.ts'
+import { type Change, change, type Write } from '#services/shared/multi-writer/api.ts'
+import { covers } from '#services/shared/multi-writer/delivery.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { firstIssue } from '#runtime/first-issue.ts'
 import { MalformedRequest } from '#runtime/malformed.ts'

@@ -11,6 +11,7 @@ COPY .firedrill/artifacts/objects /firedrill/services/objects
 COPY package.json /firedrill/
 COPY protocol /firedrill/protocol
 COPY runtime /firedrill/runtime
+COPY services/shared /firedrill/services/shared
 COPY services/objects /firedrill/services/objects
 RUN node /firedrill/build/fill-compile-cache.ts services/objects/packages/package.json
 USER nobody

@@ -6,7 +6,7 @@ import {
   type Attachment,
   type FindAttachmentsReply,
   maxRequestBodyBytes,
-} from '#protocol/reference/attachments.ts'
+} from '#services/shared/reference/attachments.ts'
 import { ConditionVariable } from '#runtime/condition-variable.ts'
 import { supersedingEpoch } from '#protocol/epoch-limits.ts'
 import { expectShape, MalformedRequest } from '#runtime/malformed.ts'

@@ -1,13 +1,13 @@
 // Reports what this store can restore, based on the files on its disk (docs/decisions/023).
 import { isDeepStrictEqual } from 'node:util'
 import type { FastifyInstance } from 'fastify'
-import { backupsQuery, type BackupsReply } from '#protocol/reference/backups.ts'
+import { backupsQuery, type BackupsReply } from '#services/shared/reference/backups.ts'
 import {
   epochManifest,
   type EpochManifest,
   recoveryPlanRequest,
   type RecoveryWindow,
-} from '#protocol/reference/recovery.ts'
+} from '#services/shared/reference/recovery.ts'
 import { expectShape, MalformedRequest } from '#runtime/malformed.ts'
 import { findLineages, type Repository } from './core/lineage.ts'
 import { planRecovery } from './core/plan.ts'

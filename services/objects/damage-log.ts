@@ -1,5 +1,5 @@
 // Records damaged objects and their repair for the timeline, the metrics, `status` and `backup verify`.
-import { type DamageReport, describeObject, recentDamageMs } from '#protocol/reference/object-damage.ts'
+import { type DamageReport, describeObject, recentDamageMs } from '#services/shared/reference/object-damage.ts'
 import type { EventLog } from '#runtime/event-log.ts'
 
 export type Damage = DamageReport['damage']

@@ -1,7 +1,7 @@
 // The Prometheus metrics of one data set in an object store.
 import { Registry } from 'prom-client'
-import { lsnToBigInt } from '#protocol/reference/epoch.ts'
-import type { RecoveryPoint, RecoveryWindow } from '#protocol/reference/recovery.ts'
+import { lsnToBigInt } from '#services/shared/reference/epoch.ts'
+import type { RecoveryPoint, RecoveryWindow } from '#services/shared/reference/recovery.ts'
 import { registerCounters, registerGauge, registerGauges } from '#runtime/metrics.ts'
 
 export function createStoreMetrics(

@@ -1,8 +1,8 @@
 // The routes that report the health of a store: recovery windows, damaged objects and metrics.
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
-import { acknowledgeRequest } from '#protocol/reference/object-damage.ts'
-import { recoveryWindow, type RecoveryWindow, type RecoveryWindows } from '#protocol/reference/recovery.ts'
+import { acknowledgeRequest } from '#services/shared/reference/object-damage.ts'
+import { recoveryWindow, type RecoveryWindow, type RecoveryWindows } from '#services/shared/reference/recovery.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { call } from '#runtime/http.ts'

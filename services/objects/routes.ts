@@ -1,9 +1,9 @@
-// The object store's control API. Its schemas are in protocol/reference/backups.ts, protocol/reference/attachments.ts and changes.ts.
+// The object store's control API. Its schemas are in services/shared/reference/backups.ts, services/shared/reference/attachments.ts and changes.ts.
 import { randomUUID } from 'node:crypto'
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
-import { findAttachmentsRequest } from '#protocol/reference/attachments.ts'
-import { type StoreStatus, undeleteRequest } from '#protocol/reference/backups.ts'
+import { findAttachmentsRequest } from '#services/shared/reference/attachments.ts'
+import { type StoreStatus, undeleteRequest } from '#services/shared/reference/backups.ts'
 import { mapSites } from '#protocol/layout.ts'
 import { type Region, regionName } from '#protocol/sites.ts'
 import { createControlListener } from '#runtime/control-listener.ts'

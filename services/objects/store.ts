@@ -18,8 +18,8 @@ import {
   S3ServiceException,
 } from '@aws-sdk/client-s3'
 import type { z } from 'zod'
-import type { deletedReply } from '#protocol/reference/backups.ts'
-import { originalFile } from '#protocol/reference/object-damage.ts'
+import type { deletedReply } from '#services/shared/reference/backups.ts'
+import { originalFile } from '#services/shared/reference/object-damage.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { ConditionVariable } from '#runtime/condition-variable.ts'
 import type { BucketFiles } from './bucket-files.ts'

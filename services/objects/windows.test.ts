@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
-import type { RecoveryWindow } from '#protocol/reference/recovery.ts'
+import type { RecoveryWindow } from '#services/shared/reference/recovery.ts'
 import { b } from '#test/fixtures/layouts.ts'
 import { computeWindow } from './core/window.ts'
 import { RemoteWindow } from './windows.ts'

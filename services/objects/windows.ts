@@ -1,5 +1,5 @@
 // Caches the recovery windows of the other regions' stores, so that a slow or unreachable store delays no caller.
-import type { RecoveryWindow, RecoveryWindows } from '#protocol/reference/recovery.ts'
+import type { RecoveryWindow, RecoveryWindows } from '#services/shared/reference/recovery.ts'
 import type { Region } from '#protocol/sites.ts'
 
 const minRefreshMs = 400

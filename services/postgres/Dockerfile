@@ -13,6 +13,7 @@ COPY services/postgres/standalone.sh /etc/firedrill/
 COPY package.json /firedrill/
 COPY protocol /firedrill/protocol
 COPY runtime /firedrill/runtime
+COPY services/shared /firedrill/services/shared
 COPY orchestrator /firedrill/orchestrator
 RUN node /firedrill/build/fill-compile-cache.ts
 CMD ["node", "orchestrator/agent/main.ts"]

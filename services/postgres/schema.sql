@@ -114,7 +114,7 @@ CREATE TABLE outbox (
   created_at timestamptz NOT NULL DEFAULT now()
 );
 
--- The data of the shared workloads (protocol/reference/items.ts).
+-- The data of the shared workloads (services/shared/reference/items.ts).
 CREATE TABLE items (
   id bigint PRIMARY KEY GENERATED ALWAYS AS IDENTITY,
   key text NOT NULL,

@@ -1,7 +1,7 @@
 // Handles requests for a user who is moving, or has moved, to another data set (docs/decisions/017).
 import { setTimeout } from 'node:timers/promises'
 import type { FastifyReply } from 'fastify'
-import { misdirectedStatus } from '#protocol/reference/order.ts'
+import { misdirectedStatus } from '#services/shared/reference/order.ts'
 
 /** SQLSTATE codes raised by firedrill.is_at_home(). */
 const [moving, away, stopped] = ['FD001', 'FD002', 'FD003']

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { hash, randomUUID } from 'node:crypto'
 import { test } from 'node:test'
 import fastify from 'fastify'
-import { attachmentPath, contentDigest } from '#protocol/reference/attachments.ts'
+import { attachmentPath, contentDigest } from '#services/shared/reference/attachments.ts'
 import { addAttachments } from './attachments.ts'
 import type { Pools } from './pools.ts'
 

@@ -8,8 +8,8 @@ import {
   contentDigest,
   maxRequestBodyBytes,
   objectPath,
-} from '#protocol/reference/attachments.ts'
-import type { OrderReply } from '#protocol/reference/order.ts'
+} from '#services/shared/reference/attachments.ts'
+import type { OrderReply } from '#services/shared/reference/order.ts'
 import type { Pools } from './pools.ts'
 import { params } from './shop.ts'
 import { throwUnavailable, write } from './write.ts'

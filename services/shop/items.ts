@@ -1,7 +1,7 @@
-// Routes for the shared workloads (protocol/reference/items.ts).
+// Routes for the shared workloads (services/shared/reference/items.ts).
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
-import { itemsRequest, type ItemsRequest } from '#protocol/reference/items.ts'
+import { itemsRequest, type ItemsRequest } from '#services/shared/reference/items.ts'
 import type { Pools } from './pools.ts'
 import { throwUnavailable, write } from './write.ts'
 

@@ -9,7 +9,7 @@ import {
   orderRequest,
   type OrderRequest,
   type OrderTotal,
-} from '#protocol/reference/order.ts'
+} from '#services/shared/reference/order.ts'
 import { withHomeCheck } from './at-home.ts'
 import { addItems } from './items.ts'
 import type { Pools } from './pools.ts'

@@ -7,7 +7,7 @@ import { type Headers, pack } from 'tar-fs'
 import { RunbookInvalid } from '#harness/runbook/problems.ts'
 import { hostOfSite } from '#protocol/hosts.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { EnvironmentError } from '#world/host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { type ComposeProject, isDockerSocket } from './compose-model.ts'
 import type { Definition } from './definition.ts'
 

@@ -12,7 +12,7 @@ import { type ReadyOptions, type StartContext, uplinkOf } from '#world/deploymen
 import { composeKey } from '#world/docker/testbed.ts'
 import { targetName, type Target } from '#world/running-world.ts'
 import { lastLines } from '#world/host/child-process.ts'
-import { EnvironmentError } from '#world/host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { waitForSteering } from '#world/steering/agents.ts'
 import { dockerAt } from '#world/swarm/host-client.ts'
 import { changeLinks, removeLinkChange } from '#world/wan-calls.ts'

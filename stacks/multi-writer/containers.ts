@@ -1,7 +1,7 @@
 // The containers of the multi-writer stack.
 import { isRegion, mapSites, otherRegions, sitesOf } from '#protocol/layout.ts'
-import { sinkHost } from '#protocol/multi-writer/delivery.ts'
-import type { MultiWriterTopology } from '#protocol/multi-writer/topology.ts'
+import { sinkHost } from '#services/shared/multi-writer/delivery.ts'
+import type { MultiWriterTopology } from '#services/shared/multi-writer/topology.ts'
 import { type Area, ports, type Region } from '#protocol/sites.ts'
 import type { Origins } from '#protocol/steering/agent.ts'
 import { steeringOf } from '#protocol/steering/settings.ts'

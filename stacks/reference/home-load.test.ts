@@ -1,7 +1,7 @@
 import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { homesOf } from '#protocol/reference/data-set.ts'
+import { homesOf } from '#services/shared/reference/data-set.ts'
 import { referenceRunbook } from '#test/fixtures/valid-runbook.ts'
 import { loadForHome } from './home-load.ts'
 import { loadRunbook } from '#harness/runbook/validate.ts'

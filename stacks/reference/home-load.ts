@@ -1,7 +1,7 @@
 // Divides a runbook's load among the data sets.
-import { homesOf } from '#protocol/reference/data-set.ts'
-import type { ReferenceTopology } from '#protocol/reference/topology.ts'
-import { areasUsing } from '#protocol/reference/users.ts'
+import { homesOf } from '#services/shared/reference/data-set.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
+import { areasUsing } from '#services/shared/reference/users.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { divideRates } from '#protocol/runbook-load.ts'
 import type { Region } from '#protocol/sites.ts'

@@ -1,6 +1,6 @@
 // The reference stack: an order service on Postgres, Redis and Kafka, with firedrill's own control plane.
 import type { Stack } from '#harness/stack.ts'
-import { type ReferenceTopology, referenceTopology } from '#protocol/reference/topology.ts'
+import { type ReferenceTopology, referenceTopology } from '#services/shared/reference/topology.ts'
 import { referenceAnalysis } from './analysis/analysis.ts'
 import { dataSetAdapters, referenceDrillSupport } from './control/adapter.ts'
 import { referenceDeployment } from './deployment/deployment.ts'

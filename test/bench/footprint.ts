@@ -20,7 +20,7 @@ import {
   hostUsage,
   type ResourceUsage,
 } from './usage.ts'
-import { longRunHypothesis } from '#harness/lab/stack-lab.ts'
+import { longRunHypothesis } from '#lab/stack-lab.ts'
 
 /** Not measured: new processes are still compiling code and opening connections. */
 const warmUpMs = 20_000

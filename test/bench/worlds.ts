@@ -4,7 +4,7 @@ import { formatScaleRow, measureLoaded, measureUsage, scaleHeader, type ScaleRow
 import { describeCapacity, measureCapacity, type WanCapacity } from './wan-capacity.ts'
 import { type BridgeMetrics, compareBridges, measureBridge } from './bridge.ts'
 import { exitCodes } from '#protocol/journal.ts'
-import { bridgeNames } from '#protocol/multi-writer/topology.ts'
+import { bridgeNames } from '#services/shared/multi-writer/topology.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { deploymentOf } from '#world/deployment.ts'

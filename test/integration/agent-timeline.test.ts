@@ -1,8 +1,8 @@
 // Agents push timeline history files to each other as an optimization. It must never change what Postgres replicates.
-import { agentCommandBody } from '#protocol/reference/agent.ts'
+import { agentCommandBody } from '#services/shared/reference/agent.ts'
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { lsnFromBigInt, lsnToBigInt } from '#protocol/reference/epoch.ts'
+import { lsnFromBigInt, lsnToBigInt } from '#services/shared/reference/epoch.ts'
 import { AgentNodes, failOverTo, type AgentNode } from '../rigs/agent-nodes.ts'
 
 const folder = '/var/lib/firedrill/postgres/data/pg_wal'

@@ -9,7 +9,7 @@ import { after, afterEach, before, describe, test } from 'node:test'
 import type { ProcessResult } from '#world/host/child-process.ts'
 import { createLockOwner } from '#world/locks/lock-owner.ts'
 import { firedrillInProcess } from '../rigs/in-process.ts'
-import { referenceTopology } from '#protocol/reference/topology.ts'
+import { referenceTopology } from '#services/shared/reference/topology.ts'
 
 const world = 'test-broken'
 const status = {

@@ -15,13 +15,13 @@ import {
   type PromoteReply,
   type TimelineNotice,
   type TimelineReply,
-} from '#protocol/reference/agent.ts'
-import type { History, Position } from '#protocol/reference/epoch.ts'
+} from '#services/shared/reference/agent.ts'
+import type { History, Position } from '#services/shared/reference/epoch.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import { lastOctet } from '#protocol/site-networks.ts'
 import { ports, type Region } from '#protocol/sites.ts'
-import { regionHosts } from '#protocol/reference/hosts.ts'
-import type { CommitMode } from '#protocol/reference/topology.ts'
+import { regionHosts } from '#services/shared/reference/hosts.ts'
+import type { CommitMode } from '#services/shared/reference/topology.ts'
 import { paths } from '#orchestrator/agent/paths.ts'
 import { CallRefused } from '#runtime/call-refused.ts'
 import { call } from '#runtime/http.ts'

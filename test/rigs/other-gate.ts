@@ -1,7 +1,7 @@
 // A fake gate of another region. It rejects the first write and returns any order except `nowhere` and `silent`.
 import { randomUUID } from 'node:crypto'
 import fastify, { type FastifyInstance } from 'fastify'
-import type { OrderRequest } from '#protocol/reference/order.ts'
+import type { OrderRequest } from '#services/shared/reference/order.ts'
 
 /** Requests received. */
 export const forwardedWrites: { key: unknown; hold: unknown }[] = []

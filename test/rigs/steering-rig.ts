@@ -8,7 +8,7 @@ import { ports as sitePorts, type Region, type Site } from '#protocol/sites.ts'
 import { type AgentStatus, agentStatus, type Origins, type TrafficOverrides } from '#protocol/steering/agent.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { a, topologyVariable } from '#test/fixtures/layouts.ts'
-import { regionHosts } from '#protocol/reference/hosts.ts'
+import { regionHosts } from '#services/shared/reference/hosts.ts'
 import {
   eventually,
   type ImageName,

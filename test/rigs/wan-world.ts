@@ -2,7 +2,7 @@
 import '#cli/stacks.ts'
 import { fileURLToPath } from 'node:url'
 import { isSite, sitesOf, standardLayout } from '#protocol/layout.ts'
-import { hostsOf } from '#protocol/reference/hosts.ts'
+import { hostsOf } from '#services/shared/reference/hosts.ts'
 import { lastOctet } from '#protocol/site-networks.ts'
 import { ports, type Site } from '#protocol/sites.ts'
 import { siteHosts } from '#protocol/site-networks.ts'

@@ -1,7 +1,7 @@
-// Stores intents (protocol/reference/intents.ts). Every change is persisted before it is acknowledged.
+// Stores intents (services/shared/reference/intents.ts). Every change is persisted before it is acknowledged.
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
-import { abandonRequest, type Intent, intentRequest, intentsReply } from '#protocol/reference/intents.ts'
+import { abandonRequest, type Intent, intentRequest, intentsReply } from '#services/shared/reference/intents.ts'
 import { ConditionVariable } from '#runtime/condition-variable.ts'
 import { expectShape } from '#runtime/malformed.ts'
 import { readJson, writeDurably } from './durable.ts'

@@ -4,7 +4,7 @@ import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
 import type { Layout } from '#protocol/layout.ts'
 import { supersedingEpoch } from '#protocol/epoch-limits.ts'
-import { type PatternName, provisionedHosts } from '#protocol/reference/patterns/patterns.ts'
+import { type PatternName, provisionedHosts } from '#services/shared/reference/patterns/patterns.ts'
 import {
   regionsAtStandbySize,
   latestJobPerRegion,

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { LineCounter, parse, parseDocument } from 'yaml'
 import { layoutSchema, sitesOf, standardLayout } from '#protocol/layout.ts'
-import { hostsOf } from '#protocol/reference/hosts.ts'
+import { hostsOf } from '#services/shared/reference/hosts.ts'
 import { addressOf } from '#protocol/site-networks.ts'
 import { ports, type Site } from '#protocol/sites.ts'
 import { siteHosts } from '#protocol/site-networks.ts'
@@ -22,7 +22,7 @@ import { checkout } from '../host/checkout.ts'
 import { topologyOf } from '../topology-environment.ts'
 import { readComposeRoles } from './compose-roles.ts'
 import { targetsOf } from './world-containers.ts'
-import { referenceTopology } from '#protocol/reference/topology.ts'
+import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { composeText } from '#cli/compose-text.ts'
 import { referenceDeployment } from '#stacks/reference/deployment/deployment.ts'
 import { environmentOf, referenceComposeFile } from '#test/fixtures/compose-files.ts'
@@ -172,7 +172,7 @@ test('every container has minimal privileges and resource limits', () => {
     assert.equal(service.user, name === 'wan' ? 'root' : undefined, name)
   }
   for (const image of worldImages({ backups: true }).filter((each) => each !== 'postgres')) {
-    const folder = image === 'glb' ? 'testbed/steering' : 'services'
+    const folder = { glb: 'testbed/steering', node: 'testbed/images', clock: 'testbed/images' }[image] ?? 'services'
     const users = readFileSync(join(checkout, folder, image, 'Dockerfile'), 'utf8').match(/^USER \w+$/gm)
     assert.notEqual(users?.at(-1) ?? 'USER root', 'USER root', image)
   }

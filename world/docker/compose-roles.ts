@@ -14,7 +14,7 @@ import {
   type YAMLMap,
 } from 'yaml'
 import type { Topology } from '#protocol/topology.ts'
-import { EnvironmentError } from '../host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { type LocatedResource, roleLabel } from '../failover-roles.ts'
 import { readTopology } from '../topology-environment.ts'
 import { serviceLabel, siteLabel } from './world-containers.ts'

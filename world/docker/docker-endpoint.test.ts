@@ -8,7 +8,7 @@ import * as fc from 'fast-check'
 import { loadHostConfig } from '#runtime/config.ts'
 import { parseNetwork } from './address-range.ts'
 import { dockerFolder as settingsFolder, findEndpoint, publishAddress } from './docker-endpoint.ts'
-import { EnvironmentError } from '../host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 
 function dockerFolder(
   context: { after(work: () => void): void },

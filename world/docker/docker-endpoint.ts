@@ -5,7 +5,7 @@ import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { z } from 'zod'
 import type { HostConfig } from '#runtime/config.ts'
-import { EnvironmentError } from '../host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import type { ClientOptions } from './docker-client.ts'
 
 export interface Endpoint {

@@ -8,7 +8,7 @@ import { type DockerProduct, identifyProduct } from './docker-product.ts'
 import { installDocker, isDockerInstalled, startDaemon } from './docker-set-up.ts'
 import { checkNetworkNamespace } from './other-network.ts'
 import { unsupportedFaults, type EngineInfo, type UnsupportedFault } from './fault-support.ts'
-import { EnvironmentError } from '../host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 
 export interface Engine {
   readonly docker: Dockerode

@@ -6,7 +6,7 @@ import { loadHostConfig } from '#runtime/config.ts'
 import { pollFor } from '#runtime/wait.ts'
 import { lastLines, runProcess } from '../host/child-process.ts'
 import { stateFolder } from '../host/checkout.ts'
-import { EnvironmentError } from '../host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 
 const pidFile = '/var/run/docker.pid'
 const answerTimeoutMs = 60_000

@@ -16,7 +16,7 @@ import { limitContainer, readContainerLimits, readContainerStatistics } from './
 import { readContainerOutput, runInContainer } from './docker-output.ts'
 import { DockerGateway } from './docker-gateway.ts'
 import { forwardOverSsh } from './ssh-forward.ts'
-import { EnvironmentError } from '../host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { freeze, thaw } from './freeze.ts'
 import {
   type ContainerFacts,

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import type Dockerode from 'dockerode'
 import { listContainers, listWorlds, readInventory, serviceLabel, siteLabel, worldLabel } from './world-containers.ts'
 import { targetName } from '../running-world.ts'
-import { referenceTopology } from '#protocol/reference/topology.ts'
+import { referenceTopology } from '#services/shared/reference/topology.ts'
 
 const container = (service: string, site: string | null, Image = 'firedrill-node:0123456789ab') => ({
   Id: service,

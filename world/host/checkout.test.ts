@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, test } from 'node:test'
 import { loadHostConfig } from '#runtime/config.ts'
 import { machineFolder } from './checkout.ts'
-import { EnvironmentError } from './environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 
 describe('machineFolder', () => {
   let folder = ''

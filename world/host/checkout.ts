@@ -5,7 +5,7 @@ import { isAbsolute, join, resolve } from 'node:path'
 import { worldName } from '#protocol/names.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import { makeFolder } from '#runtime/make-folder.ts'
-import { EnvironmentError } from './environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 
 /** Root of the source tree: a clone, or `dist/` of an installed package, which may be read-only. */
 export const checkout = resolve(import.meta.dirname, '..', '..')

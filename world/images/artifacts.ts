@@ -2,14 +2,14 @@
 // lock files), and this machine's CA bundle.
 import { createHash } from 'node:crypto'
 import { chmod, mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile, copyFile } from 'node:fs/promises'
-import { existsSync, readFileSync, unlinkSync } from 'node:fs'
+import { existsSync, globSync, readFileSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { getCACertificates } from 'node:tls'
 import type { HostConfig } from '#runtime/config.ts'
 import { removeChild } from '#runtime/remove-child.ts'
 import { artifactsFolder, checkout, npmCommand } from '../host/checkout.ts'
 import { lastLines, runProcess } from '../host/child-process.ts'
-import { EnvironmentError } from '../host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { isAlive } from '../host/process-lock.ts'
 import { artifactStamp } from './context.ts'
 import { downloadJars } from './jars.ts'
@@ -22,15 +22,16 @@ export interface ArtifactRequest {
   readonly signal: AbortSignal
 }
 
-/** The lock file of an artifact is in the service folder of the same name. @throws EnvironmentError if a download fails */
+/** The lock file of an artifact is in the image folder of the same name. @throws EnvironmentError if a download fails */
 export async function ensureArtifact(name: string, request: ArtifactRequest): Promise<void> {
   if (name === 'ca') return writeCaBundle()
-  if (existsSync(join(checkout, 'services', name, 'jars.lock'))) return fetchJars(name, request)
-  return installPackages(name, name === 'runtime' ? 'services/runtime' : `services/${name}/packages`, request)
+  const [jarsLock] = globSync(`{services,testbed/images}/${name}/jars.lock`, { cwd: checkout })
+  if (jarsLock !== undefined) return fetchJars(name, jarsLock, request)
+  return installPackages(name, name === 'runtime' ? 'testbed/images/runtime' : `services/${name}/packages`, request)
 }
 
-async function fetchJars(name: string, { config, note, signal }: ArtifactRequest): Promise<void> {
-  const lock = await readFile(join(checkout, 'services', name, 'jars.lock'), 'utf8')
+async function fetchJars(name: string, lockFile: string, { config, note, signal }: ArtifactRequest): Promise<void> {
+  const lock = await readFile(join(checkout, lockFile), 'utf8')
   await makeOnce(name, hashOf([lock]), async (folder) => {
     note('downloading jars')
     await downloadJars(lock, folder, { repository: config.maven, signal })

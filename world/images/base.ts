@@ -5,7 +5,7 @@ import type { HostConfig } from '#runtime/config.ts'
 import { lastLines } from '../host/child-process.ts'
 import { followProgress } from '../docker/docker-client.ts'
 import { canInstallPackages, findProgram, installPackages } from '../docker/docker-set-up.ts'
-import { EnvironmentError } from '../host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 
 const pulledBase = 'debian:trixie-slim'
 const builtBase = 'firedrill-base:trixie'

@@ -8,7 +8,7 @@ import { lastLines } from '../host/child-process.ts'
 import { followProgress } from '../docker/docker-client.ts'
 import { dockerFolder } from '../docker/docker-endpoint.ts'
 import type { Engine } from '../docker/docker-engine.ts'
-import { EnvironmentError } from '../host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { type FileLockOwner, waitForLock } from '../host/process-lock.ts'
 import { showSteps } from '../host/progress.ts'
 import { ensureArtifact } from './artifacts.ts'
@@ -18,7 +18,7 @@ import { artifactsOf, type BuildContext, hashContext, packContext, readContext }
 
 /** The folder NAME that contains a Dockerfile becomes the image firedrill-NAME. */
 const dockerfiles = new Map(
-  globSync('{services,testbed,testbed/steering}/*/Dockerfile', { cwd: checkout }).map((path) => [
+  globSync('{services,testbed,testbed/images,testbed/steering}/*/Dockerfile', { cwd: checkout }).map((path) => [
     basename(dirname(path)),
     path,
   ]),

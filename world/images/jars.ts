@@ -6,7 +6,7 @@ import { type Dispatcher, EnvHttpProxyAgent, interceptors, request } from 'undic
 import { z } from 'zod'
 import { settleAllOrThrow } from '#runtime/all-done.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { EnvironmentError } from '../host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 
 const mavenCentral = 'https://repo.maven.apache.org/maven2'
 const silenceLimitMs = 60_000

@@ -3,7 +3,7 @@
 import type Dockerode from 'dockerode'
 import { lockOwner as holderShape, type LockOwner } from '#protocol/locks.ts'
 import { pause } from '#runtime/wait.ts'
-import { EnvironmentError } from '../host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { ownerProcessState } from './lock-owner.ts'
 
 const makerLabel = 'firedrill.maker'

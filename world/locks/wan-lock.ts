@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Lease, leaseRenewalMs, type LockName, type LockOwner } from '#protocol/locks.ts'
 import { DockerGateway } from '../docker/docker-gateway.ts'
-import { EnvironmentError } from '../host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { describeLockOwner } from './lock-owner.ts'
 import { callLease, leaseStatus, type LocateWan } from './lock-state.ts'
 

@@ -3,7 +3,7 @@
 import type Dockerode from 'dockerode'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { LockOwner, LockStatus } from '#protocol/locks.ts'
-import { EnvironmentError } from '../host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { type WanLock, type WanLockAttempt, acquireWanLock } from './wan-lock.ts'
 import { createLockOwner, describeLockOwner, ownerProcessState } from './lock-owner.ts'
 import { readSavedWorldLock, watchdogActivity, locateWan } from './lock-state.ts'

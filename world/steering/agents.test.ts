@@ -1,7 +1,7 @@
 import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { referenceTopology } from '#protocol/reference/topology.ts'
+import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
 import type { RunningWorld } from '../running-world.ts'
 import { steeringProblems, waitForSteering } from './agents.ts'

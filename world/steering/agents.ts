@@ -6,7 +6,7 @@ import type { Topology } from '#protocol/topology.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import { includesTarget, listServices, type ReadyOptions, type Service } from '../deployment.ts'
 import { findExit } from '../find-exit.ts'
-import { EnvironmentError } from '../host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { type GatewayCall, type RunningWorld, type Target, targetName } from '../running-world.ts'
 import { steeringContainers } from './modes.ts'
 

@@ -12,7 +12,7 @@ import { readContainerFile, writeContainerFile } from '../docker/docker-files.ts
 import { secretsFile } from '../docker/docker-world.ts'
 import { composeKey, secretsMount } from '../docker/testbed.ts'
 import { containerHandle, findContainer, hubLabel, listContainers } from '../docker/world-containers.ts'
-import { EnvironmentError } from '../host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { nodeIdOf, requireHost, requireReachable, withContext } from './host-client.ts'
 import { createOverlay } from './overlay.ts'
 import { sendImages } from './send-images.ts'

@@ -7,7 +7,7 @@ import { messageOf } from '#runtime/message-of.ts'
 import { withTimeout } from '#runtime/wait.ts'
 import { abortRequests } from '../docker/docker-client.ts'
 import { dockerOf } from '../docker/docker-engine.ts'
-import { EnvironmentError } from '../host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import type { ContainerFacts } from '../running-world.ts'
 
 /** Selects a Docker context, regardless of DOCKER_HOST and the current context. `host` disables the check of published ports. */

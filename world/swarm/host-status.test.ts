@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { HostEstimate } from '#protocol/hosts.ts'
-import { referenceTopology } from '#protocol/reference/topology.ts'
+import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { b } from '#test/fixtures/layouts.ts'
 import { skipPauses } from '#test/fixtures/skip-pauses.ts'
 import type { ContainerFacts, RunningWorld } from '../running-world.ts'

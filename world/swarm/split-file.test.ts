@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { transitNetwork } from '#protocol/hosts.ts'
-import { referenceTopology } from '#protocol/reference/topology.ts'
+import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { referenceComposeFile } from '#test/fixtures/compose-files.ts'
 import { b, c } from '#test/fixtures/layouts.ts'
 import { splitByHost, type WorldFile } from './split-file.ts'

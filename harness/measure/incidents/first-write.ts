@@ -1,5 +1,5 @@
 // Finds the first write after an incident: the first ack in a new epoch or, without epochs, after an interruption.
-import { measuredTiming, type Timing } from '#harness/runbook/timing.ts'
+import { measuredTiming, type Timing } from '../timing.ts'
 import { isAcked, isBadOperation, type AckedWrite, type ClientOperation } from '../history/operations.ts'
 import { firstAbove, firstAfter } from '../sorted.ts'
 import type { Cause } from './causes.ts'

@@ -14,9 +14,9 @@ import {
 } from '#test/fixtures/histories.ts'
 import type { ClientOperation } from '../history/operations.ts'
 import { measure } from '../measure.ts'
-import { type IncidentMetrics, evaluateObjectives } from '#harness/runbook/objectives.ts'
+import { type IncidentMetrics, evaluateObjectives } from '../verdict/evaluate-objective.ts'
 import type { DrillRecord } from '../record/record.ts'
-import { measuredTiming, unknownTiming, type Timing } from '#harness/runbook/timing.ts'
+import { measuredTiming, unknownTiming, type Timing } from '../timing.ts'
 import { na } from '#test/fixtures/layouts.ts'
 
 const gone = { outcome: 'unknown', id: null, epoch: null, node: null } as const

@@ -1,6 +1,6 @@
 // Follows an incident until service has recovered in each client area.
 import type { Area } from '#protocol/sites.ts'
-import { laterOf, unknownTiming, unrecoveredTiming, type Timing } from '#harness/runbook/timing.ts'
+import { laterOf, unknownTiming, unrecoveredTiming, type Timing } from '../timing.ts'
 import { missingIn } from '../history/collection.ts'
 import { isAcked, isBadOperation, outcomeTimeMs, type AckedWrite } from '../history/operations.ts'
 import { firstAfter } from '../sorted.ts'

@@ -1,6 +1,6 @@
 // Finds the periods in which a client area met the steady-state hypothesis, using a sliding window over its operations.
 import type { Runbook } from '#protocol/runbook.ts'
-import { measuredTiming, type Timing } from '#harness/runbook/timing.ts'
+import { measuredTiming, type Timing } from '../timing.ts'
 import { isBadOperation, outcomeTimeMs, type ClientOperation } from '../history/operations.ts'
 import { firstAbove, firstAtOrAbove } from '../sorted.ts'
 

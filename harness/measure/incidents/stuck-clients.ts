@@ -1,5 +1,5 @@
 // A DNS group that still uses a dead address sends too few requests for its area's windows to show an outage.
-import { unrecoveredTiming, type Timing } from '#harness/runbook/timing.ts'
+import { unrecoveredTiming, type Timing } from '../timing.ts'
 import type { ClientOperation } from '../history/operations.ts'
 import type { Span } from '../span.ts'
 import type { Cause } from './causes.ts'

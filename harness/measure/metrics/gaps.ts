@@ -1,5 +1,5 @@
 // The longest time in which no write was acknowledged.
-import { measuredTiming, type Timing } from '#harness/runbook/timing.ts'
+import { measuredTiming, type Timing } from '../timing.ts'
 import type { Writes } from '../incidents/context.ts'
 import { firstAbove, firstAtOrAbove } from '../sorted.ts'
 import type { Span } from '../span.ts'

@@ -1,6 +1,6 @@
 // Stage 3: the plain metrics. They take the history at face value, as if it were complete and undisturbed.
 import type { Area } from '#protocol/sites.ts'
-import { unknownTiming, unrecoveredTiming, type Timing } from '#harness/runbook/timing.ts'
+import { unknownTiming, unrecoveredTiming, type Timing } from '../timing.ts'
 import type { History } from '../history/history.ts'
 import { failuresIn, type AckedWrite, type ClientOperation } from '../history/operations.ts'
 import type { MeasurementContext } from '../incidents/context.ts'

@@ -9,7 +9,7 @@ import { setImmediate } from 'node:timers/promises'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { a } from '#test/fixtures/layouts.ts'
-import { EnvironmentError } from '#world/host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { createDrillFolder, drillName, restoreLineFiles, openDrillFolder, writeWorldFiles } from './drill-folder.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
 

@@ -1,8 +1,8 @@
 // Detects outages that the drill itself ended. They could have lasted any longer, so their times are lower bounds.
 import type { AwaitedEvent } from '#protocol/runbook.ts'
 import { allLeaves, methodLeaves, rollbackLeaves } from '#harness/runbook/method.ts'
-import { formatMs } from '#harness/runbook/objectives.ts'
-import type { Timing } from '#harness/runbook/timing.ts'
+import { formatMs } from '../verdict/evaluate-objective.ts'
+import type { Timing } from '../timing.ts'
 import { sinceMs } from '../history/operations.ts'
 import { commandKind, faultEnds, specOf } from '../incidents/causes.ts'
 import type { MeasurementContext } from '../incidents/context.ts'

@@ -1,6 +1,6 @@
 // Causes other than the system under test that can explain a missed limit. They never change a metric.
 import type { FaultRecord } from '#protocol/journal.ts'
-import { formatMs, type ExternalCauseFinder } from '#harness/runbook/objectives.ts'
+import { formatMs, type ExternalCauseFinder } from '../verdict/evaluate-objective.ts'
 import { sinceMs } from '../history/operations.ts'
 import { faultSpans, healAftermathMs } from '../incidents/causes.ts'
 import type { Gap } from '../metrics/gaps.ts'

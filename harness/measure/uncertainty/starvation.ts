@@ -1,7 +1,7 @@
 // Decides whether measured run-queue delay can explain a miss. The rules are in docs/reference/measuring.md, "CPU starvation".
 import { regionInTarget, servicesInTarget } from '#protocol/fault-target.ts'
 import type { CpuWait } from '#protocol/journal.ts'
-import { formatMs } from '#harness/runbook/objectives.ts'
+import { formatMs } from '../verdict/evaluate-objective.ts'
 import { stackOf } from '#harness/stack.ts'
 import { sinceMs, type ClientOperation } from '../history/operations.ts'
 import { faultEnds, healAftermathMs } from '../incidents/causes.ts'

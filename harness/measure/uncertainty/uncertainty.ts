@@ -1,8 +1,8 @@
 // Stage 4: widens the bounds of the plain metrics, or makes them unknown, where the measurement itself was impaired.
 import type { StoreLoss } from '#protocol/journal.ts'
 import type { Area } from '#protocol/sites.ts'
-import { countOrLowerBound, type MeasuredCount, type StoreLossMetrics } from '#harness/runbook/objectives.ts'
-import { unknownTiming, widenBounds, widenLowerBound, worstOf, type Timing } from '#harness/runbook/timing.ts'
+import { countOrLowerBound, type MeasuredCount, type StoreLossMetrics } from '../verdict/evaluate-objective.ts'
+import { unknownTiming, widenBounds, widenLowerBound, worstOf, type Timing } from '../timing.ts'
 import { missingIn } from '../history/collection.ts'
 import type { History } from '../history/history.ts'
 import type { MeasurementContext } from '../incidents/context.ts'

@@ -7,7 +7,7 @@ import {
   type DataSetMetrics,
   type Journal,
 } from '#protocol/journal.ts'
-import { verdictOf } from '#harness/runbook/objectives.ts'
+import { verdictOf } from './evaluate-objective.ts'
 
 /** Extracts the part of a data set's journal that is embedded in the drill's main journal. */
 export function summarizeDataSet(journal: Journal): DataSetMetrics {

@@ -1,7 +1,7 @@
 // Evaluates the `expect` clauses of `hold` steps, which limit failed requests or acknowledged writes during the step.
 import type { ObjectiveResult } from '#protocol/journal.ts'
 import { methodLeaves, type LeafStep, trafficCommandOf } from '#harness/runbook/method.ts'
-import { notApplicable } from '#harness/runbook/objectives.ts'
+import { notApplicable } from './evaluate-objective.ts'
 import { missingIn } from '../history/collection.ts'
 import { failuresIn, sinceMs, type ClientOperation } from '../history/operations.ts'
 import { commandKind } from '../incidents/causes.ts'

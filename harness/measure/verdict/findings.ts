@@ -6,7 +6,7 @@ import { compareSurvivorReads } from '../metrics/loss.ts'
 import { describeRivalPrimaries } from '../metrics/roles.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
 import { sendsProbes } from '#harness/runbook/load-plan.ts'
-import { countsTowardsRto, formatMs, formatTiming } from '#harness/runbook/objectives.ts'
+import { countsTowardsRto, formatMs, formatTiming } from './evaluate-objective.ts'
 import { areasAbove, errorRateOf, formatErrorRate } from '../metrics/error-rate.ts'
 
 const reusedWorld = 'An earlier drill changed this world, which may have affected the verdict. Repeat with --recreate.'

@@ -8,9 +8,9 @@ import {
   type Range,
   type StoreLoss,
 } from '#protocol/journal.ts'
-import { countOrLowerBound, countsTowardsRto } from '#harness/runbook/objectives.ts'
+import { countOrLowerBound, countsTowardsRto } from './evaluate-objective.ts'
 import { parameterValues } from '#harness/runbook/parameters.ts'
-import { resolutionOf, unknownTiming, worstOf, type Timing } from '#harness/runbook/timing.ts'
+import { resolutionOf, unknownTiming, worstOf, type Timing } from '../timing.ts'
 import { collectionOf } from '../history/collection.ts'
 import type { History } from '../history/history.ts'
 import { sinceMs, type AckedWrite, type ClientOperation } from '../history/operations.ts'

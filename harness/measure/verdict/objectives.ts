@@ -7,8 +7,8 @@ import {
   type ExternalCauseFinder,
   type IncidentMetrics,
   type ObjectiveMetrics,
-} from '#harness/runbook/objectives.ts'
-import type { Timing } from '#harness/runbook/timing.ts'
+} from './evaluate-objective.ts'
+import type { Timing } from '../timing.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
 import { countedAreas } from '../incidents/recovery.ts'
 import type { DrillRecord } from '../record/record.ts'

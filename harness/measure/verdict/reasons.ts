@@ -1,7 +1,7 @@
 // Collects the reasons and lower bounds of unknown metrics, keyed by their path in the journal.
 import type { StoreLoss } from '#protocol/journal.ts'
-import { countOrLowerBound, type MeasuredCount, type StoreLossMetrics } from '#harness/runbook/objectives.ts'
-import type { Timing } from '#harness/runbook/timing.ts'
+import { countOrLowerBound, type MeasuredCount, type StoreLossMetrics } from './evaluate-objective.ts'
+import type { Timing } from '../timing.ts'
 import type { History } from '../history/history.ts'
 
 /** Wraps a count of anomalies among the acked writes. Without any, a count of zero would be meaningless. */

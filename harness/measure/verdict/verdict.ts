@@ -1,7 +1,7 @@
 // Stage 5: evaluates the objectives and checks, and returns the verdict with its evidence as a journal.
 import { exitCodes, type Check, type Journal } from '#protocol/journal.ts'
 import { allLeaves } from '#harness/runbook/method.ts'
-import { checkZeroCount, verdictOf } from '#harness/runbook/objectives.ts'
+import { checkZeroCount, verdictOf } from './evaluate-objective.ts'
 import type { StackResults } from '../analysis.ts'
 import { noisyAreas } from '../incidents/breakdowns.ts'
 import { acksBySide } from '../metrics/split-brain.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { RecoveryWindows } from '#protocol/reference/recovery.ts'
-import { segmentName } from '#protocol/reference/wal.ts'
+import type { RecoveryWindows } from '#services/shared/reference/recovery.ts'
+import { segmentName } from '#services/shared/reference/wal.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
 import { ArchivePolicy } from './archiving.ts'
 

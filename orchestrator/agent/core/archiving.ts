@@ -1,9 +1,9 @@
 // Compares the stores' recovery windows with a primary's WAL, and decides what to archive, repair and report
 // (docs/explanation/backups.md). All times are monotonic, in ms.
-import { maxArchiveLagMs, segmentSwitchMs } from '#protocol/reference/backups.ts'
-import { lsnToBigInt } from '#protocol/reference/epoch.ts'
-import type { RecoveryWindows } from '#protocol/reference/recovery.ts'
-import { historyFileName, segmentBytes, segmentName, segmentNumber } from '#protocol/reference/wal.ts'
+import { maxArchiveLagMs, segmentSwitchMs } from '#services/shared/reference/backups.ts'
+import { lsnToBigInt } from '#services/shared/reference/epoch.ts'
+import type { RecoveryWindows } from '#services/shared/reference/recovery.ts'
+import { historyFileName, segmentBytes, segmentName, segmentNumber } from '#services/shared/reference/wal.ts'
 import type { Region } from '#protocol/sites.ts'
 
 const backupIntervalMs = 300_000

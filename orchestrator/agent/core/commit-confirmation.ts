@@ -1,7 +1,7 @@
 // Controls whether the primary of a two-node cluster commits alone or waits for its standby (docs/decisions/008).
 import type { Region } from '#protocol/sites.ts'
-import { type CommitMode, isPair } from '#protocol/reference/topology.ts'
-import { createCommandCaller } from '#runtime/procedure.ts'
+import { type CommitMode, isPair } from '#services/shared/reference/topology.ts'
+import { createCommandCaller } from '#services/shared/procedure.ts'
 import { type ConfirmCommand, decideConfirm, type NodeView } from './decisions.ts'
 import type { NodeCommands, NodePorts, Steps, StopController, StopSignal } from './node-commands.ts'
 import { Refused } from './refused.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { History } from '#protocol/reference/epoch.ts'
+import type { History } from '#services/shared/reference/epoch.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import {

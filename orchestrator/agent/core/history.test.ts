@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
-import { comparePositions, lsnFromBigInt, type History } from '#protocol/reference/epoch.ts'
+import { comparePositions, lsnFromBigInt, type History } from '#services/shared/reference/epoch.ts'
 import { effectiveHistory, extendHistory, validateHistory, positionAt, compareWal } from './history.ts'
 
 const lsn = (value: number): string => lsnFromBigInt(BigInt(value))

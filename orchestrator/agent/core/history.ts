@@ -1,6 +1,6 @@
 // Maps WAL positions to epochs and detects divergence between nodes. Modelled on Kafka's leader epochs (KIP-101).
 // Timeline IDs are not used, because two promotions may choose the same ID.
-import { compareLsns, type History, type Position } from '#protocol/reference/epoch.ts'
+import { compareLsns, type History, type Position } from '#services/shared/reference/epoch.ts'
 
 /** The entries with at least one byte of WAL below `lsn`. Drops trailing epochs of which nothing was flushed. */
 export function effectiveHistory(history: History, lsn: string): History {

@@ -1,9 +1,9 @@
 // Procedures that execute promise, promote and follow commands on a Postgres node, one command at a time.
 // The rules are in decisions.ts. Both the agent and the simulator run this code.
-import type { FollowReply, NodeState, RestoreRequest, RestoreReply } from '#protocol/reference/agent.ts'
-import type { Position } from '#protocol/reference/epoch.ts'
-import type { CommitMode } from '#protocol/reference/topology.ts'
-import { createCommandCaller } from '#runtime/procedure.ts'
+import type { FollowReply, NodeState, RestoreRequest, RestoreReply } from '#services/shared/reference/agent.ts'
+import type { Position } from '#services/shared/reference/epoch.ts'
+import type { CommitMode } from '#services/shared/reference/topology.ts'
+import { createCommandCaller } from '#services/shared/procedure.ts'
 import { CommitConfirmation } from './commit-confirmation.ts'
 import {
   canonicalLsn,

@@ -1,8 +1,8 @@
 // How often an agent sends heartbeats and probes its Postgres. Changes of state are sent at once, whatever the period.
-import type { AgentStatus } from '#protocol/reference/agent.ts'
-import { heartbeatIntervalMs, standbyHeartbeatIntervalMs } from '#protocol/reference/heartbeat.ts'
+import type { AgentStatus } from '#services/shared/reference/agent.ts'
+import { heartbeatIntervalMs, standbyHeartbeatIntervalMs } from '#services/shared/reference/heartbeat.ts'
 import type { Region } from '#protocol/sites.ts'
-import { type CommitMode, isPair } from '#protocol/reference/topology.ts'
+import { type CommitMode, isPair } from '#services/shared/reference/topology.ts'
 
 export interface AgentIntervals {
   readonly heartbeatMs: number

@@ -5,8 +5,8 @@
 // Pipelining cannot confirm WAL. Only the walreceiver's status updates report an LSN, and they are never created or
 // altered here. After an early START_REPLICATION, the walsender has no flush position and so does not count towards
 // a quorum (SyncRepGetCandidateStandbys).
-import { lsnFromBigInt, lsnToBigInt } from '#protocol/reference/epoch.ts'
-import { segmentBytes } from '#protocol/reference/wal.ts'
+import { lsnFromBigInt, lsnToBigInt } from '#services/shared/reference/epoch.ts'
+import { segmentBytes } from '#services/shared/reference/wal.ts'
 import {
   copyDone,
   bytesEqual,

@@ -1,7 +1,7 @@
 // Restores a node without data from backups when there is no primary to copy (docs/decisions/015).
-import type { RestoreRequest } from '#protocol/reference/agent.ts'
-import type { CommitMode } from '#protocol/reference/topology.ts'
-import { createCommandCaller } from '#runtime/procedure.ts'
+import type { RestoreRequest } from '#services/shared/reference/agent.ts'
+import type { CommitMode } from '#services/shared/reference/topology.ts'
+import { createCommandCaller } from '#services/shared/procedure.ts'
 import { type PersistedState, type NodeView, quorumStandbys, type RefuseDecision } from './decisions.ts'
 import type { NodeCommands, NodePorts, Steps, StopSignal } from './node-commands.ts'
 import { Refused } from './refused.ts'

@@ -1,6 +1,6 @@
 // Builds the SQL that copies lost rows from a restored instance to the primary, whose schema may have changed since.
 import { z } from 'zod'
-import { maxListedConflicts } from '#protocol/reference/point-in-time.ts'
+import { maxListedConflicts } from '#services/shared/reference/point-in-time.ts'
 
 /** Lists the user tables in order of creation, which usually puts referenced tables first. All names are quoted. */
 export const tablesSql = `SELECT c.oid, c.oid::regclass::text AS name, json_agg(json_build_object(

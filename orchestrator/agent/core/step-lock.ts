@@ -1,5 +1,5 @@
 // Concurrency primitives for node procedures: a FIFO lock (rule 2), condition waits and concurrent execution.
-import { createCommandCaller } from '#runtime/procedure.ts'
+import { createCommandCaller } from '#services/shared/procedure.ts'
 import type { NodeCommands, NodePorts, Steps, StopController, StopSignal } from './node-commands.ts'
 
 export class StepLock<Signal extends StopSignal> {

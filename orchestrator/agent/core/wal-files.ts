@@ -1,6 +1,6 @@
 // Determines which WAL a node still has.
-import { lsnFromBigInt, lsnToBigInt } from '#protocol/reference/epoch.ts'
-import { segmentBytes, segmentNumber } from '#protocol/reference/wal.ts'
+import { lsnFromBigInt, lsnToBigInt } from '#services/shared/reference/epoch.ts'
+import { segmentBytes, segmentNumber } from '#services/shared/reference/wal.ts'
 
 /** SQLSTATE for removed WAL: undefined_file (WalSndSegmentOpen, wal_segment_open). */
 export const walRemovedSqlState = '58P01'

@@ -1,5 +1,5 @@
 // Tracks the app of each region, and distinguishes a working app from one that is alive between two crashes.
-import { patterns } from '#protocol/reference/patterns/patterns.ts'
+import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import type { Region } from '#protocol/sites.ts'
 import { type Settings, timings } from './settings.ts'
 import type { AppHealth, State, Transition } from './state.ts'

@@ -1,7 +1,7 @@
 // With commit: async, the required fence depends on the state of the record that a claim replaces.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { EpochRecord } from '#protocol/reference/epoch.ts'
+import type { EpochRecord } from '#services/shared/reference/epoch.ts'
 import { beginAttempt, endAttempt } from './attempt.ts'
 import { onClaimReply } from './claiming.ts'
 import { claimFromSwap, type ReplacedRecordState } from './evidence.ts'

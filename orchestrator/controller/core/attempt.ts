@@ -1,6 +1,6 @@
 // Starts and abandons attempts to establish a new epoch, and replies to the operator who requested them.
-import type { MoveReply } from '#protocol/reference/controller.ts'
-import type { EpochRecord } from '#protocol/reference/epoch.ts'
+import type { MoveReply } from '#services/shared/reference/controller.ts'
+import type { EpochRecord } from '#services/shared/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
 import { timings } from './settings.ts'
 import type { ReplacedRecordState } from './evidence.ts'

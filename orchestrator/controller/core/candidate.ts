@@ -1,6 +1,6 @@
 // Decides which controller acts on a suspicion, and when: votes, candidate ranking and hold-down periods.
 import type { Region } from '#protocol/sites.ts'
-import { isPair } from '#protocol/reference/topology.ts'
+import { isPair } from '#services/shared/reference/topology.ts'
 import { hasIntactData } from './disks.ts'
 import { agentSilenceMs, controllerSilenceMs } from './health.ts'
 import { majorityOf, type Settings, timings } from './settings.ts'

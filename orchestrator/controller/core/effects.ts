@@ -1,8 +1,8 @@
 // Side effects requested by the core. Each one carries the evidence that makes it safe (evidence.ts).
-import type { EpochRecord, History } from '#protocol/reference/epoch.ts'
-import type { MoveReply } from '#protocol/reference/controller.ts'
-import type { PermitRequest } from '#protocol/reference/permit.ts'
-import type { RecoveryTarget } from '#protocol/reference/recovery.ts'
+import type { EpochRecord, History } from '#services/shared/reference/epoch.ts'
+import type { MoveReply } from '#services/shared/reference/controller.ts'
+import type { PermitRequest } from '#services/shared/reference/permit.ts'
+import type { RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { CommitAloneGrant, Claim, Fence, Promotion } from './evidence.ts'
 

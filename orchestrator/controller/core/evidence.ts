@@ -1,9 +1,9 @@
 // Branded types that prove a failover phase has completed. Promoting requires a Fence and steering requires a Promotion,
 // so the compiler rejects effects in the wrong order. Only this file can construct these values.
-import type { History, Position } from '#protocol/reference/epoch.ts'
-import type { PromiseReply } from '#protocol/reference/agent.ts'
+import type { History, Position } from '#services/shared/reference/epoch.ts'
+import type { PromiseReply } from '#services/shared/reference/agent.ts'
 import type { Region } from '#protocol/sites.ts'
-import { isPair } from '#protocol/reference/topology.ts'
+import { isPair } from '#services/shared/reference/topology.ts'
 import { majorityOf } from './settings.ts'
 
 declare const brand: unique symbol
@@ -17,7 +17,7 @@ export interface Claim {
   readonly epoch: number
   readonly revision: string
   readonly replaced: ReplacedRecordState
-  /** The record's `alone` field (protocol/reference/epoch.ts). */
+  /** The record's `alone` field (services/shared/reference/epoch.ts). */
   readonly alone: Region | null
 }
 

@@ -6,11 +6,11 @@ import type {
   PromiseReply,
   RestoreRequest,
   RestoreReply,
-} from '#protocol/reference/agent.ts'
-import type { EpochRecord, History } from '#protocol/reference/epoch.ts'
-import type { Permit, PermitRequest } from '#protocol/reference/permit.ts'
+} from '#services/shared/reference/agent.ts'
+import type { EpochRecord, History } from '#services/shared/reference/epoch.ts'
+import type { Permit, PermitRequest } from '#services/shared/reference/permit.ts'
 import type { Region } from '#protocol/sites.ts'
-import { createCommandCaller, type Procedure } from '#runtime/procedure.ts'
+import { createCommandCaller, type Procedure } from '#services/shared/procedure.ts'
 import { timings } from './settings.ts'
 import type { Check, Effect } from './effects.ts'
 import type { Failure, Input, ProvisionOutcome, SwapOutcome } from './inputs.ts'

@@ -1,7 +1,7 @@
 // Tests the fencing phase from hand-built states.
 import assert from 'node:assert/strict'
 import { suite, test } from 'node:test'
-import type { PromiseReply } from '#protocol/reference/agent.ts'
+import type { PromiseReply } from '#services/shared/reference/agent.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { Effect } from './effects.ts'
 import { claimFromSwap, type ReplacedRecordState } from './evidence.ts'

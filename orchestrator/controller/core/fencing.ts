@@ -1,9 +1,9 @@
 // The fencing phase: collect promises from the nodes, choose the one with the most WAL, and promote it.
-import type { PromiseReply } from '#protocol/reference/agent.ts'
-import { comparePositions, compareLsns, type History } from '#protocol/reference/epoch.ts'
+import type { PromiseReply } from '#services/shared/reference/agent.ts'
+import { comparePositions, compareLsns, type History } from '#services/shared/reference/epoch.ts'
 import { mapSites, valueForSite } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
-import type { CommitMode } from '#protocol/reference/topology.ts'
+import type { CommitMode } from '#services/shared/reference/topology.ts'
 import { yieldToHigherEpoch } from './attempt.ts'
 import {
   commitAloneGrantFromSwap,

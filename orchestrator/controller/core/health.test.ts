@@ -1,8 +1,8 @@
 // Tests the failure detector from hand-built states.
 import assert from 'node:assert/strict'
 import { suite, test } from 'node:test'
-import type { AgentStatus } from '#protocol/reference/agent.ts'
-import type { EpochRecord } from '#protocol/reference/epoch.ts'
+import type { AgentStatus } from '#services/shared/reference/agent.ts'
+import type { EpochRecord } from '#services/shared/reference/epoch.ts'
 import { agentStatus, controllerHeartbeat, settingsOf } from '#test/fixtures/core-states.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { detectFailure as suspectNow, lossWindowEndMs } from './health.ts'

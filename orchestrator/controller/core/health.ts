@@ -1,8 +1,8 @@
 // The failure detector. It is fast and may be wrong; safety never depends on it.
 import { siteEntries } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
-import { isPair } from '#protocol/reference/topology.ts'
-import type { EpochRecord } from '#protocol/reference/epoch.ts'
+import { isPair } from '#services/shared/reference/topology.ts'
+import type { EpochRecord } from '#services/shared/reference/epoch.ts'
 import { standbysRunApp } from './app-health.ts'
 import { graceMs } from './lifeguard.ts'
 import { relayedPrimaryTimesMs } from './primary-wal.ts'

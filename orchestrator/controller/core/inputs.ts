@@ -1,9 +1,9 @@
 // Inputs to the core. Each is accompanied by `now`, in milliseconds on a monotonic clock.
-import type { AgentStatus, FollowReply, PromiseReply, RestoreReply } from '#protocol/reference/agent.ts'
-import type { ControllerHeartbeat } from '#protocol/reference/heartbeat.ts'
-import type { EpochRecord, History } from '#protocol/reference/epoch.ts'
-import type { PermitRequest } from '#protocol/reference/permit.ts'
-import type { RecoveryTarget } from '#protocol/reference/recovery.ts'
+import type { AgentStatus, FollowReply, PromiseReply, RestoreReply } from '#services/shared/reference/agent.ts'
+import type { ControllerHeartbeat } from '#services/shared/reference/heartbeat.ts'
+import type { EpochRecord, History } from '#services/shared/reference/epoch.ts'
+import type { PermitRequest } from '#services/shared/reference/permit.ts'
+import type { RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { Check } from './effects.ts'
 

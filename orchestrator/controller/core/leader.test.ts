@@ -1,7 +1,7 @@
 // Tests how the leader issues permits and unfences regions.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { EpochRecord } from '#protocol/reference/epoch.ts'
+import type { EpochRecord } from '#services/shared/reference/epoch.ts'
 import { claimFromSwap, promotionFromCommit } from './evidence.ts'
 import { fenceAroundA, leaderState, settingsOf } from '#test/fixtures/core-states.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'

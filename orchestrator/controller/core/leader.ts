@@ -1,9 +1,9 @@
 // Tasks of an epoch's leader: issue permits, publish the write region, attach late followers and maintain the record.
-import { isCold } from '#protocol/reference/patterns/patterns.ts'
-import type { FollowReply } from '#protocol/reference/agent.ts'
-import type { EpochRecord } from '#protocol/reference/epoch.ts'
+import { isCold } from '#services/shared/reference/patterns/patterns.ts'
+import type { FollowReply } from '#services/shared/reference/agent.ts'
+import type { EpochRecord } from '#services/shared/reference/epoch.ts'
 import { mapSites, valueForSite } from '#protocol/layout.ts'
-import type { PermitRequest } from '#protocol/reference/permit.ts'
+import type { PermitRequest } from '#services/shared/reference/permit.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { Promotion } from './evidence.ts'
 import type { Failure, SwapOutcome } from './inputs.ts'

@@ -1,7 +1,7 @@
 // Procedures for a controller's etcd lease and the transactions that use it. See leader.ts for the effect on permits.
-import type { EpochRecord } from '#protocol/reference/epoch.ts'
+import type { EpochRecord } from '#services/shared/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
-import { createCommandCaller, type Procedure } from '#runtime/procedure.ts'
+import { createCommandCaller, type Procedure } from '#services/shared/procedure.ts'
 import type { SwapOutcome } from './inputs.ts'
 
 /** An atomic update that applies only if the epoch record still has revision `expect`. */

@@ -1,8 +1,8 @@
 // Tests the data-loss check from hand-built states.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { AgentStatus } from '#protocol/reference/agent.ts'
-import type { EpochRecord } from '#protocol/reference/epoch.ts'
+import type { AgentStatus } from '#services/shared/reference/agent.ts'
+import type { EpochRecord } from '#services/shared/reference/epoch.ts'
 import {
   claimFromSwap,
   type Fence,

@@ -1,7 +1,7 @@
 // Limits data loss in a failover with commit: async. With commit: quorum, the fence already rules out loss.
-import { isCold } from '#protocol/reference/patterns/patterns.ts'
+import { isCold } from '#services/shared/reference/patterns/patterns.ts'
 import type { Region } from '#protocol/sites.ts'
-import { comparePositions } from '#protocol/reference/epoch.ts'
+import { comparePositions } from '#services/shared/reference/epoch.ts'
 import { lastPrimary } from './attempt.ts'
 import type { State } from './state.ts'
 import type { Fence, CountedPromise } from './evidence.ts'

@@ -1,6 +1,6 @@
 // Schedules a controller's periodic work. In steady state there is a single timer, which fires every heartbeat interval.
-import { lastClaimedEpoch } from '#protocol/reference/epoch.ts'
-import { isPair } from '#protocol/reference/topology.ts'
+import { lastClaimedEpoch } from '#services/shared/reference/epoch.ts'
+import { isPair } from '#services/shared/reference/topology.ts'
 import { mayAct } from './candidate.ts'
 import { detectFailure } from './health.ts'
 import { steadyIntervals, taskIntervals, timings } from './settings.ts'

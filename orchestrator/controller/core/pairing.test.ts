@@ -1,7 +1,7 @@
 // Two-node clusters: the order of steps for starting and stopping to commit alone.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { EpochRecord } from '#protocol/reference/epoch.ts'
+import type { EpochRecord } from '#services/shared/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
 import { agentStatus, leaderState, settingsOf } from '#test/fixtures/core-states.ts'
 import { a, b, w } from '#test/fixtures/layouts.ts'

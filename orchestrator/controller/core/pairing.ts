@@ -1,9 +1,9 @@
 // Two-node clusters with commit: quorum. Commits need both nodes unless the epoch record lets the primary commit alone.
 // The record is set before the primary starts committing alone, and cleared after it has stopped (docs/decisions/008).
-import type { AgentStatus } from '#protocol/reference/agent.ts'
-import { compareLsns, type EpochRecord } from '#protocol/reference/epoch.ts'
+import type { AgentStatus } from '#services/shared/reference/agent.ts'
+import { compareLsns, type EpochRecord } from '#services/shared/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
-import { isPair } from '#protocol/reference/topology.ts'
+import { isPair } from '#services/shared/reference/topology.ts'
 import { endAttempt } from './attempt.ts'
 import { hasIntactData } from './disks.ts'
 import { type CommitAloneGrant, commitAloneGrantFromSwap, type Claim } from './evidence.ts'

@@ -1,8 +1,8 @@
 // Tests the promotion phase from hand-built states.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { AgentStatus } from '#protocol/reference/agent.ts'
-import type { EpochRecord } from '#protocol/reference/epoch.ts'
+import type { AgentStatus } from '#services/shared/reference/agent.ts'
+import type { EpochRecord } from '#services/shared/reference/epoch.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import { claimFromSwap, fenceByPromises, type CountedPromise } from './evidence.ts'
 import { agentStatus, failoverFrom, settingsOf } from '#test/fixtures/core-states.ts'

@@ -1,5 +1,5 @@
 // The promotion phase: sends follow commands to the other nodes while waiting for the promotion to complete.
-import type { History } from '#protocol/reference/epoch.ts'
+import type { History } from '#services/shared/reference/epoch.ts'
 import { valueForSite } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { endAttempt, yieldToHigherEpoch } from './attempt.ts'

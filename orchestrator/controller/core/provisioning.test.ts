@@ -1,8 +1,8 @@
 // Tests the controller in patterns with reduced or stopped standbys.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { EpochRecord } from '#protocol/reference/epoch.ts'
-import type { PatternName } from '#protocol/reference/patterns/patterns.ts'
+import type { EpochRecord } from '#services/shared/reference/epoch.ts'
+import type { PatternName } from '#services/shared/reference/patterns/patterns.ts'
 import { agentStatus, controllerHeartbeat, fenceAroundA, leaderState, settingsOf } from '#test/fixtures/core-states.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { claimFromSwap, promotionFromCommit } from './evidence.ts'

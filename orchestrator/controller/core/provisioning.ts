@@ -1,6 +1,6 @@
 // In patterns with reduced standbys, the leader scales the new primary's region to full size. Promotion does not wait for
 // this, and controllers never scale down (docs/decisions/014). Cold standby provisions earlier: see restoring.ts.
-import { patterns } from '#protocol/reference/patterns/patterns.ts'
+import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { ProvisionOutcome } from './inputs.ts'
 import { timings } from './settings.ts'

@@ -1,8 +1,8 @@
 // Cold standby: if no node with data is reachable, starts a region and restores its node from backups. The node then
 // promises as usual, and the data-loss check applies to its position (docs/decisions/015).
 // Other patterns restore a node only on an operator's command (accepted-loss.ts).
-import type { RestoreReply } from '#protocol/reference/agent.ts'
-import { isCold } from '#protocol/reference/patterns/patterns.ts'
+import type { RestoreReply } from '#services/shared/reference/agent.ts'
+import { isCold } from '#services/shared/reference/patterns/patterns.ts'
 import type { Region } from '#protocol/sites.ts'
 import { isLossAccepted, refusePromotion, restoreTarget } from './accepted-loss.ts'
 import { yieldToHigherEpoch } from './attempt.ts'

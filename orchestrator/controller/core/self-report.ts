@@ -1,5 +1,5 @@
 // Derives a controller's heartbeat and local health from its state.
-import type { ControllerStatus } from '#protocol/reference/controller.ts'
+import type { ControllerStatus } from '#services/shared/reference/controller.ts'
 import { lastPrimary } from './attempt.ts'
 import type { ReceivedControllerHeartbeat } from './inputs.ts'
 import { walReportOf } from './primary-wal.ts'

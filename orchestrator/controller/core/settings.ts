@@ -1,11 +1,11 @@
 // The control plane's timeouts and intervals, and a controller's settings.
-import type { DataSet } from '#protocol/reference/data-set.ts'
-import type { Successors } from '#protocol/reference/failover-policy.ts'
-import { heartbeatIntervalMs, standbyHeartbeatIntervalMs } from '#protocol/reference/heartbeat.ts'
-import type { PatternName } from '#protocol/reference/patterns/patterns.ts'
-import { permitRenewMs, permitValidMs } from '#protocol/reference/permit.ts'
+import type { DataSet } from '#services/shared/reference/data-set.ts'
+import type { Successors } from '#services/shared/reference/failover-policy.ts'
+import { heartbeatIntervalMs, standbyHeartbeatIntervalMs } from '#services/shared/reference/heartbeat.ts'
+import type { PatternName } from '#services/shared/reference/patterns/patterns.ts'
+import { permitRenewMs, permitValidMs } from '#services/shared/reference/permit.ts'
 import type { Region } from '#protocol/sites.ts'
-import { type CommitMode, isPair } from '#protocol/reference/topology.ts'
+import { type CommitMode, isPair } from '#services/shared/reference/topology.ts'
 
 export const timings = Object.freeze({
   /**

@@ -1,12 +1,12 @@
 // The controller's immutable state.
-import type { AgentStatus } from '#protocol/reference/agent.ts'
-import type { ControllerHeartbeat } from '#protocol/reference/heartbeat.ts'
-import type { EpochRecord, History, Position } from '#protocol/reference/epoch.ts'
-import type { PermitRequest } from '#protocol/reference/permit.ts'
-import type { RecoveryTarget } from '#protocol/reference/recovery.ts'
+import type { AgentStatus } from '#services/shared/reference/agent.ts'
+import type { ControllerHeartbeat } from '#services/shared/reference/heartbeat.ts'
+import type { EpochRecord, History, Position } from '#services/shared/reference/epoch.ts'
+import type { PermitRequest } from '#services/shared/reference/permit.ts'
+import type { RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import { mapSites } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
-import { mapStores, storeNames } from '#protocol/reference/stores.ts'
+import { mapStores, storeNames } from '#services/shared/reference/stores.ts'
 import type { Effect } from './effects.ts'
 import type {
   CommitAloneGrant,

@@ -1,9 +1,9 @@
 // The controller's state machine: a pure function from a state and an input to the next state and an ordered list of effects.
-import type { AgentStatus } from '#protocol/reference/agent.ts'
-import { isCold } from '#protocol/reference/patterns/patterns.ts'
-import { lastClaimedEpoch } from '#protocol/reference/epoch.ts'
+import type { AgentStatus } from '#services/shared/reference/agent.ts'
+import { isCold } from '#services/shared/reference/patterns/patterns.ts'
+import { lastClaimedEpoch } from '#services/shared/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
-import { isPair } from '#protocol/reference/topology.ts'
+import { isPair } from '#services/shared/reference/topology.ts'
 import { isPrimaryWithoutLeader, mayAct, mayStartFirst, standbyReadyCount } from './candidate.ts'
 import type { Effect } from './effects.ts'
 import { answerRequest, replyToOperator, beginAttempt, endAttempt, lastPrimary } from './attempt.ts'

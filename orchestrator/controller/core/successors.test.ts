@@ -1,8 +1,8 @@
 // Tests the `failover-region` policies. None may choose a node with less WAL.
 import assert from 'node:assert/strict'
 import { suite, test } from 'node:test'
-import { dataSetsOf, builtInDataSet } from '#protocol/reference/data-set.ts'
-import { type FailoverPolicy, failoverPolicy, successorsOf } from '#protocol/reference/failover-policy.ts'
+import { dataSetsOf, builtInDataSet } from '#services/shared/reference/data-set.ts'
+import { type FailoverPolicy, failoverPolicy, successorsOf } from '#services/shared/reference/failover-policy.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { controllerHeartbeat, failoverFrom } from '#test/fixtures/core-states.ts'

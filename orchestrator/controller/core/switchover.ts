@@ -1,7 +1,7 @@
 // Planned switchover: prepare a third node, drain the old primary, wait for the target to catch up, then fence as usual.
 // Until fencing begins, a failure aborts the move and restores the previous epoch (docs/decisions/024).
-import type { FollowReply, PromiseReply } from '#protocol/reference/agent.ts'
-import type { History } from '#protocol/reference/epoch.ts'
+import type { FollowReply, PromiseReply } from '#services/shared/reference/agent.ts'
+import type { History } from '#services/shared/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
 import { type Attachment, type Claim, toCountedPromise, type CountedPromise } from './evidence.ts'
 import { endAttempt, replyToOperator, yieldToHigherEpoch } from './attempt.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { bridgeHeaders, eventHeaders } from '#protocol/bridge.ts'
+import { bridgeHeaders, eventHeaders } from '#services/shared/bridge.ts'
 import { a } from '#test/fixtures/layouts.ts'
 import { resumePosition, isBackfillComplete, isHistory, classifyRecord } from './copy-rules.ts'
 

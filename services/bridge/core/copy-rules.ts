@@ -3,7 +3,7 @@
 // A recreated Kafka has also lost the events of its own region, and the outbox no longer has the completed ones.
 // The other regions still do, so a new Kafka is backfilled from their logs. "History" means the records that a source
 // log contains when the backfill starts; these are copied regardless of origin and epoch.
-import { bridgeHeaders, type BridgeCheckpoint, copiesPartition, eventHeaders } from '#protocol/bridge.ts'
+import { bridgeHeaders, type BridgeCheckpoint, copiesPartition, eventHeaders } from '#services/shared/bridge.ts'
 import { maxEpoch } from '#protocol/epoch-limits.ts'
 import type { Region } from '#protocol/sites.ts'
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { BridgeCheckpoint } from '#protocol/bridge.ts'
-import { eventHeaders } from '#protocol/bridge.ts'
-import { runProcedure } from '#runtime/procedure.ts'
+import type { BridgeCheckpoint } from '#services/shared/bridge.ts'
+import { eventHeaders } from '#services/shared/bridge.ts'
+import { runProcedure } from '#services/shared/procedure.ts'
 import { a } from '#test/fixtures/layouts.ts'
 import { CopySteps, type SourceRecord } from './copy-steps.ts'
 

@@ -6,9 +6,9 @@ import {
   type BridgeSource,
   copiesPartition,
   eventHeaders,
-} from '#protocol/bridge.ts'
+} from '#services/shared/bridge.ts'
 import type { Region } from '#protocol/sites.ts'
-import { createCommandCaller, type Procedure } from '#runtime/procedure.ts'
+import { createCommandCaller, type Procedure } from '#services/shared/procedure.ts'
 import {
   resumePosition,
   fetchOffsets,

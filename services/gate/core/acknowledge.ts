@@ -1,6 +1,6 @@
 // Decides whether a write may be acknowledged, and otherwise whether to report it as failed or unknown.
-import type { OrderReply } from '#protocol/reference/order.ts'
-import type { CommitMode } from '#protocol/reference/topology.ts'
+import type { OrderReply } from '#services/shared/reference/order.ts'
+import type { CommitMode } from '#services/shared/reference/topology.ts'
 import type { AppWriteResult } from './gate-commands.ts'
 
 export type WriteVerdict =

@@ -1,5 +1,5 @@
 // Pure state of the gate's right to write: its permit, the write region and the epoch that fences both.
-import type { Permit, WriteRegion } from '#protocol/reference/permit.ts'
+import type { Permit, WriteRegion } from '#services/shared/reference/permit.ts'
 import type { Region } from '#protocol/sites.ts'
 
 export type Authority = Readonly<{

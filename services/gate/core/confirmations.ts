@@ -1,5 +1,5 @@
 // Tracks which of the events sent by the relay have reached every region's Kafka. Performs no I/O.
-import type { PositionsReply } from '#protocol/bridge.ts'
+import type { PositionsReply } from '#services/shared/bridge.ts'
 import type { Region } from '#protocol/sites.ts'
 
 interface Batch {

@@ -1,8 +1,8 @@
 // The I/O commands and callbacks that the gate's procedures need from the process that runs them.
-import type { ErrorReply, OrderReply } from '#protocol/reference/order.ts'
+import type { ErrorReply, OrderReply } from '#services/shared/reference/order.ts'
 import type { Region } from '#protocol/sites.ts'
-import type { CommitMode } from '#protocol/reference/topology.ts'
-import type { Procedure } from '#runtime/procedure.ts'
+import type { CommitMode } from '#services/shared/reference/topology.ts'
+import type { Procedure } from '#services/shared/procedure.ts'
 
 /** An HTTP status and its body. */
 export interface WriteResponse {

@@ -1,7 +1,7 @@
 // Postgres must accept writes again after a drain, however the drain ends.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { runProcedure, type CommandHandlers } from '#runtime/procedure.ts'
+import { runProcedure, type CommandHandlers } from '#services/shared/procedure.ts'
 import { ConditionVariable } from '#runtime/condition-variable.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
 import type { GateCommands, Steps } from './gate-commands.ts'

@@ -1,5 +1,5 @@
 // Pure rules that decide whether a region is ready for writes and whether its reads may be stale.
-import type { CommitMode } from '#protocol/reference/topology.ts'
+import type { CommitMode } from '#services/shared/reference/topology.ts'
 import type { PostgresSnapshot } from './gate-commands.ts'
 import { permittedEpoch, type Authority } from './authority.ts'
 

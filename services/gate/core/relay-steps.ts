@@ -5,8 +5,8 @@
 // also becomes visible when a commit's wait is cancelled, when the postmaster dies, and after crash recovery.
 // The gate and the simulator both run this procedure.
 import type { Region } from '#protocol/sites.ts'
-import type { CommitMode } from '#protocol/reference/topology.ts'
-import { createCommandCaller, type Procedure } from '#runtime/procedure.ts'
+import type { CommitMode } from '#services/shared/reference/topology.ts'
+import { createCommandCaller, type Procedure } from '#services/shared/procedure.ts'
 import { Confirmations } from './confirmations.ts'
 import { OutboxCursor } from './outbox-cursor.ts'
 

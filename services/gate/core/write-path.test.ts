@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createCommandCaller, runProcedure, type CommandHandlers } from '#runtime/procedure.ts'
+import { createCommandCaller, runProcedure, type CommandHandlers } from '#services/shared/procedure.ts'
 import { ConditionVariable } from '#runtime/condition-variable.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
 import type { WriteResponse, GateCommands } from './gate-commands.ts'

@@ -1,10 +1,10 @@
 // Entry point of the built-in bridge in the multi-writer stack.
-import { copiesPartition } from '#protocol/bridge.ts'
+import { copiesPartition } from '#services/shared/bridge.ts'
 import { otherRegions } from '#protocol/layout.ts'
 import { ports } from '#protocol/sites.ts'
 import { loadMultiWriterConfig, loadSecrets } from '#runtime/config.ts'
 import { createControlListener } from '#runtime/control-listener.ts'
-import { openKafka } from '#runtime/kafkajs-session.ts'
+import { openKafka } from '#services/shared/clients/kafkajs-session.ts'
 import { createLog } from '#runtime/log.ts'
 import { Bridge } from '../../bridge/bridge.ts'
 import { eagerSource } from '../../bridge/eager-source.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
-import { type GroupName, groupNames, type Offsets } from '#protocol/multi-writer/delivery.ts'
+import { type GroupName, groupNames, type Offsets } from '#services/shared/multi-writer/delivery.ts'
 import { a as regionA, b as regionB, c as regionC } from '#test/fixtures/layouts.ts'
 import { Consumer } from './consumer.ts'
 import { leaseMs, Sink } from './sink.ts'

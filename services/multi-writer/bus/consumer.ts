@@ -7,7 +7,7 @@ import {
   type Offsets,
   type SyncReply,
   type SyncRequest,
-} from '#protocol/multi-writer/delivery.ts'
+} from '#services/shared/multi-writer/delivery.ts'
 
 /** Kafka's `auto.commit.interval.ms`. */
 const commitEveryMs = 1000

@@ -1,7 +1,7 @@
 // Entry point of a region's consumers: one member of each group. Commits travel through the log, like the changes.
 import { randomUUID } from 'node:crypto'
 import { z } from 'zod'
-import { eventId, groupName, groupNames, offsets, sinkHost, syncReply } from '#protocol/multi-writer/delivery.ts'
+import { eventId, groupName, groupNames, offsets, sinkHost, syncReply } from '#services/shared/multi-writer/delivery.ts'
 import { ports } from '#protocol/sites.ts'
 import { loadMultiWriterConfig, loadSecrets } from '#runtime/config.ts'
 import { createControlListener } from '#runtime/control-listener.ts'

@@ -1,5 +1,5 @@
 // Entry point of the sink, which runs outside the regions.
-import { groupNames, syncRequest } from '#protocol/multi-writer/delivery.ts'
+import { groupNames, syncRequest } from '#services/shared/multi-writer/delivery.ts'
 import { ports } from '#protocol/sites.ts'
 import { loadSecrets, loadTestbedConfig } from '#runtime/config.ts'
 import { createControlListener } from '#runtime/control-listener.ts'

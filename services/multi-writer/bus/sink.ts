@@ -7,7 +7,7 @@ import {
   type Offsets,
   type SyncReply,
   type SyncRequest,
-} from '#protocol/multi-writer/delivery.ts'
+} from '#services/shared/multi-writer/delivery.ts'
 import type { Topology } from '#protocol/topology.ts'
 
 export const leaseMs = 2000

@@ -1,5 +1,5 @@
 // Last writer wins (Johnson and Thomas, RFC 677): the highest timestamp wins, and the write's ID breaks ties.
-import { change } from '#protocol/multi-writer/api.ts'
+import { change } from '#services/shared/multi-writer/api.ts'
 import { compareIds, type Rule, type WriteId } from './rule.ts'
 import { applyWrite, type Value, valueSchema } from './values.ts'
 

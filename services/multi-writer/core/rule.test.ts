@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
-import type { Write } from '#protocol/multi-writer/api.ts'
+import type { Write } from '#services/shared/multi-writer/api.ts'
 import { max } from './by-value.ts'
 import { counter } from './counter.ts'
 import { lww } from './lww.ts'

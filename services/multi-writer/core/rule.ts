@@ -1,7 +1,7 @@
 // The interface of merge rules, which are state-based CRDTs. See docs/explanation/conflict-resolution.md.
 import type { z } from 'zod'
-import type { Change, Version, Write } from '#protocol/multi-writer/api.ts'
-import { mergeOffsets } from '#protocol/multi-writer/delivery.ts'
+import type { Change, Version, Write } from '#services/shared/multi-writer/api.ts'
+import { mergeOffsets } from '#services/shared/multi-writer/delivery.ts'
 import type { Value } from './values.ts'
 
 /** A key's state, and the writes that it reflects. */

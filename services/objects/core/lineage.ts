@@ -1,8 +1,8 @@
 // Selects the backups and WAL files that lead to the newest epoch (docs/decisions/023). LSNs are byte offsets.
-import type { ListedBackup } from '#protocol/reference/backups.ts'
-import { type History, lsnToBigInt } from '#protocol/reference/epoch.ts'
-import type { ArchiveGap, EpochManifest, RecoveryPlan } from '#protocol/reference/recovery.ts'
-import { historyFileName, segmentBytes, segmentName, segmentNumber } from '#protocol/reference/wal.ts'
+import type { ListedBackup } from '#services/shared/reference/backups.ts'
+import { type History, lsnToBigInt } from '#services/shared/reference/epoch.ts'
+import type { ArchiveGap, EpochManifest, RecoveryPlan } from '#services/shared/reference/recovery.ts'
+import { historyFileName, segmentBytes, segmentName, segmentNumber } from '#services/shared/reference/wal.ts'
 import type { Segment } from './wal-segment.ts'
 
 /** The contents of one epoch's repository. */

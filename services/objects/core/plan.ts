@@ -1,7 +1,12 @@
 // Resolves a recovery target to an LSN, and selects the backup and the WAL files that reach it (docs/decisions/023).
-import type { ListedBackup } from '#protocol/reference/backups.ts'
-import { ambiguousTime, formatTarget, type RecoveryPlan, type RecoveryTarget } from '#protocol/reference/recovery.ts'
-import { segmentNumber } from '#protocol/reference/wal.ts'
+import type { ListedBackup } from '#services/shared/reference/backups.ts'
+import {
+  ambiguousTime,
+  formatTarget,
+  type RecoveryPlan,
+  type RecoveryTarget,
+} from '#services/shared/reference/recovery.ts'
+import { segmentNumber } from '#services/shared/reference/wal.ts'
 import { type Chain, findLineages, offsetOf, type Repository, type StoredSegment } from './lineage.ts'
 import { skipBackOverHeader, type Transaction } from './wal-segment.ts'
 import { computeWindow, formatLsn, maxReorderUs, pointAt, rangeOf, transactionsAt } from './window.ts'

@@ -1,6 +1,6 @@
 // Parses pgBackRest's metadata (repository format 5): INI files whose values are JSON. All functions throw on bad input.
 import { z } from 'zod'
-import { type Backup, backup } from '#protocol/reference/backups.ts'
+import { type Backup, backup } from '#services/shared/reference/backups.ts'
 
 const jsonObject = z.record(z.string(), z.unknown())
 const manifestEntry = z.object({

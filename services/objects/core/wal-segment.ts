@@ -1,6 +1,6 @@
 // Reads the record boundaries, commits and aborts of a WAL segment. LSNs are byte offsets. The format is defined in
 // PostgreSQL 17's xlog_internal.h, xlogrecord.h and xact.h.
-import { segmentBytes } from '#protocol/reference/wal.ts'
+import { segmentBytes } from '#services/shared/reference/wal.ts'
 
 /** A commit or abort record. */
 export interface Transaction {

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
-import type { RecoveryPlan, RecoveryTarget } from '#protocol/reference/recovery.ts'
-import { historyFileName } from '#protocol/reference/wal.ts'
+import type { RecoveryPlan, RecoveryTarget } from '#services/shared/reference/recovery.ts'
+import { historyFileName } from '#services/shared/reference/wal.ts'
 import {
   ancestry,
   type EpochSpec,

@@ -1,12 +1,12 @@
 // Computes the restorable ranges of a store, and the commit times at their ends.
-import { lsnFromBigInt } from '#protocol/reference/epoch.ts'
+import { lsnFromBigInt } from '#services/shared/reference/epoch.ts'
 import {
   formatTarget,
   type RecoveryPoint,
   type RecoveryRange,
   type RecoveryWindow,
-} from '#protocol/reference/recovery.ts'
-import { segmentBytes } from '#protocol/reference/wal.ts'
+} from '#services/shared/reference/recovery.ts'
+import { segmentBytes } from '#services/shared/reference/wal.ts'
 import { type Chain, findLineages, type Lineage, offsetOf, type Repository } from './lineage.ts'
 import { readTransaction, type Transaction } from './wal-segment.ts'
 

@@ -1,6 +1,6 @@
 // The final reads of the consumer groups.
 import type { FinalStateContext } from '#harness/stack.ts'
-import { covers, groupsReply, type Offsets, sinkHost } from '#protocol/multi-writer/delivery.ts'
+import { covers, groupsReply, type Offsets, sinkHost } from '#services/shared/multi-writer/delivery.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { pollFor } from '#runtime/wait.ts'
 import { readStatuses, type World } from '../health.ts'

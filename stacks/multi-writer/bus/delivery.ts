@@ -8,7 +8,7 @@ import {
   groupNames,
   type GroupReport,
   type Offsets,
-} from '#protocol/multi-writer/delivery.ts'
+} from '#services/shared/multi-writer/delivery.ts'
 
 /** The changes of a drill: for each origin, those after `from` up to and including `to`. */
 type Span = Readonly<{ from: Offsets; to: Offsets }>

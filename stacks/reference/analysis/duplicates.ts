@@ -1,8 +1,8 @@
 // Counts events that were delivered to a region, or applied in it, more than once.
 import type { Journal } from '#protocol/journal.ts'
-import { regionsWith } from '#protocol/reference/hosts.ts'
-import { eventFedStores, eventStores, type DerivedStore } from '#protocol/reference/stores.ts'
-import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import { regionsWith } from '#services/shared/reference/hosts.ts'
+import { eventFedStores, eventStores, type DerivedStore } from '#services/shared/reference/stores.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import type { FinalReads, StoreContents } from '#harness/measure/record/record.ts'
 
 const appliers = eventFedStores.filter((store) => !eventStores.includes(store))

@@ -1,11 +1,11 @@
 // Determines the cause of each epoch. An epoch without an operator command or a fault is a false failover.
 import type { ObservedEpoch } from '#protocol/journal.ts'
-import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { sinceMs, type AckedWrite } from '#harness/measure/history/operations.ts'
 import type { DrillRecord } from '#harness/measure/record/record.ts'
 import { spanSince, type Span } from '#harness/measure/span.ts'
-import type { MeasuredCount } from '#harness/runbook/objectives.ts'
+import type { MeasuredCount } from '#harness/measure/verdict/evaluate-objective.ts'
 import { canCauseFailover, explainingFaults } from './explanations.ts'
 
 /**

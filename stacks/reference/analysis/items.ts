@@ -1,6 +1,6 @@
 // Lists individual anomalies by ID: duplicate events, writes that differ between stores, and writes discarded by rewinds.
 import type { Journal } from '#protocol/journal.ts'
-import { derivedStores, eventStores } from '#protocol/reference/stores.ts'
+import { derivedStores, eventStores } from '#services/shared/reference/stores.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { AckedWrite } from '#harness/measure/history/operations.ts'
 import type { DrillRecord, FinalReads } from '#harness/measure/record/record.ts'

@@ -1,8 +1,8 @@
 // Evaluates the comparison of the stores across regions.
 import type { Check, StoreAgreement } from '#protocol/journal.ts'
-import { regionsWith, storesIn } from '#protocol/reference/hosts.ts'
-import { storeNames, stores } from '#protocol/reference/stores.ts'
-import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import { regionsWith, storesIn } from '#services/shared/reference/hosts.ts'
+import { storeNames, stores } from '#services/shared/reference/stores.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import type { DrillRecord } from '#harness/measure/record/record.ts'
 
 function agreementOf(

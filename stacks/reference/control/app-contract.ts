@@ -1,9 +1,9 @@
 // Checks a user-supplied app against the contract in docs/how-to/bring-your-own-app.md when a world is created.
 import { randomUUID } from 'node:crypto'
-import { order, orderReply, type OrderReply } from '#protocol/reference/order.ts'
+import { order, orderReply, type OrderReply } from '#services/shared/reference/order.ts'
 import { otherRegions } from '#protocol/layout.ts'
-import { busReply } from '#protocol/reference/bus.ts'
-import { readinessCustomer } from '#protocol/reference/own-customers.ts'
+import { busReply } from '#services/shared/reference/bus.ts'
+import { readinessCustomer } from '#services/shared/reference/own-customers.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import { parseJson } from '#runtime/parse-json.ts'
 import { waitUntil } from '#runtime/wait.ts'

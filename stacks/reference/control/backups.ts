@@ -1,10 +1,10 @@
 // Lists, takes and verifies a data set's backups. See docs/explanation/backups.md.
 import type { z } from 'zod'
-import { backupReply, type BackupReply, backupsReply, type BackupsReply } from '#protocol/reference/backups.ts'
-import { portsOf } from '#protocol/reference/data-set.ts'
+import { backupReply, type BackupReply, backupsReply, type BackupsReply } from '#services/shared/reference/backups.ts'
+import { portsOf } from '#services/shared/reference/data-set.ts'
 import type { Region } from '#protocol/sites.ts'
 import { refusalReason } from '#runtime/call-refused.ts'
-import { EnvironmentError } from '#world/host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import type { GatewayCall } from '#world/running-world.ts'
 import type { DataSetView } from './data-set-view.ts'
 import { currentPrimary } from './conditions.ts'

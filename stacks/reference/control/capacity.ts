@@ -1,6 +1,6 @@
 // Reads the memory and disk capacity of each region's stores. A store that does not respond in time is null.
-import { busReply } from '#protocol/reference/bus.ts'
-import { type DiskCapacity, diskCapacity, type RedisMemoryUsage } from '#protocol/reference/capacity.ts'
+import { busReply } from '#services/shared/reference/bus.ts'
+import { type DiskCapacity, diskCapacity, type RedisMemoryUsage } from '#services/shared/reference/capacity.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 

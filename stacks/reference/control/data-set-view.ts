@@ -1,6 +1,6 @@
 // Access to one data set of a running reference world. Data sets share hosts and use different ports.
-import { type DataSet, builtInDataSet, dataSetsOf, portsOf } from '#protocol/reference/data-set.ts'
-import { isReference, type ReferenceTopology, topologyForDataSet } from '#protocol/reference/topology.ts'
+import { type DataSet, builtInDataSet, dataSetsOf, portsOf } from '#services/shared/reference/data-set.ts'
+import { isReference, type ReferenceTopology, topologyForDataSet } from '#services/shared/reference/topology.ts'
 import type { Site } from '#protocol/sites.ts'
 import { UserError } from '#runtime/user-error.ts'
 import { labelledConditions } from '#runtime/wait.ts'

@@ -1,9 +1,9 @@
 // Restores a whole data set from backups when lost disks have left it without a primary.
-import { isCold } from '#protocol/reference/patterns/patterns.ts'
-import { comparePositions } from '#protocol/reference/epoch.ts'
-import { recoveryPlan, type RecoveryPlan, type RecoveryTarget } from '#protocol/reference/recovery.ts'
+import { isCold } from '#services/shared/reference/patterns/patterns.ts'
+import { comparePositions } from '#services/shared/reference/epoch.ts'
+import { recoveryPlan, type RecoveryPlan, type RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import { refusalReason } from '#runtime/call-refused.ts'
-import { EnvironmentError } from '#world/host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { primaryOf, runSql } from './backups.ts'
 import type { DataSetView } from './data-set-view.ts'
 import { readDisks, survives, windowEnds } from './disk-loss.ts'

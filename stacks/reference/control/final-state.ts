@@ -1,7 +1,7 @@
 // Reads and compares one data set's stores after a drill.
 import { checkAllStoresRead } from '#harness/measure/verdict/checks.ts'
 import type { DataSetAdapter } from '#harness/stack.ts'
-import { storeNames } from '#protocol/reference/stores.ts'
+import { storeNames } from '#services/shared/reference/stores.ts'
 import { includesTarget } from '#world/deployment.ts'
 import { lastAcceptedLossEpoch } from '../analysis/accepted-loss.ts'
 import { storesForEntity } from '../final-reads/entity.ts'

@@ -1,7 +1,7 @@
-// Client for the intents that the WAN stores (protocol/reference/intents.ts). Calls throw if the WAN does not respond.
+// Client for the intents that the WAN stores (services/shared/reference/intents.ts). Calls throw if the WAN does not respond.
 import { randomUUID } from 'node:crypto'
 import { leaseRenewalMs } from '#protocol/locks.ts'
-import { type Intent, type IntentRequest, intentsReply } from '#protocol/reference/intents.ts'
+import { type Intent, type IntentRequest, intentsReply } from '#services/shared/reference/intents.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { Gateway } from '#world/running-world.ts'
 

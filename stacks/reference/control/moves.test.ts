@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { OperatorCommand } from '#harness/drill/stack-support.ts'
-import { portsOf } from '#protocol/reference/data-set.ts'
+import { portsOf } from '#services/shared/reference/data-set.ts'
 import { type Layout, standardLayout } from '#protocol/layout.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import { fakeControllerStatus } from '#test/fixtures/fake-view.ts'

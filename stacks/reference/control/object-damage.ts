@@ -6,7 +6,7 @@ import {
   describeObject,
   originalFile,
   recentDamageMs,
-} from '#protocol/reference/object-damage.ts'
+} from '#services/shared/reference/object-damage.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { DataSetView } from './data-set-view.ts'
 import { queryObjectStore } from './object-stores.ts'

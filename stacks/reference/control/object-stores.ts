@@ -1,7 +1,7 @@
 // Queries a region's object store. One store serves all data sets.
 import type { z } from 'zod'
-import { attachmentBucket } from '#protocol/reference/attachments.ts'
-import { backupBucket, storeStatus, type StoreStatus } from '#protocol/reference/backups.ts'
+import { attachmentBucket } from '#services/shared/reference/attachments.ts'
+import { backupBucket, storeStatus, type StoreStatus } from '#services/shared/reference/backups.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import type { GatewayCall } from '#world/running-world.ts'
 import type { ReferenceWorld } from './data-set-view.ts'

@@ -1,6 +1,6 @@
 // Queries the status of controllers and agents through the gateway.
-import { type AgentStatus, agentStatus } from '#protocol/reference/agent.ts'
-import { type ControllerStatus, controllerStatus } from '#protocol/reference/controller.ts'
+import { type AgentStatus, agentStatus } from '#services/shared/reference/agent.ts'
+import { type ControllerStatus, controllerStatus } from '#services/shared/reference/controller.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { DataSetView } from './data-set-view.ts'
 

@@ -1,10 +1,10 @@
 // A world is ready when it is healthy, accepts a write and its steering works. Docker health checks are not used.
 import { randomUUID } from 'node:crypto'
 import { type DataSetView, ordersView, type ReferenceWorld, unmetConditionsAcrossDataSets } from './data-set-view.ts'
-import { orderReply } from '#protocol/reference/order.ts'
+import { orderReply } from '#services/shared/reference/order.ts'
 import type { Region } from '#protocol/sites.ts'
-import { portsOf } from '#protocol/reference/data-set.ts'
-import { readinessCustomer } from '#protocol/reference/own-customers.ts'
+import { portsOf } from '#services/shared/reference/data-set.ts'
+import { readinessCustomer } from '#services/shared/reference/own-customers.ts'
 import { steeringOf } from '#protocol/steering/settings.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { waitUntil } from '#runtime/wait.ts'

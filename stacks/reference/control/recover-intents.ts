@@ -1,5 +1,5 @@
 // The watchdog completes or rolls back the operations that their commands have abandoned.
-import type { Intent } from '#protocol/reference/intents.ts'
+import type { Intent } from '#services/shared/reference/intents.ts'
 import { pause } from '#runtime/wait.ts'
 import { recordHealNotice } from '#world/locks/lock-state.ts'
 import { dataSetViews, ordersView, type ReferenceWorld } from './data-set-view.ts'

@@ -1,12 +1,12 @@
 // Reads and describes the recovery windows that the object stores compute. Needs no primary.
-import { lsnToBigInt } from '#protocol/reference/epoch.ts'
+import { lsnToBigInt } from '#services/shared/reference/epoch.ts'
 import {
   type ArchiveGap,
   type RecoveryPoint,
   recoveryWindow,
   type RecoveryWindow,
-} from '#protocol/reference/recovery.ts'
-import { segmentBytes, segmentNumber } from '#protocol/reference/wal.ts'
+} from '#services/shared/reference/recovery.ts'
+import { segmentBytes, segmentNumber } from '#services/shared/reference/wal.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { DataSetView } from './data-set-view.ts'
 import { queryObjectStore } from './object-stores.ts'

@@ -1,7 +1,7 @@
 // A session with one region's Postgres, through the gateway.
-import { portsOf } from '#protocol/reference/data-set.ts'
+import { portsOf } from '#services/shared/reference/data-set.ts'
 import type { Region } from '#protocol/sites.ts'
-import { Session } from '#runtime/postgres.ts'
+import { Session } from '#services/shared/clients/postgres.ts'
 import type { DataSetView } from './data-set-view.ts'
 
 export interface RegionSession extends AsyncDisposable {

@@ -8,11 +8,11 @@ import {
   rowRestoreReply,
   type RowRestoreReply,
   type RowRestoreRequest,
-} from '#protocol/reference/point-in-time.ts'
+} from '#services/shared/reference/point-in-time.ts'
 import type { Region } from '#protocol/sites.ts'
 import { CallRefused } from '#runtime/call-refused.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { EnvironmentError } from '#world/host/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { callAgent, primaryOf } from './backups.ts'
 import type { DataSetView } from './data-set-view.ts'
 

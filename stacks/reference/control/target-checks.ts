@@ -1,7 +1,7 @@
 // Checks of a switchover's target that involve parts of the world which the controllers do not know about.
-import { attachmentBucket } from '#protocol/reference/attachments.ts'
-import { portsOf } from '#protocol/reference/data-set.ts'
-import { patterns } from '#protocol/reference/patterns/patterns.ts'
+import { attachmentBucket } from '#services/shared/reference/attachments.ts'
+import { portsOf } from '#services/shared/reference/data-set.ts'
+import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import type { Region } from '#protocol/sites.ts'
 import { steeringOf } from '#protocol/steering/settings.ts'
 import { waitUntil } from '#runtime/wait.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type Dockerode from 'dockerode'
-import { referenceTopology } from '#protocol/reference/topology.ts'
+import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { referenceDeployment } from './deployment.ts'
 
 async function precheck(Labels: object | null): Promise<unknown> {

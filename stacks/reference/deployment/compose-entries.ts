@@ -1,7 +1,7 @@
 // The services, networks and volumes of the reference stack. docker-compose.yml is the result for the default topology.
 import { mapSites } from '#protocol/layout.ts'
-import { dataSetsInRegion, dataSetsOf, portsOf } from '#protocol/reference/data-set.ts'
-import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import { dataSetsInRegion, dataSetsOf, portsOf } from '#services/shared/reference/data-set.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import type { Origins } from '#protocol/steering/agent.ts'
 import { steeringOf } from '#protocol/steering/settings.ts'

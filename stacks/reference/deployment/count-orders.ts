@@ -1,6 +1,6 @@
 // Counts the orders that deleting a world would discard.
-import { type DataSet, dataSetsInRegion, dataSetsOf, portsOf } from '#protocol/reference/data-set.ts'
-import { readinessCustomer } from '#protocol/reference/own-customers.ts'
+import { type DataSet, dataSetsInRegion, dataSetsOf, portsOf } from '#services/shared/reference/data-set.ts'
+import { readinessCustomer } from '#services/shared/reference/own-customers.ts'
 import type { Region } from '#protocol/sites.ts'
 import { dataSetViews, type ReferenceWorld } from '../control/data-set-view.ts'
 import { queryController } from '../control/query-status.ts'

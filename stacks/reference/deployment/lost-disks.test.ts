@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { standardLayout } from '#protocol/layout.ts'
-import { referenceTopology } from '#protocol/reference/topology.ts'
+import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { a } from '#test/fixtures/layouts.ts'
 import { usesOriginalDisks, assessDisks, lostDisks } from './lost-disks.ts'
 import type { Controllers } from './status.ts'

@@ -1,5 +1,5 @@
 // Waits for a world to become ready, and fails early if it cannot.
-import { isCold } from '#protocol/reference/patterns/patterns.ts'
+import { isCold } from '#services/shared/reference/patterns/patterns.ts'
 import { pollEvery } from '#runtime/poll.ts'
 import type { ReadyOptions } from '#world/deployment.ts'
 import { DecisionNeeded } from '#world/existing.ts'

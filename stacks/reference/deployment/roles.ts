@@ -1,7 +1,7 @@
 // The designed and the actual roles of the reference stack's resources. Pure.
 import { isRegion, isRemoteArea, isSite, type Layout } from '#protocol/layout.ts'
-import type { AgentStatus } from '#protocol/reference/agent.ts'
-import type { EpochRecord } from '#protocol/reference/epoch.ts'
+import type { AgentStatus } from '#services/shared/reference/agent.ts'
+import type { EpochRecord } from '#services/shared/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { DesignedRole, Resource, RoleFinding } from '#world/failover-roles.ts'
 import { configuredRole, type Host, hosts } from './services.ts'

@@ -2,8 +2,8 @@
 import { stringify } from 'yaml'
 import { type Layout, regionAt } from '#protocol/layout.ts'
 import { encodeLinks, linksText } from '#protocol/links.ts'
-import { encodePlacement, type Placement } from '#protocol/reference/placement.ts'
-import { referenceTopology, type ReferenceTopology } from '#protocol/reference/topology.ts'
+import { encodePlacement, type Placement } from '#services/shared/reference/placement.ts'
+import { referenceTopology, type ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { topologyDifferences } from '#world/topology-difference.ts'
 
 export const layoutSettings = [

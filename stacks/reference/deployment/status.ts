@@ -1,9 +1,9 @@
 // The reference stack's part of `status`: roles and epochs from the controllers, sizes and capacity.
 import { electorateOf } from '#protocol/layout.ts'
-import type { ControllerStatus } from '#protocol/reference/controller.ts'
-import type { DataSet } from '#protocol/reference/data-set.ts'
-import { hasObjectStores } from '#protocol/reference/hosts.ts'
-import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import type { ControllerStatus } from '#services/shared/reference/controller.ts'
+import type { DataSet } from '#services/shared/reference/data-set.ts'
+import { hasObjectStores } from '#services/shared/reference/hosts.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import type { Region } from '#protocol/sites.ts'
 import { readWorldCapacity, type WorldCapacity } from '../control/capacity.ts'
 import { type DataSetView, dataSetViews, ordersView, type ReferenceWorld } from '../control/data-set-view.ts'

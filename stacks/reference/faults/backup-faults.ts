@@ -1,8 +1,8 @@
 // Backup faults: corruption of one backup on disk, and deletion of all backups by an attacker with the store's key.
 import { z } from 'zod'
 import type { FaultKind } from '#protocol/faults.ts'
-import type { ReferenceTopology } from '#protocol/reference/topology.ts'
-import { backupBucket, deletedReply, repositoryOf, undeleteRequest } from '#protocol/reference/backups.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
+import { backupBucket, deletedReply, repositoryOf, undeleteRequest } from '#services/shared/reference/backups.ts'
 import { regionAt } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { settleAllOrThrow } from '#runtime/all-done.ts'

@@ -1,6 +1,6 @@
 // Fills a Postgres node's disk (topology `disk: SIZE`). The WAN or the host's uplink also mounts that file system, so it
 // can be filled and emptied even if Postgres hangs or cannot start.
-import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { hostOfSite } from '#protocol/hosts.ts'
 import { isRegion } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'

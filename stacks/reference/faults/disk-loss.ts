@@ -1,4 +1,4 @@
-import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { electorateOf, isElector, majorityOf } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { type Target, targetName } from '#world/running-world.ts'

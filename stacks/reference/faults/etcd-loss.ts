@@ -1,5 +1,5 @@
 import { pollFor } from '#runtime/wait.ts'
-import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { electorateOf, isElector, majorityOf } from '#protocol/layout.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import { type Target, targetName } from '#world/running-world.ts'
@@ -28,7 +28,7 @@ function regionsOf(topology: ReferenceTopology, target: string): readonly Region
 async function queryLeader(world: ReferenceWorld, region: Region): Promise<string | null | undefined> {
   const forward = await world.gateway.forward(`etcd.${region}`, ports.etcd)
   // Imported lazily to keep CLI startup fast.
-  const { Etcd } = await import('#runtime/etcd.ts')
+  const { Etcd } = await import('#services/shared/clients/etcd.ts')
   const etcd = new Etcd([`127.0.0.1:${forward.port}`], () => performance.now())
   try {
     return await etcd.leader(requestTimeoutMs)

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { ports } from '#protocol/sites.ts'
 import { fenceBreak as breakOrder, fenceState } from '#protocol/wan.ts'
 import { FaultUnproven, type FaultHandler } from '#chaos/fault.ts'

@@ -1,7 +1,7 @@
 // The reference stack's additions to the generic faults: its provisioner, its fence device and its status endpoints.
 import type { FaultHooks } from '#chaos/fault-hooks.ts'
 import { regionOf, servicesOf } from '#chaos/proof/targets.ts'
-import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { repairFenceDevice } from '#world/wan-calls.ts'
 import { recoverIntents } from '../control/recover-intents.ts'
 import { readStandbyRegions } from '../control/sizes.ts'

@@ -3,10 +3,10 @@
 // The data is moved away just before the kill, because commands cannot run in a stopped container. Only the old topic IDs
 // are kept, to verify that the restarted broker created new topics.
 import { z } from 'zod'
-import type { ReferenceTopology } from '#protocol/reference/topology.ts'
-import { copiesPartition, positionsReply } from '#protocol/bridge.ts'
-import { topicPrefixOf } from '#protocol/reference/data-set.ts'
-import { ordersTopic } from '#protocol/reference/order.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
+import { copiesPartition, positionsReply } from '#services/shared/bridge.ts'
+import { topicPrefixOf } from '#services/shared/reference/data-set.ts'
+import { ordersTopic } from '#services/shared/reference/order.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import { type Target, targetName } from '#world/running-world.ts'
 import { runShellScript, startAfterDiskLoss } from './lost-disk.ts'

@@ -2,8 +2,8 @@
 // The damaging transaction records the recovery target, an LSN, in the table's comment.
 import { z } from 'zod'
 import type { FaultKind } from '#protocol/faults.ts'
-import type { ReferenceTopology } from '#protocol/reference/topology.ts'
-import { lsn } from '#protocol/reference/epoch.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
+import { lsn } from '#services/shared/reference/epoch.ts'
 import { primaryOf, runSql } from '../control/backups.ts'
 import { readRecoveryWindows } from '../control/recovery-windows.ts'
 import { restoreRows } from '../control/restore.ts'

@@ -1,6 +1,6 @@
 // Sends SIGKILL to the postmaster of every data set in a region. The agents keep running and detect the crash.
 import { z } from 'zod'
-import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { pollFor } from '#runtime/wait.ts'
 import { regionName } from '#protocol/sites.ts'
 import { checkPostgresRecovered } from './postgres-status.ts'

@@ -1,5 +1,5 @@
 // Postgres status queries for fault handlers.
-import type { AgentStatus } from '#protocol/reference/agent.ts'
+import type { AgentStatus } from '#services/shared/reference/agent.ts'
 import type { Region } from '#protocol/sites.ts'
 import { type DataSetView, proveInEachDataSet, type ReferenceWorld } from '../control/data-set-view.ts'
 import { queryAgent } from '../control/query-status.ts'

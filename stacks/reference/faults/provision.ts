@@ -1,7 +1,7 @@
 // The watchdog executes the provisioner's requests, because containers have no access to Docker (docs/decisions/014).
 import { z } from 'zod'
 import { pollFor } from '#runtime/wait.ts'
-import { patterns } from '#protocol/reference/patterns/patterns.ts'
+import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import { nextJobReply, type ProvisionJob } from '#protocol/provisioner.ts'
 import { type Target, targetName } from '#world/running-world.ts'
 import { HostUnreachable } from '#world/swarm/host-client.ts'

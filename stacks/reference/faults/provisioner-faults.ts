@@ -2,7 +2,7 @@
 // scale up a region during a failover.
 import { z } from 'zod'
 import type { FaultKind } from '#protocol/faults.ts'
-import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { provisionerFailure, provisionerState } from '#protocol/provisioner.ts'
 import { ports } from '#protocol/sites.ts'
 import { refusalReason } from '#runtime/call-refused.ts'

@@ -1,7 +1,7 @@
 // Deletes all keys in a region's Redis. The consumer loses its offsets and rebuilds the projection from the start of the
 // Kafka topic. The cache refills as orders are read.
-import type { ReferenceTopology } from '#protocol/reference/topology.ts'
-import { redisKeys } from '#protocol/reference/order.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
+import { redisKeys } from '#services/shared/reference/order.ts'
 import { type Target, targetName } from '#world/running-world.ts'
 import { FaultUnproven, NothingToBreak, type FaultHandler } from '#chaos/fault.ts'
 import { findProcess, processesOf } from '#chaos/proof/processes.ts'

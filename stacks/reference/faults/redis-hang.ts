@@ -1,7 +1,7 @@
 // Stops a Redis with SIGSTOP, so that it accepts connections but never responds, as if stuck in a slow command.
 // CLIENT PAUSE is unsuitable because it also blocks the CLIENT UNPAUSE that would end it.
 import { z } from 'zod'
-import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { ports } from '#protocol/sites.ts'
 import { settleAllOrThrow } from '#runtime/all-done.ts'
 import { type ContainerFacts, type Target, targetName } from '#world/running-world.ts'

@@ -1,9 +1,9 @@
 // Makes a standby lag by limiting the bandwidth of its WAL stream without breaking the connection. With `commit: quorum`,
 // one more failure then blocks writes until it catches up. With `commit: async`, promoting it loses the missing WAL.
 import { z } from 'zod'
-import type { ReferenceTopology } from '#protocol/reference/topology.ts'
-import { agentCommandBody, awaitLsnReply, type AgentStatus } from '#protocol/reference/agent.ts'
-import { lsnFromBigInt, lsnToBigInt } from '#protocol/reference/epoch.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
+import { agentCommandBody, awaitLsnReply, type AgentStatus } from '#services/shared/reference/agent.ts'
+import { lsnFromBigInt, lsnToBigInt } from '#services/shared/reference/epoch.ts'
 import { otherRegions } from '#protocol/layout.ts'
 import { type Region, regionName } from '#protocol/sites.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'

@@ -5,7 +5,7 @@ import { parseOrDefault, servicesOf } from '#chaos/proof/targets.ts'
 import { targetName } from '#world/running-world.ts'
 import { parseFaultTarget } from '#protocol/fault-target.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
-import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import type { Region } from '#protocol/sites.ts'
 import { cpuLimitedTargets, dormantTargets, memoryLimitedTargets } from '../control/sizes.ts'
 

@@ -1,10 +1,10 @@
 // Queries shared by the Kafka, Redis and etcd faults.
 import { runningServicesOf } from '#chaos/proof/network-probes.ts'
-import { topicPrefixOf } from '#protocol/reference/data-set.ts'
+import { topicPrefixOf } from '#services/shared/reference/data-set.ts'
 import { otherElectors } from '#protocol/layout.ts'
-import { ordersTopic } from '#protocol/reference/order.ts'
+import { ordersTopic } from '#services/shared/reference/order.ts'
 import { ports, type LinkClass, type Region } from '#protocol/sites.ts'
-import { type KafkaSession, withTopicPrefix } from '#runtime/kafka.ts'
+import { type KafkaSession, withTopicPrefix } from '#services/shared/clients/kafka.ts'
 import type { Target } from '#world/running-world.ts'
 import { NothingToBreak } from '#chaos/fault.ts'
 import { readLinksState } from '#world/wan-calls.ts'
@@ -27,7 +27,7 @@ export async function openRegionKafka({ world, dataSet }: DataSetView, region: R
   const forward = await world.gateway.forward(`kafka.${region}`, ports.kafka)
   open.defer(() => forward.close())
   // Imported lazily to keep CLI startup fast.
-  const { openKafka } = await import('#runtime/kafkajs-session.ts')
+  const { openKafka } = await import('#services/shared/clients/kafkajs-session.ts')
   const session = await withTopicPrefix(topicPrefixOf(dataSet), openKafka)(`127.0.0.1:${forward.port}`)
   open.defer(() => session.close())
   return Object.assign(open.move(), { session })

@@ -1,5 +1,5 @@
 // Compares Postgres across regions: all rows and columns, including rows from earlier drills.
-import { agentCommandBody, awaitLsnReply } from '#protocol/reference/agent.ts'
+import { agentCommandBody, awaitLsnReply } from '#services/shared/reference/agent.ts'
 import type { Region } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { StoreAgreement } from '#protocol/journal.ts'

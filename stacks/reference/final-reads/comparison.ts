@@ -1,7 +1,7 @@
 // Options, retries and error handling shared by the cross-region store comparisons.
-import type { StoreName } from '#protocol/reference/stores.ts'
+import type { StoreName } from '#services/shared/reference/stores.ts'
 import { type Layout } from '#protocol/layout.ts'
-import { regionsWith } from '#protocol/reference/hosts.ts'
+import { regionsWith } from '#services/shared/reference/hosts.ts'
 import type { Region } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { StoreAgreement } from '#protocol/journal.ts'

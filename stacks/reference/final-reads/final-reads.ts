@@ -1,8 +1,14 @@
 // Reads every store in every live region after a drill, waiting up to 30 s for missing writes, and then compares the
 // stores across regions.
 import type { StoreAgreement } from '#protocol/journal.ts'
-import { regionsWith, storesIn } from '#protocol/reference/hosts.ts'
-import { derivedStores, mapStores, storeLabels, type DerivedStore, type StoreName } from '#protocol/reference/stores.ts'
+import { regionsWith, storesIn } from '#services/shared/reference/hosts.ts'
+import {
+  derivedStores,
+  mapStores,
+  storeLabels,
+  type DerivedStore,
+  type StoreName,
+} from '#services/shared/reference/stores.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { FinalReads } from '#harness/measure/record/record.ts'
 import type { Failure } from '#runtime/failure.ts'

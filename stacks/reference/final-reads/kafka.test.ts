@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { eventHeaders } from '#protocol/bridge.ts'
+import { eventHeaders } from '#services/shared/bridge.ts'
 import { a } from '#test/fixtures/layouts.ts'
 import { orderEntity } from './orders.ts'
 import type { EntityStores } from './entity.ts'

@@ -1,8 +1,8 @@
 // Reads a workload's topic in one region's Kafka, starting at given offsets.
 import { openRegionKafka, type OpenSession } from '../faults/stores.ts'
-import { eventHeaders } from '#protocol/bridge.ts'
+import { eventHeaders } from '#services/shared/bridge.ts'
 import type { Region } from '#protocol/sites.ts'
-import type { FetchedRecord, KafkaSession } from '#runtime/kafka.ts'
+import type { FetchedRecord, KafkaSession } from '#services/shared/clients/kafka.ts'
 import type { EventTable } from './event-table.ts'
 import { LazySession } from './lazy-session.ts'
 import type { EntityStores } from './entity.ts'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { test, type TestContext } from 'node:test'
-import { findAttachmentsRequest } from '#protocol/reference/attachments.ts'
+import { findAttachmentsRequest } from '#services/shared/reference/attachments.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { a, b, c, ordersDataSet } from '#test/fixtures/layouts.ts'

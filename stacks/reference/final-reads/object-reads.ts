@@ -5,7 +5,7 @@ import {
   type Attachment,
   findAttachmentsReply,
   type FindAttachmentsReply,
-} from '#protocol/reference/attachments.ts'
+} from '#services/shared/reference/attachments.ts'
 import type { Region } from '#protocol/sites.ts'
 import { waitUntil, retryUntilSuccess } from '#runtime/wait.ts'
 import type { DataSetView } from '../control/data-set-view.ts'

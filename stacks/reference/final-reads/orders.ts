@@ -1,5 +1,5 @@
 // Describes where the stores keep orders, and reads a drill's orders from the final primary.
-import { order, ordersTopic, redisKeys } from '#protocol/reference/order.ts'
+import { order, ordersTopic, redisKeys } from '#services/shared/reference/order.ts'
 import type { Entity } from './entity.ts'
 import type { FinalRead } from './final-reads.ts'
 import type { Row } from './region-postgres.ts'

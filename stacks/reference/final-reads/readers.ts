@@ -1,7 +1,7 @@
 // The reader of each derived store.
-import { regionsWith } from '#protocol/reference/hosts.ts'
+import { regionsWith } from '#services/shared/reference/hosts.ts'
 import type { Region } from '#protocol/sites.ts'
-import { type DerivedStore, derivedStores } from '#protocol/reference/stores.ts'
+import { type DerivedStore, derivedStores } from '#services/shared/reference/stores.ts'
 import type { DerivedReader, PrepareReader } from './derived-reader.ts'
 import { prepareKafka } from './kafka-reads.ts'
 import { prepareObjects } from './object-reads.ts'

@@ -1,6 +1,6 @@
 // Reads a region's Redis projection and its applied-event counters through the gateway.
 import { Redis } from 'ioredis'
-import { redisKeys } from '#protocol/reference/order.ts'
+import { redisKeys } from '#services/shared/reference/order.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import type { Entity, EntityStores } from './entity.ts'
 

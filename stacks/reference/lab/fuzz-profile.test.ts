@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import '#cli/stacks.ts'
-import { generateSchedule } from '#harness/lab/fuzz/schedule.ts'
+import { generateSchedule } from '#lab/fuzz/schedule.ts'
 import { checkTopology } from '#harness/runbook/topology-file.ts'
-import { patternNames } from '#protocol/reference/patterns/patterns.ts'
+import { patternNames } from '#services/shared/reference/patterns/patterns.ts'
 
 void test('a link between client areas is not degraded for a class that only regions send', () => {
   const stated = { pattern: 'pilot-light', backups: true }

@@ -1,9 +1,9 @@
 // The restore oracle accepts a correct model of the archive and detects each planted fault.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { InvariantCheck } from '#harness/lab/fuzz/invariant.ts'
-import { lsnFromBigInt, lsnToBigInt } from '#protocol/reference/epoch.ts'
-import type { RecoveryRange, RecoveryTarget } from '#protocol/reference/recovery.ts'
+import type { InvariantCheck } from '#lab/fuzz/invariant.ts'
+import { lsnFromBigInt, lsnToBigInt } from '#services/shared/reference/epoch.ts'
+import type { RecoveryRange, RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import { SeededRandom } from '#runtime/seeded-random.ts'
 import { ns, toOperation, write } from '#test/fixtures/histories.ts'
 import { a, b } from '#test/fixtures/layouts.ts'

@@ -1,7 +1,7 @@
 // The fuzzer's checks of the recovery windows: each store covers the run, and a random point restores correctly.
-import type { DataSetEvidence, InvariantCheck, StackInvariants } from '#harness/lab/fuzz/invariant.ts'
-import { lsnFromBigInt } from '#protocol/reference/epoch.ts'
-import { ambiguousTime, type RecoveryRange, type RecoveryTarget } from '#protocol/reference/recovery.ts'
+import type { DataSetEvidence, InvariantCheck, StackInvariants } from '#lab/fuzz/invariant.ts'
+import { lsnFromBigInt } from '#services/shared/reference/epoch.ts'
+import { ambiguousTime, type RecoveryRange, type RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import type { Region } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { SeededRandom } from '#runtime/seeded-random.ts'

@@ -1,6 +1,6 @@
 // Predicts the contents of a restore from client history and samples of the primary, without the archive's help. Pure.
-import { lsnFromBigInt, lsnToBigInt } from '#protocol/reference/epoch.ts'
-import type { RecoveryRange } from '#protocol/reference/recovery.ts'
+import { lsnFromBigInt, lsnToBigInt } from '#services/shared/reference/epoch.ts'
+import type { RecoveryRange } from '#services/shared/reference/recovery.ts'
 import type { SeededRandom } from '#runtime/seeded-random.ts'
 
 /** An interval on the clients' monotonic clock. */

@@ -1,5 +1,5 @@
 // Samples the WAL position of every node that acts as a primary, directly from Postgres.
-import { lsnToBigInt } from '#protocol/reference/epoch.ts'
+import { lsnToBigInt } from '#services/shared/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
 import { pause } from '#runtime/wait.ts'
 import { clockNs } from '#world/wan-calls.ts'

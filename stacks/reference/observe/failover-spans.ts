@@ -2,7 +2,7 @@
 import type { ObservedEpoch, Journal, Phases } from '#protocol/journal.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { faultEndNs } from '#harness/report/measurement-warnings.ts'
-import { type SpanPlan, withEvents, drillAttributes } from '#harness/observe/telemetry/span-plan.ts'
+import { type SpanPlan, withEvents, drillAttributes } from '#lab/telemetry/span-plan.ts'
 
 const phaseNames = ['detect', 'decide', 'fence', 'promote', 'steer', 'recover'] as const
 type PhaseName = (typeof phaseNames)[number]

@@ -1,8 +1,8 @@
 // Builds the dashboard's one-line status summary.
 import { siteEntries } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
-import { spellNumber } from '#runtime/spell-number.ts'
-import type { StackState } from '#harness/observe/dashboard/model/state.ts'
+import { spellNumber } from '#services/shared/spell-number.ts'
+import type { StackState } from '#lab/dashboard/model/state.ts'
 import type { RegionStatus, WorldStatus } from './status.ts'
 
 /** Lag below this is normal and is not reported. */

@@ -1,7 +1,7 @@
 // The reference stack's additions to the dashboard, the Prometheus metrics and the traces.
-import type { StackObserver } from '#harness/observe/stack-observer.ts'
-import { portsOf } from '#protocol/reference/data-set.ts'
-import { serviceInstances } from '#protocol/reference/hosts.ts'
+import type { StackObserver } from '#lab/stack-observer.ts'
+import { portsOf } from '#services/shared/reference/data-set.ts'
+import { serviceInstances } from '#services/shared/reference/hosts.ts'
 import { ports } from '#protocol/sites.ts'
 import { asReference, dataSetViews } from '../control/data-set-view.ts'
 import { failoverSpans } from './failover-spans.ts'

@@ -1,8 +1,8 @@
 // The reference stack's additions to report.html.
 import type { ReportAdditions, ReportInput } from '#harness/report/report-input.ts'
-import { regionsWith } from '#protocol/reference/hosts.ts'
-import { describeRecoveryLevel } from '#protocol/reference/patterns/patterns.ts'
-import { derivedStores, stores } from '#protocol/reference/stores.ts'
+import { regionsWith } from '#services/shared/reference/hosts.ts'
+import { describeRecoveryLevel } from '#services/shared/reference/patterns/patterns.ts'
+import { derivedStores, stores } from '#services/shared/reference/stores.ts'
 import { describeBackupEvents } from './backup-notices.ts'
 import { patternOf, renderCapacityChart } from './capacity-chart.ts'
 import { renderOrderLosses } from './losses.ts'

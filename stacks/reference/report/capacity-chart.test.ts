@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { actionSpec } from '#protocol/runbook.ts'
 import type { ObservedEpoch, Journal, StepRecord } from '#protocol/journal.ts'
-import { patternNames } from '#protocol/reference/patterns/patterns.ts'
+import { patternNames } from '#services/shared/reference/patterns/patterns.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import type { ClientOperation } from '#harness/measure/history/operations.ts'
@@ -13,7 +13,7 @@ import { areaCollectionOf, incidentOf, withIncidents } from '#test/fixtures/plan
 import { renderHtml } from '#harness/report/html.ts'
 import { describeTimeToFullSize, regionSizesOf } from './region-sizes.ts'
 import { reportInput, type ReportInput } from '#harness/report/report-input.ts'
-import { referenceTopology } from '#protocol/reference/topology.ts'
+import { referenceTopology } from '#services/shared/reference/topology.ts'
 
 function epochOf(epoch: number, region: Region, atMs: number, cause: ObservedEpoch['cause'] = 'fault'): ObservedEpoch {
   return { epoch, region, atNs: ns(atMs), cause }

@@ -3,7 +3,13 @@ import { escapeMarkup } from '#harness/report/escape.ts'
 import { formatMetric, type FormattedMetric, lostIds } from '#harness/report/format-metrics.ts'
 import { idList, numberCell, table, textCell } from '#harness/report/markup.ts'
 import type { Journal } from '#protocol/journal.ts'
-import { type DerivedStore, derivedStores, eventStores, storeLabels, stores } from '#protocol/reference/stores.ts'
+import {
+  type DerivedStore,
+  derivedStores,
+  eventStores,
+  storeLabels,
+  stores,
+} from '#services/shared/reference/stores.ts'
 
 function withReason({ text, why }: FormattedMetric): string {
   return why === null ? text : `${text} (${why})`

@@ -3,7 +3,7 @@ import type { Effect } from '#orchestrator/controller/core/effects.ts'
 import type { FollowDecision, PromiseDecision, PromoteDecision } from '#orchestrator/agent/core/decisions.ts'
 import type { RestoreDecision } from '#orchestrator/agent/core/restoring.ts'
 import type { Move, Suspicion } from '#orchestrator/controller/core/state.ts'
-import { patternNames } from '#protocol/reference/patterns/patterns.ts'
+import { patternNames } from '#services/shared/reference/patterns/patterns.ts'
 import { allFaultKinds } from './faults/kinds.ts'
 import { phases } from './phases.ts'
 

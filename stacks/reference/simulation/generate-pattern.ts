@@ -6,7 +6,7 @@ import {
   patternNames,
   patterns,
   defaultPattern,
-} from '#protocol/reference/patterns/patterns.ts'
+} from '#services/shared/reference/patterns/patterns.ts'
 import { SeededRandom } from '#runtime/seeded-random.ts'
 import type { ScheduleOptions, Schedule } from './schedule.ts'
 import { generateFault } from './faults/generate-fault.ts'

@@ -1,9 +1,9 @@
 // The safety invariants of docs/explanation/safety.md, each checked at the very step that could break it.
 import type { Effect } from '#orchestrator/controller/core/effects.ts'
 import type { MoveGoal } from '#orchestrator/controller/core/state.ts'
-import type { EpochRecord } from '#protocol/reference/epoch.ts'
+import type { EpochRecord } from '#services/shared/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
-import type { CommitMode } from '#protocol/reference/topology.ts'
+import type { CommitMode } from '#services/shared/reference/topology.ts'
 import type { WalRecord } from './models/wal.ts'
 import { type Invariant, Violation } from './violation.ts'
 

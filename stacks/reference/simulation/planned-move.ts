@@ -1,5 +1,5 @@
 // Checks the `planned-move` invariant: one switchover in a quiet world, with at most one obstacle that harms no client.
-import type { MoveReply } from '#protocol/reference/controller.ts'
+import type { MoveReply } from '#services/shared/reference/controller.ts'
 import { generateFault } from './faults/generate-fault.ts'
 import { type Heal, inject, sendOperatorCommand } from './faults/inject.ts'
 import type { FaultKind } from './faults/kinds.ts'

@@ -1,6 +1,6 @@
 // A simulated process that can be killed, frozen or slowed down. Messages to a frozen process are queued.
-import { heartbeatIntervalMs } from '#protocol/reference/heartbeat.ts'
-import type { Beat } from '#runtime/beat.ts'
+import { heartbeatIntervalMs } from '#services/shared/reference/heartbeat.ts'
+import type { Beat } from '#services/shared/clients/beat.ts'
 import type { SeededRandom } from '#runtime/seeded-random.ts'
 import type { Timeline } from './timeline.ts'
 
@@ -102,7 +102,7 @@ export class Process {
     this.#timeline.at(dueMs - this.now, due)
   }
 
-  /** The model of runtime/beat.ts, with a random phase. */
+  /** The model of services/shared/clients/beat.ts, with a random phase. */
   onBeat(listener: (beat: Beat) => void): void {
     let previousMs = -Infinity
     const isDue = (periodMs: number): boolean => Math.floor(this.now / periodMs) > Math.floor(previousMs / periodMs)

@@ -1,6 +1,6 @@
-// Runs a production procedure (runtime/procedure.ts) in a simulated process. Each command completes or fails after a random
+// Runs a production procedure (services/shared/procedure.ts) in a simulated process. Each command completes or fails after a random
 // delay, or never if the process has died.
-import type { Procedure } from '#runtime/procedure.ts'
+import type { Procedure } from '#services/shared/procedure.ts'
 import type { Process } from './process.ts'
 import { runSteps, type Steps } from './steps.ts'
 

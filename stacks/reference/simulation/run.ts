@@ -1,8 +1,8 @@
 // Runs one schedule: start, inject faults under load, lose a minority, heal, fail back, and verify the final state.
-import { writeQuorumSize } from '#protocol/reference/topology.ts'
+import { writeQuorumSize } from '#services/shared/reference/topology.ts'
 import { majorityOf } from '#orchestrator/controller/core/settings.ts'
 import { Coverage, type CoverageCounts } from './coverage.ts'
-import { isCold } from '#protocol/reference/patterns/patterns.ts'
+import { isCold } from '#services/shared/reference/patterns/patterns.ts'
 import { breakApps, loseDisks } from './disasters.ts'
 import type { Schedule } from './schedule.ts'
 import { retargetFault } from './faults/target.ts'

@@ -1,6 +1,6 @@
 // Generates a schedule (world options and faults) from a seed. It is complete before the run starts, so that it can be
 // printed, replayed and shrunk.
-import { type PatternName, patterns } from '#protocol/reference/patterns/patterns.ts'
+import { type PatternName, patterns } from '#services/shared/reference/patterns/patterns.ts'
 import type { Region } from '#protocol/sites.ts'
 import { SeededRandom } from '#runtime/seeded-random.ts'
 import type { Disaster } from './disasters.ts'

@@ -1,5 +1,5 @@
 // Reduces a failing schedule to a smaller one that violates the same invariant. The search is greedy and deterministic.
-import { defaultPattern } from '#protocol/reference/patterns/patterns.ts'
+import { defaultPattern } from '#services/shared/reference/patterns/patterns.ts'
 import type { Schedule } from './schedule.ts'
 import type { Fault } from './faults/kinds.ts'
 import type { Invariant } from './violation.ts'

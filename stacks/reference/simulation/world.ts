@@ -1,7 +1,7 @@
 // A simulated world: its sites, links, clocks and etcd, and the containers in which the processes of all its data sets run.
-import { type DataSet, dataSetsOf } from '#protocol/reference/data-set.ts'
+import { type DataSet, dataSetsOf } from '#services/shared/reference/data-set.ts'
 import { regionAt, standardLayout } from '#protocol/layout.ts'
-import { patterns } from '#protocol/reference/patterns/patterns.ts'
+import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import { type Region, regionName } from '#protocol/sites.ts'
 import { SeededRandom } from '#runtime/seeded-random.ts'
 import { Clocks } from './clocks.ts'

@@ -5,11 +5,11 @@ import { allLeaves, type LeafStep, mustSucceed } from '#harness/runbook/method.t
 import type { Problem } from '#harness/runbook/problems.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import { electorateOf, majorityOf } from '#protocol/layout.ts'
-import { isPair, type ReferenceTopology, writeQuorumSize } from '#protocol/reference/topology.ts'
+import { isPair, type ReferenceTopology, writeQuorumSize } from '#services/shared/reference/topology.ts'
 import type { AwaitedEvent, Runbook } from '#protocol/runbook.ts'
 import type { Area, Region } from '#protocol/sites.ts'
 import { modeOf } from '#protocol/steering/settings.ts'
-import { spellNumber } from '#runtime/spell-number.ts'
+import { spellNumber } from '#services/shared/spell-number.ts'
 import { modes } from '#world/steering/modes.ts'
 
 /** Whether a region's app or gate is stopped or paused. */

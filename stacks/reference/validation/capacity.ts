@@ -1,10 +1,10 @@
 // Checks that a world has the capacity for a drill's writes. A full Redis or disk would cause failures that have nothing
 // to do with the injected faults.
-import { regionsWith } from '#protocol/reference/hosts.ts'
-import { homesOf } from '#protocol/reference/data-set.ts'
-import { orderBytes, redisLimitBytes } from '#protocol/reference/capacity.ts'
+import { regionsWith } from '#services/shared/reference/hosts.ts'
+import { homesOf } from '#services/shared/reference/data-set.ts'
+import { orderBytes, redisLimitBytes } from '#services/shared/reference/capacity.ts'
 import { formatMegabytes } from '#protocol/values.ts'
-import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { expectedOperations } from '#protocol/runbook-load.ts'
 import type { RegionCapacity, WorldCapacity } from '../control/capacity.ts'

@@ -4,7 +4,7 @@ import { servicesOf, parseOrDefault } from '#chaos/proof/targets.ts'
 import { targetName } from '#world/running-world.ts'
 import { majorityOf } from '#protocol/layout.ts'
 import type { Runbook } from '#protocol/runbook.ts'
-import { isPair, type ReferenceTopology } from '#protocol/reference/topology.ts'
+import { isPair, type ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { methodLeaves } from '#harness/runbook/method.ts'
 import { nominalTarget } from '#harness/runbook/role-targets.ts'
 

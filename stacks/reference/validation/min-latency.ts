@@ -2,7 +2,7 @@
 import { roundTripMs, type Layout, nearestRegion, otherRegions } from '#protocol/layout.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { Area } from '#protocol/sites.ts'
-import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
 import { allLeaves } from '#harness/runbook/method.ts'
 import type { Problem } from '#harness/runbook/problems.ts'

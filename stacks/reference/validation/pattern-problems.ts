@@ -1,9 +1,9 @@
 // Checks that a pattern is compatible with the rest of the topology and with the load.
-import { homesOf, maxAdditionalDataSets } from '#protocol/reference/data-set.ts'
-import { patterns, defaultPattern } from '#protocol/reference/patterns/patterns.ts'
+import { homesOf, maxAdditionalDataSets } from '#services/shared/reference/data-set.ts'
+import { patterns, defaultPattern } from '#services/shared/reference/patterns/patterns.ts'
 import type { Runbook } from '#protocol/runbook.ts'
-import type { ReferenceTopology } from '#protocol/reference/topology.ts'
-import { areasUsing } from '#protocol/reference/users.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
+import { areasUsing } from '#services/shared/reference/users.ts'
 import { formatSettingValue } from '#world/topology-difference.ts'
 import { loadForHome } from '../home-load.ts'
 import { formatPath } from '#harness/runbook/method.ts'

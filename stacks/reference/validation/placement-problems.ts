@@ -1,9 +1,9 @@
 // Checks `replicas` and `stores` against the rest of the topology (docs/decisions/012).
-import { firstDataSet } from '#protocol/reference/data-set.ts'
+import { firstDataSet } from '#services/shared/reference/data-set.ts'
 import { isRegion } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
-import { storeNames, stores } from '#protocol/reference/stores.ts'
-import type { ReferenceTopology } from '#protocol/reference/topology.ts'
+import { storeNames, stores } from '#services/shared/reference/stores.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import type { Problem } from '#harness/runbook/problems.ts'
 
 type PlacementTopology = Pick<

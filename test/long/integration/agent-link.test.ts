@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { z } from 'zod'
-import { lsnFromBigInt, lsnToBigInt } from '#protocol/reference/epoch.ts'
+import { lsnFromBigInt, lsnToBigInt } from '#services/shared/reference/epoch.ts'
 import { b as regionB } from '#test/fixtures/layouts.ts'
 import { AgentNodes, failOverTo, promiseWithPosition, type AgentNode } from '#test/rigs/agent-nodes.ts'
 import { eventually } from '#test/rigs/rig.ts'

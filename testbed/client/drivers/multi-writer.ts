@@ -1,6 +1,6 @@
 // The driver of the multi-writer stack. It stores each key of the `set` workload as a register.
 import type { Dispatcher } from 'undici'
-import { errorReply, readReply, type Write, writeReply } from '#protocol/multi-writer/api.ts'
+import { errorReply, readReply, type Write, writeReply } from '#services/shared/multi-writer/api.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import { dnsZone } from '#protocol/steering/dns.ts'
 import { createConnectionPool } from '#runtime/attempt.ts'

@@ -1,5 +1,5 @@
 // Hand-written fault sequences with random timing. Each would lose a write if one safety rule were missing.
-import type { CommitMode } from '#protocol/reference/topology.ts'
+import type { CommitMode } from '#services/shared/reference/topology.ts'
 import type { SeededRandom } from '#runtime/seeded-random.ts'
 import { generateFault } from './generate-fault.ts'
 import type { TargetRole, FaultStart, Fault, FaultKind } from './kinds.ts'

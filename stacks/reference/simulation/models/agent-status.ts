@@ -2,7 +2,7 @@
 import { followerRegion } from '#orchestrator/agent/core/decisions.ts'
 import { effectiveHistory } from '#orchestrator/agent/core/history.ts'
 import type { NodeSteps } from '#orchestrator/agent/core/node-steps.ts'
-import type { AgentStatus } from '#protocol/reference/agent.ts'
+import type { AgentStatus } from '#services/shared/reference/agent.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { SimulatedAbort } from '../steps.ts'
 import type { Postgres } from './postgres.ts'

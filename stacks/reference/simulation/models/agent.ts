@@ -17,10 +17,16 @@ import { NodeSteps } from '#orchestrator/agent/core/node-steps.ts'
 import { chooseIntervals } from '#orchestrator/agent/core/pacing.ts'
 import { LatenessTracker } from '#orchestrator/controller/core/lateness.ts'
 import { Refused } from '#orchestrator/agent/core/refused.ts'
-import type { AgentStatus, FollowReply, PromiseReply, RestoreRequest, RestoreReply } from '#protocol/reference/agent.ts'
-import type { History } from '#protocol/reference/epoch.ts'
+import type {
+  AgentStatus,
+  FollowReply,
+  PromiseReply,
+  RestoreRequest,
+  RestoreReply,
+} from '#services/shared/reference/agent.ts'
+import type { History } from '#services/shared/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
-import type { CommitMode } from '#protocol/reference/topology.ts'
+import type { CommitMode } from '#services/shared/reference/topology.ts'
 import type { SeededRandom } from '#runtime/seeded-random.ts'
 import { type CommandCallback, simulate, type SimulatedCommands, timedCommand } from '../run-procedure.ts'
 import type { Coverage } from '../coverage.ts'

@@ -1,8 +1,8 @@
 // Model of archiving. Each primary runs the production policy against its local store, and the stores copy from each other.
 import { ArchivePolicy } from '#orchestrator/agent/core/archiving.ts'
-import { comparePositions, type History } from '#protocol/reference/epoch.ts'
-import type { EpochManifest, RecoveryWindow } from '#protocol/reference/recovery.ts'
-import { historyFileName, segmentBytes, segmentName } from '#protocol/reference/wal.ts'
+import { comparePositions, type History } from '#services/shared/reference/epoch.ts'
+import type { EpochManifest, RecoveryWindow } from '#services/shared/reference/recovery.ts'
+import { historyFileName, segmentBytes, segmentName } from '#services/shared/reference/wal.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { SeededRandom } from '#runtime/seeded-random.ts'
 import type { Network } from '../network.ts'

@@ -1,5 +1,5 @@
 // Model of etcd from a client's view: a linearizable key-value store that is available only while its leader has a quorum.
-import type { EpochRecord } from '#protocol/reference/epoch.ts'
+import type { EpochRecord } from '#services/shared/reference/epoch.ts'
 import { regionAt } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { SwapOutcome } from '#orchestrator/controller/core/inputs.ts'

@@ -1,5 +1,5 @@
 // Model of a region's Kafka: an event log that can be lost entirely, after which it has a new topic ID.
-import { bridgedPartitions } from '#protocol/bridge.ts'
+import { bridgedPartitions } from '#services/shared/bridge.ts'
 
 export interface KafkaEvent {
   /** Within its partition. */

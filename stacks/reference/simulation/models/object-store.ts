@@ -1,7 +1,7 @@
 // Model of one region's object store. The production catalog computes its recovery window and plans.
-import type { ListedBackup } from '#protocol/reference/backups.ts'
-import type { History } from '#protocol/reference/epoch.ts'
-import type { EpochManifest, RecoveryTarget, RecoveryWindow } from '#protocol/reference/recovery.ts'
+import type { ListedBackup } from '#services/shared/reference/backups.ts'
+import type { History } from '#services/shared/reference/epoch.ts'
+import type { EpochManifest, RecoveryTarget, RecoveryWindow } from '#services/shared/reference/recovery.ts'
 import type { Repository } from '#services/objects/core/lineage.ts'
 import { planRecovery } from '#services/objects/core/plan.ts'
 import type { Segment } from '#services/objects/core/wal-segment.ts'

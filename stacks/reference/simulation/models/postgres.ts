@@ -1,7 +1,7 @@
 // Model of Postgres with separate write, flush and replay positions, and with streaming and synchronous replication.
 // It deliberately gives no guarantees beyond those of the real one.
 import { canonicalLsn, type Fork, type StreamRejection } from '#orchestrator/agent/core/decisions.ts'
-import { segmentBytes } from '#protocol/reference/wal.ts'
+import { segmentBytes } from '#services/shared/reference/wal.ts'
 import type { SeededRandom } from '#runtime/seeded-random.ts'
 import type { Network } from '../network.ts'
 import type { Process } from '../process.ts'

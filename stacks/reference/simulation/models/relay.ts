@@ -6,10 +6,10 @@ import {
   type RelayCommands,
   RelaySteps,
 } from '#services/gate/core/relay-steps.ts'
-import type { PositionsReply } from '#protocol/bridge.ts'
-import { eventHeaders } from '#protocol/bridge.ts'
+import type { PositionsReply } from '#services/shared/bridge.ts'
+import { eventHeaders } from '#services/shared/bridge.ts'
 import type { Region } from '#protocol/sites.ts'
-import type { CommitMode } from '#protocol/reference/topology.ts'
+import type { CommitMode } from '#services/shared/reference/topology.ts'
 import { call } from '../calls.ts'
 import { type CommandCallback, simulate, type SimulatedCommands } from '../run-procedure.ts'
 import type { InvariantChecker } from '../invariants.ts'

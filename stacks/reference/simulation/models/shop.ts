@@ -1,7 +1,7 @@
 // Model of an app that follows the contract in docs/how-to/bring-your-own-app.md, like services/shop/shop.ts: it uses one
 // transaction per write and responds after COMMIT.
 import type { Region } from '#protocol/sites.ts'
-import type { CommitMode } from '#protocol/reference/topology.ts'
+import type { CommitMode } from '#services/shared/reference/topology.ts'
 import type { SeededRandom } from '#runtime/seeded-random.ts'
 import type { AppWriteResult } from '#services/gate/core/gate-commands.ts'
 import type { Process } from '../process.ts'

@@ -1,6 +1,6 @@
 // Models WAL as a list of records. As in Postgres, timelines have a fork point and an ID that need not be unique.
 import type { Fork } from '#orchestrator/agent/core/decisions.ts'
-import { lsnToBigInt } from '#protocol/reference/epoch.ts'
+import { lsnToBigInt } from '#services/shared/reference/epoch.ts'
 
 export interface WalRecord {
   readonly startLsn: number

@@ -13,6 +13,7 @@ const parts = [
   'protocol',
   'runtime',
   'orchestrator',
+  'services/shared',
   'services/gate/core',
   'services/bridge/core',
   'services/objects/core',

@@ -10,7 +10,7 @@ export const promiseMutations: readonly Mutation[] = [
     breaks: 'docs/explanation/safety.md, step 4: positions are compared by epoch, then by LSN',
     patches: [
       {
-        file: 'protocol/reference/epoch.ts',
+        file: 'services/shared/reference/epoch.ts',
         before: 'return left.epoch - right.epoch || compareLsns(left.lsn',
         after: 'return compareLsns(left.lsn',
       },

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { after, test } from 'node:test'
-import { rowRestoreReply, type RowRestoreReply } from '#protocol/reference/point-in-time.ts'
+import { rowRestoreReply, type RowRestoreReply } from '#services/shared/reference/point-in-time.ts'
 import { primaryOf, runSql } from '#stacks/reference/control/backups.ts'
 import { asReference, ordersView } from '#stacks/reference/control/data-set-view.ts'
 import { pendingRestores, queryRestored, restoreRows } from '#stacks/reference/control/restore.ts'

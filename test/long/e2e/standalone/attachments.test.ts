@@ -1,7 +1,7 @@
 // A region is lost together with its attachment store.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { attachmentPath } from '#protocol/reference/attachments.ts'
+import { attachmentPath } from '#services/shared/reference/attachments.ts'
 import { journal as journalShape } from '#protocol/journal.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'

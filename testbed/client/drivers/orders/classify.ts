@@ -1,5 +1,5 @@
 // Classifies the result of a request as ok, failed (definitely not applied) or unknown.
-import { errorReply, order, orderReply } from '#protocol/reference/order.ts'
+import { errorReply, order, orderReply } from '#services/shared/reference/order.ts'
 import type { AttemptOutcome } from '#runtime/attempt.ts'
 import { parseJson } from '#runtime/parse-json.ts'
 import type { Result } from '../driver.ts'

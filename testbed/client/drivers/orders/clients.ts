@@ -1,6 +1,6 @@
 // The reference stack has one load client per data set, all in one process.
-import { portsOf } from '#protocol/reference/data-set.ts'
-import { forwardedHeader } from '#protocol/reference/order.ts'
+import { portsOf } from '#services/shared/reference/data-set.ts'
+import { forwardedHeader } from '#services/shared/reference/order.ts'
 import type { Area, Region } from '#protocol/sites.ts'
 import { dnsNamesOf } from '#protocol/steering/dns.ts'
 import { attemptRequest, createConnectionPool } from '#runtime/attempt.ts'

@@ -1,6 +1,6 @@
 // The reference stack's driver. Every write of the `set` workload places an order.
-import type { OrderRequest } from '#protocol/reference/order.ts'
-import { loadCustomer } from '#protocol/reference/own-customers.ts'
+import type { OrderRequest } from '#services/shared/reference/order.ts'
+import { loadCustomer } from '#services/shared/reference/own-customers.ts'
 import type { Area } from '#protocol/sites.ts'
 import type { AttemptOutcome } from '#runtime/attempt.ts'
 import { monotonicMs } from '#runtime/clock.ts'

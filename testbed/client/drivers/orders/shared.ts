@@ -1,6 +1,6 @@
 // Runs an operation of a shared workload as one request to the order service.
 import { randomUUID } from 'node:crypto'
-import { itemsReply } from '#protocol/reference/items.ts'
+import { itemsReply } from '#services/shared/reference/items.ts'
 import type { SharedInvocation } from '#protocol/workload.ts'
 import type { AttemptOutcome } from '#runtime/attempt.ts'
 import { parseJson } from '#runtime/parse-json.ts'

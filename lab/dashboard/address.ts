@@ -1,0 +1,62 @@
+// Finds the address of a world's dashboard, and starts the dashboard if it is not running.
+import { readFile } from 'node:fs/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { z } from 'zod'
+import { lastLines } from '#world/host/child-process.ts'
+import { startDetached } from '#world/host/detached.ts'
+import { dashboardFile, dashboardLockFile, dashboardLogFile } from '#world/host/world-files.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
+import { inspectFileLock } from '#world/host/process-lock.ts'
+import { parseJson } from '#runtime/parse-json.ts'
+
+export const dashboardAddress = z.object({ pid: z.number(), port: z.number(), token: z.string() })
+export type DashboardAddress = z.infer<typeof dashboardAddress>
+
+const startsWithinMs = 30_000
+const pollIntervalMs = 100
+
+/** The token is in the URL fragment, which browsers never send, so it appears in no server log. */
+export function urlOf({ port, token }: DashboardAddress): string {
+  return `http://127.0.0.1:${port}/#token=${token}`
+}
+
+/** Returns null unless the recorded process owns the lock, because a killed dashboard leaves a stale address file. */
+async function running(world: string): Promise<DashboardAddress | null> {
+  const { state, holder } = await inspectFileLock(dashboardLockFile(world))
+  if (state !== 'held') return null
+  const text = await readFile(dashboardFile(world), 'utf8').catch(() => null)
+  const { data: address } = dashboardAddress.safeParse(parseJson(text))
+  return address?.pid === holder.pid ? address : null
+}
+
+/**
+ * Returns the URL of the world's dashboard, starting it if necessary.
+ * @throws EnvironmentError if it does not start
+ */
+export async function ensureDashboard(
+  world: string,
+  environment: Readonly<Record<string, string | undefined>>,
+): Promise<string> {
+  const known = await running(world)
+  if (known !== null) return urlOf(known)
+  const logFile = dashboardLogFile(world)
+  const { ended } = startDetached({
+    program: ['cli/main.ts', 'dashboard-server', '--world', world],
+    cwd: process.cwd(),
+    logFile,
+    environment,
+  })
+  let exitCode: number | null = null
+  void ended.then((code) => (exitCode = code))
+  for (let waitedMs = 0; waitedMs < startsWithinMs; waitedMs += pollIntervalMs) {
+    await sleep(pollIntervalMs)
+    // Check before the exit code, because another command may have started a dashboard first.
+    const address = await running(world)
+    if (address !== null) return urlOf(address)
+    if (exitCode !== null && exitCode !== 0) break
+  }
+  const lastLine = lastLines(await readFile(logFile, 'utf8').catch(() => ''), 1).replace(/^firedrill: /, '')
+  throw new EnvironmentError(
+    `the dashboard of world ${world} did not start: ${lastLine || 'no output'}. See ${logFile}`,
+  )
+}

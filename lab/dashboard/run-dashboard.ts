@@ -1,0 +1,89 @@
+// The dashboard server process. There is one per world, and it exits when its world is removed.
+import { randomBytes } from 'node:crypto'
+import { rmSync, writeFileSync } from 'node:fs'
+import type { AddressInfo } from 'node:net'
+import { openWorldOn } from '#world/docker/docker-world.ts'
+import { dashboardFile, dashboardLockFile } from '#world/host/world-files.ts'
+import { tryLock } from '#world/host/process-lock.ts'
+import { findContainer, readInventory } from '#world/docker/world-containers.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
+import { stackOf } from '#harness/stack.ts'
+import { DashboardActions, type ActionsContext } from './actions.ts'
+import type { DashboardAddress } from './address.ts'
+import { composeState } from './compose-state.ts'
+import { StateBroadcaster } from './live.ts'
+import { emptyObservations } from './observed.ts'
+import { createDashboardServer } from './server.ts'
+import { WorldWatcher } from './watch.ts'
+import { roleMonitor } from './role-monitor.ts'
+
+/** Changes within this interval are batched into one update. */
+const publishMs = 200
+
+export interface DashboardOptions extends ActionsContext {
+  readonly world: string
+  readonly say: (line: string) => void
+  readonly signal: AbortSignal
+}
+
+/**
+ * Resolves when the world is removed or `signal` aborts, or immediately if the world already has a dashboard.
+ * @throws EnvironmentError if there is no such world
+ */
+export async function runDashboard(options: DashboardOptions): Promise<void> {
+  const { docker, world, say, signal } = options
+  await findContainer(docker, world, { site: null, service: 'wan' })
+  const attempt = await tryLock(dashboardLockFile(world), 'dashboard')
+  if (!attempt.taken) return say(`world ${world} already has a dashboard: process ${attempt.holder.pid}`)
+  await using _lock = attempt.lock
+  const live = new StateBroadcaster()
+  const publishing = debounced(publishMs, () => live.publish(composeState(observed, monitor, Date.now())))
+  const { topology } = await readInventory(docker, world)
+  if (topology === null)
+    throw new EnvironmentError(
+      `the topology of world ${world} cannot be read. Recreate it with ./firedrill up --recreate`,
+    )
+  const observed = emptyObservations(world, topology)
+  const observer = await stackOf(topology).observer?.()
+  const monitor = (observer?.monitor ?? roleMonitor)(observed)
+  const watch = new WorldWatcher(docker, observed, monitor, publishing)
+  const token = randomBytes(24).toString('base64url')
+  let port = 0
+  const server = await createDashboardServer({
+    watch,
+    live,
+    actions: new DashboardActions(watch, options),
+    state: () => composeState(observed, monitor, Date.now()),
+    metrics: async () => {
+      // Imported lazily, because most dashboards are never scraped.
+      const { renderWorldMetrics } = await import('../metrics/world-metrics.ts')
+      await using opened = await openWorldOn(docker, world)
+      return await renderWorldMetrics(opened, 'drills')
+    },
+    credentials: () => ({ port, token }),
+  })
+  await server.listen({ host: '127.0.0.1', port: 0 })
+  port = (server.server.address() as AddressInfo).port
+  const address: DashboardAddress = { pid: process.pid, port, token }
+  // Readable only by the owner, because the token allows injecting faults.
+  writeFileSync(dashboardFile(world), JSON.stringify(address), { mode: 0o600 })
+  say(`listening on 127.0.0.1:${port}`)
+  signal.addEventListener('abort', () => watch.stop())
+  if (signal.aborted) watch.stop()
+  await watch.run()
+  live.end(signal.aborted ? 'the dashboard was stopped' : `world ${world} was removed`)
+  await server.close()
+  rmSync(dashboardFile(world), { force: true })
+  say(signal.aborted ? 'stopped' : `world ${world} was removed`)
+}
+
+/** Calls `work` once for all calls within `waitMs`. */
+function debounced(waitMs: number, work: () => void): () => void {
+  let timer: NodeJS.Timeout | null = null
+  return () => {
+    timer ??= setTimeout(() => {
+      timer = null
+      work()
+    }, waitMs)
+  }
+}

@@ -1,0 +1,220 @@
+// A fuzzing session: generates, runs and evaluates random drills in one world, and keeps those that do not pass.
+import { rm } from 'node:fs/promises'
+import { isWholeTopology, type TopologySettings } from '#harness/runbook/topology-file.ts'
+import { topologyOptions } from '#world/topology-environment.ts'
+import { type Verdict, worstVerdict } from '#protocol/journal.ts'
+import type { Runbook } from '#protocol/runbook.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { messageOf } from '#runtime/message-of.ts'
+import { SeededRandom } from '#runtime/seeded-random.ts'
+import { Interrupted } from '#runtime/wait.ts'
+import type { Progress } from '#harness/drill/progress.ts'
+import {
+  restoreHomePrimary,
+  requireCapacity,
+  prepareWorld,
+  findCapacityShortfalls,
+} from '#harness/drill/ready-world.ts'
+import { DrillRefused } from '#harness/drill/preflight.ts'
+import { runDrill, type DrillOptions, type DrillResult } from '#harness/drill/run-drill.ts'
+import { fuzzProfileOf } from '../stack-lab.ts'
+import { coverageOf, renderCoverage } from './coverage.ts'
+import { generateSchedule, type FuzzSchedule } from './schedule.ts'
+import type { FuzzRun } from './fuzz-run.ts'
+import { highestEpochOf, evaluateRun } from './evaluate.ts'
+import { keepDrill } from './keep-drill.ts'
+import { describeChecks, describeRun, formatFuzzSummary, formatInvariantCounts } from './format.ts'
+import { type DataSetEvidence, type InvariantCheck, type InvariantWatcher, readEvidence } from './invariant.ts'
+import { checkPlannedMoves, moveInvariant } from './planned-moves.ts'
+
+export interface FuzzOptions {
+  readonly world: RunningWorld
+  readonly seed: number
+  /** Numbers of the runs, from 1. */
+  readonly runs: readonly number[]
+  /** The settings that the world's topology was parsed from. */
+  readonly stated: TopologySettings
+  /** Operations per second. */
+  readonly rate: number
+  /** Drills are recorded here, and moved to `drillsFolder` if they are kept. */
+  readonly recordFolder: string
+  readonly drillsFolder: string
+  readonly keepAll: boolean
+  /** Replaces the world after a violation, or when it cannot be repaired. */
+  readonly recreate: (why: string) => Promise<RunningWorld>
+  readonly progress: Progress
+  readonly print: (line: string) => void
+  readonly signal: AbortSignal
+}
+
+export interface FuzzResult {
+  readonly runs: readonly FuzzRun[]
+  readonly verdict: Verdict
+}
+
+/** Operations on the world, which tests replace with fakes. */
+export interface FuzzPorts {
+  ready(world: RunningWorld, options: FuzzOptions): Promise<RunningWorld>
+  findCapacityShortfalls(world: RunningWorld, runbook: Runbook): Promise<readonly string[]>
+  drill(options: DrillOptions): Promise<DrillResult>
+  readEvidence(drill: DrillResult): Promise<readonly DataSetEvidence[]>
+  bringHome(world: RunningWorld, note: (text: string) => void, signal: AbortSignal): Promise<void>
+}
+
+const realPorts: FuzzPorts = {
+  ready: prepareWorld,
+  findCapacityShortfalls,
+  drill: runDrill,
+  readEvidence,
+  bringHome: restoreHomePrimary,
+}
+
+export async function runFuzz(options: FuzzOptions, ports: FuzzPorts = realPorts): Promise<FuzzResult> {
+  const { signal, print, runs, seed, rate, stated } = options
+  const { topology } = options.world
+  const { generators, scenarios, invariants, maxRunMs } = fuzzProfileOf(topology)
+  const beganMs = performance.now()
+  const done: FuzzRun[] = []
+  let { world } = options
+  let epochKnown: number | null = null
+  for (const run of runs) {
+    if (signal.aborted) break
+    const schedule = generateSchedule({ seed, run, topology, rate, stated })
+    try {
+      const next = await worldFor(schedule.runbook, done.at(-1), { ...options, world }, ports)
+      if (next !== world) epochKnown = null
+      world = next
+    } catch (error) {
+      // Still report the completed runs, and base the verdict on them.
+      if (done.length === 0 || !(error instanceof EnvironmentError)) throw error
+      print(`cannot start another run: ${error.message}`)
+      break
+    }
+    if (signal.aborted) break
+    using watcher = await invariants?.watch(world, signal)
+    const ended = await runOne({ ...options, world }, ports, { run, schedule, epochKnown, watcher })
+    // Discard a run that was interrupted by Ctrl-C.
+    if (signal.aborted) break
+    done.push(ended)
+    for (const line of describeRun(ended)) print(line)
+    epochKnown = ended.journal === null ? epochKnown : (highestEpochOf(ended.journal) ?? epochKnown)
+  }
+  const schedules = done.map(({ schedule }) => schedule)
+  const injected = schedules.flatMap(({ faults }) => faults.map(({ spec }) => spec))
+  const kinds = [...new Set([...generators, ...injected].map(({ kind }) => kind))]
+  const names = [...(scenarios.some((each) => 'script' in each) ? [moveInvariant] : []), ...(invariants?.names ?? [])]
+  const checks = done.flatMap((each) => each.checks)
+  const coverage = renderCoverage(coverageOf(kinds, schedules))
+  const wallMs = performance.now() - beganMs
+  const summary = [...formatInvariantCounts(names, checks), ...formatFuzzSummary(done, runs.length, wallMs, maxRunMs)]
+  for (const line of ['', coverage, '', ...summary]) print(line)
+  const verdict = worstVerdict(done.map((run) => run.verdict))
+  return { runs: done, verdict: verdict === 'pass' && done.length < runs.length ? 'unknown' : verdict }
+}
+
+/**
+ * Returns the world for the next run. It is recreated after a violation, or if it cannot be repaired or lacks capacity.
+ * @throws EnvironmentError if recreating it fails
+ */
+async function worldFor(
+  runbook: Runbook,
+  last: FuzzRun | undefined,
+  options: FuzzOptions,
+  ports: FuzzPorts,
+): Promise<RunningWorld> {
+  let { world } = options
+  // Recreate after a violation so that the next run does not report it again. `unknown` may only mean a busy machine.
+  if (last?.verdict === 'fail') world = await options.recreate(`run ${last.run} failed`)
+  if (last?.verdict !== 'pass') world = await ports.ready(world, options)
+  const shortfalls = await ports.findCapacityShortfalls(world, runbook)
+  if (shortfalls.length === 0) return world
+  world = await ports.ready(await options.recreate(shortfalls.join('; ')), options)
+  await requireCapacity(world, runbook, ports)
+  return world
+}
+
+interface Task {
+  readonly run: number
+  readonly schedule: FuzzSchedule
+  readonly epochKnown: number | null
+  readonly watcher: InvariantWatcher | undefined
+}
+
+async function checkInvariants(
+  { seed, progress, signal }: FuzzOptions,
+  ports: FuzzPorts,
+  { run, schedule, watcher }: Task,
+  drill: DrillResult,
+): Promise<readonly InvariantCheck[]> {
+  if (signal.aborted) return []
+  const evidence = await ports.readEvidence(drill)
+  const moves = checkPlannedMoves(schedule.moves, evidence)
+  if (watcher === undefined || drill.journal.interruption !== null) return moves
+  const random = new SeededRandom(loadSeedOf(seed, run), run)
+  try {
+    return [...moves, ...(await progress.step("Check the stack's invariants", () => watcher.check(evidence, random)))]
+  } catch (error) {
+    if (error instanceof Interrupted) return moves
+    throw error
+  }
+}
+
+/** Runs one drill, then restores the world's initial state. A failure to do so counts as a violation. */
+async function runOne(options: FuzzOptions, ports: FuzzPorts, task: Task): Promise<FuzzRun> {
+  const { run, schedule, epochKnown } = task
+  const { world, progress, signal } = options
+  const beganMs = performance.now()
+  const ended = await ports
+    .drill({
+      world,
+      loaded: { name: schedule.name, file: `${schedule.name}.yaml`, runbook: schedule.runbook },
+      drillsFolder: options.recordFolder,
+      seed: loadSeedOf(options.seed, run),
+      progress,
+      approve: () => Promise.resolve(false),
+      signal,
+    })
+    .catch((error: unknown) => {
+      if (error instanceof DrillRefused) return error
+      throw error
+    })
+  const tookMs = (): number => performance.now() - beganMs
+  const start = { run, schedule, violations: [], checks: [], journal: null, folder: null }
+  if (ended instanceof DrillRefused) return { ...start, unknown: [ended.message], verdict: 'unknown', tookMs: tookMs() }
+  const checks = await checkInvariants(options, ports, task, ended)
+  const goal = fuzzProfileOf(world.topology).usesRoles ? 'the world healthy' : 'the home region primary'
+  const stuck = await progress
+    .step(`Make ${goal}`, (note) => ports.bringHome(world, note, signal))
+    .then(() => [])
+    .catch((error: unknown) => [`could not make ${goal} again: ${messageOf(error)}`])
+  const judged = evaluateRun(ended.journal, tookMs(), epochKnown)
+  const violations = [...judged.violations, ...describeChecks(checks, 'fail'), ...stuck]
+  const unknown = [...judged.unknown, ...describeChecks(checks, 'unknown')]
+  const verdict = violations.length > 0 ? 'fail' : unknown.length > 0 ? 'unknown' : 'pass'
+  const folder = await keepOrDrop(ended.folder, verdict, options, task)
+  return { ...start, journal: ended.journal, violations, unknown, checks, verdict, tookMs: tookMs(), folder }
+}
+
+function loadSeedOf(seed: number, run: number): number {
+  return (seed + run) % 2 ** 31
+}
+
+/** @returns the drill's new folder, or null if it was deleted */
+async function keepOrDrop(
+  folder: string,
+  verdict: Verdict,
+  options: FuzzOptions,
+  { run, schedule }: Task,
+): Promise<string | null> {
+  const { seed, world, signal } = options
+  if (signal.aborted || (verdict === 'pass' && !options.keepAll)) {
+    await rm(folder, { recursive: true, force: true })
+    return null
+  }
+  const selection = topologyOptions(world.topology)
+  return keepDrill(folder, options.drillsFolder, schedule, [
+    `Generated by ./firedrill fuzz --seed ${seed} --only ${run}${selection}`,
+    `Replay: ./firedrill run <this file> --seed ${loadSeedOf(seed, run)}${isWholeTopology(world.topology) ? selection : ''}`,
+  ])
+}

@@ -1,0 +1,133 @@
+// Generates a soak's runbook from a seed: one fault at a time, with exponentially distributed up and repair times.
+import { stringify } from 'yaml'
+import { describeStack, stackOf } from '#harness/stack.ts'
+import { isWholeTopology, type TopologySettings, withoutRunbookDefaults } from '#harness/runbook/topology-file.ts'
+import { faultSpec } from '#protocol/faults.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { maxDrillMs } from '#protocol/values.ts'
+import { faultSemanticProblems } from '#harness/runbook/semantics.ts'
+import { type LoadedRunbook, parseRunbook } from '#harness/runbook/validate.ts'
+import { SeededRandom } from '#runtime/seeded-random.ts'
+import { formatExactMs } from '#runtime/exact-ms.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
+import { type GeneratedFault, withRoleTarget } from '../fuzz/faults.ts'
+import type { StepInput } from '../fuzz/scenario.ts'
+import { type FuzzProfile, fuzzProfileOf, longRunHypothesis } from '../stack-lab.ts'
+
+export interface SoakPlan {
+  readonly seed: number
+  /** Total of the generated up and repair times. Excludes the time spent injecting and healing. */
+  readonly forMs: number
+  /** Mean time from a heal to the next fault. */
+  readonly mtbfMs: number
+  /** Mean time from a fault to its heal. */
+  readonly mttrMs: number
+  /** Operations per second. */
+  readonly rate: number
+  /** The topology as written in a runbook. `topology` is its parsed form. */
+  readonly stated: TopologySettings
+  readonly topology: Topology
+}
+
+export interface GeneratedSoak extends LoadedRunbook {
+  /** The runbook as YAML. The executed runbook is parsed from this text. */
+  readonly text: string
+}
+
+/** Limit on the expected count. A fault uses four of a runbook's 1000 steps, and the margin allows for random variation. */
+const maxFaults = 150
+/** Generous, because a region needs a full rebuild after a long outage. */
+const minResyncMs = 300_000
+const lastHoldMs = 5000
+
+/**
+ * @throws EnvironmentError if the soak is too long, has too many faults, or uses an unsupported topology
+ * @throws RunbookInvalid if the load exceeds a world's capacity
+ */
+export function generateSoak(plan: SoakPlan): GeneratedSoak {
+  validatePlan(plan)
+  const { topology } = plan
+  const isWhole: boolean = isWholeTopology(topology)
+  const input = {
+    title: `Soak of seed ${plan.seed}: ${formatExactMs(plan.mtbfMs)} between faults and ${formatExactMs(plan.mttrMs)} to heal, on average`,
+    ...(isWhole ? {} : { topology: withoutRunbookDefaults(plan.stated) }),
+    load: { rate: `${plan.rate}/s`, reads: 0.3 },
+    'steady-state-hypothesis': longRunHypothesis(topology),
+    method: generateMethod(plan),
+  }
+  const text = stringify(input, { lineWidth: 120, aliasDuplicateObjects: false })
+  const file = 'soak.yaml'
+  return {
+    name: 'soak',
+    file,
+    text,
+    runbook: parseRunbook(file, text, { set: [], canApprove: false, ...(isWhole && { topology }) }),
+  }
+}
+
+function validatePlan({ forMs, mtbfMs, mttrMs, topology }: SoakPlan): void {
+  if (stackOf(topology).drills?.needsInitialReset(topology) === true)
+    throw new EnvironmentError(
+      `a soak test cannot use ${describeStack(topology).label}, because the first failover would leave the standbys scaled up. Use a pattern with full-size regions, or use fuzz`,
+    )
+  const faults = forMs / (mtbfMs + mttrMs)
+  if (faults > maxFaults)
+    throw new EnvironmentError(
+      `this soak would inject about ${Math.ceil(faults)} faults, but the limit is ${maxFaults}. Shorten --for or increase --mtbf`,
+    )
+}
+
+function generateMethod({ seed, forMs, mtbfMs, mttrMs, topology }: SoakPlan): readonly StepInput[] {
+  // Separate random streams keep the timing independent of the topology.
+  const [times, faults] = [new SeededRandom(seed, 0), new SeededRandom(seed, 1)]
+  const profile = fuzzProfileOf(topology)
+  const { within } = describeStack(topology).defaults
+  const recoveryTimeout = `${Math.max(minResyncMs, within.resynced) / 1000}s`
+  const steps: StepInput[] = []
+  let scheduledMs = 0
+  for (let number = 1; ; number += 1) {
+    const leftMs = Math.max(1, forMs - scheduledMs)
+    const upMs = Math.min(times.exponential(mtbfMs), leftMs)
+    const hold = { hold: `${upMs}ms` }
+    // Run in parallel, so that the resync extends the up time only if it takes longer.
+    steps.push(
+      number === 1 ? hold : { parallel: [hold, { 'wait-for': { event: 'resynced', within: recoveryTimeout } }] },
+    )
+    scheduledMs += upMs
+    if (upMs === leftMs) break
+    // The last repair time is not truncated, because that would understate the MTTR.
+    const repairMs = times.exponential(mttrMs)
+    const id = `f${number}`
+    steps.push(
+      { fault: { id, ...generateValidFault(faults, topology, profile) } },
+      { hold: `${repairMs}ms` },
+      { heal: id },
+    )
+    scheduledMs += repairMs
+  }
+  // Check here, because runbook validation would report a line in a generated file.
+  if (scheduledMs + lastHoldMs > maxDrillMs)
+    throw new EnvironmentError(
+      `with seed ${seed} this soak would last ${formatExactMs(scheduledMs + lastHoldMs)}, but the limit is ${formatExactMs(maxDrillMs)}. Shorten --for or --mttr`,
+    )
+  // Wait for recovery, or the duration of the last outage would be unknown.
+  return [
+    ...steps,
+    { hold: `${lastHoldMs}ms` },
+    { 'wait-for': { event: 'steady', within: `${within.steady / 1000}s` } },
+  ]
+}
+
+/** Retries until the fault is valid for the topology. For example, a single region cannot be cut off from other regions. */
+function generateValidFault(
+  random: SeededRandom,
+  topology: Topology,
+  { generators, usesRoles }: FuzzProfile,
+): GeneratedFault['spec'] {
+  for (;;) {
+    // Generators favor the home region, but the primary moves during a soak. A random home removes that bias.
+    const named = random.pick(generators).generate(random, { ...topology, home: random.pick(topology.regions) }).spec
+    const spec = usesRoles ? withRoleTarget(topology, named) : named
+    if (faultSemanticProblems(topology, faultSpec.parse({ id: 'drawn', ...spec })).length === 0) return spec
+  }
+}

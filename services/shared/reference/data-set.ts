@@ -1,0 +1,79 @@
+// A data set is the unit of failover: it has one primary at a time. All data sets of a world share the same hosts and
+// use different ports (docs/decisions/009).
+import { z } from 'zod'
+import type { Placement } from './placement.ts'
+import { ports, type Region } from '#protocol/sites.ts'
+
+export type DataSet = Readonly<{
+  name: string
+  /** The primary region in normal operation. */
+  home: Region
+  /** The regions that store it, including `home`, in topology order. */
+  replicas: readonly Region[]
+  /** Zero-based index among the world's data sets. */
+  place: number
+}>
+
+/** The data set that every world has. */
+export const firstDataSet = 'orders'
+
+/** These names would collide with a JavaScript property, a DNS name or a drill's subfolders. */
+const reservedNames: readonly string[] = ['constructor', 'dns', 'exports', 'logs']
+
+export const dataSetName = z
+  .string()
+  .regex(/^[a-z][a-z0-9]{0,11}$/, 'expected a name of 1 to 12 lower-case letters and digits, starting with a letter')
+  .refine((name) => !reservedNames.includes(name), `expected a name that is not reserved (${reservedNames.join(', ')})`)
+  .refine((name) => name !== firstDataSet, `expected a name other than ${firstDataSet}, which is the built-in data set`)
+export const maxAdditionalDataSets = 3
+
+/** The topology settings that define the data sets. */
+export interface DataSetSettings {
+  readonly regions: readonly Region[]
+  readonly home: Region
+  /** The home region of each additional data set, by name. */
+  readonly 'more-data-sets': Readonly<Record<string, Region>>
+  /** The regions of each data set that is not replicated everywhere. */
+  readonly replicas?: Placement | undefined
+}
+
+/** The built-in data set, which is replicated to every region. */
+export function builtInDataSet({ home, regions }: Pick<DataSetSettings, 'home' | 'regions'>): DataSet {
+  return { name: firstDataSet, home, replicas: regions, place: 0 }
+}
+
+export function dataSetsOf(settings: DataSetSettings): readonly DataSet[] {
+  const others = Object.entries(settings['more-data-sets']).map(([name, home], index) => {
+    const replicas = settings.regions.filter((region) => settings.replicas?.[name]?.includes(region) ?? true)
+    return { name, home, replicas, place: index + 1 }
+  })
+  return [builtInDataSet(settings), ...others]
+}
+
+export function homesOf(settings: DataSetSettings): readonly Region[] {
+  return dataSetsOf(settings).map(({ home }) => home)
+}
+
+export function dataSetsInRegion(dataSets: readonly DataSet[], region: Region): readonly DataSet[] {
+  return dataSets.filter(({ replicas }) => replicas.includes(region))
+}
+
+export type Ports = Readonly<Record<keyof typeof ports, number>>
+
+const portStride = 100
+
+/** The ports of a data set. Shared services (etcd, Redis, Kafka, DNS, heartbeats, the gateway) have fixed ports. */
+export function portsOf({ place }: Pick<DataSet, 'place'>): Ports {
+  const shift = portStride * place
+  return {
+    ...ports,
+    app: ports.app + shift,
+    postgres: ports.postgres + shift,
+    control: ports.control + shift,
+  }
+}
+
+/** The prefix of the data set's Kafka topic names. */
+export function topicPrefixOf({ name, place }: DataSet): string {
+  return place === 0 ? '' : `${name}-`
+}

@@ -1,0 +1,102 @@
+// The hosts of the reference stack and their host numbers (../site-networks.ts).
+import { isRemoteArea, type Layout, sitesOf } from '#protocol/layout.ts'
+import type { LinkClass, Region, Site } from '#protocol/sites.ts'
+import type { Placement } from './placement.ts'
+import { type StoreName, storeNames, stores } from './stores.ts'
+
+export type ReferenceLayout = Layout &
+  Readonly<{
+    /** The regions of each store that is not in every region. In the view of one data set, only that data set's regions. */
+    stores?: Placement<StoreName> | undefined
+    /** Each region has an object store, and the primary archives into it. */
+    backups?: boolean | undefined
+    /** Each region has an object store, and the app keeps attachments in it. */
+    attachments?: boolean | undefined
+  }>
+
+/** Host numbers inside a region. */
+export const regionHosts = {
+  app: 1,
+  postgres: 2,
+  redis: 3,
+  kafka: 4,
+  etcd: 5,
+  controller: 6,
+  bridge: 7,
+  gate: 9,
+  /** In a world with backups or attachments only. */
+  objects: 10,
+} as const
+
+/** Host numbers inside a witness. */
+export const witnessHosts = { etcd: regionHosts.etcd, controller: regionHosts.controller } as const
+
+/** Host numbers inside a client area. */
+export const areaHosts = { client: 1 } as const
+
+export type RegionHost = keyof typeof regionHosts
+
+export type AreaHost = keyof typeof areaHosts
+
+export function hasObjectStores({ attachments, backups }: Pick<ReferenceLayout, 'attachments' | 'backups'>): boolean {
+  return attachments === true || backups === true
+}
+
+/** The regions in which the store contains client data, in topology order. */
+export function regionsWith(
+  layout: Pick<ReferenceLayout, 'regions' | 'stores' | 'attachments'>,
+  store: StoreName,
+): readonly Region[] {
+  if (store === 'objects' && layout.attachments !== true) return []
+  const stated = layout.stores?.[store]
+  return stated === undefined ? layout.regions : layout.regions.filter((region) => stated.includes(region))
+}
+
+/** Filters `names` to the stores that exist in at least one region. */
+export function storesIn<Name extends StoreName>(
+  layout: Pick<ReferenceLayout, 'regions' | 'stores' | 'attachments'>,
+  names: readonly Name[],
+): readonly Name[] {
+  return names.filter((store) => regionsWith(layout, store).length > 0)
+}
+
+/** The services of a site and their host numbers. */
+export function hostsOf(layout: ReferenceLayout, site: Site): Readonly<Record<string, number>> {
+  if (isRemoteArea(layout, site)) return areaHosts
+  if (site === layout.witness) return witnessHosts
+  const absent = storeNames.flatMap((store): readonly string[] =>
+    regionsWith(layout, store).includes(site) ? [] : stores[store].hosts,
+  )
+  const isPresent = (host: string): boolean => (host === 'objects' ? hasObjectStores(layout) : !absent.includes(host))
+  return Object.fromEntries(Object.entries(regionHosts).filter(([host]) => isPresent(host)))
+}
+
+/** All instances of the named services, across all sites. */
+export function serviceInstances(
+  layout: ReferenceLayout,
+  names: readonly string[],
+): readonly { readonly service: string; readonly site: Site }[] {
+  return sitesOf(layout).flatMap((site) =>
+    names.filter((name) => name in hostsOf(layout, site)).map((service) => ({ service, site })),
+  )
+}
+
+/** The class of one end of a packet. The WAN itself and unknown hosts count as `app`. */
+export function hostClass(layout: ReferenceLayout, site: Site, host: number): LinkClass {
+  if (isRemoteArea(layout, site)) return 'app'
+  switch (host) {
+    case regionHosts.controller:
+    case regionHosts.etcd:
+      return 'control'
+    case regionHosts.postgres:
+      return 'replication'
+    case regionHosts.kafka:
+    case regionHosts.bridge:
+    case regionHosts.redis:
+      return 'kafka'
+    case regionHosts.objects:
+      return 'objects'
+    default:
+      return 'app'
+  }
+}

@@ -1,0 +1,19 @@
+// Customer names for the synthetic orders that firedrill places.
+import type { Area } from '#protocol/sites.ts'
+
+/** The customer of the test orders with which `up` verifies that a world accepts writes. */
+export const readinessCustomer = 'readiness'
+
+const customersPerArea = 100
+
+/** The customer of an area's operation number `seq`. */
+export function loadCustomer(area: Area, seq: number): string {
+  return `${area}-${seq % customersPerArea}`
+}
+
+export function isSyntheticCustomer(areas: readonly Area[], customer: string): boolean {
+  const loadCustomers = areas.flatMap((area) =>
+    Array.from({ length: customersPerArea }, (_, seq) => loadCustomer(area, seq)),
+  )
+  return [readinessCustomer, ...loadCustomers].includes(customer)
+}

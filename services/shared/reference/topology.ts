@@ -1,0 +1,135 @@
+// The topology schema, used in runbooks and in container environments.
+import { z } from 'zod'
+import { type DataSet, dataSetName, maxAdditionalDataSets } from './data-set.ts'
+import { failoverPolicy } from './failover-policy.ts'
+import { hostSettings } from '#protocol/hosts.ts'
+import { layoutSchema, majorityOf, regionAt, standardLayout } from '#protocol/layout.ts'
+import { regionsWith, storesIn } from './hosts.ts'
+import { linksInText } from '#protocol/links.ts'
+import { patternNames, defaultPattern } from './patterns/patterns.ts'
+import { replicasSchema, storesSchema } from './placement.ts'
+import { type Region, regionName } from '#protocol/sites.ts'
+import { statedSteering } from '#protocol/steering/settings.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { mapStores, storeNames } from './stores.ts'
+import { diskBytes, durationWithin, maxLossMs, memorySize } from '#protocol/values.ts'
+
+export const commitModes = ['quorum', 'async'] as const
+export type CommitMode = (typeof commitModes)[number]
+export const fencePaths = ['in-band', 'out-of-band'] as const
+
+/** Whether the two-region protocol applies, in which the primary may commit alone after a failure (docs/decisions/008). */
+export function isPair(regions: readonly Region[], commit: CommitMode): boolean {
+  return commit === 'quorum' && regions.length === 2
+}
+
+/** The minimum number of Postgres nodes needed to acknowledge a write. */
+export function writeQuorumSize({ regions, commit }: { regions: readonly Region[]; commit: CommitMode }): number {
+  return commit === 'async' || isPair(regions, commit) ? 1 : majorityOf({ regions })
+}
+
+export const additionalDataSets = z
+  .record(dataSetName, regionName)
+  .refine(
+    (sets) => Object.keys(sets).length <= maxAdditionalDataSets,
+    `expected at most ${maxAdditionalDataSets} additional data sets`,
+  )
+
+export const referenceTopology = z.strictObject({
+  stack: z.literal('reference').default('reference').meta({ description: 'The system under test.' }),
+  pattern: z
+    .enum(patternNames)
+    .default(defaultPattern)
+    .meta({ description: 'The disaster recovery pattern, which determines the services that standby regions run.' }),
+  steering: statedSteering.prefault('glb'),
+  commit: z.enum(commitModes).default('quorum').meta({
+    description:
+      'When a write is acknowledged. `quorum` waits for a majority of regions, so a failover loses no writes. `async` waits only for the primary, so a failover can lose the latest writes.',
+  }),
+  regions: layoutSchema.shape.regions
+    .default([...standardLayout.regions])
+    .meta({ description: 'The names of the regions, from 1 to 7.' }),
+  areas: layoutSchema.shape.areas
+    .default(standardLayout.areas)
+    .meta({ description: 'The client areas, each mapped to its nearest region.' }),
+  witness: layoutSchema.shape.witness.meta({
+    description:
+      'The name of a site that votes in elections but stores no data. Allowed only with an even number of regions, and required for two regions with `commit: quorum`.',
+  }),
+  links: linksInText.optional().meta({
+    description:
+      'One-way link delays: `20ms` between all regions, a mapping such as `a <-> b: 35ms` or `a -> b: 30ms`, or `cloud` for published delays between AWS or Azure regions. Unless the mapping has `others`, list either all or none of the links between regions, and likewise for each client area. By default regions are 40ms apart.',
+  }),
+  home: regionName
+    .default(regionAt(standardLayout.regions, 0))
+    .meta({ description: 'The primary region in normal operation. By default, the first region.' }),
+  'more-data-sets': additionalDataSets.default({}).meta({
+    description:
+      'Data sets in addition to the built-in `orders`, each mapped to its home region. Each fails over independently.',
+  }),
+  replicas: replicasSchema.optional().meta({
+    description:
+      'The regions that replicate each additional data set, such as `stock: [b, c, d]`. By default, all regions.',
+  }),
+  stores: storesSchema.optional().meta({
+    description: 'The regions in which each store runs, such as `redis: [a, b]`. By default, all regions.',
+  }),
+  backups: z.boolean().default(false).meta({
+    description: 'Archive backups and WAL to an object store that is replicated to every region.',
+  }),
+  attachments: z.boolean().default(false).meta({
+    description: 'Upload a 64 KiB attachment for each order to an object store that is replicated to every region.',
+  }),
+  'failover-region': failoverPolicy.default('most-wal').meta({
+    description:
+      'How to choose the new primary among the regions with the most WAL. `most-wal`: no further preference. `nearest`: closest to the clients. `capacity`: a running region that is home to the fewest data sets. A list of regions gives an explicit order of preference.',
+  }),
+  app: z
+    .string()
+    .regex(/^[a-z0-9](?:[\w./:@-]{0,253}\w)?$/, 'expected the name of an image, such as my-app:latest')
+    .nullable()
+    .default(null)
+    .meta({
+      description:
+        'The Docker image of your own app, which replaces the built-in order service. See docs/how-to/bring-your-own-app.md.',
+    }),
+  'max-loss': durationWithin(maxLossMs).prefault('5s').meta({
+    description:
+      'With `commit: async`, the maximum replication lag at which a standby is still promoted automatically.',
+  }),
+  'accept-data-loss': z
+    .boolean()
+    .default(false)
+    .meta({ description: 'With `commit: async`, promote a standby even if its lag exceeds `max-loss`.' }),
+  'fence-path': z.enum(fencePaths).default('in-band').meta({
+    description:
+      'How controllers reach the fence device. With `in-band`, a site whose control links are down cannot reach it; with `out-of-band`, it can.',
+  }),
+  'stream-ahead': z.boolean().default(true).meta({
+    description:
+      'Let agents request WAL from a new primary before Postgres does, which saves round trips during a failover. Set to false for standard Postgres behavior.',
+  }),
+  disk: memorySize.pipe(diskBytes).nullable().default(null).meta({
+    description:
+      'Give each Postgres an in-memory disk of this size, such as `256MiB`. Required by the `disk-full` fault. By default Postgres uses the host disk without a limit.',
+  }),
+  ...hostSettings.shape,
+})
+export type ReferenceTopology = z.infer<typeof referenceTopology>
+
+export function isReference(topology: Topology): topology is ReferenceTopology {
+  return topology.stack === 'reference'
+}
+
+/** Restricts a topology to one data set. All sites remain, but regions that do not replicate it have no stores. */
+export function topologyForDataSet(
+  { replicas: _stated, ...world }: ReferenceTopology,
+  { home, replicas }: DataSet,
+): ReferenceTopology {
+  const alone = { ...world, home, 'more-data-sets': {} }
+  if (replicas.length === world.regions.length) return alone
+  const stores = mapStores(storesIn(world, storeNames), (store) =>
+    regionsWith(world, store).filter((each) => replicas.includes(each)),
+  )
+  return { ...alone, stores: { ...world.stores, ...stores } }
+}

@@ -1,0 +1,10 @@
+# Node 24 and the npm packages of the Node services, which are installed for Linux on the host (world/images/artifacts.ts).
+ARG DEBIAN=firedrill-debian
+FROM ${DEBIAN}
+WORKDIR /firedrill
+ENV NODE_ENV=production NODE_COMPILE_CACHE=/firedrill/compile-cache
+COPY .firedrill/artifacts/runtime /firedrill
+COPY testbed/images/runtime/fill-compile-cache.ts testbed/images/runtime/package.json /firedrill/build/
+RUN unpack-packages iproute2 libfaketime \
+ && ln -s /firedrill/node /usr/local/bin/ \
+ && node build/fill-compile-cache.ts build/package.json
