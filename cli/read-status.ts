@@ -1,4 +1,5 @@
-import { type Roles, stackOf } from '#harness/stack.ts'
+import type { Roles } from '#harness/stack.ts'
+import { stackOf } from '#harness/registry.ts'
 import { isReference } from '#services/shared/reference/topology.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { asReference } from '#stacks/reference/control/data-set-view.ts'

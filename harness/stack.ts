@@ -1,6 +1,6 @@
 // Everything that the harness knows about a system under test. `cli/stacks.ts` registers the implementations.
-import { type FaultHooks, registerFaultHooks } from '#chaos/fault-hooks.ts'
-import { type FaultHandlers, registerFaults } from '#chaos/library.ts'
+import type { FaultHooks } from '#chaos/fault-hooks.ts'
+import type { FaultHandlers } from '#chaos/library.ts'
 import type { MemberRole, Replication } from '#protocol/driver.ts'
 import type { Capacity } from '#protocol/journal.ts'
 import type { Operation } from '#protocol/operation.ts'
@@ -9,15 +9,15 @@ import type { Region } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { WorkloadName } from '#protocol/workload.ts'
 import type { Failure } from '#runtime/failure.ts'
-import { type Deployment, registerDeployment } from '#world/deployment.ts'
+import type { Deployment } from '#world/deployment.ts'
 import type { RunningWorld, Target } from '#world/running-world.ts'
 import type { StackLab } from '#lab/stack-lab.ts'
+import type { StackObserver } from '#lab/stack-observer.ts'
 import type { Progress } from './drill/progress.ts'
 import type { Analysis } from './measure/analysis.ts'
 import type { DataSetSupport, DrillSupport } from './drill/stack-support.ts'
 import type { DrillRecord } from './measure/record/record.ts'
 import type { RunbookRules, TopologyRules } from './runbook/rules.ts'
-import type { StackObserver } from '#lab/stack-observer.ts'
 import type { ReportAdditions, ReportInput } from './report/report-input.ts'
 
 /** Facts that follow from a topology alone. */
@@ -133,43 +133,4 @@ export interface Stack<T extends Topology = Topology> {
   /** Loads the stack's additions to the dashboard, the Prometheus metrics and the traces. */
   observer?(): Promise<StackObserver>
   readonly analysis?: Analysis<T>
-}
-
-const stacks = new Map<string, Stack>()
-
-export function registerStack(stack: Stack): void {
-  const { deployment, faults = {} } = stack
-  stacks.set(deployment.name, stack)
-  registerDeployment(deployment)
-  registerFaults(deployment.name, faults)
-  registerFaultHooks(deployment.name, stack.faultHooks ?? {})
-}
-
-export function registeredStacks(): readonly Stack[] {
-  return [...stacks.values()]
-}
-
-/** @throws RangeError if no such stack is registered */
-export function stackOf({ stack }: Pick<Topology, 'stack'>): Stack {
-  const found = stacks.get(stack)
-  if (found === undefined) throw new RangeError(`unknown stack ${JSON.stringify(stack)}`)
-  return found
-}
-
-export function describeStack(topology: Topology): StackDescription {
-  return stackOf(topology).describe(topology)
-}
-
-export function dataSetsIn(world: RunningWorld): ReturnType<Stack['dataSets']> {
-  return stackOf(world.topology).dataSets(world)
-}
-
-/** The members that claim to be primary. */
-export async function readPrimaries(dataSet: DataSetAdapter): Promise<readonly Member[]> {
-  return (await dataSet.roles()).members.filter(({ role }) => role === 'primary')
-}
-
-/** The stack's default time limit for an event, but at least `minMs`. */
-export function waitLimitMs(topology: Topology, event: keyof RunbookDefaults['within'], minMs: number): number {
-  return Math.max(minMs, describeStack(topology).defaults.within[event])
 }

@@ -1,6 +1,6 @@
 // A stack's optional settings for fuzzing and soak tests, and their defaults.
 import type { z } from 'zod'
-import { describeStack, stackOf } from '#harness/stack.ts'
+import { describeStack, stackOf } from '#harness/registry.ts'
 import type { FaultKind } from '#protocol/faults.ts'
 import { sitesOf } from '#protocol/layout.ts'
 import type { ActionSpec, runbook } from '#protocol/runbook.ts'

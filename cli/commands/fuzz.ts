@@ -1,8 +1,8 @@
 import { join } from 'node:path'
 import type { Command } from 'commander'
-import { generateSchedule, defaultFuzzRate } from '#lab/fuzz/schedule.ts'
+import { defaultFuzzRate, generateSchedule } from '#lab/fuzz/schedule.ts'
 import { fuzzProfileOf } from '#lab/stack-lab.ts'
-import { describeStack } from '#harness/stack.ts'
+import { describeStack } from '#harness/registry.ts'
 import { topologyOptions } from '#world/topology-environment.ts'
 import { runFuzz } from '#lab/fuzz/run-fuzz.ts'
 import type { Progress } from '#harness/drill/progress.ts'
@@ -11,18 +11,18 @@ import type { WorldLock } from '#world/locks/world-lock.ts'
 import { stateFolder } from '#world/host/checkout.ts'
 import { connectEngine, type Engine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { removeWorld, describeStuckNetworks } from '#world/down.ts'
-import { stopWatchdog, removeWatchdogLog } from '#world/stop-watchdog.ts'
+import { describeStuckNetworks, removeWorld } from '#world/down.ts'
+import { removeWatchdogLog, stopWatchdog } from '#world/stop-watchdog.ts'
 import { listContainers } from '#world/docker/world-containers.ts'
 import { drillProgress } from '../drill-progress.ts'
 import { outOption, type OutOptions, requireWritableOut } from '../out-option.ts'
 import {
-  hostConfig,
   createInterruptSignal,
-  print,
-  rateParser,
-  printNotice,
+  hostConfig,
   integerParser,
+  print,
+  printNotice,
+  rateParser,
   worldOption,
 } from '../shared.ts'
 import {

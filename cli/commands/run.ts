@@ -12,34 +12,34 @@ import { renderPlan } from '#harness/drill/plan.ts'
 import { renderJunit } from '#harness/report/junit.ts'
 import { reportDrill } from '#harness/report/past-drill.ts'
 import type { DrillResult } from '#harness/drill/run-drill.ts'
-import { loadRunbooks, type LoadedRunbook, RunbookInvalid, shippedRunbooks } from '#harness/runbook/validate.ts'
+import { type LoadedRunbook, loadRunbooks, RunbookInvalid, shippedRunbooks } from '#harness/runbook/validate.ts'
 import { loadTopology, selectedStack } from '#harness/runbook/topology-file.ts'
-import { stackOf } from '#harness/stack.ts'
+import { stackOf } from '#harness/registry.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import { patternNames } from '#services/shared/reference/patterns/patterns.ts'
 import { commitModes } from '#services/shared/reference/topology.ts'
-import { type Topology } from '#protocol/topology.ts'
+import type { Topology } from '#protocol/topology.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { promptYesNo, canPrompt } from '../prompt.ts'
+import { canPrompt, promptYesNo } from '../prompt.ts'
 import { checkDiskMemory } from '../disk-memory.ts'
 import { drillProgress } from '../drill-progress.ts'
 import { readExistingTopology } from '../existing-topology.ts'
 import { writeJunitError } from '../output-file.ts'
 import { outOption, requireWritableOut } from '../out-option.ts'
 import {
-  hostConfig,
   createInterruptSignal,
+  formatWorldFlag,
+  hostConfig,
+  integerParser,
   parseOtlpEndpoint,
   print,
-  rateParser,
   printNotice,
-  integerParser,
+  rateParser,
   worldOption,
-  formatWorldFlag,
 } from '../shared.ts'
-import { addTopologyFile, steeringModeOption, runbookSettingOption } from '../topology-options.ts'
+import { addTopologyFile, runbookSettingOption, steeringModeOption } from '../topology-options.ts'
 import { addRecreateOption, type RecreateOptions, WorldManager } from '../world-manager.ts'
 import {
   addExperimentOptions,

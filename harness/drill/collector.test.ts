@@ -1,11 +1,9 @@
 // Tests the collector against an in-memory world.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import http from 'node:http'
-import { connect, type AddressInfo } from 'node:net'
+import { type AddressInfo, connect } from 'node:net'
 import { test, type TestContext } from 'node:test'
-import '#cli/stacks.ts'
-import { dataSetsIn } from '#harness/stack.ts'
+import { dataSetsIn } from '#harness/registry.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import type { Operation } from '#protocol/operation.ts'
 import { na } from '#test/fixtures/layouts.ts'
@@ -13,8 +11,10 @@ import type { RunningWorld } from '#world/running-world.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { countArrivalsBefore } from '#runtime/arrivals.ts'
 import { createPoolWithConnector } from '#runtime/http.ts'
-import { Collector } from './collector.ts'
 import { FakeClient, fakePlan } from '#test/fixtures/fake-client.ts'
+import { Collector } from './collector.ts'
+import http from 'node:http'
+import '#cli/stacks.ts'
 
 interface Rig {
   readonly client: FakeClient

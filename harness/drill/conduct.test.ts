@@ -3,8 +3,7 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { rm } from 'node:fs/promises'
 import { after, test } from 'node:test'
-import '#cli/stacks.ts'
-import { dataSetsIn } from '#harness/stack.ts'
+import { dataSetsIn } from '#harness/registry.ts'
 import { runbook } from '#protocol/runbook.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
@@ -17,6 +16,7 @@ import { LiveDrillFile } from './live-drill.ts'
 import { watchHosts } from './host-watch.ts'
 import { StepRunner } from './steps.ts'
 import { AbortWatch } from './abort-watch.ts'
+import '#cli/stacks.ts'
 
 const name = `test-conduct-${randomBytes(3).toString('hex')}`
 after(() => rm(liveFolder(name), { recursive: true, force: true }))

@@ -1,14 +1,14 @@
 // The reader against a real control listener.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import '#cli/stacks.ts'
-import { dataSetsIn } from '#harness/stack.ts'
+import { dataSetsIn } from '#harness/registry.ts'
 import { createControlListener } from '#runtime/control-listener.ts'
 import { CpuWaitRecorder } from '#runtime/cpu-wait.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { worldWithRemoteClock } from '#test/fixtures/remote-clock.ts'
 import { HostClocks } from '#world/host-clocks.ts'
 import { CpuWaitReader } from './cpu-wait-reader.ts'
+import '#cli/stacks.ts'
 
 void test('fetches each interval once, and catches up after a host was unreachable', async (context) => {
   context.mock.method(CpuWaitRecorder.prototype, 'since', (afterNs: bigint) => [

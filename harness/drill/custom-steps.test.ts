@@ -2,11 +2,11 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { test } from 'node:test'
-import '#cli/stacks.ts'
-import { dataSetsIn } from '#harness/stack.ts'
+import { dataSetsIn } from '#harness/registry.ts'
 import { execSpec } from '#protocol/custom-steps.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { prepareExec, runCustomStep } from './custom-steps.ts'
+import '#cli/stacks.ts'
 
 async function run(spec: object, signal = new AbortController().signal): ReturnType<typeof runCustomStep> {
   const world = createFakeWorld()

@@ -1,6 +1,7 @@
 // Checks one data set after the load has ended: verifies that the world has recovered and reads the stores.
 import { checkAllStoresRead, checkWorldIsFresh, type WorldDifferences } from '#harness/measure/verdict/checks.ts'
-import { describeStack, type FinalState, type FinalStateContext, readPrimaries, waitLimitMs } from '#harness/stack.ts'
+import { describeStack, readPrimaries, waitLimitMs } from '#harness/registry.ts'
+import type { FinalState, FinalStateContext } from '#harness/stack.ts'
 import type { Check } from '#protocol/journal.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import { dormantTargets, listServices } from '#world/deployment.ts'

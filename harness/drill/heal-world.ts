@@ -1,5 +1,5 @@
 // Removes the faults, the load and the traffic overrides that a user or a killed drill has left in a world.
-import { dataSetsIn } from '#harness/stack.ts'
+import { dataSetsIn } from '#harness/registry.ts'
 import { areasOf } from '#protocol/layout.ts'
 import type { Area } from '#protocol/sites.ts'
 import type { RunningWorld } from '#world/running-world.ts'
@@ -7,8 +7,8 @@ import { noOverrides } from '#protocol/steering/commands.ts'
 import { convergeOverrides } from '#world/steering/traffic.ts'
 import { healAll, type HealReport } from '#chaos/heal.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { loadedAreas, stopLoad } from './load.ts'
 import { retryUntilSuccess } from '#runtime/wait.ts'
+import { loadedAreas, stopLoad } from './load.ts'
 
 /** Time allowed for a newly started client to begin listening. */
 const listensWithinMs = 30_000

@@ -1,6 +1,6 @@
 // Tracks state that a drill leaves in a world and that no heal removes, so that the next drill gets a new world.
 import { allLeaves } from '#harness/runbook/method.ts'
-import { stackOf } from '#harness/stack.ts'
+import { stackOf } from '#harness/registry.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 

@@ -1,10 +1,10 @@
 // Executes `shift-traffic`, `drain` and `undrain`, for runbook steps and for the command line.
-import { describeStack } from '#harness/stack.ts'
+import { describeStack } from '#harness/registry.ts'
 import { commandProblem } from '#harness/runbook/capabilities.ts'
-import * as commands from '#protocol/steering/commands.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { type RunningWorld, targetName } from '#world/running-world.ts'
 import { newestOverrides, readAgents, writeOverrides } from '#world/steering/traffic.ts'
+import * as commands from '#protocol/steering/commands.ts'
 
 /**
  * Resolves once the agents have accepted, which is before DNS clients have moved.

@@ -1,11 +1,11 @@
 // Metrics compare timestamps from many processes. This is valid only if all of them read the WAN's clock, or
 // one with a known offset. Boot IDs cannot show that, because time namespaces share them.
-import { stackOf } from '#harness/stack.ts'
+import { stackOf } from '#harness/registry.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { listServices } from '#world/deployment.ts'
 import type { Check } from '#protocol/journal.ts'
 import { clockReply } from '#protocol/wan.ts'
-import { targetName, type RunningWorld, type Target } from '#world/running-world.ts'
+import { type RunningWorld, type Target, targetName } from '#world/running-world.ts'
 import { readClockOffset } from '#world/host-clocks.ts'
 
 /** Allows for a busy machine. */

@@ -1,15 +1,15 @@
 // Resets a world between drills, so that each drill starts healthy and in the stack's initial configuration.
-import { dataSetsIn, stackOf, waitLimitMs } from '#harness/stack.ts'
+import { dataSetsIn, stackOf, waitLimitMs } from '#harness/registry.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { messageOf } from '#runtime/message-of.ts'
+import { requireHosts } from '#world/swarm/host-status.ts'
+import { labelledConditions, waitUntil } from '#runtime/wait.ts'
 import { healWorld } from './heal-world.ts'
 import { isDueForRecreation, leftoverReason } from './leftover-state.ts'
-import { requireHosts } from '#world/swarm/host-status.ts'
 import { watchRivalPrimaries } from './recovery-wait.ts'
 import type { Note, Progress } from './progress.ts'
-import { labelledConditions, waitUntil } from '#runtime/wait.ts'
 
 const readyWithinMs = 120_000
 

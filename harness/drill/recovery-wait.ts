@@ -1,5 +1,6 @@
 // Ends the wait for a healthy stack early if nothing demotes a second primary.
-import { type DataSetAdapter, describeStack, readPrimaries, waitLimitMs } from '#harness/stack.ts'
+import type { DataSetAdapter } from '#harness/stack.ts'
+import { describeStack, readPrimaries, waitLimitMs } from '#harness/registry.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { readLedger } from '#world/wan-calls.ts'

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import '#cli/stacks.ts'
-import { dataSetsIn } from '#harness/stack.ts'
+import { dataSetsIn } from '#harness/registry.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { MachineLoad } from './machine-load.ts'
 import { takeSample } from './sampler.ts'
+import '#cli/stacks.ts'
 
 void test('takes no sample and defers the machine reading while the WAN is unreachable', async (context) => {
   const world = createFakeWorld()

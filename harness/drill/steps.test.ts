@@ -1,19 +1,19 @@
 // Tests step execution on an in-memory world.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import '#cli/stacks.ts'
-import { dataSetsIn } from '#harness/stack.ts'
+import { dataSetsIn } from '#harness/registry.ts'
 import type { Operation } from '#protocol/operation.ts'
 import { runbook, type Runbook } from '#protocol/runbook.ts'
 import { a, b, c, na } from '#test/fixtures/layouts.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
-import { Collector } from './collector.ts'
 import { fakeAgentStatus, fakeControllerStatus } from '#test/fixtures/fake-view.ts'
 import { toOperation, write } from '#test/fixtures/histories.ts'
 import type { Failure } from '#runtime/failure.ts'
+import { Collector } from './collector.ts'
 import { watchHosts } from './host-watch.ts'
-import { StepRunner, StepFailed } from './steps.ts'
+import { StepFailed, StepRunner } from './steps.ts'
+import '#cli/stacks.ts'
 
 /** Always reports a steady load. */
 class SteadyCollector extends Collector {

@@ -5,9 +5,9 @@ import type { Sample } from '#protocol/sample.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { nameOfWrite } from '#harness/measure/history/operations.ts'
 import type { IntegrityResult } from '#harness/measure/record/drill-manifest.ts'
-import { stackOf } from '#harness/stack.ts'
+import { stackOf } from '#harness/registry.ts'
 import { lostIds } from './format-metrics.ts'
-import { LoadTally, type LoadStats } from './load-stats.ts'
+import { type LoadStats, LoadTally } from './load-stats.ts'
 import { topologySnapshots } from './topology-snapshots.ts'
 
 interface ReportData {

@@ -1,6 +1,6 @@
 // Finds the parts of a runbook that its stack does not support.
 import { supportsFault } from '#chaos/library.ts'
-import { describeStack, stackOf } from '#harness/stack.ts'
+import { describeStack, stackOf } from '#harness/registry.ts'
 import { anomalyKindsOf } from '#protocol/consistency.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import type { Runbook, SingleStep } from '#protocol/runbook.ts'

@@ -1,5 +1,5 @@
 // Turns a runbook file into a complete runbook: fills in defaults, unrolls repeats and marks unsupported optional steps.
-import { describeStack } from '#harness/stack.ts'
+import { describeStack } from '#harness/registry.ts'
 import { maxFaultIdLength } from '#protocol/names.ts'
 import {
   type FileStep,

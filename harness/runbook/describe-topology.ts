@@ -1,5 +1,5 @@
 // Summarizes a topology in one line, for plans and reports.
-import { describeStack } from '#harness/stack.ts'
+import { describeStack } from '#harness/registry.ts'
 import { remoteAreasOf, standardLayout } from '#protocol/layout.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { formatSettingValue } from '#world/topology-difference.ts'

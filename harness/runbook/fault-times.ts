@@ -1,9 +1,9 @@
 // Static checks of fault timing: faults that expire before their heal step, and the effects of overlapping faults.
 import { regionInTarget } from '#protocol/fault-target.ts'
-import { conflictBetween, claimsOf } from '#chaos/conflicts.ts'
+import { claimsOf, conflictBetween } from '#chaos/conflicts.ts'
 import { handlerOf } from '#chaos/library.ts'
 import { type Link, parseOrDefault } from '#chaos/proof/targets.ts'
-import { stackOf } from '#harness/stack.ts'
+import { stackOf } from '#harness/registry.ts'
 import { type FaultSpec, isPermanent } from '#protocol/faults.ts'
 import { sitesOf } from '#protocol/layout.ts'
 import type { Runbook } from '#protocol/runbook.ts'
@@ -13,7 +13,7 @@ import { formatExactMs } from '#runtime/exact-ms.ts'
 import { rollbackLeaves } from './method.ts'
 import type { Problem } from './problems.ts'
 import { hasRole } from './role-targets.ts'
-import { spanBetween, isBefore, rowsOf, spanOf, type PlacedStep, type StepRow } from './spans.ts'
+import { isBefore, type PlacedStep, rowsOf, spanBetween, spanOf, type StepRow } from './spans.ts'
 
 interface PlacedFault {
   readonly placed: PlacedStep

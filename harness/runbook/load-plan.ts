@@ -2,7 +2,7 @@
 import { defaultKeyCount, type LoadPlan } from '#protocol/operation.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { divideRates } from '#protocol/runbook-load.ts'
-import { describeStack } from '#harness/stack.ts'
+import { describeStack } from '#harness/registry.ts'
 
 /** Long enough for any step to reach its own timeout first. */
 const longestLoadMs = 24 * 3_600_000

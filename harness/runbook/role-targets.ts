@@ -1,6 +1,7 @@
 // Replaces the roles in a target, such as `region of primary`, with the names of the current members and their regions.
-import { targetName, type Target } from '#world/running-world.ts'
-import { describeStack, type Member, type Roles } from '#harness/stack.ts'
+import { type Target, targetName } from '#world/running-world.ts'
+import { describeStack } from '#harness/registry.ts'
+import type { Member, Roles } from '#harness/stack.ts'
 import { anyOf, linkEndpointsOf, parseFaultTarget, rolePatterns } from '#protocol/fault-target.ts'
 import { targetsServices } from '#protocol/faults.ts'
 import { electorateOf, nearestRegion, otherRegions, remoteAreasOf } from '#protocol/layout.ts'

@@ -2,7 +2,7 @@
 import { supportsFault } from '#chaos/library.ts'
 import { servicesOf } from '#chaos/proof/targets.ts'
 import { targetName } from '#world/running-world.ts'
-import { stackOf } from '#harness/stack.ts'
+import { stackOf } from '#harness/registry.ts'
 import { linkEndpointsOf, parseFaultTarget, servicesInTarget } from '#protocol/fault-target.ts'
 import { faultKinds } from '#protocol/faults.ts'
 import {
@@ -18,8 +18,8 @@ import {
 import { areaNameRule, regionNameRule } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { listServices } from '#world/deployment.ts'
-import { unsupportedBySteering } from './capabilities.ts'
 import { modes } from '#world/steering/modes.ts'
+import { unsupportedBySteering } from './capabilities.ts'
 import { formatPath, type Path } from './method.ts'
 import type { Problem, SchemaProblem } from './problems.ts'
 import {

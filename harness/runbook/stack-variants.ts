@@ -1,6 +1,6 @@
 // Reduces a runbook to the parts that apply to one stack. It edits the syntax tree, so errors keep their line numbers.
 import { type Document, isMap, isSeq } from 'yaml'
-import { registeredStacks } from '#harness/stack.ts'
+import { registeredStacks } from '#harness/registry.ts'
 import type { Path } from './method.ts'
 import type { Problem } from './problems.ts'
 

@@ -2,7 +2,7 @@
 import { dirname } from 'node:path'
 import { LineCounter } from 'yaml'
 import { z } from 'zod'
-import { registeredStacks, stackOf } from '#harness/stack.ts'
+import { registeredStacks, stackOf } from '#harness/registry.ts'
 import { electorateOf } from '#protocol/layout.ts'
 import { defaultTopology, runbookDefaultsShape } from '#protocol/runbook.ts'
 import { storedTopology, type Topology } from '#protocol/topology.ts'

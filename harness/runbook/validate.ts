@@ -2,12 +2,12 @@
 import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { basename, dirname, join, sep } from 'node:path'
-import { isMap, isScalar, isSeq, LineCounter, type Document } from 'yaml'
+import { type Document, isMap, isScalar, isSeq, LineCounter } from 'yaml'
 import { z } from 'zod'
-import { describeStack, stackOf } from '#harness/stack.ts'
+import { describeStack, stackOf } from '#harness/registry.ts'
 import { areasOf } from '#protocol/layout.ts'
 import { toPrintable } from '#protocol/names.ts'
-import { runbookDefaultsShape, runbookFile, type Runbook } from '#protocol/runbook.ts'
+import { type Runbook, runbookDefaultsShape, runbookFile } from '#protocol/runbook.ts'
 import { type Topology, withoutSwarm } from '#protocol/topology.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
 import { memoize } from '#runtime/memoize.ts'
@@ -17,13 +17,13 @@ import { allLeaves, formatPath, type Path } from './method.ts'
 import {
   declaredNames,
   expansionProblem,
-  substituteParameters,
-  setParameter,
   referencedParameters,
+  setParameter,
+  substituteParameters,
 } from './parameters.ts'
 import { formatLocation, sortByLocation } from './locations.ts'
-import { truncate, maxReportedProblems, problemsOf, formatProblem, RunbookInvalid, type Problem } from './problems.ts'
-import { isMapping, readText, readYaml, toPlain, parseValueOrText } from './read-yaml.ts'
+import { formatProblem, maxReportedProblems, type Problem, problemsOf, RunbookInvalid, truncate } from './problems.ts'
+import { isMapping, parseValueOrText, readText, readYaml, toPlain } from './read-yaml.ts'
 import { withSiteProblems } from './site-names.ts'
 import { capabilityProblems } from './capabilities.ts'
 import { completeRunbook, completionProblems } from './complete.ts'
@@ -35,8 +35,8 @@ import {
   selectedStack,
   type TopologySettings,
   withoutRunbookDefaults,
-  withResolvedLinks,
   withOverrides,
+  withResolvedLinks,
   wrongStackProblems,
 } from './topology-file.ts'
 import { overrideLink, setsTopology } from './topology-overrides.ts'

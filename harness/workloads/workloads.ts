@@ -2,15 +2,15 @@
 import { type Anomaly, type Consistency, lossKindsOf } from '#protocol/consistency.ts'
 import { describeMissingOperations, loadSpan, type OperationAudit } from '#harness/measure/history/collection.ts'
 import {
+  type AckedWrite,
+  type ClientOperation,
   identityOf,
   sinceMs,
   toClientOperation,
-  type AckedWrite,
-  type ClientOperation,
 } from '#harness/measure/history/operations.ts'
 import { faultEnds, faultSpans } from '#harness/measure/incidents/causes.ts'
 import type { DrillRecord } from '#harness/measure/record/record.ts'
-import { describeStack } from '#harness/stack.ts'
+import { describeStack } from '#harness/registry.ts'
 import { checkConsistency, type ConsistencyInput } from './check.ts'
 
 export interface WorkloadResult {

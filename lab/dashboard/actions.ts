@@ -1,13 +1,13 @@
 // Actions that the dashboard can perform on a world. They use the same functions as the CLI commands.
 import { mkdir, readFile, rename, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import type { Engine } from '#world/docker/docker-engine.ts'
 import { z } from 'zod'
+import type { Engine } from '#world/docker/docker-engine.ts'
 import type { ApprovalAnswer } from '#protocol/live-drill.ts'
 import { regionName } from '#protocol/sites.ts'
 import { healFault } from '#chaos/inject.ts'
 import { readLedger } from '#world/wan-calls.ts'
-import { worldLockedError, lockWorld, type WorldLock } from '#world/locks/world-lock.ts'
+import { lockWorld, type WorldLock, worldLockedError } from '#world/locks/world-lock.ts'
 import { lastLines } from '#world/host/child-process.ts'
 import { startDetached } from '#world/host/detached.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
@@ -18,16 +18,16 @@ import { startWan } from '#world/wan-start.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { readLiveDrill } from '#harness/drill/live-drill.ts'
 import { healWorld } from '#harness/drill/heal-world.ts'
-import { injectManualFault, checkFaultSemantics } from '#harness/runbook/manual-fault.ts'
+import { checkFaultSemantics, injectManualFault } from '#harness/runbook/manual-fault.ts'
 import {
+  inheritedTopology,
+  type LoadedRunbook,
   loadRunbook,
   RunbookInvalid,
   shippedRunbooks,
-  inheritedTopology,
-  type LoadedRunbook,
 } from '#harness/runbook/validate.ts'
-import { stackOf } from '#harness/stack.ts'
-import { requiresApproval, describeTopologyMismatch } from './catalogue.ts'
+import { stackOf } from '#harness/registry.ts'
+import { describeTopologyMismatch, requiresApproval } from './catalogue.ts'
 import { readForm } from './fault-form.ts'
 import type { FieldProblem } from './model/catalogue.ts'
 import type { WorldWatcher } from './watch.ts'

@@ -1,12 +1,12 @@
 // Converts raw observations of a world into the state that the dashboard displays.
-import { isRemoteArea, siteKeys, sitesOf, mapSites } from '#protocol/layout.ts'
+import { isRemoteArea, mapSites, siteKeys, sitesOf } from '#protocol/layout.ts'
 import type { LinksReply } from '#protocol/wan.ts'
 import type { Area } from '#protocol/sites.ts'
 import { describeOverrides } from '#protocol/steering/commands.ts'
 import { describeRoute } from '#world/steering/traffic.ts'
 import { describeHost, hostStatuses } from '#world/swarm/host-status.ts'
-import { describeStack } from '#harness/stack.ts'
-import { linkKey, type AreaState, type DashboardState, type LinkState, type TimelineEntry } from './model/state.ts'
+import { describeStack } from '#harness/registry.ts'
+import { type AreaState, type DashboardState, linkKey, type LinkState, type TimelineEntry } from './model/state.ts'
 import type { StackMonitor, WorldObservations } from './observed.ts'
 
 type Headline = DashboardState['headline']

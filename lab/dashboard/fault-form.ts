@@ -5,7 +5,7 @@ import { unsupportedBySteering } from '#harness/runbook/capabilities.ts'
 import { describeFaults, faultDurationParameter, type FaultParameter } from '#harness/runbook/fault-descriptions.ts'
 import { readFault } from '#harness/runbook/manual-fault.ts'
 import type { Topology } from '#protocol/topology.ts'
-import { stackOf } from '#harness/stack.ts'
+import { stackOf } from '#harness/registry.ts'
 import { listServices } from '#world/deployment.ts'
 import type { FaultForm, FormField } from './model/catalogue.ts'
 

@@ -1,5 +1,6 @@
 // The default stack monitor, which shows each region's services, the members' roles and the stack's health.
-import { describeStack, type Roles, dataSetsIn } from '#harness/stack.ts'
+import { dataSetsIn, describeStack } from '#harness/registry.ts'
+import type { Roles } from '#harness/stack.ts'
 import { mapSites, siteEntries } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { RunningWorld } from '#world/running-world.ts'

@@ -9,9 +9,9 @@ import { getFromSite } from '#world/site-http.ts'
 import { areasOf } from '#protocol/layout.ts'
 import { ports } from '#protocol/sites.ts'
 import { dormantTargets, includesTarget } from '#world/deployment.ts'
-import { dataSetsIn, stackOf } from '#harness/stack.ts'
+import { dataSetsIn, stackOf } from '#harness/registry.ts'
 import { createDrillMetrics, readPastDrills } from './drills.ts'
-import { mergeExpositions, type ExpositionSource } from './exposition.ts'
+import { type ExpositionSource, mergeExpositions } from './exposition.ts'
 import type { MetricSource } from '../stack-observer.ts'
 
 const timeoutMs = 2500

@@ -1,6 +1,6 @@
 // Generates a soak's runbook from a seed: one fault at a time, with exponentially distributed up and repair times.
 import { stringify } from 'yaml'
-import { describeStack, stackOf } from '#harness/stack.ts'
+import { describeStack, stackOf } from '#harness/registry.ts'
 import { isWholeTopology, type TopologySettings, withoutRunbookDefaults } from '#harness/runbook/topology-file.ts'
 import { faultSpec } from '#protocol/faults.ts'
 import type { Topology } from '#protocol/topology.ts'

@@ -1,7 +1,7 @@
 // Builds the contents of soak.json: the metrics of each data set and the safety verdict.
-import { stackOf } from '#harness/stack.ts'
+import { stackOf } from '#harness/registry.ts'
 import type { Check, Journal, Verdict } from '#protocol/journal.ts'
-import { isUnknown, type SoakMetrics, computeSoakMetrics, type UnknownSoakMetric } from './metrics.ts'
+import { computeSoakMetrics, isUnknown, type SoakMetrics, type UnknownSoakMetric } from './metrics.ts'
 
 export interface SoakResult {
   readonly schemaVersion: 1

@@ -1,6 +1,6 @@
 // CPU and memory of a world and of its host processes: first idle, then during a drill without faults.
-import { targetName, type RunningWorld } from '#world/running-world.ts'
-import { describeStack } from '#harness/stack.ts'
+import { type RunningWorld, targetName } from '#world/running-world.ts'
+import { describeStack } from '#harness/registry.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { listServices } from '#world/deployment.ts'
 import type { Progress } from '#harness/drill/progress.ts'
@@ -11,6 +11,7 @@ import { renderTable, sum } from '#harness/report/distribution.ts'
 import { titleOf } from '#harness/runbook/titles.ts'
 import { areasOf } from '#protocol/layout.ts'
 import { pause } from '#runtime/wait.ts'
+import { longRunHypothesis } from '#lab/stack-lab.ts'
 import type { BenchOptions, BenchResult } from './bench.ts'
 import {
   containerUsage,
@@ -20,7 +21,6 @@ import {
   hostUsage,
   type ResourceUsage,
 } from './usage.ts'
-import { longRunHypothesis } from '#lab/stack-lab.ts'
 
 /** Not measured: new processes are still compiling code and opening connections. */
 const warmUpMs = 20_000

@@ -4,10 +4,10 @@ import type { AreaCollection } from '#protocol/journal.ts'
 import { areasOf } from '#protocol/layout.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { Area } from '#protocol/sites.ts'
-import { describeStack } from '#harness/stack.ts'
+import { describeStack } from '#harness/registry.ts'
 import type { DrillRecord } from '../record/record.ts'
-import { spanSince, type Span } from '../span.ts'
-import { toClientOperation, type ClientOperation } from './operations.ts'
+import { type Span, spanSince } from '../span.ts'
+import { type ClientOperation, toClientOperation } from './operations.ts'
 
 /** An operation is late if the client starts it more than this long after its scheduled time. */
 const lateFromMs = 100

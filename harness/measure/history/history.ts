@@ -1,13 +1,14 @@
 // Stage 1: the operations that clients performed, and the acknowledged writes that were lost.
 import type { Stall } from '#protocol/journal.ts'
 import type { Operation } from '#protocol/operation.ts'
-import { describeStack, stackOf, type StackDescription } from '#harness/stack.ts'
+import { describeStack, stackOf } from '#harness/registry.ts'
+import type { StackDescription } from '#harness/stack.ts'
 import { checkWorkload, type WorkloadResult } from '#harness/workloads/workloads.ts'
 import type { Analysis } from '../analysis.ts'
 import type { DrillRecord } from '../record/record.ts'
-import { spanSince, type Span } from '../span.ts'
+import { type Span, spanSince } from '../span.ts'
 import { auditOperations, describeMissingOperations, isLate, loadSpan, type OperationAudit } from './collection.ts'
-import { ackedWrites, identityOf, type AckedWrite, type ClientOperation } from './operations.ts'
+import { type AckedWrite, ackedWrites, type ClientOperation, identityOf } from './operations.ts'
 
 export interface History extends WorkloadResult {
   readonly record: DrillRecord

@@ -1,12 +1,12 @@
 // Separates a client area's outages from its sporadic errors. The verdict and the running drill share this definition.
 import type { Runbook } from '#protocol/runbook.ts'
-import { describeStack } from '#harness/stack.ts'
+import { describeStack } from '#harness/registry.ts'
 import { isLate } from '../history/collection.ts'
-import { isBadOperation, outcomeTimeMs, type ClientOperation } from '../history/operations.ts'
+import { type ClientOperation, isBadOperation, outcomeTimeMs } from '../history/operations.ts'
 import type { Span } from '../span.ts'
 import type { Cause } from './causes.ts'
 import { ServiceHistory, thresholdsOf, windowMs } from './service.ts'
-import { failureRuns, failWhileStuck, isCoincidence, type FailureRun } from './stuck-clients.ts'
+import { type FailureRun, failureRuns, failWhileStuck, isCoincidence } from './stuck-clients.ts'
 
 /** Longest outage that may go undetected because it affects too few operations. */
 const maxUndetectedOutageMs = 1000

@@ -1,13 +1,13 @@
 // Decides whether measured run-queue delay can explain a miss. The rules are in docs/reference/measuring.md, "CPU starvation".
 import { regionInTarget, servicesInTarget } from '#protocol/fault-target.ts'
 import type { CpuWait } from '#protocol/journal.ts'
+import { stackOf } from '#harness/registry.ts'
 import { formatMs } from '../verdict/evaluate-objective.ts'
-import { stackOf } from '#harness/stack.ts'
-import { sinceMs, type ClientOperation } from '../history/operations.ts'
+import { type ClientOperation, sinceMs } from '../history/operations.ts'
 import { faultEnds, healAftermathMs } from '../incidents/causes.ts'
 import type { DrillRecord } from '../record/record.ts'
 import { firstAfter } from '../sorted.ts'
-import { spanSince, type Span } from '../span.ts'
+import { type Span, spanSince } from '../span.ts'
 
 /** Advice for a machine that could not carry the load. */
 export const reduceLoadHint = 'reduce the load (--set load.rate=N/s) or use a faster machine'
