@@ -28,7 +28,6 @@ export const helpExamples: Readonly<Record<string, readonly string[]>> = {
   failover: ['failover --to b'],
   'shift-traffic': ['shift-traffic a 10%', 'shift-traffic a 50 --to c', 'shift-traffic a 0'],
   drain: ['drain a', 'drain a --undo'],
-  'move-user': ['move-user alice --to orders2'],
   backup: ['backup verify', 'backup restore --before 2026-12-25T14:03:10Z'],
   simulate: ['simulate --schedules 10000', 'simulate --seed 42 --shrink'],
   fuzz: ['fuzz --runs 5 --seed 42', 'fuzz --pattern pilot-light --set backups=true --runs 8 --rate 15'],

@@ -37,7 +37,6 @@ const commandGroups: Readonly<Record<string, Readonly<Record<string, () => Promi
     failback: async () => (await import('./commands/failback.ts')).registerFailback,
     'shift-traffic': async () => (await import('./commands/traffic.ts')).registerShiftTraffic,
     drain: async () => (await import('./commands/traffic.ts')).registerDrain,
-    'move-user': async () => (await import('./commands/move-user.ts')).registerMoveUser,
     backup: async () => (await import('./commands/backup.ts')).registerBackup,
   },
   'Setup:': {

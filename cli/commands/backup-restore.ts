@@ -88,8 +88,8 @@ async function restoreLostRows(view: DataSetView, { before, table, droppedColumn
 
 function formatResult({ store, label, point, tables, columns, events, errors }: RowRestoreReply): string {
   const total = tables.reduce((sum, { restored }) => sum + restored, 0)
-  const counts = tables.map(({ table, restored, present, moved, conflicting }) =>
-    [toPrintable(table), restored, present, moved, conflicting].map(String),
+  const counts = tables.map(({ table, restored, present, conflicting }) =>
+    [toPrintable(table), restored, present, conflicting].map(String),
   )
   const details = [
     ...columns.map((column) => `restored column ${column}`),
@@ -102,7 +102,7 @@ function formatResult({ store, label, point, tables, columns, events, errors }: 
   ]
   return [
     `restored ${formatCount(total, 'row')} as of ${describePoint(point)}, from backup ${label} in objects.${store}`,
-    renderTable([['table', 'restored', 'already present', 'moved', 'in conflict'], ...counts]),
+    renderTable([['table', 'restored', 'already present', 'in conflict'], ...counts]),
     ...details.map((line) => toPrintable(line)),
   ].join('\n')
 }

@@ -2,7 +2,7 @@
 import { setTimeout } from 'node:timers/promises'
 import { request } from 'undici'
 import { z } from 'zod'
-import { errorReply, forwardedHeader, misdirectedStatus, orderReply } from '#services/shared/reference/order.ts'
+import { errorReply, forwardedHeader, orderReply } from '#services/shared/reference/order.ts'
 import { createKeepAlivePool } from '#runtime/http.ts'
 import type { ForwardResult } from './core/gate-commands.ts'
 import { type ReadResponse, toReadResponse, type WriteRequest } from './region-app.ts'
@@ -15,9 +15,9 @@ const nextAfterMs = 200
 const answerBody = z.union([orderReply, errorReply])
 const dispatcher = createKeepAlivePool(256)
 
-/** Whether the resource or its user was not found. A lagging standby can be wrong about either. */
+/** Whether the resource was not found. A lagging standby can be wrong about this. */
 export function isAbsent({ status }: ReadResponse): boolean {
-  return status === 404 || status === misdirectedStatus
+  return status === 404
 }
 
 /** Forwards a write to a gate, which waits up to `holdMs` to become ready. The result is `lost` after `deadlineMs`. */

@@ -9,7 +9,7 @@ import type { Readiness } from './core/readiness.ts'
 import { maxForwardedDelayMs } from './core/write-path.ts'
 import { holdHeader } from './forward.ts'
 import { forwardedHeader } from '#services/shared/reference/order.ts'
-import { type ReadResponse, parseRefusal, type WriteRequest } from './region-app.ts'
+import { type ReadResponse, parseReason, type WriteRequest } from './region-app.ts'
 
 export interface ReadResult {
   readonly page: ReadResponse
@@ -41,12 +41,12 @@ const idempotencyKey = z.string().regex(/^[\x20-\x7e]{8,128}$/)
 
 export function createPublicListener(handlers: PublicHandlers): FastifyInstance {
   const server = fastify({ logger: false, bodyLimit: maxRequestBodyBytes, forceCloseConnections: true })
-  const fail = (reply: FastifyReply, status: number, error: string, why: { reason: string }): FastifyReply =>
-    reply.code(status).send({ error, outcome: 'failed', ...why, primary: handlers.primary() })
+  const fail = (reply: FastifyReply, status: number, error: string, reason: string): FastifyReply =>
+    reply.code(status).send({ error, outcome: 'failed', reason, primary: handlers.primary() })
 
   server.setErrorHandler<FastifyError>((error, _incoming, reply) => {
     const status = error.statusCode ?? 500
-    return fail(reply, status, status < 500 ? 'malformed' : 'internal', { reason: error.message })
+    return fail(reply, status, status < 500 ? 'malformed' : 'internal', error.message)
   })
   // Bodies are opaque to the gate.
   server.removeAllContentTypeParsers()
@@ -60,7 +60,7 @@ export function createPublicListener(handlers: PublicHandlers): FastifyInstance 
       if (!idempotencyKey.safeParse(key).success) {
         const received = key === undefined ? 'none' : JSON.stringify(key).slice(0, 140)
         const reason = `header idempotency-key: expected 8 to 128 printable characters, found ${received}`
-        return fail(reply, 400, 'malformed', { reason })
+        return fail(reply, 400, 'malformed', reason)
       }
       const holdMs = Math.min(Number(incoming.headers[holdHeader]) || 0, maxForwardedDelayMs)
       const answer = await handlers.write(writeFrom(incoming), holdMs)
@@ -72,12 +72,12 @@ export function createPublicListener(handlers: PublicHandlers): FastifyInstance 
     try {
       found = await handlers.read(incoming.url, incoming.headers[forwardedHeader] !== undefined)
     } catch (error) {
-      return fail(reply, 503, 'unavailable', { reason: (error as Error).message })
+      return fail(reply, 503, 'unavailable', (error as Error).message)
     }
     const { page, permitted, source } = found
     void reply.header('x-firedrill-source', source)
     if (!permitted) void reply.header('x-firedrill-permit', 'none')
-    if (page.status >= 400) return fail(reply, page.status, 'refused', parseRefusal(String(page.body)))
+    if (page.status >= 400) return fail(reply, page.status, 'refused', parseReason(String(page.body)))
     return reply.code(page.status).type(page.type).send(page.body)
   })
   server.get('/livez', async (_incoming, reply) => {

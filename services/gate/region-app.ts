@@ -108,7 +108,7 @@ export function toReadResponse(status: number, headers: IncomingHttpHeaders, bod
 
 export function parseWriteResponse(status: number, text: string): AppWriteResult {
   if (status === 503) return { kind: 'not-done', reason: parseReason(text) }
-  if (status >= 400 && status < 500) return { kind: 'refused', status, error: 'refused', ...parseRefusal(text) }
+  if (status >= 400 && status < 500) return { kind: 'refused', status, error: 'refused', reason: parseReason(text) }
   if (status !== 200 && status !== 201) return { kind: 'unanswered', reason: parseReason(text) }
   const reply = orderReply.safeParse(parseJson(text))
   if (reply.success) return { kind: 'committed', status, reply: reply.data }
@@ -125,14 +125,7 @@ const errorBody = z.union([
 ])
 
 /** Returns the `message` or `reason` field of a JSON error body, or else the raw text. */
-function parseReason(text: string): string {
+export function parseReason(text: string): string {
   const reason = errorBody.safeParse(parseJson(text))
   return (reason.success ? reason.data : text).slice(0, 300)
-}
-
-const movedBody = z.object({ home: z.string().max(100) })
-
-/** Parses an error body. `home` is present if the user has moved to another data set. */
-export function parseRefusal(text: string): { readonly reason: string; readonly home?: string } {
-  return { reason: parseReason(text), ...movedBody.safeParse(parseJson(text)).data }
 }

@@ -7,7 +7,7 @@ RUN unpack-packages --without '.*perl.*|postgresql.*-common.*|libllvm.*|libz3.*|
  && ln -s /usr/lib/postgresql/17/bin/* /usr/local/bin/ \
  && useradd --system --home-dir /var/lib/postgresql postgres \
  && install -d -o postgres -g postgres /var/lib/postgresql /var/run/postgresql
-COPY services/postgres/postgresql.conf services/postgres/schema.sql services/postgres/homes.sql services/postgres/make-template.sh /etc/firedrill/
+COPY services/postgres/postgresql.conf services/postgres/schema.sql services/postgres/make-template.sh /etc/firedrill/
 RUN setpriv --reuid=postgres --regid=postgres --init-groups sh /etc/firedrill/make-template.sh /var/lib/postgresql/template
 COPY services/postgres/standalone.sh /etc/firedrill/
 COPY package.json /firedrill/

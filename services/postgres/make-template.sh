@@ -13,6 +13,6 @@ sockets=$(mktemp -d)
   --options="--config-file=/etc/firedrill/postgresql.conf -c data_directory=$template -c hba_file=$template/pg_hba.conf \
     -c ident_file=$template/pg_ident.conf -c listen_addresses= -c unix_socket_directories=$sockets -c fsync=off" start
 "$bin/psql" --host="$sockets" --username=agent --dbname=postgres --quiet --set=ON_ERROR_STOP=1 \
-  --file=/etc/firedrill/schema.sql --file=/etc/firedrill/homes.sql
+  --file=/etc/firedrill/schema.sql
 "$bin/pg_ctl" --pgdata="$template" --wait --silent --mode=fast stop
 rm -rf "$sockets"

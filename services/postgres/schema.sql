@@ -91,7 +91,7 @@ CREATE TABLE orders (
   touched_at timestamptz NOT NULL DEFAULT now()
 );
 
--- Supports the query for a customer's total, and moving a user.
+-- Supports the query for a customer's total.
 CREATE INDEX ON orders (customer);
 
 -- The content is in the object stores, under a key built from these columns (docs/decisions/016). There is no foreign key

@@ -14,7 +14,6 @@ import { benchCheckers } from './checkers.ts'
 import { benchFootprint } from './footprint.ts'
 import { benchGate } from './gate.ts'
 import { benchGrowth } from './growth.ts'
-import { benchMoveUser, moveUserTopology } from './move-user.ts'
 import { benchObjects, objectsTopology } from './objects.ts'
 import { benchRestore, restoreTopology } from './restore.ts'
 import { benchSteady } from './steady.ts'
@@ -29,7 +28,6 @@ const benches = {
   watchdog: { run: benchWatchdog, settings: watchdogTopology, summary: 'time to heal the faults of a killed drill' },
   gate: { run: benchGate, settings: {}, summary: 'overhead of the gate in front of an app' },
   objects: { run: benchObjects, settings: objectsTopology, summary: 'replication lag of attachments' },
-  'move-user': { run: benchMoveUser, settings: moveUserTopology, summary: 'client impact of moving a user' },
   steady: { run: benchSteady, settings: {}, summary: 'false failovers under steady load' },
   restore: { run: benchRestore, settings: restoreTopology, summary: 'cold-standby RTO by data size' },
 }

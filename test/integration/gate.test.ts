@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { after, before, beforeEach, describe, test } from 'node:test'
 import type { FastifyInstance } from 'fastify'
-import { errorReply, misdirectedStatus, order } from '#services/shared/reference/order.ts'
+import { order } from '#services/shared/reference/order.ts'
 import type { Region } from '#protocol/sites.ts'
 import { openKafka } from '#services/shared/clients/kafkajs-session.ts'
 import { createLog } from '#runtime/log.ts'
@@ -12,8 +12,8 @@ import { openPools, type Pools } from '#services/shop/pools.ts'
 import { createShop, warmUpSql } from '#services/shop/shop.ts'
 import { a, b, c, ordersDataSet } from '#test/fixtures/layouts.ts'
 import { PostgresContainer, RedisContainer } from '../rigs/bus-rig.ts'
-import * as peer from '../rigs/other-gate.ts'
 import { eventually } from '../rigs/rig.ts'
+import * as peer from '../rigs/other-gate.ts'
 
 const token = 'c'.repeat(32)
 const body = { customer: 'Ada', item: 'lamp', quantity: 2 }
@@ -114,14 +114,6 @@ describe('the order service behind its gate', () => {
       validForMs: 3000,
       ...more,
     })
-
-  test('returns the new home of a moved user on writes and reads', async () => {
-    await postgres.sql("SELECT firedrill.mark_home('Gone', 1, 'stock', 'away')")
-    for (const reply of [await post(randomUUID(), { ...body, customer: 'Gone' }), await get('/customers/Gone/total')]) {
-      const { outcome, home } = errorReply.parse(reply.json())
-      assert.deepEqual([reply.statusCode, outcome, home], [misdirectedStatus, 'failed', 'stock'])
-    }
-  })
 
   test('stores an order with its event and reads it back', async () => {
     const taken = await post()
@@ -396,11 +388,6 @@ describe('the order service behind its gate', () => {
     assert.equal((await get(`/orders/${peer.missingOrderId}`)).statusCode, 404)
     assert.equal((await get(`/orders/${id}`, { 'x-firedrill-forwarded': '1' })).statusCode, 404)
     assert.equal((await get(`/orders/${peer.unavailableOrderId}`)).statusCode, 503)
-    // A standby may not know yet that a user has come back.
-    const back = randomUUID()
-    await postgres.sql(`INSERT INTO firedrill.homes VALUES ('Back', 1, 'stock', 'away');
-      INSERT INTO firedrill.moved_orders VALUES ('${back}', 'Back')`)
-    assert.equal((await get(`/orders/${back}`)).statusCode, 200)
   })
 
   test('serves reads but reports them as stale while commits have no quorum', async () => {

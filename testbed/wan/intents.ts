@@ -1,10 +1,13 @@
 // Stores intents (services/shared/reference/intents.ts). Every change is persisted before it is acknowledged.
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
-import { abandonRequest, type Intent, intentRequest, intentsReply } from '#services/shared/reference/intents.ts'
+import { abandonRequest, type Intent, intentsReply, scaling } from '#services/shared/reference/intents.ts'
 import { ConditionVariable } from '#runtime/condition-variable.ts'
 import { expectShape } from '#runtime/malformed.ts'
 import { readJson, writeDurably } from './durable.ts'
+
+/** Generous, because a region that stays at full size harms no client. */
+const leaseS = 10
 
 const listQuery = z.object({ waitMs: z.coerce.number().default(0) })
 type ById = { Params: { id: string } }
@@ -20,15 +23,15 @@ export function addIntentRoutes(server: FastifyInstance, file: string): void {
     changed.wake()
     return intents
   }
-  const update = (id: string, change: Partial<Intent>): readonly Intent[] =>
-    persist(intents.map((each) => (each.id === id ? { ...each, ...change } : each)))
+  const abandon = (id: string, reason: string): readonly Intent[] =>
+    persist(intents.map((intent) => (intent.id === id ? { ...intent, abandoned: reason } : intent)))
 
   // Counting ticks instead of reading a clock keeps leases from aging while the WAN is paused or stopped.
   setInterval(() => {
-    for (const { id, leaseS } of intents.filter(({ abandoned }) => abandoned === null)) {
+    for (const { id } of intents.filter(({ abandoned }) => abandoned === null)) {
       const ageS = (secondsSinceRenewal.get(id) ?? 0) + 1
       secondsSinceRenewal.set(id, ageS)
-      if (ageS > leaseS) update(id, { abandoned: 'its command stopped responding' })
+      if (ageS > leaseS) abandon(id, 'its command stopped responding')
     }
   }, 1000).unref()
 
@@ -38,22 +41,17 @@ export function addIntentRoutes(server: FastifyInstance, file: string): void {
     return reply.send(intents)
   })
   server.put<ById>('/intents/:id', ({ params: { id }, body }) =>
-    persist([...intents, { ...expectShape(intentRequest, body), id, isCommitted: false, abandoned: null }]),
+    persist([...intents, { ...expectShape(scaling, body), id, abandoned: null }]),
   )
   server.post<ById>('/intents/:id/renew', ({ params: { id } }) => {
     secondsSinceRenewal.delete(id)
     return intents
   })
-  server.post<ById>('/intents/:id/commit', ({ params: { id } }, reply) =>
-    intents.some((each) => each.id === id && each.abandoned === null)
-      ? update(id, { isCommitted: true })
-      : reply.code(409).send({ error: 'abandoned', reason: 'the watchdog has taken over the operation' }),
-  )
   server.post<ById>('/intents/:id/abandon', ({ params: { id }, body }) =>
-    update(id, { abandoned: expectShape(abandonRequest, body).reason }),
+    abandon(id, expectShape(abandonRequest, body).reason),
   )
   server.delete<ById>('/intents/:id', ({ params: { id } }) => {
     secondsSinceRenewal.delete(id)
-    return persist(intents.filter((each) => each.id !== id))
+    return persist(intents.filter((intent) => intent.id !== id))
   })
 }

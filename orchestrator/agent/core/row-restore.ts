@@ -153,11 +153,6 @@ export function restoreColumnSql(match: TableMatch, { name, type, grants, ...def
 /** A repeated request updates these columns, so a difference is no conflict. */
 const retryColumns: ReadonlySet<string> = new Set(['orders.touched_at', 'attachments.epoch'])
 
-/** An order of a user who lives elsewhere would be unreachable here, and a pending move could delete it. */
-const movedOrdersSql = `WHEN e.id IN (SELECT id FROM firedrill.moved_orders) THEN 'moved'
-  WHEN e.customer IN (SELECT customer FROM firedrill.homes WHERE state IN ('leaving', 'away'))
-    THEN 'its user has moved to another data set without it; move the user back and repeat the restore'`
-
 /** Inserts the missing rows of `earlier` and returns a `tableResult`. One statement does both, to use one snapshot. */
 export function insertMissingSql(match: TableMatch): string {
   const { table, columns } = match
@@ -177,7 +172,7 @@ export function insertMissingSql(match: TableMatch): string {
   WITH compared AS MATERIALIZED (
     SELECT e.*, CASE WHEN ${sameKey(match, 't')}
       THEN coalesce('the current row differs in ' || nullif(array_to_string(ARRAY[${differences.join(', ')}], ', '), ''), ${loss}, 'present')
-      ${table === 'orders' ? movedOrdersSql : ''} END AS restore_outcome
+      END AS restore_outcome
     FROM earlier e LEFT JOIN ${table} t ON ${sameKey(match, 't')}
   ), inserted AS (
     INSERT INTO ${table} (${names(columns)}) OVERRIDING SYSTEM VALUE
@@ -188,11 +183,10 @@ export function insertMissingSql(match: TableMatch): string {
     FROM compared e LEFT JOIN inserted i ON ${sameKey(match, 'i')}
   ), conflicts AS (
     SELECT outcome AS reason, (to_jsonb(earlier_row) - 'restore_outcome' - 'restore_loss')::text AS row
-    FROM outcomes WHERE outcome NOT IN ('restored', 'present', 'moved')
+    FROM outcomes WHERE outcome NOT IN ('restored', 'present')
   )
   SELECT count(*) FILTER (WHERE outcome = 'restored')::float AS restored,
     count(*) FILTER (WHERE outcome = 'present')::float AS present,
-    count(*) FILTER (WHERE outcome = 'moved')::float AS moved,
     (SELECT count(*)::float FROM conflicts) AS conflicting,
     to_json(ARRAY(SELECT conflicts FROM conflicts ORDER BY conflicts.row LIMIT ${maxListedConflicts})) AS conflicts
   FROM outcomes`

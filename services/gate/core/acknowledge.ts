@@ -10,7 +10,6 @@ export type WriteVerdict =
       readonly status: number
       readonly error: string
       readonly reason: string
-      readonly home?: string
     }
 
 /**

@@ -29,7 +29,6 @@ export type AppWriteResult =
       readonly status: number
       readonly error: string
       readonly reason: string
-      readonly home?: string
     }
   /** No response, or one that does not reveal whether the write was applied. */
   | { readonly kind: 'unanswered'; readonly reason: string }

@@ -52,23 +52,19 @@ export type OrderTotal = z.infer<typeof orderTotal>
 
 /**
  * The body of every error. With the outcome `failed` the request had no effect; with `unknown` (504) it may have had one.
- * 400: malformed. 404: no such order. 409: idempotency key reused with a different body. 421: the user has moved to the
- * data set `home`. 503: unavailable in this region; `primary` names the write region.
+ * 400: malformed. 404: no such order. 409: idempotency key reused with a different body.
+ * 503: unavailable in this region; `primary` names the write region.
  */
 export const errorReply = z.object({
   error: z.string(),
   outcome: z.enum(['failed', 'unknown']),
   reason: z.string(),
   primary: z.string().nullable().optional(),
-  home: z.string().optional(),
 })
 export type ErrorReply = z.infer<typeof errorReply>
 
 /** A gate serves a read with this header from its own region, and never forwards it. */
 export const forwardedHeader = 'x-firedrill-forwarded'
-
-/** 421, Misdirected Request (RFC 9110, 15.5.20). */
-export const misdirectedStatus = 421
 
 /** Records have the order ID as key and a JSON `orderEvent` as value. Other event types set the header `event-type`. */
 export const ordersTopic = 'orders'

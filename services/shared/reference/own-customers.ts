@@ -10,10 +10,3 @@ const customersPerArea = 100
 export function loadCustomer(area: Area, seq: number): string {
   return `${area}-${seq % customersPerArea}`
 }
-
-export function isSyntheticCustomer(areas: readonly Area[], customer: string): boolean {
-  const loadCustomers = areas.flatMap((area) =>
-    Array.from({ length: customersPerArea }, (_, seq) => loadCustomer(area, seq)),
-  )
-  return [readinessCustomer, ...loadCustomers].includes(customer)
-}

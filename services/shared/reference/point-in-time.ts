@@ -28,12 +28,11 @@ export type RowRestoreRequest = z.infer<typeof rowRestoreRequest>
 
 export const maxListedConflicts = 1000
 
-/** The four counts add up to the table's number of rows at the target. */
+/** The three counts add up to the table's number of rows at the target. */
 export const tableResult = z.object({
   table: z.string(),
   restored: z.number(),
   present: z.number(),
-  moved: z.number(),
   conflicting: z.number(),
   /** At most `maxListedConflicts`. `row` is the version at the target, as JSON text so that numbers stay exact. */
   conflicts: z.array(z.object({ reason: z.string(), row: z.string() })),

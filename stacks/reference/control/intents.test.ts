@@ -7,40 +7,35 @@ import { a, b } from '#test/fixtures/layouts.ts'
 import { type IntentStore, readIntents, withIntent } from './intents.ts'
 import { formatPendingOperation, readPendingOperations } from './pending-operations.ts'
 
-const request = { operation: { kind: 'move-user', customer: 'Ada', to: 'orders2', move: 1 }, leaseS: 3 } as const
+const request = { to: b, wasStandby: true }
 
 void test('an intent lasts while its command renews it, and ends with the command', async (context) => {
   context.mock.timers.enable({ apis: ['setInterval'] })
   using store = createIntentStore()
   const wan = context.mock.method(store, 'wan')
-  await withIntent(store, request, async (commit) => {
-    for (let second = 0; second < 10; second += 1) {
+  await withIntent(store, request, async () => {
+    for (let second = 0; second < 20; second += 1) {
       context.mock.timers.tick(1000)
       await wan.mock.calls.at(-1)?.result
       assert.equal((await readIntents(store))[0]?.abandoned, null)
     }
-    await commit()
   })
   assert.deepEqual(await readIntents(store), [])
 })
 
-void test('a suspended command loses its intent to the watchdog, and cannot commit afterwards', async (context) => {
+void test('a suspended command loses its intent to the watchdog', async (context) => {
   context.mock.timers.enable({ apis: ['setInterval'] })
   using store = createIntentStore()
-  const suspended = withIntent(store, request, async (commit) => {
+  await withIntent(store, request, async () => {
     const polling = readIntents(store, 600_000)
-    context.mock.timers.tick(4000)
+    context.mock.timers.tick(11_000)
     assert.equal((await polling)[0]?.abandoned, 'its command stopped responding')
-    await commit()
   })
-  await assert.rejects(suspended, /the watchdog has taken over/)
 })
 
 void test('a failed operation survives a WAN restart, and is listed with all other pending ones', async () => {
   using store = createIntentStore()
-  await assert.rejects(
-    withIntent(store, request, (commit) => commit().then(() => Promise.reject(new Error('timeout')))),
-  )
+  await assert.rejects(withIntent(store, request, () => Promise.reject(new Error('timeout'))))
   store.restart()
   const fake = createFakeWorld({ ...createFakeWorld().topology, backups: true })
   fake.orders.push({ id: 1, region: b, size: 'standby', epoch: 1, orderedNs: '0', doneNs: null })
@@ -53,7 +48,7 @@ void test('a failed operation survives a WAN restart, and is listed with all oth
     [
       'switchover of orders to region b: draining, began 2 s ago',
       'restore of orders in region a: replaying, began 5 s ago',
-      'move of user Ada to orders2: the watchdog will complete it (timeout)',
+      'scaling for a move of the primary to region b: the watchdog will finish it (timeout)',
       'scaling of region b to standby size: running',
     ],
   )

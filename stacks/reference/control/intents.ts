@@ -1,7 +1,7 @@
 // Client for the intents that the WAN stores (services/shared/reference/intents.ts). Calls throw if the WAN does not respond.
 import { randomUUID } from 'node:crypto'
 import { leaseRenewalMs } from '#protocol/locks.ts'
-import { type Intent, type IntentRequest, intentsReply } from '#services/shared/reference/intents.ts'
+import { type Intent, intentsReply, type Scaling } from '#services/shared/reference/intents.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { Gateway } from '#world/running-world.ts'
 
@@ -32,21 +32,18 @@ export async function settleIntent<Result>(store: IntentStore, id: string, work:
   }
 }
 
-/** Runs `work` under a new intent. Its argument `commit` throws if the watchdog has taken over. */
+/** Runs `work` under a new intent. */
 export async function withIntent<Result>(
   store: IntentStore,
-  request: IntentRequest,
-  work: (commit: () => Promise<unknown>) => Promise<Result>,
+  scaling: Scaling,
+  work: () => Promise<Result>,
 ): Promise<Result> {
   const id = randomUUID()
-  await send(store, 'PUT', id, request)
+  await send(store, 'PUT', id, scaling)
   using _renewals = setInterval(() => void send(store, 'POST', `${id}/renew`).catch(() => {}), leaseRenewalMs).unref()
-  const commit = (): Promise<unknown> => send(store, 'POST', `${id}/commit`)
-  return await settleIntent(store, id, work(commit))
+  return await settleIntent(store, id, work())
 }
 
-export function describeIntent({ operation }: Intent): string {
-  return operation.kind === 'move-user'
-    ? `move of user ${operation.customer} to ${operation.to}`
-    : `scaling for a move of the primary to region ${operation.to}`
+export function describeIntent({ to }: Intent): string {
+  return `scaling for a move of the primary to region ${to}`
 }

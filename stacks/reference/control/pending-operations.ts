@@ -11,7 +11,7 @@ const finishedWithinMs = 120_000
 
 /** The keys are part of the output of `status --json`. */
 export interface PendingOperation {
-  /** `move-user`, `scaling`, `restore`, or the kind of a controller's move, such as `switchover`. */
+  /** `scaling`, `restore`, or the kind of a controller's move, such as `switchover`. */
   readonly kind: string
   readonly description: string
   /** Its current step, or the reason why it is waiting. */
@@ -26,10 +26,9 @@ export function formatPendingOperation({ description, state }: PendingOperation)
 async function readWatchdogOperations(world: ReferenceWorld): Promise<readonly PendingOperation[]> {
   // Read the intents first, because one is removed only after its jobs have been queued.
   const intents = (await readIntents(world.gateway)).map((intent) => {
-    const { operation, isCommitted, abandoned } = intent
-    const plan = operation.kind === 'scaling' ? 'finish it' : isCommitted ? 'complete it' : 'roll it back'
-    const state = abandoned === null ? 'running' : `the watchdog will ${plan} (${abandoned})`
-    return { kind: operation.kind, description: describeIntent(intent), state }
+    const { abandoned } = intent
+    const state = abandoned === null ? 'running' : `the watchdog will finish it (${abandoned})`
+    return { kind: 'scaling', description: describeIntent(intent), state }
   })
   const { orders, broken } = await readProvisioner(world)
   const jobs = latestJobPerRegion(orders).filter(({ doneNs }) => doneNs === null)

@@ -2,26 +2,17 @@
 import type { Intent } from '#services/shared/reference/intents.ts'
 import { pause } from '#runtime/wait.ts'
 import { recordHealNotice } from '#world/locks/lock-state.ts'
-import { dataSetViews, ordersView, type ReferenceWorld } from './data-set-view.ts'
+import { ordersView, type ReferenceWorld } from './data-set-view.ts'
 import { describeIntent, readIntents, settleIntent } from './intents.ts'
 import { recoverScaling } from './scaling.ts'
 
 const longPollMs = 30_000
 const retryMs = 1000
 
-async function recover(world: ReferenceWorld, { operation, isCommitted }: Intent): Promise<string> {
-  if (operation.kind === 'scaling') return recoverScaling(ordersView(world), operation)
-  // Imported on demand, to keep the Postgres client out of an idle watchdog.
-  const { openHomeSession, recoverUserMove } = await import('./move-user.ts')
-  await using open = new AsyncDisposableStack()
-  const homes = dataSetViews(world).map((view) => openHomeSession(view, open))
-  return await recoverUserMove(homes, operation, isCommitted)
-}
-
 /** Retries each abandoned operation until it succeeds. @throws Error if the WAN does not respond */
 export async function recoverIntents(world: ReferenceWorld, log: (line: string) => void): Promise<void> {
   const attempt = async (intent: Intent): Promise<void> => {
-    const outcome = await settleIntent(world.gateway, intent.id, recover(world, intent))
+    const outcome = await settleIntent(world.gateway, intent.id, recoverScaling(ordersView(world), intent))
     const message = `${outcome} the unfinished ${describeIntent(intent)}`
     log(message)
     await recordHealNotice(world, message)

@@ -6,7 +6,7 @@ import { a, b, c } from '#test/fixtures/layouts.ts'
 import type { WorldView } from './conditions.ts'
 import { planScalingRecovery } from './scaling.ts'
 
-const toB = { kind: 'scaling', to: b, wasStandby: true } as const
+const toB = { to: b, wasStandby: true } as const
 const viewOf = (primary: Region, full: readonly Region[]): WorldView => ({
   ...healthyView(primary),
   sizes: { full, dormant: [], missing: [] },

@@ -20,8 +20,6 @@ const readyWithinMs = 60_000
 const filledWithinMs = 120_000
 /** Time for all steering agents to notice that a gate is not ready. */
 const noticedWithinMs = 2000
-/** Generous, because a region that stays at full size harms no client. */
-const leaseS = 10
 
 /** @throws EnvironmentError with the provisioner's reason */
 async function requestSize(view: DataSetView, body: ProvisionRequest): Promise<void> {
@@ -112,7 +110,7 @@ export async function reapplyStandbySize(view: DataSetView): Promise<void> {
 export async function withScalingIntent(view: DataSetView, to: Region, move: () => Promise<void>): Promise<void> {
   if (!hasStandbySize(view.topology)) return move()
   const wasStandby = (await readStandbyRegions(view.world)).includes(to)
-  return withIntent(view.world.gateway, { operation: { kind: 'scaling', to, wasStandby }, leaseS }, move)
+  return withIntent(view.world.gateway, { to, wasStandby }, move)
 }
 
 /**
@@ -150,8 +148,7 @@ export async function recoverScaling(view: DataSetView, scaling: Scaling): Promi
   const snapshot = await readWorldView(view)
   const { hasMoved, regions, epoch } = planScalingRecovery(snapshot, scaling, isCold(view.topology.pattern))
   const intents = await readIntents(view.world.gateway)
-  if (intents.some(({ operation, abandoned }) => operation.kind === 'scaling' && abandoned === null))
-    throw new Error('another planned move is in progress')
+  if (intents.some(({ abandoned }) => abandoned === null)) throw new Error('another planned move is in progress')
   for (const region of regions)
     await requestSize(view, { region, size: 'standby', epoch, drainMs: clientDrainMs(view) })
   return hasMoved ? 'completed' : 'rolled back'

@@ -81,8 +81,8 @@ function handlerFor({ damage, effect }: OperatorError) {
         tables: ['orders'],
         droppedColumns: true,
       })
-      const { restored = 0, present = 0, moved = 0, conflicting = 0 } = tables[0] ?? {}
-      const lost = record.rows - restored - present - moved - conflicting
+      const { restored = 0, present = 0, conflicting = 0 } = tables[0] ?? {}
+      const lost = record.rows - restored - present - conflicting
       const outcome = [
         `${columns.length === 0 ? `${restored} were restored` : `${present} were repaired`}, from backup ${label} and the WAL after it`,
         ...(conflicting > 0 ? [`${conflicting} conflict with newer rows and were NOT restored`] : []),

@@ -49,17 +49,15 @@ void test('truncated tables and undelivered events are restored exactly, and onl
   await query('damaged', `SELECT write_items('second', 'cart', 'put', '[[3, 1]]')`)
 })
 
-void test('every row is restored, present, moved or listed as a conflict', async () => {
-  await damage(`INSERT INTO firedrill.moved_orders SELECT id, customer FROM orders WHERE quantity = 1;
-    INSERT INTO firedrill.homes VALUES ('user-2', 1, 'west', 'away');
-    DELETE FROM orders WHERE quantity <= 4;
+void test('every row is restored, present or listed as a conflict', async () => {
+  await damage(`DELETE FROM orders WHERE quantity <= 4;
     INSERT INTO orders (idempotency_key, customer, item, quantity) VALUES ('3', 'other', 'desk', 1);
     UPDATE orders SET item = 'desk' WHERE quantity = 5;
     UPDATE orders SET touched_at = now()`)
   const { conflicts, ...counts } = (await restore(['orders'])).tables[0] ?? assert.fail()
-  assert.deepEqual(counts, { table: 'orders', restored: 1, present: 1, moved: 1, conflicting: 3 })
+  assert.deepEqual(counts, { table: 'orders', restored: 3, present: 1, conflicting: 2 })
   const listed = conflicts.map(({ reason, row }) => `${/user-\d/.exec(row)?.[0]} ${reason}`).sort()
-  assert.match(listed.join(), /user-2 its user has moved.*,user-3 .*same unique key,user-5 .*differs in item$/)
+  assert.match(listed.join(), /^user-3 .*same unique key,user-5 .*differs in item$/)
 })
 
 void test('columns may have been added, renamed or converted', async () => {
