@@ -74,8 +74,3 @@ export function rateParser(min: number): (text: string) => number {
 export function durationParser(name: string): (text: string) => number {
   return (text) => readInput(`${name}: `, () => parseDuration(text))
 }
-
-export function parseOtlpEndpoint(text: string): string {
-  if (/^https?:$/.test(URL.parse(text)?.protocol ?? '')) return text
-  throw new EnvironmentError(`--otlp must be a URL such as http://localhost:4318, not ${JSON.stringify(text)}`)
-}

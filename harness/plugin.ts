@@ -14,5 +14,6 @@ export type { Stack } from './stack.ts'
 // Analysis.
 
 // Status and fuzzing.
+export type { StatusContext } from './stack.ts'
 
 // Commands.

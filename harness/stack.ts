@@ -5,7 +5,7 @@ import type { MemberRole, Replication } from '#protocol/driver.ts'
 import type { Capacity } from '#protocol/journal.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { ActionSpec, Runbook, RunbookDefaults } from '#protocol/runbook.ts'
-import type { Region } from '#protocol/sites.ts'
+import type { Region, Site } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { WorkloadName } from '#protocol/workload.ts'
 import type { Failure } from '#runtime/failure.ts'
@@ -13,6 +13,7 @@ import type { Deployment } from '#world/deployment.ts'
 import type { RunningWorld, Target } from '#world/running-world.ts'
 import type { StackLab } from '#lab/stack-lab.ts'
 import type { StackObserver } from '#lab/stack-observer.ts'
+import type { ContainerState, StackState } from '#protocol/stack-state.ts'
 import type { Progress } from './drill/progress.ts'
 import type { Analysis } from './measure/analysis.ts'
 import type { DataSetSupport, DrillSupport } from './drill/stack-support.ts'
@@ -102,6 +103,16 @@ export interface DataSetAdapter extends DataSetSupport {
   beginDrill(runbook: Runbook): Promise<(context: FinalStateContext) => Promise<FinalState>>
 }
 
+export interface StatusContext {
+  /** The stack's own containers in a site. */
+  containersIn(site: Site): readonly ContainerState[]
+  /**
+   * Calls `read` and returns its result, or null if it fails. If it is slow, the dashboard returns the previous result
+   * for the same `name` instead, so that an unreachable region does not delay the state of the others.
+   */
+  probe<Result>(name: string, read: (timeoutMs: number) => Promise<Result>): Promise<Result | null>
+}
+
 export interface Stack<T extends Topology = Topology> {
   readonly deployment: Deployment<T>
   /** Pure. */
@@ -130,6 +141,8 @@ export interface Stack<T extends Topology = Topology> {
   readonly lab?: StackLab<T>
   /** Additional content for report.html. */
   report?(input: ReportInput): Promise<ReportAdditions>
+  /** The state that the dashboard shows. Default: the containers, the members' roles and the health. */
+  status?(world: RunningWorld<T>, context: StatusContext): Promise<StackState>
   /** Loads the stack's additions to the dashboard, the Prometheus metrics and the traces. */
   observer?(): Promise<StackObserver>
   readonly analysis?: Analysis<T>

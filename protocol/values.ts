@@ -144,3 +144,14 @@ export const seed = z.number().int().min(0).max(maxSeed)
 export function formatMegabytes(bytes: number): string {
   return `${Math.round(bytes / 2 ** 20)} MB`
 }
+
+export function formatBytes(bytes: number): string {
+  const units = ['B', 'kB', 'MB', 'GB', 'TB']
+  let value = bytes
+  let unit = 0
+  while (value >= 1000 && unit < units.length - 1) {
+    value /= 1000
+    unit += 1
+  }
+  return `${value >= 100 || unit === 0 ? Math.round(value) : value.toFixed(1)} ${units[unit]}`
+}

@@ -249,8 +249,6 @@ const hostEnvironment = z.object({
     .optional(),
   /** Root of the Maven repository that Kafka's jars come from. */
   FIREDRILL_MAVEN: z.url('expected an address such as https://repo.example/maven2').optional(),
-  /** The OTLP/HTTP endpoint for drill traces. If unset, no traces are sent. */
-  OTEL_EXPORTER_OTLP_ENDPOINT: z.url('expected an address such as http://localhost:4318').optional(),
 })
 
 /** The CLI's configuration. `environment` contains all variables, for child processes. */
@@ -265,7 +263,6 @@ export type HostConfig = Readonly<{
   host: string | null
   port: number | null
   maven: string | null
-  otlpEndpoint: string | null
   environment: Readonly<Record<string, string | undefined>>
 }>
 
@@ -284,7 +281,6 @@ export function loadHostConfig(source: Readonly<Record<string, string | undefine
     host: value.FIREDRILL_HOST ?? null,
     port: value.FIREDRILL_PORT ?? null,
     maven: value.FIREDRILL_MAVEN ?? null,
-    otlpEndpoint: value.OTEL_EXPORTER_OTLP_ENDPOINT ?? null,
     environment: Object.freeze({ ...source }),
   })
 }

@@ -6,14 +6,13 @@ import { exitCodes } from '#protocol/journal.ts'
 import { UserError } from '#runtime/user-error.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { outOption, type OutOptions } from '../out-option.ts'
-import { parseOtlpEndpoint, print, printNotice } from '../shared.ts'
+import { print, printNotice } from '../shared.ts'
 
 interface ReportOptions extends OutOptions {
   readonly verbose?: true
   readonly json?: true
   readonly markdown?: true
   readonly recompute?: true
-  readonly otlp?: string
 }
 
 export function registerReport(program: Command): void {
@@ -26,7 +25,6 @@ export function registerReport(program: Command): void {
     .option('--json', 'print the journal as JSON; with --recompute, the recomputed journal')
     .option('--markdown', 'print the results as Markdown')
     .option('--recompute', 'recompute the results from the raw files and compare them with journal.json')
-    .option('--otlp <url>', 'export traces to this OTLP/HTTP endpoint', parseOtlpEndpoint)
     .addHelpText(
       'after',
       '\nExit codes: 0 success, 1 a file was modified or a recomputed result differs, 3 usage or environment error.',
@@ -46,11 +44,6 @@ async function report(drill: string | undefined, options: ReportOptions): Promis
   // The summary already includes the path.
   if (options.json ?? options.markdown ?? options.verbose ?? false)
     printNotice(`report: ${join(folder, 'report.html')}`)
-  if (options.otlp !== undefined) {
-    // OpenTelemetry is slow to load.
-    const { sendTraces } = await import('#lab/telemetry/send-traces.ts')
-    printNotice(await sendTraces(folder, options.otlp))
-  }
   reportProblems(integrity.changed)
 }
 

@@ -33,7 +33,6 @@ import {
   formatWorldFlag,
   hostConfig,
   integerParser,
-  parseOtlpEndpoint,
   print,
   printNotice,
   rateParser,
@@ -54,7 +53,6 @@ interface RunOptions extends ExperimentOptions, RecreateOptions {
   readonly all?: true
   readonly approveInDashboard?: true
   readonly verbose?: true
-  readonly otlp?: string
   readonly dashboard: boolean
 }
 
@@ -79,11 +77,6 @@ export function registerRun(program: Command): void {
     .option('-v, --verbose', 'print all results instead of the summary')
     .addOption(outOption())
     .option('--json', 'print the journal as JSON (an array for several runbooks)')
-    .option(
-      '--otlp <url>',
-      'export traces to this OTLP/HTTP endpoint (default: OTEL_EXPORTER_OTLP_ENDPOINT)',
-      parseOtlpEndpoint,
-    )
     .option('--no-dashboard', 'do not start the dashboard')
     .addHelpText(
       'after',
@@ -96,8 +89,8 @@ export function registerRun(program: Command): void {
 async function run(names: readonly string[], options: RunOptions): Promise<void> {
   const present = await findInheritedTopology(options)
   if (isExperiment(options)) {
-    if ((options.all ?? options.approveInDashboard ?? options.otlp) !== undefined)
-      throw new EnvironmentError('an experiment does not support --all, --approve-in-dashboard or --otlp; remove it')
+    if ((options.all ?? options.approveInDashboard) !== undefined)
+      throw new EnvironmentError('an experiment does not support --all or --approve-in-dashboard; remove it')
     const plan = await planFromRunOptions(names, options, present)
     const { runExperiment } = await import('../experiment.ts')
     return runExperiment(plan, options)
@@ -229,12 +222,6 @@ async function drillIn(manager: WorldManager, loaded: LoadedRunbook, options: Ru
   })
   if (await manager.isDueForRecreation())
     printNotice(`the next drill will recreate world ${world.name} and delete its data, to start from the same state`)
-  const endpoint = options.otlp ?? hostConfig().otlpEndpoint
-  if (endpoint !== null) {
-    // Imported lazily because OpenTelemetry is slow to load.
-    const { sendTraces } = await import('#lab/telemetry/send-traces.ts')
-    printNotice(await sendTraces(result.folder, endpoint))
-  }
   return result
 }
 

@@ -2,9 +2,10 @@
 import type { Journal } from '#protocol/journal.ts'
 import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
 import type { HostClock } from '#protocol/hosts.ts'
+import { formatBytes } from '#protocol/values.ts'
 import { escapeMarkup } from './escape.ts'
 import { definitionList } from './markup.ts'
-import { formatBytes, formatErrorBound, formatPercent } from './format.ts'
+import { formatErrorBound, formatPercent } from './format.ts'
 
 function lateText(ms: number | null): string {
   return ms === null ? 'unknown' : formatMs(ms)

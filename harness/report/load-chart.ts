@@ -3,14 +3,15 @@ import type { Journal } from '#protocol/journal.ts'
 import { areasOf, isRemoteArea, nearestRegion } from '#protocol/layout.ts'
 import type { Area } from '#protocol/sites.ts'
 import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
+import { formatBytes } from '#protocol/values.ts'
 import { gridPath, laneRows, legendItem, legendLine, linePath, panelRows, ticksRow } from './chart.ts'
-import { backgroundLegend, frameOf, renderMissingDataHatching, type ChartFrame } from './chart-frame.ts'
+import { backgroundLegend, type ChartFrame, frameOf, renderMissingDataHatching } from './chart-frame.ts'
 import { lanesOf } from './chart-lanes.ts'
 import { formatMetric, formatRestored } from './format-metrics.ts'
 import type { AreaLoadStats } from './load-stats.ts'
 import type { ReportInput } from './report-input.ts'
 import { lagBytes, regionsWithLag } from './series.ts'
-import { formatBytes, formatPercent } from './format.ts'
+import { formatPercent } from './format.ts'
 
 const latencyTicks = [10, 100, 1000, 10_000]
 const lagTicks = [1e3, 1e6, 1e9]

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { measure } from '#harness/measure/measure.ts'
 import { summarizeDataSet, withDataSets } from '#harness/measure/verdict/data-sets.ts'
-import { tracesOf } from '#lab/telemetry/send-traces.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { ns } from '#test/fixtures/histories.ts'
 import { plainRecord } from '#test/fixtures/plain-histories.ts'
@@ -87,14 +86,6 @@ void test('reports show metadata, resolved roles, custom and skipped steps, and 
 
 void test('the history keeps stacks apart', () => {
   assert.equal(historiesOf([journal, journal, { ...journal, stack: { ...journal.stack, label: 'other' } }]).length, 2)
-})
-
-void test('a failover has a trace with its phases', () => {
-  const [, failover] = tracesOf(journal, record.events).plans
-  assert.deepEqual(
-    failover?.children.map(({ name }) => name),
-    ['elect', 'steer', 'recover'],
-  )
 })
 
 void test('a fault that expires after its stated duration is not reported as having ended early', () => {

@@ -4,6 +4,7 @@ import { sinceMs } from '#harness/measure/history/operations.ts'
 import { formatErrorRate } from '#harness/measure/metrics/error-rate.ts'
 import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
 import { describeStack } from '#harness/registry.ts'
+import { formatBytes } from '#protocol/values.ts'
 import { conflictCaveat } from './consistency.ts'
 import type { Fact, ReportTable } from './content.ts'
 import { dataSetsTable } from './data-set-rows.ts'
@@ -20,7 +21,7 @@ import {
   groupUnknownMetrics,
   notApplicable,
 } from './format-metrics.ts'
-import { faultLabel, formatBytes, formatCount, phaseErrorSuffix, phaseNames } from './format.ts'
+import { faultLabel, formatCount, phaseErrorSuffix, phaseNames } from './format.ts'
 import { areasTable, incidentsTable, recoveryScopeSuffix } from './incidents.ts'
 import { describeNotes } from './measurement-warnings.ts'
 

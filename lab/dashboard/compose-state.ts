@@ -7,14 +7,15 @@ import { describeRoute } from '#world/steering/traffic.ts'
 import { describeHost, hostStatuses } from '#world/swarm/host-status.ts'
 import { describeStack } from '#harness/registry.ts'
 import { type AreaState, type DashboardState, linkKey, type LinkState, type TimelineEntry } from './model/state.ts'
-import type { StackMonitor, WorldObservations } from './observed.ts'
+import type { WorldObservations } from './observed.ts'
+import { dataSetShownFor, defaultStackState } from './stack-status.ts'
 
 type Headline = DashboardState['headline']
 
 const shownEvents = 150
 
-export function composeState(observed: WorldObservations, monitor: StackMonitor, nowMs: number): DashboardState {
-  const stack = monitor.state()
+export function composeState(observed: WorldObservations, nowMs: number): DashboardState {
+  const stack = observed.stack ?? defaultStackState(observed, null)
   const hosts = hostStatuses(observed, observed.unreachable === null ? observed.hostEstimates : undefined)
   const [lost] = hosts.flatMap(({ name, problem }): Headline[] =>
     problem === null ? [] : [{ tone: 'trouble', text: `Host ${name} is unreachable`, detail: problem }],
@@ -27,7 +28,7 @@ export function composeState(observed: WorldObservations, monitor: StackMonitor,
     home: observed.topology.home,
     commands: describeStack(observed.topology).commands,
     areas: mapSites(siteKeys(observed.loads), (area) => ({
-      ...routeOf(observed, area, monitor.area?.(area).dataSet ?? null),
+      ...routeOf(observed, area, dataSetShownFor(observed, area)),
       load: loadOf(observed, area, nowMs),
     })),
     links: linksOf(observed),

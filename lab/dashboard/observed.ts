@@ -7,20 +7,14 @@ import type { AgentStatus } from '#protocol/steering/agent.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { LedgerEntry, LinksReply } from '#protocol/wan.ts'
-import type { ContainerFacts, RunningWorld, Target } from '#world/running-world.ts'
+import type { ContainerFacts, Target } from '#world/running-world.ts'
 import { includesTarget, listServices } from '#world/deployment.ts'
+import type { ContainerState, StackState } from '#protocol/stack-state.ts'
 import { LoadSeries } from './load-series.ts'
-import type { AreaState, ContainerState, LaunchState, StackState } from './model/state.ts'
+import type { LaunchState } from './model/state.ts'
 
 export const pollMs = 700
 export const slowPollMs = 3000
-
-/** Observes the system under test. Its probes run independently of each other, and only while the dashboard has viewers. */
-export interface StackMonitor {
-  readonly probes: readonly (readonly [everyMs: number, poll: (world: RunningWorld) => Promise<unknown>])[]
-  state(): StackState
-  area?(area: Area): Pick<AreaState, 'dataSet'>
-}
 
 /** A ledger entry. It is kept for a while after the fault is healed. */
 export interface TrackedFault {
@@ -31,6 +25,9 @@ export interface TrackedFault {
 export interface WorldObservations {
   readonly world: string
   topology: Topology
+  stack: StackState | null
+  /** The result of the health check, for a stack without its own `status`. */
+  problems: readonly string[]
   unreachable: string | null
   busyWith: string | null
   containers: readonly ContainerFacts[]
@@ -59,6 +56,8 @@ export function emptyObservations(world: string, topology: Topology): WorldObser
   return {
     world,
     topology,
+    stack: null,
+    problems: [],
     unreachable: null,
     busyWith: null,
     containers: [],

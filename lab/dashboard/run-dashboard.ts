@@ -7,7 +7,6 @@ import { dashboardFile, dashboardLockFile } from '#world/host/world-files.ts'
 import { tryLock } from '#world/host/process-lock.ts'
 import { findContainer, readInventory } from '#world/docker/world-containers.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { stackOf } from '#harness/registry.ts'
 import { type ActionsContext, DashboardActions } from './actions.ts'
 import type { DashboardAddress } from './address.ts'
 import { composeState } from './compose-state.ts'
@@ -15,7 +14,6 @@ import { StateBroadcaster } from './live.ts'
 import { emptyObservations } from './observed.ts'
 import { createDashboardServer } from './server.ts'
 import { WorldWatcher } from './watch.ts'
-import { roleMonitor } from './role-monitor.ts'
 
 /** Changes within this interval are batched into one update. */
 const publishMs = 200
@@ -37,23 +35,21 @@ export async function runDashboard(options: DashboardOptions): Promise<void> {
   if (!attempt.taken) return say(`world ${world} already has a dashboard: process ${attempt.holder.pid}`)
   await using _lock = attempt.lock
   const live = new StateBroadcaster()
-  const publishing = debounced(publishMs, () => live.publish(composeState(observed, monitor, Date.now())))
+  const publishing = debounced(publishMs, () => live.publish(composeState(observed, Date.now())))
   const { topology } = await readInventory(docker, world)
   if (topology === null)
     throw new EnvironmentError(
       `the topology of world ${world} cannot be read. Recreate it with ./firedrill up --recreate`,
     )
   const observed = emptyObservations(world, topology)
-  const observer = await stackOf(topology).observer?.()
-  const monitor = (observer?.monitor ?? roleMonitor)(observed)
-  const watch = new WorldWatcher(docker, observed, monitor, publishing)
+  const watch = new WorldWatcher(docker, observed, publishing)
   const token = randomBytes(24).toString('base64url')
   let port = 0
   const server = await createDashboardServer({
     watch,
     live,
     actions: new DashboardActions(watch, options),
-    state: () => composeState(observed, monitor, Date.now()),
+    state: () => composeState(observed, Date.now()),
     metrics: async () => {
       // Imported lazily, because most dashboards are never scraped.
       const { renderWorldMetrics } = await import('../metrics/world-metrics.ts')

@@ -17,8 +17,9 @@ import { dataSetsIn } from '#harness/registry.ts'
 import { hasSameSites } from '#world/topology-difference.ts'
 import { readHostEstimates } from '#world/wan-calls.ts'
 import { DrillFiles } from './drill-files.ts'
-import { pollMs, slowPollMs, type StackMonitor, type WorldObservations } from './observed.ts'
+import { pollMs, slowPollMs, type WorldObservations } from './observed.ts'
 import { EventFollower, OperationFollower, probeLoad, probeWan, type WanObservation } from './probes.ts'
+import { cachingProbe, dataSetShownFor, pollProblems, pollStackState } from './stack-status.ts'
 
 const presenceMs = 2000
 /** The world counts as removed after this many consecutive polls that do not find it. */
@@ -30,7 +31,7 @@ const maxEvents = 600
 export class WorldWatcher {
   readonly observed: WorldObservations
   readonly #docker: Engine['docker']
-  readonly #monitor: StackMonitor
+  readonly #probe = cachingProbe()
   readonly #events = new EventFollower()
   readonly #onChange: () => void
   readonly #drillFiles: DrillFiles
@@ -44,9 +45,8 @@ export class WorldWatcher {
   #wake: () => void = () => {}
   #lastBytes: WanObservation | null = null
 
-  constructor(docker: Engine['docker'], observed: WorldObservations, monitor: StackMonitor, onChange: () => void) {
+  constructor(docker: Engine['docker'], observed: WorldObservations, onChange: () => void) {
     this.#docker = docker
-    this.#monitor = monitor
     this.#onChange = onChange
     this.observed = observed
     this.#operations = mapSites(siteKeys(observed.loads), () => new OperationFollower())
@@ -95,7 +95,8 @@ export class WorldWatcher {
       this.#repeat(pollMs, () => this.#drillFiles.read((event) => this.#keep(event))),
       ...siteKeys(this.observed.loads).map((area) => this.#repeat(pollMs, (world) => this.#pollArea(world, area))),
       ...siteKeys(this.observed.loads).map((area) => this.#repeat(slowPollMs, (world) => this.#pollRoute(world, area))),
-      ...this.#monitor.probes.map(([everyMs, poll]) => this.#repeat(everyMs, poll)),
+      this.#repeat(pollMs, (world) => pollStackState(world, this.observed, this.#probe)),
+      this.#repeat(slowPollMs, (world) => pollProblems(world, this.observed)),
     ]
     let absent = 0
     while (!signal.aborted && absent < maxAbsentPolls) {
@@ -216,7 +217,7 @@ export class WorldWatcher {
   async #pollArea(world: RunningWorld, area: Area): Promise<void> {
     const { loads, clockOffsetMs } = this.observed
     const dataSets = dataSetsIn(world)
-    const { clientPort } = dataSets.find(({ name }) => name === this.#monitor.area?.(area).dataSet) ?? dataSets[0]
+    const { clientPort } = dataSets.find(({ name }) => name === dataSetShownFor(this.observed, area)) ?? dataSets[0]
     const status = await probeLoad(world, area, clientPort)
     const series = valueForSite(loads, area)
     series.running = status.running

@@ -22,6 +22,7 @@ export const referenceStack: Stack<ReferenceTopology> = {
   faultHooks: referenceFaultHooks,
   lab: { fuzzProfile: referenceFuzzProfile },
   report: async (input) => (await import('./report/additions.ts')).reportAdditions(input),
+  status: async (world, context) => (await import('./observe/monitor.ts')).readReferenceState(world, context),
   observer: async () => (await import('./observe/observer.ts')).referenceObserver,
   analysis: referenceAnalysis,
 }

@@ -69,7 +69,6 @@ const badInputs: readonly (readonly [readonly string[], RegExp])[] = [
   [['connect', 'mysql.a'], /unknown target/],
   [['logs'], /missing required argument 'target'/],
   [['run', 'no-such-runbook'], /no-such-runbook/],
-  [['run', 'region-loss', '--otlp', 'collector'], /--otlp must be a URL such as .* not "collector"/],
   [['run', 'region-loss', '--dry-run', '--json'], /--dry-run cannot be combined with --json/],
   [['init', ''], /the folder name is empty/],
   [['validate', '/nonexistent.yaml'], /nonexistent/],

@@ -80,7 +80,7 @@ test('any environment is either accepted or rejected with a one-line error', (co
   ]
   const text = fc.constantFrom(...nasty, 'torn', 'odd', 'folder', '999.1.1.1/33', '10.0.0.0/24', '\u0000', '\n', folder)
   const names = ['DOCKER_HOST', 'DOCKER_CONTEXT', 'DOCKER_CERT_PATH', 'FIREDRILL_PORT', 'FIREDRILL_NETWORK_BASE']
-  const more = ['DOCKER_CONFIG', 'FIREDRILL_HOST', 'FIREDRILL_MAVEN', 'OTEL_EXPORTER_OTLP_ENDPOINT']
+  const more = ['DOCKER_CONFIG', 'FIREDRILL_HOST', 'FIREDRILL_MAVEN']
   fc.assert(
     fc.property(fc.dictionary(fc.constantFrom(...names, ...more), text, { maxKeys: 3 }), (environment) => {
       try {

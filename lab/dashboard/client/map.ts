@@ -1,16 +1,17 @@
 // The map: sites, links with their state and traffic, and where each area's writes and reads go.
-import { h, type ComponentChild } from 'preact'
-import { formatBits, formatDelays } from '../model/format.ts'
+import { type ComponentChild, h } from 'preact'
 import {
   type Box,
   fitText,
   linkLine,
-  mapGeometry,
   type LinkLine,
+  mapGeometry,
   type MapGeometry,
   type MapShape,
 } from '#harness/report/map-geometry.ts'
-import type { AreaState, DashboardState, LinkState, RegionState } from '../model/state.ts'
+import type { RegionState } from '#protocol/stack-state.ts'
+import { formatBits, formatDelays } from '../model/format.ts'
+import type { AreaState, DashboardState, LinkState } from '../model/state.ts'
 
 /** Traffic below this rate is only heartbeats and health checks, so the link is shown as idle. */
 const busyBitsPerSecond = 20_000

@@ -1,8 +1,9 @@
 // Views for the dashboard's header, faults, drill, timeline, watchdog and region sections.
-import { h, type ComponentChild } from 'preact'
+import { type ComponentChild, h } from 'preact'
 import type { LiveDrill } from '#protocol/live-drill.ts'
+import type { RegionState } from '#protocol/stack-state.ts'
 import { formatClock, formatRatio, formatSpan } from '../model/format.ts'
-import type { DashboardState, FaultState, RegionState } from '../model/state.ts'
+import type { DashboardState, FaultState } from '../model/state.ts'
 import type { Connection } from './connection.ts'
 
 const shownEvents = 80

@@ -20,13 +20,6 @@ export function formatSpan(ms: number): string {
   return `${Math.floor(minutes / 60)} h ${minutes % 60} min`
 }
 
-export function formatBytes(bytes: number | null): string {
-  if (bytes === null) return 'unknown'
-  if (bytes < 1024) return `${bytes} B`
-  if (bytes < 1_048_576) return `${(bytes / 1024).toFixed(0)} KiB`
-  return `${(bytes / 1_048_576).toFixed(1)} MiB`
-}
-
 export function formatBits(bitsPerSecond: number | null): string {
   if (bitsPerSecond === null) return '–'
   if (bitsPerSecond >= 1e6) return `${(bitsPerSecond / 1e6).toFixed(1)} Mbit/s`

@@ -1,36 +1,7 @@
 // The state that the server sends to the page. Times are the host's wall time in ms, and `null` means unknown.
 import type { LiveDrill } from '#protocol/live-drill.ts'
 import type { Area, Region, Site } from '#protocol/sites.ts'
-
-export interface ContainerState {
-  readonly service: string
-  /** Docker's container state, or `dormant` if it is stopped on purpose. */
-  readonly state: string
-}
-
-export type Fact = readonly [name: string, value: string, isBad: boolean]
-
-export interface RegionState {
-  readonly role: 'primary' | 'standby' | 'down' | 'no data' | 'unknown'
-  readonly containers: readonly ContainerState[]
-  /** Short texts for the map: one beside the role, and up to two below it. */
-  readonly caption: string
-  readonly lines: readonly string[]
-  readonly facts: readonly Fact[]
-  readonly warning?: string
-  readonly fenced?: boolean
-}
-
-export interface DataSetState {
-  readonly home: Region
-  readonly primary: Region | null
-  /** Null if it is not reported. */
-  readonly epoch: number | null
-  /** `claimed` means that a failover or switchover is in progress. */
-  readonly state: 'claimed' | 'active' | null
-  /** Whether the primary's app is ready for writes. */
-  readonly takesWrites: boolean
-}
+import type { StackState } from '#protocol/stack-state.ts'
 
 interface Steering {
   /** The regions that receive any of the area's writes and reads. */
@@ -103,25 +74,6 @@ export interface LaunchState {
   readonly sinceMs: number
   /** Null while it runs. */
   readonly ended: { readonly exitCode: number; readonly words: string } | null
-}
-
-/** The part of the state that depends on the stack. */
-export interface StackState {
-  readonly label: string
-  readonly summary: string
-  readonly headline: {
-    readonly tone: 'calm' | 'moving' | 'trouble' | 'unknown'
-    readonly text: string
-    readonly detail: string
-  }
-  /** Absent if the stack has no epochs. */
-  readonly epoch?: number | null
-  readonly regions: Readonly<Record<Region, RegionState>>
-  /** Data sets by name. Empty in a world with a single data set. */
-  readonly dataSets: Readonly<Record<string, DataSetState>>
-  readonly mapNote?: string | null
-  /** Whether a failover may need the operator's consent to lose data. */
-  readonly mayLoseData?: boolean
 }
 
 export interface DashboardState extends StackState {

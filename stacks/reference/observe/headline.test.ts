@@ -2,24 +2,28 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Region } from '#protocol/sites.ts'
 import { checkTopology } from '#harness/runbook/topology-file.ts'
-import { a, b, c } from '#test/fixtures/layouts.ts'
+import { a, ap, b, c, eu, na } from '#test/fixtures/layouts.ts'
 import { composeState } from '#lab/dashboard/compose-state.ts'
 import type { DashboardState } from '#lab/dashboard/model/state.ts'
 import { emptyObservations, type WorldObservations } from '#lab/dashboard/observed.ts'
 import { trackFaults } from '#lab/dashboard/watch.ts'
-import '#cli/stacks.ts'
 import type { ControllerStatus } from '#services/shared/reference/controller.ts'
-import { referenceMonitor } from './monitor.ts'
-import { emptyResults, type ProbeResults } from './probes.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
+import type { ProbeResults } from './probes.ts'
+import { referenceState } from './monitor.ts'
+import '#cli/stacks.ts'
 
 type Observations = WorldObservations & ProbeResults
 
 function observed(settings = {}): Observations {
-  return { ...emptyObservations('w', checkTopology(settings).topology!), ...emptyResults(), clockOffsetMs: 1_000_000 }
+  const results = { controllers: {}, agents: {}, apps: {}, objects: {}, windows: [], dataSets: {}, fence: null }
+  return { ...emptyObservations('w', checkTopology(settings).topology!), ...results, clockOffsetMs: 1_000_000 }
 }
 
 function stateOf(observations: Observations, nowMs: number): DashboardState {
-  return composeState(observations, referenceMonitor(observations, observations), nowMs)
+  const topology = observations.topology as ReferenceTopology
+  const stack = referenceState({ ...observations, topology, containersIn: () => [] })
+  return composeState({ ...observations, stack }, nowMs)
 }
 
 function leaderStatus(busy: string | null): ControllerStatus {
@@ -66,7 +70,15 @@ void test('in active-active the headline names every primary, and an area is sho
   observations.controllers[b] = leaderStatus(null)
   const primaries = (...regions: readonly (Region | null)[]): string => {
     const states = [a, b, c].map((home, place) => {
-      const state = { home, primary: regions[place] ?? null, epoch: 1, state: 'active', takesWrites: true } as const
+      const areas = [na, eu, ap].slice(place, place + 1)
+      const state = {
+        home,
+        areas,
+        primary: regions[place] ?? null,
+        epoch: 1,
+        state: 'active',
+        takesWrites: true,
+      } as const
       return [['orders', 'orders2', 'orders3'][place], state]
     })
     observations.dataSets = Object.fromEntries(states)

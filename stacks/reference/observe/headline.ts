@@ -2,7 +2,7 @@
 import { siteEntries } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { spellNumber } from '#services/shared/spell-number.ts'
-import type { StackState } from '#lab/dashboard/model/state.ts'
+import type { StackState } from '#protocol/stack-state.ts'
 import type { RegionStatus, WorldStatus } from './status.ts'
 
 /** Lag below this is normal and is not reported. */

@@ -1,43 +1,36 @@
 // Formats the status of the reference stack for the dashboard.
-import { formatBytes, formatMs } from '#lab/dashboard/model/format.ts'
-import type { Fact, RegionState } from '#lab/dashboard/model/state.ts'
-import type { StackMonitor, WorldObservations } from '#lab/dashboard/observed.ts'
+import type { StatusContext } from '#harness/plugin.ts'
+import { formatBytes } from '#protocol/values.ts'
+import type { Fact, RegionState, StackState } from '#protocol/stack-state.ts'
 import { modeOf } from '#protocol/steering/settings.ts'
 import { mapSites, valueForSite } from '#protocol/layout.ts'
-import { dataSetsOf } from '#services/shared/reference/data-set.ts'
 import { describeRecoveryLevel } from '#services/shared/reference/patterns/patterns.ts'
 import type { RecoveryPoint, RecoveryWindow } from '#services/shared/reference/recovery.ts'
-import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import type { Region } from '#protocol/sites.ts'
 import { isOpenGap } from '../control/recovery-windows.ts'
 import { headlineOf } from './headline.ts'
-import { dataSetShownFor, emptyResults, probesFor } from './probes.ts'
-import { type RegionStatus, worldStatus, type WorldStatus } from './status.ts'
+import { type Observations, type RegionStatus, worldStatus, type WorldStatus } from './status.ts'
+import type { ReferenceWorld } from '../control/data-set-view.ts'
+import { probeWorld } from './probes.ts'
 
-export function referenceMonitor(observed: WorldObservations, results = emptyResults()): StackMonitor {
-  // The settings change when the world is recreated, but the stack does not.
-  const topology = (): ReferenceTopology => observed.topology as ReferenceTopology
+export async function readReferenceState(world: ReferenceWorld, context: StatusContext): Promise<StackState> {
+  return referenceState({ ...context, ...(await probeWorld(world, context)), topology: world.topology })
+}
+
+export function referenceState(observed: Observations): StackState {
+  const { pattern, commit, home, steering, regions } = observed.topology
+  const status = worldStatus(observed)
+  const fence = observed.fence?.broken == null ? 'works' : `broken (${observed.fence.broken})`
+  const hasLostDisk = Object.values(status.regions).some(({ postgres }) => postgres.state === 'disk lost')
   return {
-    probes: probesFor(topology(), results),
-    area: (area) => ({
-      dataSet: dataSetsOf(topology()).length === 1 ? null : dataSetShownFor(topology(), area).name,
-    }),
-    state() {
-      const { pattern, commit, home, steering, regions } = topology()
-      const status = worldStatus({ ...observed, ...results, topology: topology() })
-      const fence = results.fence?.broken == null ? 'works' : `broken (${results.fence.broken})`
-      return {
-        label: `${pattern} · commit ${commit} · home ${home}`,
-        summary: `fence device: ${fence} · steering by ${modeOf(steering)} · ${pattern}, ${describeRecoveryLevel(topology())}`,
-        headline: headlineOf(status),
-        epoch: status.epoch?.number ?? null,
-        regions: mapSites(regions, (region) => regionState(status, region)),
-        dataSets: status.dataSets,
-        mapNote: witnessLine(status),
-        mayLoseData:
-          commit === 'async' || Object.values(status.regions).some((each) => each.postgres.state === 'disk lost'),
-      }
-    },
+    label: `${pattern} · commit ${commit} · home ${home}`,
+    summary: `fence device: ${fence} · steering by ${modeOf(steering)} · ${pattern}, ${describeRecoveryLevel(observed.topology)}`,
+    headline: headlineOf(status),
+    epoch: status.epoch?.number ?? null,
+    regions: mapSites(regions, (region) => regionState(status, region)),
+    dataSets: status.dataSets,
+    mapNote: witnessLine(status),
+    mayLoseData: commit === 'async' || hasLostDisk,
   }
 }
 
@@ -74,7 +67,7 @@ function epochLabel(state: WorldStatus, region: string, each: RegionStatus): str
   if (each.controller.busy !== null) return `${each.controller.busy}…`
   if (state.epoch?.primary === region) return `epoch ${state.epoch.number}${isLeader ? ', leader' : ''}`
   if (isLeader) return 'epoch leader'
-  return each.designedRole === 'primary' && each.role !== 'primary' ? 'home' : ''
+  return region === state.topology.home && each.role !== 'primary' ? 'home' : ''
 }
 
 function postgresLabel(each: RegionStatus): string {
@@ -123,7 +116,12 @@ function windowFacts(window: RecoveryWindow | null): readonly Fact[] {
 function factsOf(each: RegionStatus): readonly Fact[] {
   const { controller, postgres, app, objectsBehindMs } = each
   const stopped = each.containers.filter((container) => container.state !== 'running')
-  const lagFact = (name: string, ms: number | null): Fact => [name, formatMs(ms), (ms ?? 0) > 3000]
+  const lagFact = (name: string, ms: number | null): Fact => [
+    name,
+    ms === null ? '–' : `${Math.round(ms)} ms`,
+    (ms ?? 0) > 3000,
+  ]
+  const walLag = postgres.lagBytes === null ? 'unknown' : formatBytes(postgres.lagBytes)
   const isDormant = stopped.some((container) => container.state === 'dormant')
   return [
     [
@@ -140,7 +138,7 @@ function factsOf(each: RegionStatus): readonly Fact[] {
       postgres.following === null ? (each.role === 'primary' ? 'none (primary)' : 'none') : postgres.following,
       each.role !== 'primary' && postgres.following === null && !isCold(each),
     ],
-    ['WAL lag', each.role === 'primary' ? '–' : formatBytes(postgres.lagBytes), (postgres.lagBytes ?? 0) > 1_048_576],
+    ['WAL lag', each.role === 'primary' ? '–' : walLag, (postgres.lagBytes ?? 0) > 1_048_576],
     ['promised', postgres.promised === null ? 'unknown' : `epoch ${postgres.promised}`, false],
     [
       'app',

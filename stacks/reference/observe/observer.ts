@@ -4,11 +4,8 @@ import { portsOf } from '#services/shared/reference/data-set.ts'
 import { serviceInstances } from '#services/shared/reference/hosts.ts'
 import { ports } from '#protocol/sites.ts'
 import { asReference, dataSetViews } from '../control/data-set-view.ts'
-import { failoverSpans } from './failover-spans.ts'
-import { referenceMonitor } from './monitor.ts'
 
 export const referenceObserver: StackObserver = {
-  monitor: referenceMonitor,
   faultTargets: ['fence device', 'provisioner', 'table orders'],
   metricSources: (world) =>
     dataSetViews(asReference(world)).flatMap(({ topology, dataSet }) =>
@@ -19,5 +16,4 @@ export const referenceObserver: StackObserver = {
         ...(target.service === 'objects' && { port: ports.control, path: `/metrics?dataSet=${dataSet.name}` }),
       })),
     ),
-  failoverSpans,
 }

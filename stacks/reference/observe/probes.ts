@@ -1,26 +1,18 @@
 // The dashboard's probes of the reference stack.
 import { z } from 'zod'
-import type { DataSetState } from '#lab/dashboard/model/state.ts'
-import { pollMs, type StackMonitor } from '#lab/dashboard/observed.ts'
-import { probeTimeoutMs } from '#lab/dashboard/probes.ts'
-import { electorateOf, type Layout } from '#protocol/layout.ts'
+import type { DataSetState } from '#protocol/stack-state.ts'
+import type { StatusContext } from '#harness/plugin.ts'
+import { electorateOf } from '#protocol/layout.ts'
 import type { AgentStatus } from '#services/shared/reference/agent.ts'
 import { busReply } from '#services/shared/reference/bus.ts'
 import type { ControllerStatus } from '#services/shared/reference/controller.ts'
-import { builtInDataSet, type DataSet, dataSetsOf, homesOf, portsOf } from '#services/shared/reference/data-set.ts'
-import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
+import { homesOf, portsOf } from '#services/shared/reference/data-set.ts'
 import { areasUsing } from '#services/shared/reference/users.ts'
-import type { Area, Region, Site } from '#protocol/sites.ts'
+import type { Region } from '#protocol/sites.ts'
 import { fenceState, type FenceState } from '#protocol/wan.ts'
 import { getFromSite } from '#world/site-http.ts'
 import { currentEpoch } from '../control/conditions.ts'
-import {
-  asReference,
-  type DataSetView,
-  dataSetViews,
-  ordersView,
-  type ReferenceWorld,
-} from '../control/data-set-view.ts'
+import { type DataSetView, dataSetViews, ordersView, type ReferenceWorld } from '../control/data-set-view.ts'
 import { objectReplicationLagMs } from '../control/object-stores.ts'
 import { queryAgent, queryController } from '../control/query-status.ts'
 import { readRecoveryWindows, type StoreWindow } from '../control/recovery-windows.ts'
@@ -44,46 +36,33 @@ export interface ProbeResults {
   fence: FenceState | null
 }
 
-export function emptyResults(): ProbeResults {
-  return { controllers: {}, agents: {}, apps: {}, objects: {}, windows: [], dataSets: {}, fence: null }
-}
+export async function probeWorld(world: ReferenceWorld, context: StatusContext): Promise<ProbeResults> {
+  const { topology } = world
+  const view = ordersView(world)
+  async function probeEach<Value>(
+    name: string,
+    sites: readonly Region[],
+    read: (view: DataSetView, site: Region, timeoutMs: number) => Promise<Value>,
+  ): Promise<Record<Region, Value | null>> {
+    const results = sites.map(async (site) => {
+      return [site, await context.probe(`${name}.${site}`, (timeoutMs) => read(view, site, timeoutMs))] as const
+    })
+    return Object.fromEntries(await Promise.all(results))
+  }
 
-/** Load and steering of an area are shown for the first data set that it uses. */
-export function dataSetShownFor(topology: ReferenceTopology, area: Area): DataSet {
-  const used = dataSetsOf(topology).find(({ home }) => areasUsing(topology, home, homesOf(topology)).includes(area))
-  return used ?? builtInDataSet(topology)
-}
-
-function probeEach<Name extends Site, Value>(
-  sites: readonly Name[],
-  results: Record<Name, Value | null>,
-  probe: (view: DataSetView, site: Name) => Promise<Value>,
-): StackMonitor['probes'] {
-  return sites.map((site) => [
-    pollMs,
-    async (world) => (results[site] = await probe(ordersView(asReference(world)), site).catch(() => null)),
+  const objectStores = topology.attachments ? topology.regions : []
+  const [controllers, agents, apps, objects, windows, dataSets, fence] = await Promise.all([
+    probeEach('controller', electorateOf(topology), queryController),
+    probeEach('agent', topology.regions, queryAgent),
+    probeEach('app', topology.regions, probeApp),
+    probeEach('objects', objectStores, (_view, site, timeoutMs) => objectReplicationLagMs(world, site, timeoutMs)),
+    context.probe('windows', (timeoutMs) => readRecoveryWindows(view, timeoutMs)),
+    context.probe('data sets', (timeoutMs) => probeDataSets(world, timeoutMs)),
+    context.probe('fence', (timeoutMs) =>
+      world.gateway.wan({ method: 'GET', path: '/fence', reply: fenceState, timeoutMs }),
+    ),
   ])
-}
-
-/** Returns the probes that update `results`. */
-export function probesFor(layout: Layout, results: ProbeResults): StackMonitor['probes'] {
-  const readFence = { method: 'GET', path: '/fence', reply: fenceState, timeoutMs: probeTimeoutMs } as const
-  return [
-    [pollMs, async (world) => (results.dataSets = await probeDataSets(asReference(world)))],
-    [pollMs, async (world) => (results.fence = await world.gateway.wan(readFence))],
-    [
-      pollMs,
-      async (world) => (results.windows = await readRecoveryWindows(ordersView(asReference(world)), probeTimeoutMs)),
-    ],
-    ...probeEach(electorateOf(layout), results.controllers, (view, site) =>
-      queryController(view, site, probeTimeoutMs),
-    ),
-    ...probeEach(layout.regions, results.agents, (view, site) => queryAgent(view, site, probeTimeoutMs)),
-    ...probeEach(layout.regions, results.apps, probeApp),
-    ...probeEach(layout.regions, results.objects, async ({ world }, site) =>
-      world.topology.attachments ? await objectReplicationLagMs(world, site, probeTimeoutMs) : null,
-    ),
-  ]
+  return { controllers, agents, apps, objects, windows: windows ?? [], dataSets: dataSets ?? {}, fence }
 }
 
 /** Requested only to read the permit header, which the gate adds to every response. */
@@ -91,11 +70,11 @@ const missingOrderPath = '/orders/00000000-0000-4000-8000-000000000000'
 
 const readyReply = z.object({ reason: z.string() })
 
-async function probeApp(view: DataSetView, region: Region): Promise<AppObservation> {
+async function probeApp(view: DataSetView, region: Region, timeoutMs: number): Promise<AppObservation> {
   const { world, dataSet } = view
   const host = `gate.${region}`
   const ready = async (path: string): Promise<AppObservation['reads']> => {
-    const { status, body } = await getFromSite(world, host, portsOf(dataSet).app, path, probeTimeoutMs)
+    const { status, body } = await getFromSite(world, host, portsOf(dataSet).app, path, timeoutMs)
     return { status, reason: readyReply.parse(JSON.parse(body)).reason }
   }
   // This header stops the gate from forwarding the request to another region.
@@ -103,9 +82,9 @@ async function probeApp(view: DataSetView, region: Region): Promise<AppObservati
   const [reads, writes, order, relay] = await Promise.all([
     ready('/readyz'),
     ready('/readyz?for=writes'),
-    getFromSite(world, host, portsOf(dataSet).app, missingOrderPath, probeTimeoutMs, forwarded),
+    getFromSite(world, host, portsOf(dataSet).app, missingOrderPath, timeoutMs, forwarded),
     view
-      .control(host, { method: 'GET', path: '/bus', timeoutMs: probeTimeoutMs, reply: busReply })
+      .control(host, { method: 'GET', path: '/bus', timeoutMs, reply: busReply })
       .then((bus) => bus.relay.behindMs)
       .catch(() => null),
   ])
@@ -114,16 +93,19 @@ async function probeApp(view: DataSetView, region: Region): Promise<AppObservati
 }
 
 /** Returns the state of each data set by name. Empty in a world with a single data set. */
-async function probeDataSets(world: ReferenceWorld): Promise<Readonly<Record<string, DataSetState>>> {
+async function probeDataSets(
+  world: ReferenceWorld,
+  timeoutMs: number,
+): Promise<Readonly<Record<string, DataSetState>>> {
   const views = dataSetViews(world)
   if (views.length === 1) return {}
-  const entries = views.map(async (view) => [view.dataSet.name, await probeDataSet(view)] as const)
+  const entries = views.map(async (view) => [view.dataSet.name, await probeDataSet(view, timeoutMs)] as const)
   return Object.fromEntries(await Promise.all(entries))
 }
 
-async function probeDataSet(view: DataSetView): Promise<DataSetState> {
+async function probeDataSet(view: DataSetView, timeoutMs: number): Promise<DataSetState> {
   const answers = electorateOf(view.topology).map(async (region) => {
-    const status = await queryController(view, region, probeTimeoutMs).catch(() => null)
+    const status = await queryController(view, region, timeoutMs).catch(() => null)
     return [region, status] as const
   })
   const record = currentEpoch({ controllers: Object.fromEntries(await Promise.all(answers)) })
@@ -136,10 +118,11 @@ async function probeDataSet(view: DataSetView): Promise<DataSetState> {
           `gate.${primary}`,
           portsOf(view.dataSet).app,
           '/readyz?for=writes',
-          probeTimeoutMs,
+          timeoutMs,
         ).catch(() => null)
   return {
     home: view.topology.home,
+    areas: areasUsing(view.world.topology, view.dataSet.home, homesOf(view.world.topology)),
     primary,
     epoch: record?.epoch ?? null,
     state: record?.state ?? null,

@@ -1,6 +1,5 @@
 // Derives the status of each region from the responses of its controller, agent and gate.
-import type { ContainerState, StackState } from '#lab/dashboard/model/state.ts'
-import { stackContainersIn, type WorldObservations } from '#lab/dashboard/observed.ts'
+import type { ContainerState, StackState } from '#protocol/stack-state.ts'
 import { mapSites, siteKeys } from '#protocol/layout.ts'
 import type { AgentStatus } from '#services/shared/reference/agent.ts'
 import { lsnToBigInt } from '#services/shared/reference/epoch.ts'
@@ -10,11 +9,12 @@ import type { Region } from '#protocol/sites.ts'
 import { currentEpoch } from '../control/conditions.ts'
 import type { ProbeResults } from './probes.ts'
 
-type Observations = WorldObservations & ProbeResults & { readonly topology: ReferenceTopology }
+export interface Observations extends ProbeResults {
+  readonly topology: ReferenceTopology
+  containersIn(site: Region): readonly ContainerState[]
+}
 
 export interface RegionStatus {
-  /** From the container's `failover_role` label. */
-  readonly designedRole: string | null
   /** The role in the current epoch. */
   readonly role: 'primary' | 'standby' | 'unknown'
   readonly containers: readonly ContainerState[]
@@ -97,10 +97,8 @@ function regionOf(
     app === null ? null : region === primary && app.writes.status !== 200 ? app.writes.reason : app.reads.reason
   const ready = { 200: 'ready', 203: 'stale' } as const
   return {
-    designedRole:
-      observed.containers.find((each) => each.site === region && each.service === 'postgres')?.failoverRole ?? null,
     role: primary === null ? 'unknown' : region === primary ? 'primary' : 'standby',
-    containers: stackContainersIn(observed, region),
+    containers: observed.containersIn(region),
     controller: controllerOf(observed, region),
     postgres: postgresOf(observed, region, primary, primaryAgent),
     app: {
@@ -112,7 +110,7 @@ function regionOf(
     relayBehindMs: app?.relayBehindMs ?? null,
     ...(observed.topology.attachments ? { objectsBehindMs: observed.objects[region] ?? null } : {}),
     ...(observed.topology.backups ? { window: observed.windows.find((each) => each.region === region) ?? null } : {}),
-    fenced: observed.links?.fenced.includes(region) ?? false,
+    fenced: observed.fence?.dataSets.some(({ fenced }) => fenced.includes(region)) ?? false,
   }
 }
 
@@ -120,7 +118,7 @@ function witnessOf(observed: Observations): WorldStatus['witness'] {
   const { witness: name } = observed.topology
   return name === null
     ? null
-    : { name, containers: stackContainersIn(observed, name), controller: controllerOf(observed, name) }
+    : { name, containers: observed.containersIn(name), controller: controllerOf(observed, name) }
 }
 
 function controllerOf(observed: Observations, region: Region): RegionStatus['controller'] {

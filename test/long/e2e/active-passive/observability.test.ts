@@ -1,17 +1,16 @@
-// Checks the labels (`lint`), metrics and traces of a real world before and after a failover.
+// Checks the labels (`lint`), metrics and events of a real world before and after a failover.
 import assert from 'node:assert/strict'
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, suite, test, type TestContext } from 'node:test'
-import { type OtlpReceiver, startReceiver } from '#test/fixtures/otlp-receiver.ts'
 import { type Journal, journal as journalShape } from '#protocol/journal.ts'
 import { timelineEvent } from '#protocol/timeline.ts'
 import { findContainer, worldLabel } from '#world/docker/world-containers.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { describeAllMetrics } from '#test/rigs/every-metric.ts'
-import { docker, releaseSharedWorld, sharedWorldName as world, acquireSharedWorld } from '#test/rigs/take-world.ts'
+import { acquireSharedWorld, docker, releaseSharedWorld, sharedWorldName as world } from '#test/rigs/take-world.ts'
 
 /** Starts a container with the world's label, and removes it when the test ends. */
 async function plant(context: TestContext, name: string, labels: Readonly<Record<string, string>>): Promise<void> {
@@ -36,18 +35,15 @@ function samplesOf(page: string, name: string): readonly string[] {
 }
 
 suite('a monitored world', () => {
-  let receiver: OtlpReceiver
   let journal: Journal
   let folder: string
 
   before(async () => {
     await acquireSharedWorld()
-    receiver = await startReceiver()
     folder = await mkdtemp(join(tmpdir(), 'firedrill-observed-'))
   })
 
   after(async () => {
-    await receiver[Symbol.asyncDispose]()
     await rm(folder, { recursive: true })
     await releaseSharedWorld()
   })
@@ -94,7 +90,7 @@ suite('a monitored world', () => {
     assert.equal(samplesOf(page, 'firedrill_wan_link_delay_seconds').length, 30 * 6)
   })
 
-  test('exports a drill as traces', async () => {
+  test('splits a failover into its phases', async () => {
     const runbook = join(folder, 'short-crash.yaml')
     await writeFile(
       runbook,
@@ -113,48 +109,11 @@ method:
   - wait-for: { event: resynced, within: 120s }
 `,
     )
-    const ended = await firedrill(
-      'run',
-      runbook,
-      '--world',
-      world,
-      '--seed',
-      '1',
-      '--json',
-      '--otlp',
-      receiver.endpoint,
-    )
+    const ended = await firedrill('run', runbook, '--world', world, '--seed', '1', '--json')
     journal = journalShape.parse(JSON.parse(ended.stdout))
-    assert.match(ended.stderr, /traces: \d+ spans in 2 traces sent to/)
-    assert.equal(receiver.spans.filter((span) => span.parentSpanId === undefined).length, 2)
-  })
-
-  test('exports the failover as one trace whose phases add up to the duration in the journal', () => {
-    const root = receiver.spans.find((span) => span.name === 'failover')
-    assert.ok(root)
-    const children = receiver.spans.filter((span) => span.parentSpanId === root.spanId)
-    assert.deepEqual(
-      children.map((span) => span.name),
-      ['detect', 'decide', 'fence', 'promote', 'steer', 'recover'],
-    )
-    assert.ok(children.every((span) => span.traceId === root.traceId))
-    let atNs = root.startTimeUnixNano
-    for (const child of children) {
-      assert.equal(child.startTimeUnixNano, atNs, child.name)
-      atNs = child.endTimeUnixNano
-    }
-    assert.equal(atNs, root.endTimeUnixNano)
-    const tookMs = Number(root.endTimeUnixNano - root.startTimeUnixNano) / 1e6
-    const crash = journal.incidents.find(({ id }) => id === 'crash')
-    assert.ok(Math.abs(tookMs - (crash?.restoredMs ?? Number.NaN)) < 0.001, `${tookMs} ms`)
-    const startedMs = Date.parse(journal.startedAt)
-    const beganMs = Number(root.startTimeUnixNano) / 1e6
-    assert.ok(beganMs > startedMs && beganMs < startedMs + journal.durationMs)
-    assert.deepEqual(root.attributes['firedrill.faults'], ['clock-skew of controller.*', 'postgres-crash of region a'])
-    assert.equal(root.attributes['firedrill.epoch'], journal.epochs.at(-1)?.epoch)
-    const eventNames = new Set(children.flatMap((span) => span.events.map((event) => event.name)))
-    for (const kind of ['suspect', 'epoch-taken', 'promised', 'fenced', 'promoted'])
-      assert.ok(eventNames.has(kind), kind)
+    const phases = journal.incidents.find(({ id }) => id === 'crash')?.phases ?? {}
+    const measured = Object.entries(phases).flatMap(([name, ms]) => (ms === null ? [] : [name]))
+    assert.deepEqual(measured, ['detectMs', 'decideMs', 'fenceMs', 'promoteMs', 'steerMs', 'recoverMs'])
   })
 
   test('orders failover events correctly by hybrid timestamp, although the controller clocks are five minutes ahead', async () => {

@@ -9,7 +9,7 @@ import { listServices } from '#world/deployment.ts'
 import type { ContainerFacts, RunningWorld } from '#world/running-world.ts'
 import { composeState } from './compose-state.ts'
 import { emptyObservations } from './observed.ts'
-import { roleMonitor } from './role-monitor.ts'
+import { cachingProbe, pollProblems, pollStackState } from './stack-status.ts'
 
 async function stateWith(
   context: TestContext,
@@ -25,10 +25,11 @@ async function stateWith(
     ({ site, service }) => ({ site, service, state: 'running' }) as ContainerFacts,
   )
   const observed = { ...emptyObservations('w', plainTopology), containers, busyWith }
-  const monitor = roleMonitor(observed)
-  for (const [, poll] of monitor.probes) await poll({ topology: plainTopology } as RunningWorld)
+  const world = { topology: plainTopology } as RunningWorld
+  await pollProblems(world, observed)
+  await pollStackState(world, observed, cachingProbe())
   mocked.mock.restore()
-  return composeState(observed, monitor, 0)
+  return composeState(observed, 0)
 }
 
 void test('a plain stack shows its services and roles, without pods, epochs, steering or commands', async (context) => {
@@ -61,7 +62,7 @@ void test("a steered area shows its agent's route and overrides, or that they ar
     routes: { main: { writes: { [b]: 1 }, reads: { [b]: 1 }, detail: 'via AS 65002' } },
     traffic: { version: '1', shifts: {}, drained: [a] },
   }
-  const { areas } = composeState(observed, roleMonitor(observed), 0)
+  const { areas } = composeState(observed, 0)
   assert.deepEqual(areas[na]?.steering, {
     writes: [b],
     reads: [b],
@@ -74,7 +75,16 @@ void test("a steered area shows its agent's route and overrides, or that they ar
 test('an unreachable host replaces the headline', () => {
   const swarm = { hosts: [{ name: 'lab', nodeId: 'n', sites: [plainTopology.home] }], underlayMtu: 1500, mtu: 1450 }
   const observed = { ...emptyObservations('w', { ...plainTopology, swarm }), hostEstimates: {} }
-  const { headline, hosts } = composeState(observed, roleMonitor(observed), 0)
+  const { headline, hosts } = composeState(observed, 0)
   assert.equal(headline.text, 'Host lab is unreachable')
   assert.match(hosts.join(), /^Host lab \(us-east-1\): UNREACHABLE/)
+})
+
+test('a slow probe gives its previous result and is not repeated, and a failed one gives null', async () => {
+  const probe = cachingProbe()
+  assert.equal(await probe('a', async () => 'first'), 'first')
+  assert.equal(await probe('a', () => new Promise<string>(() => {})), 'first')
+  assert.equal(await probe('a', async () => 'concurrent'), 'first')
+  assert.equal(await probe('b', async () => 'first'), 'first')
+  assert.equal(await probe('b', () => Promise.reject(new Error('down'))), null)
 })

@@ -1,0 +1,52 @@
+// The current state of a stack, as plain data for display.
+import type { Area, Region } from './sites.ts'
+
+export interface ContainerState {
+  readonly service: string
+  /** Docker's container state, or `dormant` if it is stopped on purpose. */
+  readonly state: string
+}
+
+export type Fact = readonly [name: string, value: string, isBad: boolean]
+
+export interface RegionState {
+  readonly role: 'primary' | 'standby' | 'down' | 'no data' | 'unknown'
+  readonly containers: readonly ContainerState[]
+  /** Short texts for the map: one beside the role, and up to two below it. */
+  readonly caption: string
+  readonly lines: readonly string[]
+  readonly facts: readonly Fact[]
+  readonly warning?: string
+  readonly fenced?: boolean
+}
+
+export interface DataSetState {
+  readonly home: Region
+  /** The client areas that use it. */
+  readonly areas: readonly Area[]
+  readonly primary: Region | null
+  /** Null if it is not reported. */
+  readonly epoch: number | null
+  /** `claimed` means that a failover or switchover is in progress. */
+  readonly state: 'claimed' | 'active' | null
+  /** Whether the primary's app is ready for writes. */
+  readonly takesWrites: boolean
+}
+
+export interface StackState {
+  readonly label: string
+  readonly summary: string
+  readonly headline: {
+    readonly tone: 'calm' | 'moving' | 'trouble' | 'unknown'
+    readonly text: string
+    readonly detail: string
+  }
+  /** Absent if the stack has no epochs. */
+  readonly epoch?: number | null
+  readonly regions: Readonly<Record<Region, RegionState>>
+  /** Data sets by name. Empty in a world with a single data set. */
+  readonly dataSets: Readonly<Record<string, DataSetState>>
+  readonly mapNote?: string | null
+  /** Whether a failover may need the operator's consent to lose data. */
+  readonly mayLoseData?: boolean
+}
