@@ -1,9 +1,6 @@
 // Registers the stacks. Every entry point imports this module first, and so does a test that needs a stack.
 import { registerStack } from '#harness/registry.ts'
 import { composeStack } from '#stacks/compose/stack.ts'
-import { multiWriterStack } from '#stacks/multi-writer/stack.ts'
-import { referenceStack } from '#stacks/reference/stack.ts'
+import { plugins } from './plugins.ts'
 
-registerStack(referenceStack)
-registerStack(composeStack)
-registerStack(multiWriterStack)
+for (const stack of [...plugins, composeStack]) registerStack(stack)

@@ -1,0 +1,6 @@
+import type { Stack } from '#harness/stack.ts'
+import { multiWriterStack } from '#stacks/multi-writer/stack.ts'
+import { referenceStack } from '#stacks/reference/stack.ts'
+
+/** The stacks in addition to the built-in compose stack. The first is the default. */
+export const plugins: readonly Stack[] = [referenceStack, multiWriterStack]
