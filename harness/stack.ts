@@ -17,7 +17,7 @@ import type { ContainerState, StackState } from '#protocol/stack-state.ts'
 import type { Progress } from './drill/progress.ts'
 import type { Analysis } from './measure/analysis.ts'
 import type { DataSetSupport, DrillSupport } from './drill/stack-support.ts'
-import type { DrillRecord } from './measure/record/record.ts'
+import type { DrillRecord } from './measure/record.ts'
 import type { RunbookRules, TopologyRules } from './runbook/rules.ts'
 import type { ReportAdditions, ReportInput } from './report/report-input.ts'
 

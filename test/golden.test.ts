@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { gunzipSync } from 'node:zlib'
-import { journalText } from '#harness/measure/record/drill-folder.ts'
+import { journalText } from '#harness/record/drill-folder.ts'
 import { recomputeDrill, reportDrill } from '#harness/report/past-drill.ts'
 
 const recordings = join(import.meta.dirname, 'golden')

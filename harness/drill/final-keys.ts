@@ -1,5 +1,5 @@
 // Reads the keys of the `set` workload back in every region, and from every member.
-import type { FinalReads } from '#harness/measure/record/record.ts'
+import type { FinalReads } from '#harness/measure/record.ts'
 import { checkAllStoresRead } from '#harness/measure/verdict/checks.ts'
 import type { FinalState, FinalStateContext, Member } from '#harness/stack.ts'
 import { finalReadReply, type WrittenKey } from '#protocol/driver.ts'

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { runbook } from '#protocol/runbook.ts'
 import { expectsHomePrimary } from './home-again.ts'
-import type { ExecutedStep } from '#harness/measure/record/record.ts'
+import type { ExecutedStep } from '#harness/measure/record.ts'
 
 const outage = { fault: { id: 'outage', kind: 'power-loss', target: 'region a' } }
 const loaded = runbook.parse({

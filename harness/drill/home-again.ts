@@ -1,6 +1,6 @@
 // Determines whether the primary should be in the home region at the end of a drill. Pure.
 import type { Runbook } from '#protocol/runbook.ts'
-import type { ExecutedStep } from '#harness/measure/record/record.ts'
+import type { ExecutedStep } from '#harness/measure/record.ts'
 import { allLeaves, mayDisturb, trafficCommandOf } from '#harness/runbook/method.ts'
 
 /**

@@ -8,7 +8,7 @@ import { ArrivalSchedule } from '#runtime/arrivals.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { ClientAccess } from './load.ts'
 import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
-import type { AreaLoad } from '#harness/measure/record/record.ts'
+import type { AreaLoad } from '#harness/measure/record.ts'
 import { describeMissingOperations } from './missing-operations.ts'
 import { oneAtATime } from './one-at-a-time.ts'
 

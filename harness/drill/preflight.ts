@@ -1,5 +1,5 @@
 // Checks that the world is healthy and idle before a drill, and records the initial state of its stores.
-import type { DrillRecord } from '#harness/measure/record/record.ts'
+import type { DrillRecord } from '#harness/measure/record.ts'
 import type { DataSetAdapter } from '#harness/stack.ts'
 import { dataSetsIn, waitLimitMs } from '#harness/registry.ts'
 import { dormantTargets } from '#world/deployment.ts'

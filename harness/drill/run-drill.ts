@@ -1,7 +1,7 @@
 // Runs one drill from steady state to report: load, steps, heal, final reads, checks and output files. Each data set
 // has its own lane and its own record.
 import { basename, join, resolve } from 'node:path'
-import { type DrillRecord, emptyFinalReads } from '#harness/measure/record/record.ts'
+import { type DrillRecord, emptyFinalReads } from '#harness/measure/record.ts'
 import { everyStoreRead } from '#harness/measure/verdict/checks.ts'
 import { mapSteps } from '#harness/runbook/method.ts'
 import { spanOfSteps } from '#harness/runbook/spans.ts'
@@ -47,9 +47,9 @@ import {
   writeRecord,
   writeWorldFiles,
   type DrillFolder,
-} from '#harness/measure/record/drill-folder.ts'
-import { checkManifest, writeManifest } from '#harness/measure/record/drill-manifest.ts'
-import { describeEnvironment } from '#harness/measure/record/environment.ts'
+} from '#harness/record/drill-folder.ts'
+import { checkManifest, writeManifest } from '#harness/record/drill-manifest.ts'
+import { describeEnvironment } from '#harness/record/environment.ts'
 import { summarizeDataSet } from '#harness/measure/verdict/data-sets.ts'
 import { auditOperations } from '#harness/measure/history/collection.ts'
 import { buildHistory } from '#harness/measure/history/history.ts'

@@ -1,5 +1,5 @@
 // Executes a runbook's method and rollback, and records the start and end time of each step.
-import type { ExecutedStep } from '#harness/measure/record/record.ts'
+import type { ExecutedStep } from '#harness/measure/record.ts'
 import { branchesOf, type LeafStep, methodLeaves, rollbackLeaves, trafficCommandOf } from '#harness/runbook/method.ts'
 import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
 import {

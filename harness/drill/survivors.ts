@@ -1,7 +1,7 @@
 // Reads the surviving regions shortly before a fault ends, because a region that returns can add or remove writes.
 import { regionsAffectedBy } from '#chaos/affected-regions.ts'
 import { sinceMs } from '#harness/measure/history/operations.ts'
-import type { SurvivorRead } from '#harness/measure/record/record.ts'
+import type { SurvivorRead } from '#harness/measure/record.ts'
 import { allLeaves, type LeafStep } from '#harness/runbook/method.ts'
 import type { FaultRecord } from '#protocol/journal.ts'
 import type { Runbook } from '#protocol/runbook.ts'

@@ -5,7 +5,7 @@ import type { Topology } from '#protocol/topology.ts'
 import type { AckedWrite } from './history/operations.ts'
 import type { Cause } from './incidents/causes.ts'
 import type { PhaseEnds } from './metrics/phases.ts'
-import type { DrillRecord } from './record/record.ts'
+import type { DrillRecord } from './record.ts'
 import type { DrillMetrics } from './uncertainty/uncertainty.ts'
 import type { Reasons } from './verdict/reasons.ts'
 

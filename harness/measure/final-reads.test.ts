@@ -5,7 +5,7 @@ import type { Journal } from '#protocol/journal.ts'
 import type { Operation } from '#protocol/operation.ts'
 import { europe, plainRecord } from '#test/fixtures/plain-histories.ts'
 import { measure } from './measure.ts'
-import type { FinalReads } from './record/record.ts'
+import type { FinalReads } from './record.ts'
 
 const record = plainRecord((ms) => (ms < 10_000 ? 'db1' : ms < 16_000 ? 'timeout' : 'db2'))
 const keys = [...record.finalReads.primary!.keys]

@@ -9,7 +9,7 @@ import type { ClientOperation } from './history/operations.ts'
 import { goodOperations, goodRecord, ns, t0Ms, write, withSettings } from '#test/fixtures/histories.ts'
 import { a, ap, b, c, eu } from '#test/fixtures/layouts.ts'
 import { measure } from './measure.ts'
-import type { DrillRecord } from './record/record.ts'
+import type { DrillRecord } from './record.ts'
 
 function without<Value>(set: ReadonlySet<Value>, value: Value): Set<Value> {
   return new Set([...set].filter((each) => each !== value))

@@ -4,7 +4,7 @@ import type { Journal } from '#protocol/journal.ts'
 import { buildHistory, type History } from './history/history.ts'
 import { findIncidents } from './incidents/incidents.ts'
 import { computeMetrics } from './metrics/metrics.ts'
-import type { DrillRecord } from './record/record.ts'
+import type { DrillRecord } from './record.ts'
 import { addUncertainty } from './uncertainty/uncertainty.ts'
 import { reachVerdict } from './verdict/verdict.ts'
 

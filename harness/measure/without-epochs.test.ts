@@ -14,8 +14,8 @@ import {
   us,
 } from '#test/fixtures/plain-histories.ts'
 import { measure } from './measure.ts'
-import { finalReadsText, parseRecord, recordText } from './record/record-files.ts'
-import { type DrillRecord, emptyFinalReads } from './record/record.ts'
+import { finalReadsText, parseRecord, recordText } from '../record/record-files.ts'
+import { type DrillRecord, emptyFinalReads } from './record.ts'
 
 const between = (ms: number, fromMs: number, toMs: number): boolean => ms >= fromMs && ms < toMs
 const troubles = ({ checks, objectives }: Journal): readonly string[] =>

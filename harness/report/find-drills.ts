@@ -4,7 +4,7 @@ import { readdir } from 'node:fs/promises'
 import { basename, join, matchesGlob } from 'node:path'
 import type { Journal } from '#protocol/journal.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { checkManifest } from '#harness/measure/record/drill-manifest.ts'
+import { checkManifest } from '#harness/record/drill-manifest.ts'
 import { readJournal } from './past-drill.ts'
 
 interface DrillGroup {

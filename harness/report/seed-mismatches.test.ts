@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { arrivals } from '#runtime/arrivals.ts'
 import { createLoadPlan } from '#harness/runbook/load-plan.ts'
 import { goodRecord, write } from '#test/fixtures/histories.ts'
-import type { DrillRecord } from '#harness/measure/record/record.ts'
+import type { DrillRecord } from '#harness/measure/record.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import { findSeedMismatches } from './seed-mismatches.ts'
 

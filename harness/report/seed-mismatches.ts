@@ -1,7 +1,7 @@
 // Verifies recorded operations against the sequence numbers, times and kinds that the drill's seed generates.
 import { arrivals, type Arrival } from '#runtime/arrivals.ts'
 import { createLoadPlan } from '#harness/runbook/load-plan.ts'
-import type { DrillRecord } from '#harness/measure/record/record.ts'
+import type { DrillRecord } from '#harness/measure/record.ts'
 
 /** Maximum time for which a client keeps sending after the load ends. */
 const stopGraceNs = 10_000_000_000n

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { toPrintable } from '#protocol/names.ts'
-import { createDrillFolder, drillName } from '#harness/measure/record/drill-folder.ts'
+import { createDrillFolder, drillName } from '#harness/record/drill-folder.ts'
 import { readText } from './read-yaml.ts'
 import { loadRunbook, parseRunbook, RunbookInvalid } from './validate.ts'
 

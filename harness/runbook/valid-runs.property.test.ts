@@ -20,7 +20,7 @@ import { environmentOf, referenceComposeFile } from '#test/fixtures/compose-file
 import { referenceRunbook } from '#test/fixtures/valid-runbook.ts'
 import type { RunningWorld, GatewayCall } from '#world/running-world.ts'
 import { topologyOf } from '#world/topology-environment.ts'
-import { drillName } from '#harness/measure/record/drill-folder.ts'
+import { drillName } from '#harness/record/drill-folder.ts'
 import { createLoadPlan } from './load-plan.ts'
 import { methodLeaves } from './method.ts'
 import { parseRunbook, RunbookInvalid } from './validate.ts'

@@ -9,7 +9,7 @@ import {
   toClientOperation,
 } from '#harness/measure/history/operations.ts'
 import { faultEnds, faultSpans } from '#harness/measure/incidents/causes.ts'
-import type { DrillRecord } from '#harness/measure/record/record.ts'
+import type { DrillRecord } from '#harness/measure/record.ts'
 import { describeStack } from '#harness/registry.ts'
 import { checkConsistency, type ConsistencyInput } from './check.ts'
 

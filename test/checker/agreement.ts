@@ -1,6 +1,6 @@
 // Runs the product and the independent checker on generated histories, and compares their results and detected anomalies.
 import { measure } from '#harness/measure/measure.ts'
-import type { DrillRecord } from '#harness/measure/record/record.ts'
+import type { DrillRecord } from '#harness/measure/record.ts'
 import { toDrillFiles } from './as-files.ts'
 import { computeCheckerMetrics, type CheckerMetrics } from './metrics.ts'
 import { isDetected, type ReportedMetrics } from './detection.ts'

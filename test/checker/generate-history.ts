@@ -6,7 +6,7 @@ import type { Region } from '#protocol/sites.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { methodLeaves } from '#harness/runbook/method.ts'
 import { passingChecks } from '../fixtures/histories.ts'
-import type { DrillRecord, FinalReads, ExecutedStep } from '#harness/measure/record/record.ts'
+import type { DrillRecord, FinalReads, ExecutedStep } from '#harness/measure/record.ts'
 import {
   isInSpan,
   isProbe,

@@ -16,7 +16,7 @@ import {
 import { a, ap, b, c, eu, na } from '#test/fixtures/layouts.ts'
 import type { ClientOperation } from './operations.ts'
 import { measure } from '../measure.ts'
-import type { DrillRecord } from '../record/record.ts'
+import type { DrillRecord } from '../record.ts'
 
 function statusOf(journal: Journal, name: string): string | undefined {
   return [...journal.objectives, ...journal.checks].find((each) => each.name === name)?.status

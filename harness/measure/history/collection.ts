@@ -5,7 +5,7 @@ import { areasOf } from '#protocol/layout.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { Area } from '#protocol/sites.ts'
 import { describeStack } from '#harness/registry.ts'
-import type { DrillRecord } from '../record/record.ts'
+import type { DrillRecord } from '../record.ts'
 import { type Span, spanSince } from '../span.ts'
 import { type ClientOperation, toClientOperation } from './operations.ts'
 

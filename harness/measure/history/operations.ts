@@ -1,7 +1,7 @@
 // Client operations with times in milliseconds since the drill's origin, small enough to keep nanosecond precision.
 import type { Operation } from '#protocol/operation.ts'
 import type { Area } from '#protocol/sites.ts'
-import type { FinalReads } from '../record/record.ts'
+import type { FinalReads } from '../record.ts'
 
 /** One client operation. Times in ms since the drill's origin. */
 export interface ClientOperation extends Readonly<

@@ -7,7 +7,7 @@ import { allLeaves, methodLeaves, type LeafStep } from '#harness/runbook/method.
 import { titleOf } from '#harness/runbook/titles.ts'
 import type { History } from '../history/history.ts'
 import { isBadOperation, outcomeTimeMs, sinceMs } from '../history/operations.ts'
-import type { DrillRecord, ExecutedStep } from '../record/record.ts'
+import type { DrillRecord, ExecutedStep } from '../record.ts'
 import { spanSince } from '../span.ts'
 
 /** Recovery work continues for this long after a heal: containers start and replicas catch up. */

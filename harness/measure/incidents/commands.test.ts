@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { failbackMs, goodRecord, ns, recordOf, regularOperations } from '#test/fixtures/histories.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import { measure } from '../measure.ts'
-import type { DrillRecord } from '../record/record.ts'
+import type { DrillRecord } from '../record.ts'
 
 void test('a rejected command meets no objective, even with wait: false', () => {
   const record = recordOf(

@@ -15,7 +15,7 @@ import {
 import type { ClientOperation } from '../history/operations.ts'
 import { measure } from '../measure.ts'
 import { type IncidentMetrics, evaluateObjectives } from '../verdict/evaluate-objective.ts'
-import type { DrillRecord } from '../record/record.ts'
+import type { DrillRecord } from '../record.ts'
 import { measuredTiming, unknownTiming, type Timing } from '../timing.ts'
 import { na } from '#test/fixtures/layouts.ts'
 

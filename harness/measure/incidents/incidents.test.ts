@@ -6,7 +6,7 @@ import { goodRecord, ns, recordOf, regularOperations, write } from '#test/fixtur
 import { eu, na } from '#test/fixtures/layouts.ts'
 import type { ClientOperation } from '../history/operations.ts'
 import { measure } from '../measure.ts'
-import type { DrillRecord } from '../record/record.ts'
+import type { DrillRecord } from '../record.ts'
 
 const every = { everyMs: 100, endMs: 90_000 }
 const cut = (id: string, more: Record<string, unknown> = {}) => ({

@@ -7,7 +7,7 @@ import type { Journal } from '#protocol/journal.ts'
 import { goodRecord, recordOf, regularOperations, write, withSettings } from '#test/fixtures/histories.ts'
 import type { ClientOperation } from '../history/operations.ts'
 import { measure } from '../measure.ts'
-import type { DrillRecord } from '../record/record.ts'
+import type { DrillRecord } from '../record.ts'
 
 const cut = (id: string, target = 'region a') => ({ fault: { id, kind: 'partition', target } })
 

@@ -5,7 +5,7 @@ import { siteEntries } from '#protocol/layout.ts'
 import { formatMs } from '../verdict/evaluate-objective.ts'
 import type { History } from '../history/history.ts'
 import { sinceMs } from '../history/operations.ts'
-import type { DrillRecord } from '../record/record.ts'
+import type { DrillRecord } from '../record.ts'
 
 const promotedEvents = ({ events }: DrillRecord) => events.filter(({ kind }) => kind === 'promoted')
 

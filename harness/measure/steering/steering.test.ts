@@ -5,7 +5,7 @@ import { ns } from '#test/fixtures/histories.ts'
 import { a, eu, na } from '#test/fixtures/layouts.ts'
 import { detected, expiring, type Scenario, steeredRecord, steeringEvent } from '#test/fixtures/steered-histories.ts'
 import { measure } from '../measure.ts'
-import type { DrillRecord } from '../record/record.ts'
+import type { DrillRecord } from '../record.ts'
 
 const changeIn = (record: DrillRecord) => steeringResults.parse(measure(record).steering).changes[0]!
 const changeOf = (scenario: Scenario) => changeIn(steeredRecord(scenario))

@@ -8,7 +8,7 @@ import { commandKind, faultEnds, specOf } from '../incidents/causes.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
 import type { PlainIncident } from '../metrics/metrics.ts'
 import { promotionTimes } from '../metrics/roles.ts'
-import type { DrillRecord } from '../record/record.ts'
+import type { DrillRecord } from '../record.ts'
 
 const maxConfirmationMs = 6000
 

@@ -4,7 +4,7 @@ import { formatMs, type ExternalCauseFinder } from '../verdict/evaluate-objectiv
 import { sinceMs } from '../history/operations.ts'
 import { faultSpans, healAftermathMs } from '../incidents/causes.ts'
 import type { Gap } from '../metrics/gaps.ts'
-import type { DrillRecord } from '../record/record.ts'
+import type { DrillRecord } from '../record.ts'
 import { spanSince, type Span } from '../span.ts'
 import { Starvation } from './starvation.ts'
 

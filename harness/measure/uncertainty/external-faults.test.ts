@@ -7,7 +7,7 @@ import { renderTerminalReport } from '#harness/report/screen.ts'
 import { recordOf, regularOperations, ns, goodRecord } from '#test/fixtures/histories.ts'
 import { checkWorldIsFresh, type WorldDifferences } from '../verdict/checks.ts'
 import { measure } from '../measure.ts'
-import type { DrillRecord } from '../record/record.ts'
+import type { DrillRecord } from '../record.ts'
 
 const cut = { fault: { id: 'cut', kind: 'partition', target: 'region a' } }
 const endMs = 60_000

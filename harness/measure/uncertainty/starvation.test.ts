@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { busyMachineWarning } from '#harness/report/format.ts'
 import { goodRecord, ns, recordOf, regularOperations, starvedSamples, write } from '#test/fixtures/histories.ts'
 import { measure } from '../measure.ts'
-import type { DrillRecord } from '../record/record.ts'
+import type { DrillRecord } from '../record.ts'
 import { Starvation } from './starvation.ts'
 
 /** A command at 5 s, followed by an outage from 6 s to 16 s. */

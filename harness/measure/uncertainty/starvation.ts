@@ -5,7 +5,7 @@ import { stackOf } from '#harness/registry.ts'
 import { formatMs } from '../verdict/evaluate-objective.ts'
 import { type ClientOperation, sinceMs } from '../history/operations.ts'
 import { faultEnds, healAftermathMs } from '../incidents/causes.ts'
-import type { DrillRecord } from '../record/record.ts'
+import type { DrillRecord } from '../record.ts'
 import { firstAfter } from '../sorted.ts'
 import { type Span, spanSince } from '../span.ts'
 

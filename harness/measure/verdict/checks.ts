@@ -12,7 +12,7 @@ import { endsInOutage, isOutageCausedByStarvation, type NoisyArea } from '../inc
 import { isUnproven, type Cause } from '../incidents/causes.ts'
 import { windowMs, type Thresholds } from '../incidents/service.ts'
 import type { LossReport } from '../metrics/loss.ts'
-import type { DrillRecord } from '../record/record.ts'
+import type { DrillRecord } from '../record.ts'
 import type { Span } from '../span.ts'
 import { describeExternalFault } from '../uncertainty/excuses.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'

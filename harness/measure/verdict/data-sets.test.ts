@@ -6,7 +6,7 @@ import { goodRecord } from '#test/fixtures/histories.ts'
 import { b } from '#test/fixtures/layouts.ts'
 import { summarizeDataSet } from './data-sets.ts'
 import { measure } from '../measure.ts'
-import type { DrillRecord } from '../record/record.ts'
+import type { DrillRecord } from '../record.ts'
 
 const good = goodRecord()
 const home = { ...good.runbook.topology, home: b }

@@ -5,7 +5,7 @@ import type { Journal } from '#protocol/journal.ts'
 import { goodOperations, goodRecord, ns, recordOf, regularOperations, t0Ms, write } from '#test/fixtures/histories.ts'
 import type { ClientOperation } from '../history/operations.ts'
 import { measure } from '../measure.ts'
-import type { DrillRecord } from '../record/record.ts'
+import type { DrillRecord } from '../record.ts'
 
 function statusOf({ objectives }: Journal, name: string): string | undefined {
   return objectives.find((each) => each.name === name)?.status

@@ -5,7 +5,7 @@ import { notApplicable } from './evaluate-objective.ts'
 import { missingIn } from '../history/collection.ts'
 import { failuresIn, sinceMs, type ClientOperation } from '../history/operations.ts'
 import { commandKind } from '../incidents/causes.ts'
-import type { DrillRecord } from '../record/record.ts'
+import type { DrillRecord } from '../record.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
 
 interface HoldSpan {

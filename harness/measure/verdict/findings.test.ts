@@ -4,7 +4,7 @@ import type { Finding } from '#protocol/journal.ts'
 import { ns } from '#test/fixtures/histories.ts'
 import { plainRecord } from '#test/fixtures/plain-histories.ts'
 import { measure } from '../measure.ts'
-import type { DrillRecord } from '../record/record.ts'
+import type { DrillRecord } from '../record.ts'
 
 const clean = plainRecord(() => 'db1')
 

@@ -11,7 +11,7 @@ import {
 import type { Timing } from '../timing.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
 import { countedAreas } from '../incidents/recovery.ts'
-import type { DrillRecord } from '../record/record.ts'
+import type { DrillRecord } from '../record.ts'
 import type { Span } from '../span.ts'
 import { gapExcuse } from '../uncertainty/excuses.ts'
 import type { DrillMetrics, MeasuredIncident } from '../uncertainty/uncertainty.ts'

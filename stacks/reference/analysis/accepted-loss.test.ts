@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import type { Journal } from '#protocol/journal.ts'
 import { failbackMs, goodRecord, ns, recordOf, regularOperations, t0Ms } from '#test/fixtures/histories.ts'
 import { measure } from '#harness/measure/measure.ts'
-import type { DrillRecord } from '#harness/measure/record/record.ts'
+import type { DrillRecord } from '#harness/measure/record.ts'
 
 const lostId = 'eu-30'
 

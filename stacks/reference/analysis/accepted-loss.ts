@@ -3,7 +3,7 @@ import type { TimelineEvent } from '#protocol/timeline.ts'
 import type { AckedWrite } from '#harness/measure/history/operations.ts'
 import type { Cause } from '#harness/measure/incidents/causes.ts'
 import type { MeasurementContext } from '#harness/measure/incidents/context.ts'
-import type { DrillRecord } from '#harness/measure/record/record.ts'
+import type { DrillRecord } from '#harness/measure/record.ts'
 import { allLeaves } from '#harness/runbook/method.ts'
 
 /** Latest epoch in which an operator accepted data loss after a disk failure; 0 if never. */

@@ -3,7 +3,7 @@ import type { Journal } from '#protocol/journal.ts'
 import { regionsWith } from '#services/shared/reference/hosts.ts'
 import { eventFedStores, eventStores, type DerivedStore } from '#services/shared/reference/stores.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
-import type { FinalReads, StoreContents } from '#harness/measure/record/record.ts'
+import type { FinalReads, StoreContents } from '#harness/measure/record.ts'
 
 const appliers = eventFedStores.filter((store) => !eventStores.includes(store))
 

@@ -9,7 +9,7 @@ import { handlerOf } from '#chaos/library.ts'
 import { parseOrDefault } from '#chaos/proof/targets.ts'
 import { sinceMs } from '#harness/measure/history/operations.ts'
 import { isUnproven } from '#harness/measure/incidents/causes.ts'
-import type { DrillRecord } from '#harness/measure/record/record.ts'
+import type { DrillRecord } from '#harness/measure/record.ts'
 
 /**
  * Maximum age of the information that a controller acts on: a probe in flight, a heartbeat, the link delay, and up to

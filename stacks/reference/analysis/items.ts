@@ -3,7 +3,7 @@ import type { Journal } from '#protocol/journal.ts'
 import { derivedStores, eventStores } from '#services/shared/reference/stores.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { AckedWrite } from '#harness/measure/history/operations.ts'
-import type { DrillRecord, FinalReads } from '#harness/measure/record/record.ts'
+import type { DrillRecord, FinalReads } from '#harness/measure/record.ts'
 
 export function duplicatedEvents(reads: FinalReads): Journal['duplicated'] {
   const byRegion = eventStores.flatMap((store) => [...(reads.derived[store] ?? [])])

@@ -2,7 +2,7 @@
 import { sinceMs, type AckedWrite } from '#harness/measure/history/operations.ts'
 import type { Cause } from '#harness/measure/incidents/causes.ts'
 import type { PhaseEnds } from '#harness/measure/metrics/phases.ts'
-import type { DrillRecord } from '#harness/measure/record/record.ts'
+import type { DrillRecord } from '#harness/measure/record.ts'
 
 export function controllerPhaseEnds(
   { events, originNs }: Pick<DrillRecord, 'events' | 'originNs'>,

@@ -3,7 +3,7 @@ import type { Check, StoreAgreement } from '#protocol/journal.ts'
 import { regionsWith, storesIn } from '#services/shared/reference/hosts.ts'
 import { storeNames, stores } from '#services/shared/reference/stores.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
-import type { DrillRecord } from '#harness/measure/record/record.ts'
+import type { DrillRecord } from '#harness/measure/record.ts'
 
 function agreementOf(
   layout: ReferenceTopology,

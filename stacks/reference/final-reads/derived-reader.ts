@@ -3,7 +3,7 @@ import type { Region } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { Interrupted } from '#runtime/wait.ts'
 import type { StoreAgreement } from '#protocol/journal.ts'
-import type { StoreContents } from '#harness/measure/record/record.ts'
+import type { StoreContents } from '#harness/measure/record.ts'
 import type { ComparisonOptions } from './comparison.ts'
 import type { EntityStores } from './entity.ts'
 

@@ -10,7 +10,7 @@ import {
   type StoreName,
 } from '#services/shared/reference/stores.ts'
 import type { Region } from '#protocol/sites.ts'
-import type { FinalReads } from '#harness/measure/record/record.ts'
+import type { FinalReads } from '#harness/measure/record.ts'
 import type { Failure } from '#runtime/failure.ts'
 import { Interrupted, retryUntilSuccess } from '#runtime/wait.ts'
 import { comparePostgres } from './compare-postgres.ts'

@@ -4,7 +4,7 @@ import type { Environment } from '#protocol/journal.ts'
 import { checkout, isInstalled } from '#world/host/checkout.ts'
 import { runProcess } from '#world/host/child-process.ts'
 import { type RunningWorld, targetName } from '#world/running-world.ts'
-import manifest from '../../../package.json' with { type: 'json' }
+import manifest from '../../package.json' with { type: 'json' }
 
 const gitTimeoutMs = 5000
 

@@ -15,7 +15,7 @@ import { formatMegabytes } from '#protocol/values.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { type RunningWorld, targetName } from '#world/running-world.ts'
 import { checksumFile } from './drill-manifest.ts'
-import type { DrillRecord } from './record.ts'
+import type { DrillRecord } from '../measure/record.ts'
 import { finalReadsText, recordText } from './record-files.ts'
 
 /** Appends records as they arrive, so that a killed drill leaves partial results. */

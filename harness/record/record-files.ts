@@ -13,7 +13,7 @@ import { storedTopology } from '#protocol/topology.ts'
 import { maxDrillMs, maxTotalRate } from '#protocol/values.ts'
 import { readValue } from '#protocol/workload.ts'
 import { firstIssue } from '#runtime/first-issue.ts'
-import type { DrillRecord, FinalReads } from './record.ts'
+import type { DrillRecord, FinalReads } from '../measure/record.ts'
 
 /** Allowance for waits and the rollback, on top of the maximum drill duration. */
 const endsWithinMs = 24 * 3_600_000
