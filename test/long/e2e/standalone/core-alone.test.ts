@@ -1,0 +1,22 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { journal as journalShape } from '#protocol/journal.ts'
+import { assertPassed } from '#test/rigs/assert-passed.ts'
+import { copyCore } from '#test/rigs/core-copy.ts'
+import { testWorldName } from '#test/rigs/world-name.ts'
+import { runProcess } from '#world/host/child-process.ts'
+
+test('the core passes region-loss on etcd without the shipped stacks', async () => {
+  using copy = copyCore()
+  const world = testWorldName('core')
+  const firedrill = (...argv: string[]) =>
+    runProcess([process.execPath, 'cli/main.ts', ...argv, '--world', world], { cwd: copy.path })
+  try {
+    const options = ['--topology', 'examples/etcd/topology.yaml', '--set', 'objectives={ rpo: 0s }']
+    const { stdout, stderr } = await firedrill('run', 'region-loss', ...options, '--no-dashboard', '--json')
+    assert.notEqual(stdout, '', stderr)
+    assertPassed(journalShape.parse(JSON.parse(stdout)))
+  } finally {
+    await firedrill('down')
+  }
+})
