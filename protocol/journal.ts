@@ -34,7 +34,7 @@ export const containerExit = z.object({
 /** The result of one objective. The target and the measured value are formatted for display. */
 export const objectiveResult = z.object({
   name: z.string(),
-  demanded: z.string(),
+  target: z.string(),
   measured: z.string(),
   status: z.enum(['met', 'missed', 'unknown']),
   /** The result for each incident that the objective applies to. The top-level `measured` is the worst of them. */
@@ -49,8 +49,8 @@ export const observedEpoch = z.object({
   region: z.string().nullable(),
   /** When the epoch was claimed; null if that was before the drill. */
   atNs: z.string().nullable(),
-  /** `before`: predates the drill. `fault`: began during a fault. `ordered`: operator command. `false`: false failover. */
-  cause: z.enum(['before', 'fault', 'ordered', 'false']),
+  /** `before`: predates the drill. `fault`: began during a fault. `command`: operator command. `false`: false failover. */
+  cause: z.enum(['before', 'fault', 'command', 'false']),
 })
 export type ObservedEpoch = z.infer<typeof observedEpoch>
 
@@ -77,13 +77,13 @@ const rtoRanges = { firstWriteRange: range, restoredRange: range } as const
 
 /**
  * `resolutionMs` is the uncertainty (±) of `restoredMs`, caused by the gaps between requests. If service had not
- * recovered when the load ended, `restoredMs` is null and `stillOutMs` is the duration of the outage up to then.
+ * recovered when the load ended, `restoredMs` is null and `ongoingOutageMs` is the duration of the outage up to then.
  */
 const areaRto = z.object({
   firstWriteMs: ms,
   restoredMs: ms,
   resolutionMs: ms.default(null),
-  stillOutMs: ms.default(null),
+  ongoingOutageMs: ms.default(null),
   ...rtoRanges,
   /** Present if a fault isolated the area, which excludes it from the incident's RTO. Its recovery time from the heal. */
   isolated: z.object({ afterHealMs: ms }).optional(),
@@ -166,8 +166,8 @@ export const environment = z.object({
   node: z.string(),
   /** The host that ran the harness. */
   machine: z.object({
-    processors: z.number(),
-    processorModel: z.string(),
+    cpus: z.number(),
+    cpuModel: z.string(),
     memoryBytes: z.number(),
     kernel: z.string(),
     arch: z.string(),
@@ -177,7 +177,7 @@ export const environment = z.object({
     .object({
       version: z.string(),
       compose: z.string().nullable(),
-      processors: z.number(),
+      cpus: z.number(),
       memoryBytes: z.number(),
       kernel: z.string(),
       system: z.string(),
@@ -197,14 +197,14 @@ export type CpuWait = z.infer<typeof cpuWait>
 export const machineLoad = z.object({
   samples: z.number().int(),
   /** Mean CPU utilization, 0..1. */
-  busyShare: z.number().nullable(),
+  cpuUtilization: z.number().nullable(),
   /** The same for each remote host. */
   hosts: z.record(z.string(), z.number().nullable()).optional(),
   /** Over the whole load; `ratio` is the fraction of its duration, 0..1. Null if no process reported its delay. */
   cpuWait: cpuWait.extend({ ratio: z.number() }).nullable().default(null),
   /** Median and maximum event loop lag of the harness. */
-  medianLateMs: ms,
-  worstLateMs: ms,
+  medianEventLoopLagMs: ms,
+  maxEventLoopLagMs: ms,
 })
 export type MachineLoadSummary = z.infer<typeof machineLoad>
 
@@ -255,7 +255,7 @@ export const incident = z.object({
   firstWriteResolutionMs: ms,
   restoredMs: ms,
   resolutionMs: ms,
-  stillOutMs: ms,
+  ongoingOutageMs: ms,
   ...rtoRanges,
   areas: z.record(areaName, areaRto),
   phases,
@@ -370,7 +370,7 @@ const metrics = {
     firstWriteIncident: z.string().nullable().default(null),
     firstWriteResolutionMs: ms.default(null),
     resolutionMs: ms.default(null),
-    stillOutMs: ms.default(null),
+    ongoingOutageMs: ms.default(null),
     ...rtoRanges,
   }),
   /** `open` is true if the longest outage lasted until the load ended. */
@@ -415,7 +415,7 @@ export const dataSetMetrics = z.object({
   verdict: z.enum(verdicts),
   home: regionName,
   /** A message for each objective or check that did not pass. */
-  troubles: z.array(z.string()),
+  problems: z.array(z.string()),
   ...metrics,
 })
 export type DataSetMetrics = z.infer<typeof dataSetMetrics>
@@ -493,7 +493,7 @@ export const journal = z.object({
     .array(z.object({ orderId: z.string(), presentIn: z.array(z.string()), missingFrom: z.array(z.string()) }))
     .default([]),
   /** Keys of writes that were reported as rejected but exist in the final primary. */
-  refusedButPresent: z.array(z.string()).default([]),
+  rejectedButPresent: z.array(z.string()).default([]),
   /** Transactions that rewinds discarded, saved in `exports/<name>.json`. */
   exports: z
     .array(

@@ -46,7 +46,7 @@ export interface EngineFacts {
   /** Version of the compose that created the world, or null if unknown. */
   readonly compose: string | null
   /** CPUs and memory available to containers. With Docker Desktop, these are the virtual machine's. */
-  readonly processors: number
+  readonly cpus: number
   readonly memoryBytes: number
   readonly kernel: string
   readonly system: string

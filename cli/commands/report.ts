@@ -48,13 +48,13 @@ async function report(drill: string | undefined, options: ReportOptions): Promis
 }
 
 async function recompute(drillsFolder: string, drill: string | undefined, options: ReportOptions): Promise<void> {
-  const { folder, journal, integrity, different, undrawn } = await explainDamagedFiles(() =>
+  const { folder, journal, integrity, different, seedMismatches } = await explainDamagedFiles(() =>
     recomputeDrill(drillsFolder, drill),
   )
   if (options.json === true) print(JSON.stringify(journal, null, 2))
   else if (options.markdown === true) print(renderMarkdown(journal, integrity.changed))
   reportProblems(integrity.changed)
-  reportProblems(undrawn)
+  reportProblems(seedMismatches)
   reportProblems(different)
   if (different.length === 0)
     printNotice(`recomputed the journal from the raw files in ${folder}: the results are the same`)

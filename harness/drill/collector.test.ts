@@ -103,7 +103,7 @@ void test('reports a restarted client, its missing operations and an unresponsiv
   const reason = `${why}: operations 3 to ${planned - 1} were never collected`
   assert.deepEqual(loads[na], { planned, sent: null, reason })
   assert.deepEqual(logged, [`client-lost: ${why}`])
-  assert.deepEqual(collector.unheard, [
+  assert.deepEqual(collector.eventErrors, [
     'controller.b is not responding (controller.b of the fake world does not answer)',
   ])
 })

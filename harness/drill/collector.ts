@@ -52,7 +52,7 @@ export class Collector {
   readonly #readers: ReadonlyMap<Area, OperationReader>
   #eventReaders: ReadonlyMap<EventSource, EventReader> = new Map()
   #inOrder: readonly TimelineEvent[] | null = null
-  #unheard: readonly string[] = []
+  #eventErrors: readonly string[] = []
   readonly #stopping = new AbortController()
   #sinceNs = 0n
   #running: Promise<unknown> = Promise.resolve()
@@ -122,14 +122,14 @@ export class Collector {
     await this.#sample()
     this.#machine.stop()
     const giveUpAtMs = performance.now() + this.#patienceMs.events
-    const unheard = await Promise.all(
+    const eventErrors = await Promise.all(
       [...this.#eventReaders].map(async ([{ host, isRequired }, reader]) => {
         const isLost = lostRegions.some((region) => host.endsWith(`.${region}`))
         const reason = await reader.finish(isLost ? 0 : giveUpAtMs)
         return isRequired && !isLost ? reason : null
       }),
     )
-    this.#unheard = unheard.filter((each) => each !== null)
+    this.#eventErrors = eventErrors.filter((each) => each !== null)
     return loads
   }
 
@@ -209,8 +209,8 @@ export class Collector {
   }
 
   /** One message for each required source whose events are incomplete. Set by `finish`. */
-  get unheard(): readonly string[] {
-    return this.#unheard
+  get eventErrors(): readonly string[] {
+    return this.#eventErrors
   }
 
   get samples(): readonly Sample[] {

@@ -11,7 +11,7 @@ test('CPU utilization covers the time since the last reading, and is null withou
     { all: 4000, idle: 1400 },
     { all: 4000, idle: 1400 },
   ]
-  const shares = readings.map((each) => load.read(each).busyShare)
+  const shares = readings.map((each) => load.read(each).cpuUtilization)
   assert.deepEqual(shares, [null, 0.75, null, 1, null])
 })
 
@@ -19,5 +19,5 @@ test('each remote host has its own CPU utilization', () => {
   const load = new MachineLoad()
   const read = (all: number) => load.read({ all, idle: all }, { 'lab-2': { cpuTimes: { all, idle: 0 } } })
   read(1000)
-  assert.partialDeepStrictEqual(read(2000), { busyShare: 0, hosts: { 'lab-2': 1 } })
+  assert.partialDeepStrictEqual(read(2000), { cpuUtilization: 0, hosts: { 'lab-2': 1 } })
 })

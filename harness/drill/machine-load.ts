@@ -23,7 +23,7 @@ export class MachineLoad {
   read(now: CpuTimes | null, remote?: Record<string, { cpuTimes: CpuTimes }>): Sample['machine'] {
     const lateMs = Math.max(0, this.#delays.max / 1e6 - resolutionMs)
     this.#delays.reset()
-    const own = { busyShare: now && this.#busySince(null, now), lateMs: round(lateMs) }
+    const own = { cpuUtilization: now && this.#busySince(null, now), lateMs: round(lateMs) }
     const hosts = Object.entries(remote ?? {}).map(
       ([host, each]) => [host, this.#busySince(host, each.cpuTimes)] as const,
     )

@@ -334,7 +334,7 @@ async function recordsOf(run: Run, outcome: Outcome, { clock, ...common }: Commo
         finalReads: finalState.finalReads,
         tables: finalState.tables,
         agreement: finalState.agreement ?? [],
-        unheard: collector.unheard,
+        eventErrors: collector.eventErrors,
         dataSets: {},
         checks: [clock, ...(outcome.abortChecks[place] ?? []), ...outcome.checks, ...finalState.checks],
         interruption: outcome.interruption,

@@ -519,7 +519,7 @@ export class StepRunner {
       report: note,
       onSend: async (dataSet, to) => {
         const of = lanes.length === 1 ? '' : ` of ${dataSet}`
-        branch.disturbedNs = await collector.note('ordered', `${action.kind}${of} to ${to ?? 'the best candidate'}`)
+        branch.disturbedNs = await collector.note('command', `${action.kind}${of} to ${to ?? 'the best candidate'}`)
         this.#startedNs.set(at, branch.disturbedNs)
         progress.set(dataSet, { fromNs: branch.disturbedNs.toString() })
         onSent()

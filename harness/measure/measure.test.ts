@@ -55,7 +55,7 @@ void test('a healthy record passes with exact metrics', () => {
     [
       [1, 'before'],
       [2, 'fault'],
-      [3, 'ordered'],
+      [3, 'command'],
     ],
   )
   assert.deepEqual(journalShape.parse(JSON.parse(JSON.stringify(journal))), journal)
@@ -77,7 +77,7 @@ void test('no area is restored before its first acknowledged write, and the phas
     firstWriteRange: { lowMs: 900, highMs: 1450 },
     restoredRange: { lowMs: 900, highMs: 1450 },
     resolutionMs: 550,
-    stillOutMs: null,
+    ongoingOutageMs: null,
   })
   for (const area of Object.values(rto.areas)) assert.ok((area.restoredMs ?? 0) >= (area.firstWriteMs ?? Infinity))
   assert.equal(rto.restoredMs, 1450)
@@ -98,7 +98,7 @@ void test('successful reads alone do not restore service', () => {
     firstWriteRange: { lowMs: 0, highMs: 4100 },
     restoredRange: { lowMs: 0, highMs: 4100 },
     resolutionMs: 4100,
-    stillOutMs: null,
+    ongoingOutageMs: null,
   })
 })
 

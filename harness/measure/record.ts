@@ -102,7 +102,7 @@ export interface DrillRecord extends StackEvidence {
   readonly tables?: readonly ResultTable[] | undefined
   readonly stalls: readonly Stall[]
   /** One message for each required source whose events were not fully collected. */
-  readonly unheard: readonly string[]
+  readonly eventErrors: readonly string[]
   readonly wanBytes: number | null
   /** Results of the additional data sets, each measured separately. */
   readonly dataSets: Readonly<Record<string, DataSetMetrics>>

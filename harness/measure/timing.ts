@@ -7,7 +7,7 @@ export interface Timing {
   readonly lowMs: number
   readonly highMs: number
   /** If the outage lasted until the load ended, its duration up to then; otherwise null. */
-  readonly stillOutMs: number | null
+  readonly ongoingOutageMs: number | null
   /** The reason why the duration is unknown; null if it was measured. */
   readonly unknown: string | null
   /** The reason why the acks that ended the outage may have been lost. Such a time cannot meet an objective. */
@@ -15,15 +15,15 @@ export interface Timing {
 }
 
 export function measuredTiming(ms: number, lowMs = ms, highMs = ms): Timing {
-  return { ms, lowMs: Math.min(lowMs, ms), highMs: Math.max(highMs, ms), stillOutMs: null, unknown: null }
+  return { ms, lowMs: Math.min(lowMs, ms), highMs: Math.max(highMs, ms), ongoingOutageMs: null, unknown: null }
 }
 
 export function unrecoveredTiming(afterMs: number): Timing {
-  return { ms: null, lowMs: afterMs, highMs: Number.POSITIVE_INFINITY, stillOutMs: afterMs, unknown: null }
+  return { ms: null, lowMs: afterMs, highMs: Number.POSITIVE_INFINITY, ongoingOutageMs: afterMs, unknown: null }
 }
 
 export function unknownTiming(reason: string): Timing {
-  return { ms: null, lowMs: 0, highMs: Number.POSITIVE_INFINITY, stillOutMs: null, unknown: reason }
+  return { ms: null, lowMs: 0, highMs: Number.POSITIVE_INFINITY, ongoingOutageMs: null, unknown: reason }
 }
 
 /** The maximum error of the estimate in either direction; null if there is no estimate. */
@@ -38,7 +38,7 @@ export function laterOf(left: Timing, right: Timing): Timing {
   if (left.unknown !== null) return left
   if (right.unknown !== null) return right
   if (left.ms === null || right.ms === null) {
-    return unrecoveredTiming(Math.max(left.stillOutMs ?? left.highMs, right.stillOutMs ?? right.highMs))
+    return unrecoveredTiming(Math.max(left.ongoingOutageMs ?? left.highMs, right.ongoingOutageMs ?? right.highMs))
   }
   return measuredTiming(
     Math.max(left.ms, right.ms),
@@ -48,10 +48,16 @@ export function laterOf(left: Timing, right: Timing): Timing {
 }
 
 /** Reduces the lower bound by a delay that the measurement itself may have added. */
-export function widenLowerBound({ ms, lowMs, highMs, stillOutMs, unknown }: Timing, byMs: number): Timing {
+export function widenLowerBound({ ms, lowMs, highMs, ongoingOutageMs, unknown }: Timing, byMs: number): Timing {
   if (unknown !== null) return unknownTiming(unknown)
   const less = (each: number): number => Math.max(0, each - byMs)
-  return { ms, lowMs: less(lowMs), highMs, stillOutMs: stillOutMs === null ? null : less(stillOutMs), unknown }
+  return {
+    ms,
+    lowMs: less(lowMs),
+    highMs,
+    ongoingOutageMs: ongoingOutageMs === null ? null : less(ongoingOutageMs),
+    unknown,
+  }
 }
 
 /** Widens both bounds by a measurement error. */
@@ -65,7 +71,7 @@ const rank = ({ ms, unknown }: Timing): number => (unknown !== null ? 2 : ms ===
 /** Differences below this are rounding errors. */
 const nanosecondMs = 1e-6
 
-const sizeOf = ({ ms, stillOutMs }: Timing): number => ms ?? stillOutMs ?? 0
+const sizeOf = ({ ms, ongoingOutageMs }: Timing): number => ms ?? ongoingOutageMs ?? 0
 
 /** From worst to best: unknown, unrecovered, longer, shorter. Of two equal timings, the less certain one is worse. */
 export function isWorse(left: Timing, right: Timing): boolean {

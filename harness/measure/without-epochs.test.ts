@@ -18,7 +18,7 @@ import { finalReadsText, parseRecord, recordText } from '../record/record-files.
 import { type DrillRecord, emptyFinalReads } from './record.ts'
 
 const between = (ms: number, fromMs: number, toMs: number): boolean => ms >= fromMs && ms < toMs
-const troubles = ({ checks, objectives }: Journal): readonly string[] =>
+const problems = ({ checks, objectives }: Journal): readonly string[] =>
   [...objectives, ...checks].filter(({ status }) => status !== 'met' && status !== 'pass').map(({ name }) => name)
 const causes = ({ incidents }: Journal): readonly string[] => incidents.map(({ cause }) => cause)
 
@@ -41,7 +41,7 @@ const outage =
 
 void test('a clean failover passes, and metrics that do not apply are null but not unknown', () => {
   const journal = measure(plainRecord(outage(10_000, 16_000)))
-  assert.deepEqual([troubles(journal), journal.unknown, journal.epochs], [[], {}, []])
+  assert.deepEqual([problems(journal), journal.unknown, journal.epochs], [[], {}, []])
   assert.deepEqual([journal.splitBrain.count, journal.falseFailovers, journal.duplicates.delivered], [null, null, null])
   assert.deepEqual(
     journal.checks.flatMap(({ kind, name }) => (kind === 'safety' ? name : [])),
@@ -71,7 +71,7 @@ void test('a cut-off primary loses its acks until it is demoted, and its area is
   assertNear(journal.rto.areas[us]?.restoredMs, 32_000)
   assertNear(journal.rto.areas[us]?.isolated?.afterHealMs, 2000)
   assert.equal(journal.rto.areas[europe]?.isolated, undefined)
-  assert.deepEqual([troubles(journal), journal.splitBrain.count], [['no split brain'], 259])
+  assert.deepEqual([problems(journal), journal.splitBrain.count], [['no split brain'], 259])
 })
 
 void test('lost acks are no service, even in an area that is not isolated', () => {
@@ -86,16 +86,16 @@ void test('a primary that stops acking before its successor starts has a short w
     plainRecord((ms, isLocal) => (isLocal && between(ms, 13_000, 42_000) ? 'timeout' : cutOffPrimary(ms, isLocal))),
   )
   assertNear(journal.rpo['database']?.windowMs, 3000)
-  assert.deepEqual([troubles(journal), journal.splitBrain.count, journal.incidents[0]?.failed], [[], null, 120])
+  assert.deepEqual([problems(journal), journal.splitBrain.count, journal.incidents[0]?.failed], [[], null, 120])
 })
 
 void test('writes lost from before the fault are no outage, and fail only an rpo objective', () => {
   const record = plainRecord(outage(10_000, 16_000, 4000))
   const journal = measure(record)
-  assert.deepEqual([troubles(journal), causes(journal)], [[], ['fault']])
+  assert.deepEqual([problems(journal), causes(journal)], [[], ['fault']])
   assertNear(journal.rpo['database']?.windowMs, 4000)
   assertNear(journal.outage.longestMs, 6100)
-  assert.deepEqual(troubles(measure({ ...record, runbook: { ...record.runbook, objectives: { rpo: 0 } } })), ['rpo'])
+  assert.deepEqual(problems(measure({ ...record, runbook: { ...record.runbook, objectives: { rpo: 0 } } })), ['rpo'])
 })
 
 void test('writes that succeed before a slow fault takes effect are not the first write', () => {
@@ -106,7 +106,7 @@ void test('writes that succeed before a slow fault takes effect are not the firs
 void test('acks from several nodes during a harmless fault are neither an outage nor a split brain', () => {
   const journal = measure(plainRecord((_, isLocal) => (isLocal ? 'db1' : 'db2')))
   assert.deepEqual([journal.rto.restoredMs, journal.rto.firstWriteMs, journal.splitBrain.count], [0, 99, null])
-  assert.deepEqual([troubles(journal), journal.rto.phases.electMs], [[], null])
+  assert.deepEqual([problems(journal), journal.rto.phases.electMs], [[], null])
 })
 
 const secondFault = { fault: { id: 'second', kind: 'partition', target: 'region ap-southeast-2' } }
@@ -153,7 +153,7 @@ void test('without a final read, the RTO is unverified, and can miss its objecti
 void test('an isolated area must recover after the heal, and counts again once it has', () => {
   const localOutage = (isDown: (ms: number) => boolean): Journal =>
     measure(plainRecord((ms, isLocal) => (isLocal && isDown(ms) ? 'timeout' : 'db2')))
-  assert.deepEqual(troubles(localOutage((ms) => ms >= 10_000)), ['rto', 'service recovered'])
+  assert.deepEqual(problems(localOutage((ms) => ms >= 10_000)), ['rto', 'service recovered'])
   assert.deepEqual(causes(localOutage((ms) => between(ms, 10_000, 45_000))), ['fault'])
   assert.deepEqual(causes(localOutage((ms) => between(ms, 10_000, 45_000) || between(ms, 55_000, 58_000))), [
     'fault',
@@ -179,7 +179,7 @@ void test('a script starts an incident only if clients notice it', () => {
     [79_500, exec],
   ] as const
   const journal = measure(plainRecord(outage(10_000, 16_000), plan))
-  assert.deepEqual([causes(journal), troubles(journal)], [['exec'], []])
+  assert.deepEqual([causes(journal), problems(journal)], [['exec'], []])
   assertNear(journal.rto.restoredMs, 7000)
 })
 
@@ -211,7 +211,7 @@ void test('two claimed primaries are a finding', () => {
       [regionName.parse(europe)]: { role: second < 16 ? 'standby' : 'primary' } as const,
     },
     cut: [],
-    machine: { busyShare: 0, lateMs: 0 },
+    machine: { cpuUtilization: 0, lateMs: 0 },
   }))
   const { findings, verdict } = measure({ ...plainRecord(outage(10_000, 16_000)), samples })
   assert.deepEqual(

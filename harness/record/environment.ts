@@ -30,8 +30,8 @@ export async function describeEnvironment(world: RunningWorld): Promise<Environm
     firedrill,
     node: process.version,
     machine: {
-      processors: cores.length,
-      processorModel: cores[0]?.model ?? 'unknown',
+      cpus: cores.length,
+      cpuModel: cores[0]?.model ?? 'unknown',
       memoryBytes: totalmem(),
       kernel: `${type()} ${release()}`,
       arch: arch(),

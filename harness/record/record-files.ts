@@ -72,7 +72,7 @@ const recordFile = z.object({
   linearizability: linearizability.optional(),
   tables: z.array(resultTable).optional(),
   stalls: z.array(stall),
-  unheard: z.array(z.string()),
+  eventErrors: z.array(z.string()),
   wanBytes: z.number().nullable(),
   dataSets: z.record(entryName, dataSetMetrics).default({}),
   checks: z.array(check),

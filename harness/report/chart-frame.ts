@@ -23,12 +23,12 @@ function shade(axis: Axis, kind: string, fromS: number, toS: number): string {
 
 /** Returns [start, end] in seconds. The end is the recovery time, the end of the load, or null if unknown. */
 export function incidentSpan(
-  { t0, restoredMs, stillOutMs }: Incident,
+  { t0, restoredMs, ongoingOutageMs }: Incident,
   { secondsOf }: ReportClock,
   axis: Axis,
 ): readonly [number, number | null] {
   const fromS = secondsOf(t0.ns)
-  if (stillOutMs !== null) return [fromS, axis.toS]
+  if (ongoingOutageMs !== null) return [fromS, axis.toS]
   return [fromS, restoredMs === null ? null : fromS + restoredMs / 1000]
 }
 

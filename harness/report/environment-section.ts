@@ -13,10 +13,10 @@ function lateText(ms: number | null): string {
 
 function loadText({ machineLoad }: Journal): string {
   if (machineLoad === null) return 'unknown: the drill ended before the first sample'
-  const { busyShare, cpuWait, medianLateMs, worstLateMs, samples, hosts = {} } = machineLoad
+  const { cpuUtilization, cpuWait, medianEventLoopLagMs, maxEventLoopLagMs, samples, hosts = {} } = machineLoad
   const remote = Object.entries(hosts).map(([host, busy]) => `; CPUs of ${host} ${formatPercent(busy)} busy`)
   const wait = cpuWait === null ? 'no data' : `${formatPercent(cpuWait.ratio)} of the time (${cpuWait.host})`
-  return `CPUs ${formatPercent(busyShare)} busy on average over ${samples} samples${remote.join('')}; highest CPU wait: ${wait}; harness event loop lag: ${lateText(medianLateMs)} (median) to ${lateText(worstLateMs)}`
+  return `CPUs ${formatPercent(cpuUtilization)} busy on average over ${samples} samples${remote.join('')}; highest CPU wait: ${wait}; harness event loop lag: ${lateText(medianEventLoopLagMs)} (median) to ${lateText(maxEventLoopLagMs)}`
 }
 
 /** Lists each image once, with shortened digests. */
@@ -43,13 +43,13 @@ export function renderEnvironment(journal: Journal): string {
     ],
     [
       'Machine',
-      `${machine.processors} × ${machine.processorModel}, ${formatBytes(machine.memoryBytes)} of memory, ${machine.kernel}, ${machine.arch}`,
+      `${machine.cpus} × ${machine.cpuModel}, ${formatBytes(machine.memoryBytes)} of memory, ${machine.kernel}, ${machine.arch}`,
     ],
     [
       'Containers',
       docker === null
         ? 'Docker information is unavailable'
-        : `Docker ${docker.version}, ${docker.compose === null ? 'compose unknown' : `compose ${docker.compose}`}; ${docker.processors} CPUs, ${formatBytes(docker.memoryBytes)}, kernel ${docker.kernel}, ${docker.system}`,
+        : `Docker ${docker.version}, ${docker.compose === null ? 'compose unknown' : `compose ${docker.compose}`}; ${docker.cpus} CPUs, ${formatBytes(docker.memoryBytes)}, kernel ${docker.kernel}, ${docker.system}`,
     ],
     ['Machine load', loadText(journal)],
     ...(environment.hosts ?? []).map((each) => [`Host ${each.name}`, hostText(each, journal)] as const),

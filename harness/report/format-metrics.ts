@@ -57,7 +57,7 @@ export function formatMetric(
 export function formatRestored(
   journal: Journal,
   path: string,
-  { restoredMs, resolutionMs, stillOutMs, restoredRange: range, isolated }: Omit<AreaRto, 'firstWriteMs'>,
+  { restoredMs, resolutionMs, ongoingOutageMs, restoredRange: range, isolated }: Omit<AreaRto, 'firstWriteMs'>,
   isShort = false,
 ): FormattedMetric {
   if (isolated !== undefined) {
@@ -65,9 +65,9 @@ export function formatRestored(
       isolated.afterHealMs === null ? 'no recovery observed' : `back ${formatMs(isolated.afterHealMs)} after the heal`
     return { text: `isolated, ${after}`, why: null }
   }
-  if (stillOutMs !== null)
+  if (ongoingOutageMs !== null)
     return {
-      text: `not recovered ${isShort ? '' : 'when the load ended, '}after ${formatMs(stillOutMs)}`,
+      text: `not recovered ${isShort ? '' : 'when the load ended, '}after ${formatMs(ongoingOutageMs)}`,
       why: null,
     }
   if (range?.highMs === null) return { text: `at least ${formatMs(range.lowMs)}`, why: null }

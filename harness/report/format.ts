@@ -39,13 +39,13 @@ export function truncate(text: string, maxLength = 60): string {
 /** Returns a warning if machine load may have affected the results; otherwise null. */
 export function busyMachineWarning({ machineLoad }: Journal): string | null {
   if (machineLoad === null) return null
-  const { cpuWait, worstLateMs } = machineLoad
+  const { cpuWait, maxEventLoopLagMs } = machineLoad
   const isStarved = cpuWait !== null && cpuWait.ratio >= 0.2
-  const isLate = (worstLateMs ?? 0) >= 250
+  const isLate = (maxEventLoopLagMs ?? 0) >= 250
   if (!isStarved && !isLate) return null
   const symptoms = [
     ...(isStarved ? [`${cpuWait.host} waited for ${cpuOf(cpuWait)} ${formatPercent(cpuWait.ratio)} of the time`] : []),
-    ...(isLate ? [`the harness event loop lagged by up to ${Math.round(worstLateMs ?? 0)} ms`] : []),
+    ...(isLate ? [`the harness event loop lagged by up to ${Math.round(maxEventLoopLagMs ?? 0)} ms`] : []),
   ]
   return `The machine was busy: ${symptoms.join(', and ')}. Latency and recovery times may be inflated; before comparing results, ${reduceLoadHint}.`
 }

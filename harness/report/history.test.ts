@@ -36,7 +36,7 @@ test('the history is chronological and has the mean and median recovery time', (
 
 test('a drill that never recovered makes the MTTR a lower bound', () => {
   const out = restoredIn(null)
-  const stillOut: Journal = { ...out, unknown: {}, rto: { ...out.rto, stillOutMs: 9000 } }
+  const stillOut: Journal = { ...out, unknown: {}, rto: { ...out.rto, ongoingOutageMs: 9000 } }
   const [history] = historiesOf([restoredIn(1000), stillOut])
   assert.ok(history)
   assert.match(renderHistoryText([history]), /MTTR at least: mean 5\.00 s.*1 without an observed recovery/)

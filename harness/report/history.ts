@@ -84,7 +84,7 @@ export function historiesOf(journals: readonly Journal[]): readonly History[] {
       if (first === undefined) return []
       const drills = own.map(pastDrill)
       const restored = own.flatMap(
-        ({ rto, atLeast }) => rto.restoredMs ?? rto.stillOutMs ?? atLeast['rto.restoredMs'] ?? [],
+        ({ rto, atLeast }) => rto.restoredMs ?? rto.ongoingOutageMs ?? atLeast['rto.restoredMs'] ?? [],
       )
       const finished = own.filter(({ rto }) => rto.restoredMs !== null && rto.restoredRange?.highMs !== null)
       return {

@@ -50,10 +50,8 @@ export function incidentObjectivesTable({ objectives }: Journal): ReportTable {
     title: 'Objectives by incident',
     note: 'Objective results for each incident',
     columns: ['incident', 'objective', 'target', 'measured', 'result'],
-    rows: objectives.flatMap(({ name, demanded, incidents }) =>
-      incidents.length < 2
-        ? []
-        : incidents.map(({ id, measured, status }) => [id, name, demanded, measured, { status }]),
+    rows: objectives.flatMap(({ name, target, incidents }) =>
+      incidents.length < 2 ? [] : incidents.map(({ id, measured, status }) => [id, name, target, measured, { status }]),
     ),
   }
 }
@@ -101,8 +99,8 @@ export function describeWorstIncident(journal: Journal): string {
 
 /** Returns a suffix for the recovery time, such as ` (ID, worst area)`, or an empty string. */
 export function recoveryScopeSuffix(journal: Journal): string {
-  const { restoredMs, stillOutMs } = journal.rto
-  const area = restoredMs === null && stillOutMs === null ? [] : ['worst area']
+  const { restoredMs, ongoingOutageMs } = journal.rto
+  const area = restoredMs === null && ongoingOutageMs === null ? [] : ['worst area']
   const texts = [describeWorstIncident(journal), ...area].filter((each) => each !== '')
   return texts.length === 0 ? '' : ` (${texts.join(', ')})`
 }

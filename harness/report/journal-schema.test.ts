@@ -1,9 +1,14 @@
-// To regenerate docs/journal.schema.json: node --test --test-update-snapshots harness/report/journal-schema.test.ts
+// To regenerate the published schema: npm run docs
+import assert from 'node:assert/strict'
+import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { format } from 'oxfmt'
 import { z } from 'zod'
 import { journal } from '#protocol/journal.ts'
+
+const root = join(import.meta.dirname, '..', '..')
+const file = join(root, 'docs/reference/journal.schema.json')
 
 void test('the published JSON Schema of journal.json is current', async (context) => {
   const schema = z.toJSONSchema(journal, {
@@ -22,6 +27,16 @@ void test('the published JSON Schema of journal.json is current', async (context
       printWidth: 120,
     },
   )
-  const file = join(import.meta.dirname, '..', '..', 'docs', 'journal.schema.json')
   context.assert.fileSnapshot(code, file, { serializers: [String] })
+})
+
+void test('the journals of the recorded drills satisfy the published schema', () => {
+  const published = z.fromJSONSchema(JSON.parse(readFileSync(file, 'utf8')) as z.core.JSONSchema.JSONSchema)
+  const paths = globSync(join(root, 'test/golden/*/journal.json'))
+  assert.notEqual(paths.length, 0)
+  for (const path of paths) {
+    const recorded = JSON.parse(readFileSync(path, 'utf8')) as object
+    assert.deepEqual(published.safeParse(recorded).error?.issues, undefined, path)
+    assert.equal(published.safeParse({ ...recorded, verdict: 'maybe' }).success, false)
+  }
 })

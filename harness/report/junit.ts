@@ -29,8 +29,8 @@ export function renderJunit(journal: Journal, changed: readonly string[] = []): 
 
 const outcomes = { met: 'passed', missed: 'failed', pass: 'passed', fail: 'failed', unknown: 'unknown' } as const
 
-function objectiveCase(where: string, { name, status, demanded, measured }: ObjectiveResult): Case {
-  return { name: `${where}objective ${name}`, outcome: outcomes[status], message: `${demanded}; ${measured}` }
+function objectiveCase(where: string, { name, status, target, measured }: ObjectiveResult): Case {
+  return { name: `${where}objective ${name}`, outcome: outcomes[status], message: `${target}; ${measured}` }
 }
 
 export function suiteOf(journal: Journal): Suite {

@@ -119,7 +119,7 @@ function lagPanel(input: ReportInput, { axis, clock, behind }: ChartFrame): stri
 }
 
 function busyPanel({ samples }: ReportInput, { axis, clock, behind }: ChartFrame): string {
-  const points = samples.map((sample) => ({ atS: clock.secondsOf(sample.atNs), value: sample.machine.busyShare }))
+  const points = samples.map((sample) => ({ atS: clock.secondsOf(sample.atNs), value: sample.machine.cpuUtilization }))
   const inside = points.filter(({ atS }) => atS >= axis.fromS && atS <= axis.toS)
   const observed = inside.flatMap(({ value }) => value ?? [])
   if (observed.length === 0) return ''

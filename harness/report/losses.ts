@@ -35,10 +35,10 @@ function lostWriteList({ journal, lostWrites }: ReportInput): string {
 }
 
 export function renderLosses(input: ReportInput): readonly string[] {
-  const { refusedButPresent } = input.journal
+  const { rejectedButPresent } = input.journal
   return [
     lossTable(input),
     input.additions.losses?.html ?? lostWriteList(input),
-    idList('Writes that were rejected but applied', refusedButPresent),
+    idList('Writes that were rejected but applied', rejectedButPresent),
   ]
 }

@@ -49,7 +49,7 @@ function fact({ label, text, lines }: Fact): readonly string[] {
 }
 
 function lines(journal: Journal, changed: readonly string[]): readonly string[] {
-  const troubles = journal.checks.filter((each) => each.status !== 'pass')
+  const problems = journal.checks.filter((each) => each.status !== 'pass')
   const lost = lostIds(journal).slice(0, maxLostWrites).join(', ')
   const page = journal.consistency?.linearizability?.visualization
   return [
@@ -58,8 +58,8 @@ function lines(journal: Journal, changed: readonly string[]): readonly string[] 
     ...(journal.description === null ? [] : [escapeParagraph(journal.description), '']),
     ...warningsOf(journal, changed).flatMap((warning) => [...fact(warning), '']),
     ...markdownTable(objectivesTable(journal)),
-    `**Checks:** ${troubles.length === 0 ? `all ${journal.checks.length} passed` : ''}`.trimEnd(),
-    ...troubles.map((each) => `- ${marks[each.status]} ${escapeMarkdown(each.name)}: ${escapeMarkdown(each.reason)}`),
+    `**Checks:** ${problems.length === 0 ? `all ${journal.checks.length} passed` : ''}`.trimEnd(),
+    ...problems.map((each) => `- ${marks[each.status]} ${escapeMarkdown(each.name)}: ${escapeMarkdown(each.reason)}`),
     '',
     ...fact({ label: 'stack', text: [journal.stack.label, ...describeOwnership(journal)].join('; ') }),
     ...textFacts(journal, Infinity).flatMap(fact),

@@ -25,7 +25,7 @@ function formatCountWithSpans(
 }
 
 /** Returns a message for each client area with missing, late, shed or duplicate operations. */
-function areaTroubles(journal: Journal): readonly string[] {
+function areaProblems(journal: Journal): readonly string[] {
   const clock = clockOf(journal)
   return Object.entries(journal.collection).flatMap(([area, each]) => {
     const parts = loadDeviationKinds.flatMap((kind) =>
@@ -38,8 +38,8 @@ function areaTroubles(journal: Journal): readonly string[] {
 
 /** Returns the totals followed by one message per affected area, or nothing if the load ran as planned. */
 function describeLoadDeviations(journal: Journal): readonly string[] {
-  const troubles = areaTroubles(journal)
-  if (troubles.length === 0) return []
+  const problems = areaProblems(journal)
+  if (problems.length === 0) return []
   const sum = (of: (each: AreaCollection) => number): number =>
     Object.values(journal.collection).reduce((total, each) => total + of(each), 0)
   const kinds = loadDeviationKinds.flatMap((kind) => {
@@ -47,7 +47,7 @@ function describeLoadDeviations(journal: Journal): readonly string[] {
     return total === 0 ? [] : [`${kind} ${total}`]
   })
   const totals = [`planned ${sum((each) => each.planned)}`, `collected ${sum((each) => each.collected)}`, ...kinds]
-  return [`${totals.join(', ')}; times from ${clockOf(journal).zero}`, ...troubles]
+  return [`${totals.join(', ')}; times from ${clockOf(journal).zero}`, ...problems]
 }
 
 /** Has no rows if there was no load. */

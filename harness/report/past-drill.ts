@@ -122,7 +122,7 @@ export interface RecomputedDrill {
   /** One message for each value that differs from journal.json, preceded by a note if the firedrill version differs. */
   readonly different: readonly string[]
   /** One message for each client area whose operations do not match the seed. */
-  readonly undrawn: readonly string[]
+  readonly seedMismatches: readonly string[]
 }
 
 /**
@@ -185,7 +185,7 @@ async function recomputeFolder(folder: string, isDataSet = false): Promise<Recom
     journal,
     integrity: { ...integrity, changed: ofAll((each) => each.integrity.changed, integrity.changed) },
     different: ofAll((each) => each.different, different),
-    undrawn: ofAll((each) => each.undrawn, findSeedMismatches(record)),
+    seedMismatches: ofAll((each) => each.seedMismatches, findSeedMismatches(record)),
   }
 }
 

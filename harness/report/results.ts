@@ -68,7 +68,7 @@ export function objectivesTable({ objectives }: Journal): ReportTable {
     title: 'Objectives',
     note: 'Targets set by the runbook',
     columns: ['objective', 'target', 'measured', 'result'],
-    rows: objectives.map(({ name, demanded, measured, status }) => [name, demanded, measured, { status }]),
+    rows: objectives.map(({ name, target, measured, status }) => [name, target, measured, { status }]),
   }
 }
 

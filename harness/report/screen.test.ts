@@ -45,7 +45,7 @@ void test('an unknown verdict is shown with its reason, once', () => {
   const interrupted = renderTerminalSummary(measure({ ...goodRecord(), interruption: 'SIGINT' }), 'drills/x')
   assert.match(interrupted, /^UNKNOWN /)
   assert.equal(interrupted.match(/SIGINT/g)?.length, 1)
-  const incomplete = measure({ ...goodRecord(), unheard: ['controller.b is unreachable'] })
+  const incomplete = measure({ ...goodRecord(), eventErrors: ['controller.b is unreachable'] })
   assert.match(
     renderTerminalSummary(incomplete, 'drills/x'),
     /\? check +no false failover: .*controller\.b is unreachable/,

@@ -25,13 +25,13 @@ function factRows({ label, text, level, lines = [] }: Fact): readonly string[] {
 }
 
 function objectiveAndCheckRows(journal: Journal): readonly string[] {
-  const troubles = journal.checks.filter((each) => each.status !== 'pass')
+  const problems = journal.checks.filter((each) => each.status !== 'pass')
   return [
     ...journal.objectives.map((each) =>
-      row(`${marks[each.status]} ${each.name}`, `${each.measured}  (${each.demanded}: ${each.status})`),
+      row(`${marks[each.status]} ${each.name}`, `${each.measured}  (${each.target}: ${each.status})`),
     ),
-    ...troubles.map((each) => row(`${marks[each.status]} check`, `${each.name}: ${each.reason}`)),
-    ...(troubles.length === 0 ? [row('+ checks', `all ${journal.checks.length} passed`)] : []),
+    ...problems.map((each) => row(`${marks[each.status]} check`, `${each.name}: ${each.reason}`)),
+    ...(problems.length === 0 ? [row('+ checks', `all ${journal.checks.length} passed`)] : []),
   ]
 }
 
@@ -68,7 +68,7 @@ const severityOrder = { missed: 0, fail: 0, unknown: 1, met: 2, pass: 2 } as con
 /** Lists objectives and unsuccessful checks, worst first, so that truncation never hides the cause of the verdict. */
 function summaryResultRows({ objectives, checks, interruption }: Journal, maxRows: number): readonly string[] {
   const results = [
-    ...objectives.map(({ status, name, measured, demanded: target }) => ({
+    ...objectives.map(({ status, name, measured, target }) => ({
       status,
       name,
       detail: `${truncate(measured, maxSummaryDetailLength)}  (${target}: ${status})`,

@@ -57,7 +57,7 @@ function firstWrite(journal: Journal, main: Recovery): string {
     const why = unknownReason(journal, `${path}.firstWriteMs`)
     return why === null ? 'No write was acknowledged again.' : `The time until writes resumed is unknown: ${why}.`
   }
-  const moved = epochs.findLast((each) => each.cause === 'fault') ?? epochs.find((each) => each.cause === 'ordered')
+  const moved = epochs.findLast((each) => each.cause === 'fault') ?? epochs.find((each) => each.cause === 'command')
   const after = formatFirstWriteTime(firstWriteMs, main)
   if (moved === undefined && journal.rto.phases.steerMs !== null)
     return `The first new write was acknowledged after ${after}${firstWriteIncidentSuffix(journal)}.`
@@ -70,7 +70,7 @@ function firstWrite(journal: Journal, main: Recovery): string {
 
 function restored(journal: Journal, main: Recovery): string {
   const { text, why } = formatRestored(journal, main.path, main)
-  if (main.stillOutMs !== null) return `Service was ${text}.`
+  if (main.ongoingOutageMs !== null) return `Service was ${text}.`
   const hasIsolated = Object.values(journal.rto.areas).some(({ isolated }) => isolated !== undefined)
   const where = `every client area${hasIsolated ? ' that was not isolated' : ''}`
   if (main.restoredMs === 0) return `Service stayed within its limits in ${where}.`

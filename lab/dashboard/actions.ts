@@ -144,7 +144,7 @@ export class DashboardActions {
       )
     await using lock = await this.#lock(`${kind} from the dashboard`)
     if (!lock.isHeld) await lock.claim()
-    this.#watch.note('ordered', `${kind} to ${target ?? 'the best standby'}, from the dashboard`)
+    this.#watch.note('command', `${kind} to ${target ?? 'the best standby'}, from the dashboard`)
     const move = { kind, to: target, acceptDataLoss } as const
     const completed: string[] = []
     await drills

@@ -45,15 +45,15 @@ function time(journal: Journal, path: string, range: Range | undefined): Measure
   return { ...measured(low, range.highMs), why: journal.unverified?.[path] }
 }
 
-function restored(journal: Journal, path: string, { stillOutMs, restoredRange, isolated }: AreaRto): Measurement {
+function restored(journal: Journal, path: string, { ongoingOutageMs, restoredRange, isolated }: AreaRto): Measurement {
   if (isolated) return { ...notApplicable, why: 'these clients run inside the lost region' }
-  if (stillOutMs !== null) return { status: 'not recovered', low: stillOutMs }
+  if (ongoingOutageMs !== null) return { status: 'not recovered', low: ongoingOutageMs }
   return time(journal, `${path}.restoredMs`, restoredRange)
 }
 
 function firstWrite(journal: Journal): Measurement {
-  const { firstWriteMs, firstWriteRange, stillOutMs } = journal.rto
-  if (firstWriteMs === null && stillOutMs !== null) return { status: 'not recovered', low: stillOutMs }
+  const { firstWriteMs, firstWriteRange, ongoingOutageMs } = journal.rto
+  if (firstWriteMs === null && ongoingOutageMs !== null) return { status: 'not recovered', low: ongoingOutageMs }
   return time(journal, 'rto.firstWriteMs', firstWriteRange)
 }
 

@@ -77,15 +77,15 @@ export type Result = z.infer<typeof result>
 function describeEnvironment({ environment }: Journal): string | undefined {
   if (environment === null) return undefined
   const { firedrill, machine, docker } = environment
-  const hardware = `${machine.processors} cores (${machine.processorModel}), ${formatBytes(machine.memoryBytes)}`
+  const hardware = `${machine.cpus} cores (${machine.cpuModel}), ${formatBytes(machine.memoryBytes)}`
   return `firedrill ${firedrill.commit ?? firedrill.version}; ${hardware}; Docker ${docker?.version ?? 'unknown'}`
 }
 
 export function runOf(journal: Journal, writePath?: WritePath): Run {
   const { verdict, drill, seed, durationMs, objectives, checks, findings } = journal
   const problems: Run['problems'] = {}
-  for (const { name, status, measured, demanded } of objectives)
-    if (status !== 'met') problems[`${name} ${status}`] = `${name}: ${measured} (${demanded}: ${status})`
+  for (const { name, status, measured, target } of objectives)
+    if (status !== 'met') problems[`${name} ${status}`] = `${name}: ${measured} (${target}: ${status})`
   for (const { name, status, reason } of checks)
     if (status !== 'pass') problems[`${name} ${status}`] = `${name}: ${reason}`
   for (const [kind, own] of Map.groupBy(findings, (finding) => finding.kind))

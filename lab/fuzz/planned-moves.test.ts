@@ -23,7 +23,7 @@ const step = (index: number, failed: string | null = null) => {
     failed,
   }
 }
-const epochAt = (ms: number) => ({ epoch: ms, region: b, atNs: ns(ms), cause: 'ordered' as const })
+const epochAt = (ms: number) => ({ epoch: ms, region: b, atNs: ns(ms), cause: 'command' as const })
 const journal: DataSetEvidence['journal'] = {
   drill: 'fuzz',
   steps: [step(0), step(1), step(2), step(3)],

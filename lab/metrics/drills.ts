@@ -104,7 +104,7 @@ function describeResults(registry: Registry, journal: Journal, firstDataSet: str
   one(
     'firedrill_drill_last_still_out_seconds',
     'Time from t0 to the end of the load if the last drill never restored service; absent otherwise.',
-    rto.stillOutMs,
+    rto.ongoingOutageMs,
   )
   registerGauges(registry, {
     name: 'firedrill_drill_last_area_rto_seconds',

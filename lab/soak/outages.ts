@@ -26,9 +26,9 @@ export interface Outages {
 /** @param load the start (the journal's `loadNs.from`) and duration of the load */
 export function outagesOf(journal: Journal, load: { readonly fromNs: bigint; readonly lastedMs: number }): Outages {
   const spans = journal.incidents
-    .flatMap(({ id, t0, restoredMs, stillOutMs, resolutionMs }) => {
-      const open = stillOutMs !== null
-      const lastedMs = stillOutMs ?? restoredMs ?? 0
+    .flatMap(({ id, t0, restoredMs, ongoingOutageMs, resolutionMs }) => {
+      const open = ongoingOutageMs !== null
+      const lastedMs = ongoingOutageMs ?? restoredMs ?? 0
       const fromMs = sinceMs(load.fromNs, t0.ns)
       const toMs = Math.min(fromMs + lastedMs, load.lastedMs)
       return open || lastedMs > 0 ? [{ id, fromMs: Math.max(0, fromMs), toMs, open, resolutionMs }] : []
@@ -62,8 +62,8 @@ function merged(outages: readonly Outage[]): readonly Outage[] {
 }
 
 function doubtsOf(journal: Journal): readonly string[] {
-  const unmeasured = journal.incidents.flatMap(({ id, restoredMs, stillOutMs }, index) => {
-    if (restoredMs !== null || stillOutMs !== null) return []
+  const unmeasured = journal.incidents.flatMap(({ id, restoredMs, ongoingOutageMs }, index) => {
+    if (restoredMs !== null || ongoingOutageMs !== null) return []
     const why = unknownReason(journal, `incidents[${index}].restoredMs`) ?? 'the journal gives no reason'
     return [`when service was back after ${id} is unknown (${why})`]
   })

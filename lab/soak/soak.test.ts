@@ -63,7 +63,10 @@ void test('an incident without a recovery time makes all time-based metrics unkn
 })
 
 void test('an unfinished outage counts as a failure, and leaves downtime, MTTR and availability unknown', () => {
-  const journal = journalOf([out('f1', 11_000, 2000), incidentOf('f2', 91_000, { restoredMs: null, stillOutMs: 9900 })])
+  const journal = journalOf([
+    out('f1', 11_000, 2000),
+    incidentOf('f2', 91_000, { restoredMs: null, ongoingOutageMs: 9900 }),
+  ])
   const metrics = metricsOf(journal)
   assert.deepEqual([metrics.failures, metrics.upMs, metrics.mtbfMs], [2, 88_000, mtbfOf(2, 88_000)])
   const unknown = 'the outage of f2 was still going on when the load ended'

@@ -77,12 +77,14 @@ function attachmentsAreFound(reported: ReportedMetrics, history: History): boole
 }
 
 function isUnknown(reported: ReportedMetrics, name: string): boolean {
-  return [reported.values[`${name} restoredMs`], reported.values[`${name} stillOutMs`]].every((each) => each === null)
+  return [reported.values[`${name} restoredMs`], reported.values[`${name} ongoingOutageMs`]].every(
+    (each) => each === null,
+  )
 }
 
 function worst(reported: ReportedMetrics, name: string): number {
   const restored = reported.values[`${name} restoredMs`]
-  const stillOut = reported.values[`${name} stillOutMs`]
+  const stillOut = reported.values[`${name} ongoingOutageMs`]
   return restored ?? (stillOut === null || stillOut === undefined ? Infinity : 1e9 + stillOut)
 }
 

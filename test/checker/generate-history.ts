@@ -304,7 +304,7 @@ export function recordOf(
       toNs: ns(to),
       ms: (to - from) / 1e6,
     })),
-    unheard: [],
+    eventErrors: [],
     dataSets: {},
     wanBytes: null,
     interruption: null,

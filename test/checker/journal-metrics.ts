@@ -16,7 +16,7 @@ type Losses = z.infer<typeof losses>
 const restored = z.object({
   restoredMs: count,
   resolutionMs: count,
-  stillOutMs: count,
+  ongoingOutageMs: count,
   isolated: z.object({ afterHealMs: count }).optional(),
 })
 type Restored = z.infer<typeof restored>
@@ -37,7 +37,7 @@ export const journalFile = z.object({
   rpo: losses,
   splitBrain: z.object({ count, ms: count }),
   duplicates: z.object({ delivered: count, appliedTwice: count }),
-  refusedButPresent: z.array(text),
+  rejectedButPresent: z.array(text),
   outage: z.object({ longestMs: count, resolutionMs: count, open: z.boolean() }),
   collection: z.record(text, collected),
   incidents: z.array(
@@ -86,11 +86,11 @@ function lossValues(rpo: Losses, before: string): Values {
   )
 }
 
-function restoredValues(name: string, { restoredMs, resolutionMs, stillOutMs, isolated }: Restored): Values {
+function restoredValues(name: string, { restoredMs, resolutionMs, ongoingOutageMs, isolated }: Restored): Values {
   return {
     [`${name}restoredMs`]: restoredMs,
     [`${name}resolutionMs`]: resolutionMs,
-    [`${name}stillOutMs`]: stillOutMs,
+    [`${name}ongoingOutageMs`]: ongoingOutageMs,
     ...(isolated === undefined ? {} : { [`${name}afterHealMs`]: isolated.afterHealMs }),
   }
 }
@@ -161,7 +161,7 @@ export function journalValues(journal: JournalFile): Values {
     staleReads: journal.staleReads,
     'duplicates.delivered': journal.duplicates.delivered,
     'duplicates.appliedTwice': journal.duplicates.appliedTwice,
-    'refused but present': journal.refusedButPresent.length,
+    'refused but present': journal.rejectedButPresent.length,
     'outage.longestMs': journal.outage.longestMs,
     'outage.resolutionMs': journal.outage.resolutionMs,
     'outage.open': journal.outage.longestMs === null ? null : Number(journal.outage.open),
@@ -202,7 +202,8 @@ function reasonsDiffer(journal: JournalFile, { stores, hasEpochs }: CheckerMetri
     ['requests.ok', journal.requests.ok],
     ...stores.map((store) => [`rpo.${store}.lostCount`, journal.rpo[store]?.lostCount ?? null] as const),
     ...journal.incidents.map(
-      ({ restoredMs, stillOutMs }, index) => [`incidents[${index}].restoredMs`, restoredMs ?? stillOutMs] as const,
+      ({ restoredMs, ongoingOutageMs }, index) =>
+        [`incidents[${index}].restoredMs`, restoredMs ?? ongoingOutageMs] as const,
     ),
   ]
   const needless = Object.keys(journal.unknown).filter(

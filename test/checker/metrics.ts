@@ -230,7 +230,7 @@ function incidentValues({ cause, areas, restored, firstWrite, gap, failed, until
     values[`${name} ${where}restoredMs`] = each?.kind === 'time' ? ms(each.at) : null
     values[`${name} ${where}resolutionMs`] =
       each?.kind === 'time' ? ms(Math.max(each.at - each.from, each.to - each.at)) : null
-    values[`${name} ${where}stillOutMs`] = each?.kind === 'out' ? ms(each.atLeast) : null
+    values[`${name} ${where}ongoingOutageMs`] = each?.kind === 'out' ? ms(each.atLeast) : null
   }
   return values
 }
@@ -298,7 +298,7 @@ function staleReads({ operations, acks, lostIds }: Drill): number {
 }
 
 /** Counts rejected writes whose keys are in the final primary. */
-function refusedButPresent({ operations, files }: Drill): number {
+function rejectedButPresent({ operations, files }: Drill): number {
   const keys = new Set(files.finalReads.primary?.keys)
   return operations.filter((op) => op.isWrite && op.outcome === 'failed' && keys.has(op.key)).length
 }
@@ -344,7 +344,7 @@ export function computeCheckerMetrics(files: DrillFiles): CheckerMetrics {
       'duplicates.delivered': delivered,
       'duplicates.appliedTwice': appliedTwice,
       staleReads: isComplete ? (files.shared?.staleReads ?? staleReads(drill)) : null,
-      'refused but present': refusedButPresent(drill),
+      'refused but present': rejectedButPresent(drill),
       'faults ended before their heal': endedEarly(files),
       ...outageValues(drill),
       ...Object.assign({}, ...incidents.flatMap((each) => [incidentValues(each), rangeValues(drill, each)])),

@@ -60,11 +60,11 @@ function planOf(rate: number, reads: number, areaCount: number, seed: number): H
 function findProblem(
   measuredMs: number | null,
   resolutionMs: number | null,
-  stillOutMs: number | null,
+  ongoingOutageMs: number | null,
   reason: string | undefined,
 ) {
-  if (stillOutMs !== null)
-    return `reported as still down after ${stillOutMs} ms, but the outage ended after ${outageMs} ms`
+  if (ongoingOutageMs !== null)
+    return `reported as still down after ${ongoingOutageMs} ms, but the outage ended after ${outageMs} ms`
   if (measuredMs === null) return (reason ?? '') === '' ? 'unknown without a reason' : null
   if (resolutionMs === null) return 'a value without a resolution'
   const errorMs = Math.abs(measuredMs - outageMs)
@@ -85,14 +85,14 @@ export function runTrial(rate: number, seed: number): Trial {
       errorMs: 0,
       wrong: `${place}: ${incidents.length} incidents instead of one`,
     }
-  const { restoredMs, resolutionMs, stillOutMs, areas } = incident
+  const { restoredMs, resolutionMs, ongoingOutageMs, areas } = incident
   const all = [
-    findProblem(restoredMs, resolutionMs, stillOutMs, unknown['incidents[0].restoredMs']),
+    findProblem(restoredMs, resolutionMs, ongoingOutageMs, unknown['incidents[0].restoredMs']),
     ...Object.entries(areas).map(([area, each]) =>
       findProblem(
         each.restoredMs,
         each.resolutionMs,
-        each.stillOutMs,
+        each.ongoingOutageMs,
         unknown[`incidents[0].areas.${area}.restoredMs`],
       ),
     ),

@@ -98,7 +98,7 @@ export class DockerWorld implements RunningWorld {
     return {
       version: version.Version,
       compose: wan.Config.Labels[composeVersionLabel] ?? null,
-      processors: Number(info.NCPU),
+      cpus: Number(info.NCPU),
       memoryBytes: Number(info.MemTotal),
       kernel: String(info.KernelVersion),
       system: String(info.OperatingSystem),

@@ -257,7 +257,7 @@ void test('a machine stall makes metrics unknown only if it overlaps an outage',
 })
 
 void test('false failovers are unknown if controller events were not collected', () => {
-  const journal = measure({ ...goodRecord(), unheard: ['controller.b: the gateway is gone'] })
+  const journal = measure({ ...goodRecord(), eventErrors: ['controller.b: the gateway is gone'] })
   assert.equal(journal.falseFailovers, null)
   assert.equal(statusOf(journal, 'no false failover'), 'unknown')
 })

@@ -89,7 +89,7 @@ void test('an outage in progress at the end of the load ranks as the worst', () 
   const journal = measure(record)
   assert.equal(journal.outage.open, true)
   assert.ok((journal.outage.longestMs ?? 0) >= 24_900, `${journal.outage.longestMs}`)
-  assert.ok((journal.rto.stillOutMs ?? 0) >= 24_900 && (journal.rto.stillOutMs ?? 0) <= 25_000)
+  assert.ok((journal.rto.ongoingOutageMs ?? 0) >= 24_900 && (journal.rto.ongoingOutageMs ?? 0) <= 25_000)
   assert.equal(journal.rto.restoredMs, null)
   for (const name of ['longest-gap', 'rto', 'rto-first-write']) assert.equal(statusOf(journal, name), 'missed', name)
   assert.match(

@@ -7,7 +7,7 @@ import type { Starvation } from './starvation.ts'
 
 export function machineLoadOf(samples: readonly Sample[], starvation: Starvation, load: Span): MachineLoadSummary {
   const meanBusy = (host?: string): number | null => {
-    const busy = samples.flatMap(({ machine }) => (host ? machine.hosts?.[host] : machine.busyShare) ?? [])
+    const busy = samples.flatMap(({ machine }) => (host ? machine.hosts?.[host] : machine.cpuUtilization) ?? [])
     return busy.length === 0 ? null : round(busy.reduce((sum, each) => sum + each, 0) / busy.length)
   }
   const hosts = [...new Set(samples.flatMap(({ machine }) => Object.keys(machine.hosts ?? {})))]
@@ -15,11 +15,11 @@ export function machineLoadOf(samples: readonly Sample[], starvation: Starvation
   const wait = load.toMs > load.fromMs ? starvation.longestWait(load) : null
   return {
     samples: samples.length,
-    busyShare: meanBusy(),
+    cpuUtilization: meanBusy(),
     ...(hosts.length > 0 && { hosts: Object.fromEntries(hosts.map((host) => [host, meanBusy(host)])) }),
     cpuWait: wait === null ? null : { ...wait, ms: round(wait.ms), ratio: round(wait.ms / (load.toMs - load.fromMs)) },
-    medianLateMs: percentile(late, 0.5),
-    worstLateMs: percentile(late, 1),
+    medianEventLoopLagMs: percentile(late, 0.5),
+    maxEventLoopLagMs: percentile(late, 1),
   }
 }
 

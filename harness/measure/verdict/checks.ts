@@ -294,16 +294,16 @@ export function checkServiceRecovered(metrics: DrillMetrics): readonly Check[] {
   const details = judged.flatMap(({ cause, areas: measured, firstWrite, cutOff }) => {
     if (cause.kind === 'outside') return []
     const overdue = { fromMs: cause.t0Ms + (runbook.objectives.rto ?? 0), toMs: context.load.toMs }
-    const out = [...measured].filter(([, each]) => each.restored.stillOutMs !== null && each.isolation === null)
+    const out = [...measured].filter(([, each]) => each.restored.ongoingOutageMs !== null && each.isolation === null)
     const worst = worstOf(out.map(([, each]) => each.restored))
     if (worst !== null && out.some(([area]) => endsInOutage(context, area) && !isUnconfirmed(area)))
       return [toFailure(metrics, cause, `${formatTiming(worst)} (${out.map(([area]) => area).join(', ')})`, overdue)]
     const silent = 'a client group sent nothing after its last failure; hold for longer or raise load.rate'
-    if (firstWrite.stillOutMs === null && out.some(([area]) => hasSilentGroup(area)))
+    if (firstWrite.ongoingOutageMs === null && out.some(([area]) => hasSilentGroup(area)))
       return [{ ...toFailure(metrics, cause, silent, overdue), isExcused: true }]
-    if (cutOff.isByCleanup && firstWrite.stillOutMs === null)
+    if (cutOff.isByCleanup && firstWrite.ongoingOutageMs === null)
       return [{ reason: `${cause.id}: ${cutOff.restored}`, isExcused: true }]
-    const withoutMs = firstWrite.stillOutMs ?? 0
+    const withoutMs = firstWrite.ongoingOutageMs ?? 0
     const failure = toFailure(metrics, cause, `no write was acked again for ${formatMs(withoutMs)}`, overdue)
     // A gap shorter than one window is inconclusive: it may or may not be the start of a long outage.
     return withoutMs === 0 ? [] : [{ ...failure, isExcused: failure.isExcused || withoutMs <= windowMs }]

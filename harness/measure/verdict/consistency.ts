@@ -66,7 +66,7 @@ export function consistencyObjectives(
   const add = (name: string, target: string, measured: string, isMet: boolean, isMissed: boolean): unknown =>
     results.push({
       name,
-      demanded: target,
+      target,
       measured,
       status: isMet ? 'met' : isMissed ? 'missed' : 'unknown',
       incidents: [],

@@ -17,15 +17,15 @@ export function summarizeDataSet(journal: Journal): DataSetMetrics {
   return dataSetMetrics.parse({
     ...journal,
     home: journal.topology.home,
-    troubles: [
-      ...missed.map(({ name, demanded, measured }) => `${name}: ${measured} (${demanded})`),
+    problems: [
+      ...missed.map(({ name, target, measured }) => `${name}: ${measured} (${target})`),
       ...failed.map(({ name, reason }) => `${name}: ${reason}`),
     ],
   })
 }
 
-function checkOf(name: string, { verdict, troubles }: DataSetMetrics): Check {
-  const reason = verdict === 'pass' ? 'all objectives were met and all checks passed' : troubles.join('; ')
+function checkOf(name: string, { verdict, problems }: DataSetMetrics): Check {
+  const reason = verdict === 'pass' ? 'all objectives were met and all checks passed' : problems.join('; ')
   return { name: `data set ${name}`, kind: 'liveness', status: verdict, reason }
 }
 

@@ -12,7 +12,7 @@ void test('a range uses one unit and is rounded outwards', () => {
 
 void test('a timing is shown as a range unless its uncertainty is negligible', () => {
   const format = (lowMs: number, highMs: number): string =>
-    formatTiming({ ms: 3250, lowMs, highMs, stillOutMs: null, unknown: null })
+    formatTiming({ ms: 3250, lowMs, highMs, ongoingOutageMs: null, unknown: null })
   assert.equal(format(2410, 3250), '2.41-3.25 s')
   assert.equal(format(3240, 3260), '3.25 s')
   assert.equal(format(2410, Infinity), 'at least 2.41 s')

@@ -71,9 +71,9 @@ export function formatMs(value: number | null): string {
 /** Formats a timing as a range, as one value if the uncertainty is below 1 %, or as the reason why it has no value. */
 export function formatTiming({ unverified, ...timing }: Timing): string {
   if (unverified !== undefined) return `${formatTiming(timing)}, unverified: ${unverified}`
-  const { ms, lowMs, highMs, stillOutMs, unknown } = timing
+  const { ms, lowMs, highMs, ongoingOutageMs, unknown } = timing
   if (unknown !== null) return `unknown: ${unknown}`
-  if (ms === null) return `not recovered when the load ended, after ${formatMs(stillOutMs)}`
+  if (ms === null) return `not recovered when the load ended, after ${formatMs(ongoingOutageMs)}`
   if ((resolutionOf(timing) ?? 0) < Math.max(0.5, ms / 100)) return formatMs(ms)
   return Number.isFinite(highMs) ? formatRangeMs(lowMs, highMs) : `at least ${formatMs(lowMs)}`
 }
@@ -145,7 +145,7 @@ function combineEvaluations(name: string, target: string, all: readonly Evaluati
   const worst = ofStatus.find(({ isExcused }) => isExcused) ?? ofStatus[0]
   return {
     name,
-    demanded: target,
+    target,
     measured:
       worst === undefined ? `not measured: ${none}` : all.length === 1 ? worst.text : `${worst.text} (${worst.id})`,
     status,
@@ -242,7 +242,7 @@ function rpo(targetMs: number | undefined, stores: ObjectiveMetrics['stores']): 
   return [
     {
       name: 'rpo',
-      demanded: targetMs === 0 ? 'no acknowledged write lost' : `at most ${formatMs(targetMs)}`,
+      target: targetMs === 0 ? 'no acknowledged write lost' : `at most ${formatMs(targetMs)}`,
       measured: isAlike
         ? `${Object.keys(stores).join(', ')} unknown: ${reason ?? 'not measured'}`
         : results.map((each) => each.text).join(', '),
@@ -263,7 +263,7 @@ function lostWrites(
   return [
     {
       name: 'lost-writes',
-      demanded: `at least ${target} found`,
+      target: `at least ${target} found`,
       measured:
         lostCount === null
           ? `unknown: ${unknown ?? 'not measured'}; at least ${found}`

@@ -85,7 +85,7 @@ export function evaluateExpectations({ context, excuses }: DrillMetrics): readon
       select: typeof failedIn,
     ): readonly ObjectiveResult[] => {
       if (limit === undefined) return []
-      const target = { name: `${stepName(leaf)}: ${metric}`, demanded: `at most ${limit} ${scope}`, incidents: [] }
+      const target = { name: `${stepName(leaf)}: ${metric}`, target: `at most ${limit} ${scope}`, incidents: [] }
       if (skipped !== undefined) return [notApplicable(skipped)(target)]
       const isRelevant = ({ intendedMs, kind, outcome, shed }: ClientOperation): boolean =>
         span !== null &&

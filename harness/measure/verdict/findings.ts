@@ -37,7 +37,7 @@ function changesByHeal({ context }: DrillMetrics): readonly string[] {
 function defaultObjectives({ record }: History, objectives: readonly ObjectiveResult[]): readonly string[] {
   return objectives
     .filter(({ name }) => record.runbook.genericObjectives?.includes(name))
-    .map(({ name, demanded }) => `The ${name} objective (${demanded}) is only a default. Set your own in the topology.`)
+    .map(({ name, target }) => `The ${name} objective (${target}) is only a default. Set your own in the topology.`)
 }
 
 /** Waits, heals and the failback only follow up on other steps, so skipping them leaves no scenario untested. */

@@ -40,7 +40,7 @@ function recoveryOf(
     firstWriteMs: reasons.firstWrite(`${path}.firstWriteMs`, firstWrite),
     restoredMs: reasons.timing(`${path}.restoredMs`, restored),
     resolutionMs: resolutionOf(restored),
-    stillOutMs: restored.stillOutMs,
+    ongoingOutageMs: restored.ongoingOutageMs,
     firstWriteRange: rangeOf(firstWrite, cutOff?.firstWrite),
     restoredRange: rangeOf(restored, cutOff?.restored),
   }
@@ -140,7 +140,7 @@ function rtoOf({ context, incidents }: DrillMetrics, reasons: Reasons): Journal[
     const nothing = {
       firstWriteResolutionMs: null,
       resolutionMs: null,
-      stillOutMs: null,
+      ongoingOutageMs: null,
       firstWriteRange: null,
       restoredRange: null,
       incident: null,
@@ -226,7 +226,7 @@ export function reportDetails({ context, losses, incidents, excuses, staleReads 
     faults: [...record.faults],
     steps: record.steps.map(({ action: _action, ...step }) => step),
     lost: Object.fromEntries(losses.map(({ name, listed }) => [name, listed])),
-    refusedButPresent: [...(context.appliedRejections ?? [])],
+    rejectedButPresent: [...(context.appliedRejections ?? [])],
     command: record.command,
     environment: record.environment,
     machineLoad: record.samples.length === 0 ? null : machineLoadOf(record.samples, excuses.starvation, load),

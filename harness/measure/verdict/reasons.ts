@@ -22,9 +22,9 @@ export class Reasons {
 
   /** If writes never resumed, the time is unknown and the observed outage is its lower bound. */
   firstWrite(path: string, timing: Timing): number | null {
-    if (timing.stillOutMs !== null) {
+    if (timing.ongoingOutageMs !== null) {
       this.unknown[path] = 'no write was acked again before the load ended'
-      this.atLeast[path] = timing.stillOutMs
+      this.atLeast[path] = timing.ongoingOutageMs
     }
     return this.timing(path, timing)
   }

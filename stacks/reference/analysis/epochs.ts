@@ -63,16 +63,16 @@ export function epochsOf(topology: ReferenceTopology, record: DrillRecord): read
     const attempt = attemptBehind(events, suspicion)
     const isOrdered = within(ordered, event) || within(ordered, attempt)
     const hasFault = [event, suspicion, attempt].some(isMoved)
-    const cause = isOrdered ? 'ordered' : hasFault ? 'fault' : 'false'
+    const cause = isOrdered ? 'command' : hasFault ? 'fault' : 'false'
     byEpoch.set(event.epoch, { epoch: event.epoch, region: primaryOf(event.epoch), atNs: event.atNs, cause })
   }
   return [...byEpoch.values()].toSorted((left, right) => left.epoch - right.epoch)
 }
 
 /** Explains why uncollected events make the number of false failovers unknown; null if they do not. */
-function describeUncollectedEvents({ unheard }: DrillRecord, found: number): string | null {
+function describeUncollectedEvents({ eventErrors }: DrillRecord, found: number): string | null {
   if (found > 0) return null
-  return unheard.length === 0 ? null : `not all events were collected: ${unheard.join('; ')}`
+  return eventErrors.length === 0 ? null : `not all events were collected: ${eventErrors.join('; ')}`
 }
 
 /**

@@ -10,7 +10,7 @@ void test('a fresh world is a healthy world whose home region is primary', () =>
   assert.deepEqual(unmetFreshWorldConditions(healthyView(b), a), ['b is primary, home is a'])
 })
 
-const troubles: readonly (readonly [string, (view: WorldView) => WorldView, RegExp])[] = [
+const problems: readonly (readonly [string, (view: WorldView) => WorldView, RegExp])[] = [
   [
     'a dead controller',
     (view) => ({ ...view, controllers: { ...view.controllers, [c]: null } }),
@@ -58,7 +58,7 @@ const troubles: readonly (readonly [string, (view: WorldView) => WorldView, RegE
     /Postgres of c lags/,
   ],
 ]
-for (const [label, spoil, expected] of troubles)
+for (const [label, spoil, expected] of problems)
   void test(`reports ${label}`, () => {
     assert.match(unmetHealthConditions(spoil(healthyView(a))).join('; '), expected)
   })

@@ -102,7 +102,7 @@ void test('sizes changed by a planned move are unknown, and a manual failover sc
     const journal = {
       ...warm,
       steps: [commandStep(20_000, action)],
-      epochs: [failover, epochOf(3, to, 22_000, 'ordered')],
+      epochs: [failover, epochOf(3, to, 22_000, 'command')],
     }
     return [a, b, c].map((region) => sizes(journal, [...climb, event(23_000, 'provisioned', 3, to)], region))
   }
@@ -132,7 +132,7 @@ void test('time to full size runs from t0 to the first provisioned event, or is 
 
 void test('each failover is timed from its own t0, and failbacks are skipped', () => {
   const incidents = [outage, incidentOf('two', 12_000), incidentOf('failback', 20_000, { cause: 'failback' })]
-  const epochs = [failover, epochOf(3, a, 12_400), epochOf(4, a, 20_100, 'ordered')]
+  const epochs = [failover, epochOf(3, a, 12_400), epochOf(4, a, 20_100, 'command')]
   assert.deepEqual(describeTimeToFullSize({ ...warm, incidents, epochs }, climb, '0'), [
     'Region b, the new primary of epoch 2, reached full size 2.50 s after t0 (incident outage).',
     'Region a, the new primary of epoch 3, was already at full size at t0 (incident two).',

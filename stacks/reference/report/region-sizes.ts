@@ -81,7 +81,7 @@ export function describeTimeToFullSize(
     const region = topology.regions.find((each) => each === primary)
     if (region === undefined || atNs === null) return []
     const incident = incidents.findLast(({ t0 }) => BigInt(t0.ns) <= BigInt(atNs))
-    const isPlanned = cause === 'ordered' && (incident?.cause === 'switchover' || incident?.cause === 'failback')
+    const isPlanned = cause === 'command' && (incident?.cause === 'switchover' || incident?.cause === 'failback')
     return isPlanned ? [] : [{ epoch, region, incident }]
   })
   if (failovers.length === 0) return ['No failover occurred in this drill.']

@@ -45,11 +45,11 @@ void test('region-loss fails over and back, loses nothing and has one primary at
     'probes continue until the new primary acks one',
   )
   // Without this metric, a missed objective could never be attributed to machine overload.
-  assert.equal(typeof journal.machineLoad?.busyShare, 'number')
+  assert.equal(typeof journal.machineLoad?.cpuUtilization, 'number')
   assert.ok((journal.machineLoad?.cpuWait?.ms ?? 0) > 0, 'processes report their run-queue delay')
   assert.deepEqual(
     journal.epochs.map((each) => each.cause),
-    ['before', 'fault', 'ordered'],
+    ['before', 'fault', 'command'],
   )
   assert.equal(journal.epochs.at(-1)?.region, 'a')
   assert.ok(existsSync(join(checkout, 'drills', journal.drill, 'report.html')))
