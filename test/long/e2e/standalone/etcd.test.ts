@@ -5,11 +5,11 @@ import { journal as journalShape } from '#protocol/journal.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import { requireEngine } from '#world/docker/docker-engine.ts'
 import { openWorld } from '#test/rigs/open-world.ts'
-import { assertPassed } from '../../rigs/assert-passed.ts'
-import { firedrill } from '../../rigs/firedrill.ts'
-import { countLeftoverResources, countStuckNetworks } from '../../rigs/left-on-machine.ts'
-import { assertRto } from '../../rigs/short-drill.ts'
-import { testWorldName } from '../../rigs/world-name.ts'
+import { assertPassed } from '#test/rigs/assert-passed.ts'
+import { firedrill } from '#test/rigs/firedrill.ts'
+import { countLeftoverResources, countStuckNetworks } from '#test/rigs/left-on-machine.ts'
+import { assertRto } from '#test/rigs/short-drill.ts'
+import { testWorldName } from '#test/rigs/world-name.ts'
 
 const name = testWorldName('etcd')
 const options = ['--world', name, '--topology', 'examples/etcd/topology.yaml', '--no-dashboard']
@@ -43,7 +43,7 @@ test("etcd survives the loss of its leader's region", async () => {
 })
 
 test('a register stays linearizable while a follower is partitioned', async () => {
-  const { stdout, stderr } = await firedrill('run', 'test/e2e/compose/register.yaml', ...options, '--json')
+  const { stdout, stderr } = await firedrill('run', 'test/long/e2e/standalone/register.yaml', ...options, '--json')
   assert.notEqual(stdout, '', stderr)
   const journal = journalShape.parse(JSON.parse(stdout))
   assertPassed(journal)

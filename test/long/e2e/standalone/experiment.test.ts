@@ -11,8 +11,8 @@ import { readResult } from '#lab/experiment/result.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import { requireEngine } from '#world/docker/docker-engine.ts'
 import { listWorlds } from '#world/docker/world-containers.ts'
-import { cliEntryPoint, firedrill, firedrillWith } from '../../rigs/firedrill.ts'
-import { testWorldName } from '../../rigs/world-name.ts'
+import { cliEntryPoint, firedrill, firedrillWith } from '#test/rigs/firedrill.ts'
+import { testWorldName } from '#test/rigs/world-name.ts'
 
 const runbook = `
 title: Lose the leader
