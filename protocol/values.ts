@@ -155,3 +155,9 @@ export function formatBytes(bytes: number): string {
   }
   return `${value >= 100 || unit === 0 ? Math.round(value) : value.toFixed(1)} ${units[unit]}`
 }
+
+/** `1.24 s`, `870 ms`; `not measured` for null. */
+export function formatMs(value: number | null): string {
+  if (value === null) return 'not measured'
+  return Math.abs(value) < 1000 ? `${Math.round(value)} ms` : `${(value / 1000).toFixed(2)} s`
+}

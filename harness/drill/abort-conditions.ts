@@ -1,10 +1,10 @@
 // Evaluates a runbook's abort conditions against the operations and events collected so far. Pure.
-import { sinceMs, toClientOperation, type ClientOperation } from '#harness/measure/history/operations.ts'
+import { type ClientOperation, sinceMs, toClientOperation } from '#harness/measure/history/operations.ts'
 import type { ProbeSpec } from '#protocol/custom-steps.ts'
 import type { AbortConditions } from '#protocol/runbook.ts'
 import type { Area } from '#protocol/sites.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
-import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
+import { formatMs } from '#protocol/values.ts'
 import { percentile } from '#harness/measure/incidents/service.ts'
 import type { CompletedOperationsQuery, PendingOperationCounter } from './steadiness.ts'
 

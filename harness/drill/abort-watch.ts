@@ -5,14 +5,14 @@ import { checkFromFailures, type Failure } from '#runtime/failure.ts'
 import { pollEvery } from '#runtime/poll.ts'
 import type { Check } from '#protocol/journal.ts'
 import type { AbortConditions } from '#protocol/runbook.ts'
+import { formatMs } from '#protocol/values.ts'
 import {
+  type AbortTrigger,
+  type AbortView,
   describeAbortConditions,
   describeProbe,
   findAbortTrigger,
-  type AbortView,
-  type AbortTrigger,
 } from './abort-conditions.ts'
-import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
 
 const pollIntervalMs = 500
 const probeIntervalMs = 1000

@@ -2,11 +2,11 @@
 import { exitCodes } from '#protocol/journal.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { renderTable } from '#harness/report/distribution.ts'
-import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
+import { formatMs } from '#protocol/values.ts'
 import { errorSuite, renderSuites, suiteOf } from '#harness/report/junit.ts'
-import { formatMetric, formatLostWrites, formatRestored } from '#harness/report/format-metrics.ts'
-import type { DrillResult } from './run-drill.ts'
+import { formatLostWrites, formatMetric, formatRestored } from '#harness/report/format-metrics.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
+import type { DrillResult } from './run-drill.ts'
 
 /** Outcome of one runbook. If `result` is null, `refused` explains why the drill did not run. */
 export interface GameDayOutcome {

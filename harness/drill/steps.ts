@@ -1,7 +1,7 @@
 // Executes a runbook's method and rollback, and records the start and end time of each step.
 import type { ExecutedStep } from '#harness/measure/record.ts'
 import { branchesOf, type LeafStep, methodLeaves, rollbackLeaves, trafficCommandOf } from '#harness/runbook/method.ts'
-import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
+import { formatMs } from '#protocol/values.ts'
 import {
   describeMembers,
   hasRole,

@@ -1,8 +1,7 @@
 // Report sections on a drill's environment, the machine load, and how to reproduce the drill.
 import type { Journal } from '#protocol/journal.ts'
-import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
+import { formatBytes, formatMs } from '#protocol/values.ts'
 import type { HostClock } from '#protocol/hosts.ts'
-import { formatBytes } from '#protocol/values.ts'
 import { escapeMarkup } from './escape.ts'
 import { definitionList } from './markup.ts'
 import { formatErrorBound, formatPercent } from './format.ts'

@@ -1,8 +1,8 @@
 // Renders the recovery phases of each incident as a Gantt chart.
 import { commandKinds } from '#protocol/runbook.ts'
 import type { Incident, Journal, Phases } from '#protocol/journal.ts'
-import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
-import { ticksRow, xOf, type Axis } from './chart.ts'
+import { formatMs } from '#protocol/values.ts'
+import { type Axis, ticksRow, xOf } from './chart.ts'
 import { escapeMarkup } from './escape.ts'
 import { phaseErrorSuffix, phaseNames, phaseSpans } from './format.ts'
 import { definitionList } from './markup.ts'

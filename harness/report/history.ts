@@ -2,9 +2,9 @@
 import { sanitizeLine } from '#protocol/names.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { standardLayout } from '#protocol/layout.ts'
-import { distribution, renderTable, sum, type Distribution } from './distribution.ts'
-import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
-import { formatMetric, formatLostWrites, formatRestored, storeLosses } from './format-metrics.ts'
+import { formatMs } from '#protocol/values.ts'
+import { distribution, type Distribution, renderTable, sum } from './distribution.ts'
+import { formatLostWrites, formatMetric, formatRestored, storeLosses } from './format-metrics.ts'
 import { truncate } from './format.ts'
 import { formatUpperBound } from './uncertainty.ts'
 

@@ -1,16 +1,17 @@
 // Per-incident results, shared by the terminal, HTML and Markdown reports.
 import type { Incident, Journal } from '#protocol/journal.ts'
-import { formatMs, countsTowardsRto } from '#harness/measure/verdict/evaluate-objective.ts'
+import { formatMs } from '#protocol/values.ts'
+import { countsTowardsRto } from '#harness/measure/verdict/evaluate-objective.ts'
 import { stableRecoveryMs } from '#harness/measure/incidents/service.ts'
 import { clockOf } from './clock.ts'
 import type { ReportTable, Value } from './content.ts'
 import {
-  formatMetric,
-  recoveredWithoutFailover,
-  formatLostWrites,
-  formatRestored,
   formatExactPercent,
   formatFirstWriteTime,
+  formatLostWrites,
+  formatMetric,
+  formatRestored,
+  recoveredWithoutFailover,
 } from './format-metrics.ts'
 import { formatCount } from './format.ts'
 import { formatUpperBound } from './uncertainty.ts'

@@ -1,7 +1,8 @@
 // The HTML report's section on data loss.
-import { formatLossWindow, formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
-import { lostIds, storeLosses, formatMetric } from './format-metrics.ts'
-import { idList, collapsibleTable, renderResultTable } from './markup.ts'
+import { formatLossWindow } from '#harness/measure/verdict/evaluate-objective.ts'
+import { formatMs } from '#protocol/values.ts'
+import { formatMetric, lostIds, storeLosses } from './format-metrics.ts'
+import { collapsibleTable, idList, renderResultTable } from './markup.ts'
 import { clockOf } from './clock.ts'
 import type { ReportInput } from './report-input.ts'
 

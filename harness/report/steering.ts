@@ -4,7 +4,7 @@ import type { Journal } from '#protocol/journal.ts'
 import type { Prediction, Recovery, SteeringChange, SteeringTime } from '#protocol/steering/results.ts'
 import { steeringOf } from '#protocol/steering/settings.ts'
 import type { Topology } from '#protocol/topology.ts'
-import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
+import { formatMs } from '#protocol/values.ts'
 
 function formatRange(lowMs: number, highMs: number): string {
   return `${[...new Set([lowMs, highMs].map((ms) => (ms / 1000).toFixed(highMs < 10_000 ? 2 : 1)))].join('-')} s`

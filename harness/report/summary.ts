@@ -1,23 +1,23 @@
 // The top of the HTML report: verdict, summary, warnings, key metrics and objectives.
 import { countUnsuccessfulRequests, type Journal } from '#protocol/journal.ts'
-import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
+import { formatMs } from '#protocol/values.ts'
 import { conflictCaveat } from './consistency.ts'
 import type { Fact } from './content.ts'
 import { escapeMarkup } from './escape.ts'
 import {
-  formatMetric,
   formatFirstWrite,
   formatLostWrites,
+  formatMetric,
   formatRestored,
   type FormattedMetric,
 } from './format-metrics.ts'
 import { describeNotes, warningsOf } from './measurement-warnings.ts'
 import { describeWorstIncident } from './incidents.ts'
-import { section, collapsibleTable, marks, renderResultTable } from './markup.ts'
+import { collapsibleTable, marks, renderResultTable, section } from './markup.ts'
 import type { ReportInput } from './report-input.ts'
 import { objectivesTable } from './results.ts'
 import { describeDrill } from './story.ts'
-import { describeOwnership, capitalize } from './format.ts'
+import { capitalize, describeOwnership } from './format.ts'
 
 function alert({ label, text, level, lines }: Fact): string {
   const log = lines === undefined ? '' : `. Last log lines:<pre>${escapeMarkup(lines.join('\n'))}</pre>`

@@ -1,5 +1,6 @@
 // Formats measured durations as ranges. A duration without uncertainty is shown as a single value.
-import { formatMs, formatRangeMs } from '#harness/measure/verdict/evaluate-objective.ts'
+import { formatMs } from '#protocol/values.ts'
+import { formatRangeMs } from '#harness/measure/verdict/evaluate-objective.ts'
 
 /** Formats a duration whose true value may be up to `resolutionMs` higher or lower, such as `1.1-1.3 s`. */
 export function formatEstimate(ms: number, resolutionMs: number | null): string {

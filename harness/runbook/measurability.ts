@@ -2,12 +2,11 @@
 // The metrics are defined in docs/reference/measuring.md.
 import type { Objectives, Runbook } from '#protocol/runbook.ts'
 import { expectedOperations } from '#protocol/runbook-load.ts'
-import { maxDrillMs, maxTotalRate, maxAreaRate } from '#protocol/values.ts'
+import { formatMs, maxAreaRate, maxDrillMs, maxTotalRate } from '#protocol/values.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
-import { formatMs } from '../measure/verdict/evaluate-objective.ts'
 import { mayDisturb, methodLeaves, type Path, trafficCommandOf } from './method.ts'
 import type { Problem } from './problems.ts'
-import { spanAfter, durationOf, rowsOf, spanOfSteps, type PlacedStep } from './spans.ts'
+import { durationOf, type PlacedStep, rowsOf, spanAfter, spanOfSteps } from './spans.ts'
 
 /** A target must span this many mean gaps between operations, which limits the uncertainty to a third of the target. */
 const minGapsPerTarget = 3

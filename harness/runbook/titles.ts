@@ -1,6 +1,6 @@
 // Step titles for the terminal, the journal, the plan and the dashboard.
-import { stepKinds, type SingleStep, type Step } from '#protocol/runbook.ts'
-import { formatMs } from '../measure/verdict/evaluate-objective.ts'
+import { type SingleStep, type Step, stepKinds } from '#protocol/runbook.ts'
+import { formatMs } from '#protocol/values.ts'
 import { truncate } from './problems.ts'
 
 export function kindOf(step: Step): (typeof stepKinds)[number] {

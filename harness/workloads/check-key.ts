@@ -1,9 +1,17 @@
 // Checks the history of one key, for any data type. The session guarantees are from Terry et al., "Session Guarantees
 // for Weakly Consistent Replicated Data", 1994.
 import { isAcked } from '#harness/measure/history/operations.ts'
-import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
-import { precedes } from './model.ts'
-import type { Answer, Fate, Finding, KeyHistory, Model, Read, Write } from './model.ts'
+import { formatMs } from '#protocol/values.ts'
+import {
+  type Answer,
+  type Fate,
+  type Finding,
+  type KeyHistory,
+  type Model,
+  precedes,
+  type Read,
+  type Write,
+} from './model.ts'
 import { describeWrite } from './timeline.ts'
 
 /** A read with the writes that it provably reflects and lacks, both sorted by `doneMs`. */

@@ -1,8 +1,8 @@
 // One run's value of a metric.
 import { z } from 'zod'
-import { formatMs, formatRangeMs } from '#harness/measure/verdict/evaluate-objective.ts'
+import { formatBytes, formatMs } from '#protocol/values.ts'
+import { formatRangeMs } from '#harness/measure/verdict/evaluate-objective.ts'
 import { curvePoint, prediction } from '#protocol/steering/results.ts'
-import { formatBytes } from '#protocol/values.ts'
 import type { Bounds } from './statistics.ts'
 
 export const measurement = z.object({

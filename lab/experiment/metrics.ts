@@ -1,6 +1,6 @@
 // All metrics by name. Each is a pure function of a journal; docs/reference/experiments.md defines them.
 import { sum } from '#harness/report/distribution.ts'
-import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
+import { formatMs } from '#protocol/values.ts'
 import type { Consistency } from '#protocol/consistency.ts'
 import { roundTripMs } from '#protocol/layout.ts'
 import type { Recovery, SteeringChange, SteeringTime } from '#protocol/steering/results.ts'

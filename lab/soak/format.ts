@@ -2,12 +2,12 @@
 import { sanitizeLine } from '#protocol/names.ts'
 import { formatExactPercent } from '#harness/report/format-metrics.ts'
 import { formatCount, formatPercent } from '#harness/report/format.ts'
-import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
+import { formatMs } from '#protocol/values.ts'
+import { alignColumns } from '#harness/report/distribution.ts'
 import type { Estimate, NextNine } from './estimates.ts'
 import { isUnknown, type SoakMetrics, type UnknownSoakMetric } from './metrics.ts'
 import type { Outage } from './outages.ts'
 import type { SoakResult } from './soak.ts'
-import { alignColumns } from '#harness/report/distribution.ts'
 
 type Format = (value: number) => string
 

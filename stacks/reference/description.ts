@@ -1,5 +1,5 @@
 // The capabilities and runbook defaults of the reference stack.
-import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
+import { formatMs } from '#protocol/values.ts'
 import type { StackDescription } from '#harness/stack.ts'
 import type { Capacity } from '#protocol/journal.ts'
 import { type RegionHost, storesIn } from '#services/shared/reference/hosts.ts'

@@ -1,6 +1,6 @@
 // Times each checker on a simulated history with a partition, clock skew, caches and timeouts.
 import { renderTable } from '#harness/report/distribution.ts'
-import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
+import { formatMs } from '#protocol/values.ts'
 import { checkConsistency } from '#harness/workloads/check.ts'
 import { sharedWorkloads } from '#test/consistency/audit.ts'
 import { Simulation } from '#test/consistency/store.ts'

@@ -1,16 +1,16 @@
 // Measures growth under sustained writes: storage per order, memory per service, and failover time afterwards.
 import { ordersView, type ReferenceWorld } from '#stacks/reference/control/data-set-view.ts'
-import type { DeveloperBenchOptions } from './options.ts'
 import { runbook } from '#protocol/runbook.ts'
 import { type Layout, valueForSite } from '#protocol/layout.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { readWorldCapacity } from '#stacks/reference/control/capacity.ts'
 import { formatMetric, groupUnknownMetrics } from '#harness/report/format-metrics.ts'
 import { RegionPostgres } from '#stacks/reference/final-reads/region-postgres.ts'
-import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
+import { formatMs } from '#protocol/values.ts'
 import { runDrill } from '#harness/drill/run-drill.ts'
 import { pause } from '#runtime/wait.ts'
 import { renderTable, sum } from '#harness/report/distribution.ts'
+import type { DeveloperBenchOptions } from './options.ts'
 import { containerUsage, type ResourceUsage } from './usage.ts'
 import type { BenchResult } from './bench.ts'
 

@@ -1,17 +1,17 @@
 // Measures the replication lag of attachments from the primary's object store to the other regions.
 import { z } from 'zod'
 import { ordersView } from '#stacks/reference/control/data-set-view.ts'
-import type { DeveloperBenchOptions } from './options.ts'
 import { findIntactAttachments } from '#stacks/reference/final-reads/object-reads.ts'
 import { percentile } from '#harness/measure/incidents/service.ts'
 import { attachment, attachmentBytes } from '#services/shared/reference/attachments.ts'
 import { otherRegions } from '#protocol/layout.ts'
 import { ports } from '#protocol/sites.ts'
-import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
+import { formatMs } from '#protocol/values.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import { currentEpoch } from '#stacks/reference/control/conditions.ts'
 import { objectReplicationLagMs } from '#stacks/reference/control/object-stores.ts'
 import { readWorldView } from '#stacks/reference/control/view-world.ts'
+import type { DeveloperBenchOptions } from './options.ts'
 import type { BenchResult } from './bench.ts'
 import { runScript } from './run-script.ts'
 
@@ -40,8 +40,6 @@ export function lagOf(
 
 /** Uploads attachments at a fixed rate through the API that the app uses, without creating orders for them. */
 const write = `
-import { hash, randomBytes, randomUUID } from 'node:crypto'
-import { setTimeout as sleep } from 'node:timers/promises'
 const [store, epoch, count] = process.argv.slice(1)
 const all = Array.from({ length: Number(count) }, async (_, index) => {
   await sleep(index * ${1000 / perSecond})

@@ -3,7 +3,7 @@ import { ordersView, type ReferenceWorld } from '#stacks/reference/control/data-
 import { prepareWorld } from '#harness/drill/ready-world.ts'
 import { runDrill } from '#harness/drill/run-drill.ts'
 import { renderTable } from '#harness/report/distribution.ts'
-import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
+import { formatMs } from '#protocol/values.ts'
 import { type LoadedRunbook, loadRunbook } from '#harness/runbook/validate.ts'
 import type { Verdict } from '#protocol/journal.ts'
 import { messageOf } from '#runtime/message-of.ts'

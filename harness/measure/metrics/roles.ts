@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Journal } from '#protocol/journal.ts'
 import { siteEntries } from '#protocol/layout.ts'
-import { formatMs } from '../verdict/evaluate-objective.ts'
+import { formatMs } from '#protocol/values.ts'
 import type { History } from '../history/history.ts'
 import { sinceMs } from '../history/operations.ts'
 import type { DrillRecord } from '../record.ts'

@@ -1,7 +1,7 @@
 // Detects outages that the drill itself ended. They could have lasted any longer, so their times are lower bounds.
 import type { AwaitedEvent } from '#protocol/runbook.ts'
 import { allLeaves, methodLeaves, rollbackLeaves } from '#harness/runbook/method.ts'
-import { formatMs } from '../verdict/evaluate-objective.ts'
+import { formatMs } from '#protocol/values.ts'
 import type { Timing } from '../timing.ts'
 import { sinceMs } from '../history/operations.ts'
 import { commandKind, faultEnds, specOf } from '../incidents/causes.ts'

@@ -1,11 +1,12 @@
 // Causes other than the system under test that can explain a missed limit. They never change a metric.
 import type { FaultRecord } from '#protocol/journal.ts'
-import { formatMs, type ExternalCauseFinder } from '../verdict/evaluate-objective.ts'
+import { formatMs } from '#protocol/values.ts'
+import type { ExternalCauseFinder } from '../verdict/evaluate-objective.ts'
 import { sinceMs } from '../history/operations.ts'
 import { faultSpans, healAftermathMs } from '../incidents/causes.ts'
 import type { Gap } from '../metrics/gaps.ts'
 import type { DrillRecord } from '../record.ts'
-import { spanSince, type Span } from '../span.ts'
+import { type Span, spanSince } from '../span.ts'
 import { Starvation } from './starvation.ts'
 
 export interface Excuses {

@@ -2,7 +2,7 @@
 import { regionInTarget, servicesInTarget } from '#protocol/fault-target.ts'
 import type { CpuWait } from '#protocol/journal.ts'
 import { stackOf } from '#harness/registry.ts'
-import { formatMs } from '../verdict/evaluate-objective.ts'
+import { formatMs } from '#protocol/values.ts'
 import { type ClientOperation, sinceMs } from '../history/operations.ts'
 import { faultEnds, healAftermathMs } from '../incidents/causes.ts'
 import type { DrillRecord } from '../record.ts'

@@ -1,7 +1,8 @@
 // The objectives and checks that depend on the workload.
 import type { AnomalyKind, Consistency, Linearizability } from '#protocol/consistency.ts'
 import type { Check, ObjectiveResult } from '#protocol/journal.ts'
-import { checkZeroCount, countOrLowerBound, formatMs, formatRangeMs } from './evaluate-objective.ts'
+import { formatMs } from '#protocol/values.ts'
+import { checkZeroCount, countOrLowerBound, formatRangeMs } from './evaluate-objective.ts'
 import type { History } from '../history/history.ts'
 
 /** No consistency model allows these, so they fail a drill that has no objective for them. */

@@ -2,6 +2,7 @@
 import type { Check, IncidentCause, ObjectiveResult, StoreLoss, Verdict } from '#protocol/journal.ts'
 import type { Objectives } from '#protocol/runbook.ts'
 import { isWorse, evaluateTiming, measuredTiming, resolutionOf, type ObjectiveStatus, type Timing } from '../timing.ts'
+import { formatMs } from '#protocol/values.ts'
 
 /** A count that may be unknown. In that case `unknown` gives the reason and `atLeast` a lower bound. */
 export interface MeasuredCount {
@@ -60,12 +61,6 @@ export interface ObjectiveMetrics {
   readonly skipped: Readonly<Partial<Record<'rto' | 'loss' | 'failback', string | undefined>>>
   /** Mean time between operations in the least active area. Used to suggest a higher load. */
   readonly meanGapMs: number | null
-}
-
-/** `1.24 s`, `870 ms`; `not measured` for null. */
-export function formatMs(value: number | null): string {
-  if (value === null) return 'not measured'
-  return Math.abs(value) < 1000 ? `${Math.round(value)} ms` : `${(value / 1000).toFixed(2)} s`
 }
 
 /** Formats a timing as a range, as one value if the uncertainty is below 1 %, or as the reason why it has no value. */

@@ -1,12 +1,13 @@
 // Findings: facts that do not affect the verdict, but that a reader needs in order to interpret it.
 import { type Finding, findingKinds, type ObjectiveResult } from '#protocol/journal.ts'
 import { methodLeaves } from '#harness/runbook/method.ts'
+import { sendsProbes } from '#harness/runbook/load-plan.ts'
+import { formatMs } from '#protocol/values.ts'
 import type { History } from '../history/history.ts'
 import { compareSurvivorReads } from '../metrics/loss.ts'
 import { describeRivalPrimaries } from '../metrics/roles.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
-import { sendsProbes } from '#harness/runbook/load-plan.ts'
-import { countsTowardsRto, formatMs, formatTiming } from './evaluate-objective.ts'
+import { countsTowardsRto, formatTiming } from './evaluate-objective.ts'
 import { areasAbove, errorRateOf, formatErrorRate } from '../metrics/error-rate.ts'
 
 const reusedWorld = 'An earlier drill changed this world, which may have affected the verdict. Repeat with --recreate.'

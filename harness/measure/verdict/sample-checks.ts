@@ -1,7 +1,7 @@
 // Checks of the sample of operations that follows the last recovery.
 import type { Check } from '#protocol/journal.ts'
 import { expectsFinalOutage } from '#harness/runbook/method.ts'
-import { formatMs } from './evaluate-objective.ts'
+import { formatMs } from '#protocol/values.ts'
 import { windowMs } from '../incidents/service.ts'
 import { areasAbove, errorRateOf, formatErrorRate } from '../metrics/error-rate.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'

@@ -1,7 +1,7 @@
 // Describes a drill's backup and WAL archive events. These notices do not affect any metric.
 import type { Journal } from '#protocol/journal.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
-import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
+import { formatMs } from '#protocol/values.ts'
 
 const reportedKinds: ReadonlySet<string> = new Set([
   'agent-archive-behind',

@@ -1,16 +1,16 @@
 // Charts offered and served throughput above each region's size, for patterns with scaled-down standby regions.
 import { areasOf } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
-import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
-import { hasStandbySize } from '../control/sizes.ts'
+import { formatMs } from '#protocol/values.ts'
 import { gridPath, hatchPath, laneRows, legendLine, linePath, panelRows, ticksRow, xOf } from '#harness/report/chart.ts'
-import { backgroundLegend, frameOf, renderMissingDataHatching, type ChartFrame } from '#harness/report/chart-frame.ts'
+import { backgroundLegend, type ChartFrame, frameOf, renderMissingDataHatching } from '#harness/report/chart-frame.ts'
 import { lanesOf } from '#harness/report/chart-lanes.ts'
 import { escapeMarkup } from '#harness/report/escape.ts'
 import type { ReportInput } from '#harness/report/report-input.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { defaultPattern, type PatternName, patternNames } from '#services/shared/reference/patterns/patterns.ts'
-import { describeTimeToFullSize, regionSizesOf, type RegionSize } from './region-sizes.ts'
+import { hasStandbySize } from '../control/sizes.ts'
+import { describeTimeToFullSize, type RegionSize, regionSizesOf } from './region-sizes.ts'
 
 const levels = { standby: 0.1, refused: 0.1, ordered: 0.5, full: 0.9, unknown: null } satisfies Record<
   RegionSize,

@@ -2,8 +2,8 @@
 import type { Journal } from '#protocol/journal.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
-import { sortByTime, sinceMs } from '#harness/measure/history/operations.ts'
-import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
+import { sinceMs, sortByTime } from '#harness/measure/history/operations.ts'
+import { formatMs } from '#protocol/values.ts'
 
 /** `refused`: scale-up was rejected, so the region is at standby size. `ordered`: scale-up is in progress. */
 export type RegionSize = 'standby' | 'refused' | 'ordered' | 'full' | 'unknown'

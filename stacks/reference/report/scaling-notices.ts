@@ -1,6 +1,6 @@
 // Describes how long regions took to scale up, based on controller events. These notices do not affect any metric.
 import type { TimelineEvent } from '#protocol/timeline.ts'
-import { formatMs } from '#harness/measure/verdict/evaluate-objective.ts'
+import { formatMs } from '#protocol/values.ts'
 
 /** A sentence for each epoch whose primary had to be scaled up. @param events in chronological order */
 export function describeScaleUps(events: readonly TimelineEvent[]): readonly string[] {
