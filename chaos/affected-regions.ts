@@ -6,9 +6,9 @@ import { areasOf, electorateOf, isRemoteArea, majorityOf } from '#protocol/layou
 import type { Area, Region, Site } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { listServices } from '#world/deployment.ts'
+import { targetName } from '#protocol/service.ts'
 import { handlerOf } from './library.ts'
 import { namespaceOwner, regionsDependingOn } from './proof/targets.ts'
-import { targetName } from '#world/running-world.ts'
 
 /** The regions that become unfit to be primary. @throws RangeError if the kind or target is invalid */
 export function regionsAffectedBy(

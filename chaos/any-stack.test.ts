@@ -9,12 +9,13 @@ import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { plainStack, plainTopology } from '#test/fixtures/plain-stack.ts'
 import { skipPauses } from '#test/fixtures/skip-pauses.ts'
 import { listServices } from '#world/deployment.ts'
-import type { Gateway } from '#world/running-world.ts'
+import type { Gateway } from '#world/gateway.ts'
 import { isolatedAreas } from './affected-regions.ts'
 import { healAll } from './heal.ts'
 import { healFault, injectFault, proveFault } from './inject.ts'
 import { discardPort, handshakeTimes } from './proof/network-probes.ts'
 import { proveWanPath } from './proof/wan-path.ts'
+import { overrideGateway } from '#test/fixtures/override-gateway.ts'
 
 const [east, db1] = ['region us-east-1', 'db1.us-east-1']
 const spec = (kind: string, target: string, more: object = {}): FaultSpec =>
@@ -90,7 +91,7 @@ void test('probes that the WAN does not count fail the verification', async (con
   const world = plainWorld()
   const wan: Gateway['wan'] = async (call) =>
     call.path === '/counters' ? call.reply.parse({ atNs: '1', links: [] }) : world.gateway.wan(call)
-  await assert.rejects(proveWanPath({ ...world, gateway: { ...world.gateway, wan } }), /pod-db1.*did not count/)
+  await assert.rejects(proveWanPath({ ...world, ...overrideGateway(world, { wan }) }), /pod-db1.*did not count/)
 })
 
 void test('a full heal does not restart jobs', async (context) => {

@@ -7,12 +7,11 @@ import { defaultTopology } from '#protocol/runbook.ts'
 import { faultSpec, type FaultSpec } from '#protocol/faults.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { skipPauses } from '#test/fixtures/skip-pauses.ts'
-import { FaultImpossible } from './fault.ts'
 import { allFaultExamples } from '#protocol/fault-examples.ts'
+import { FaultImpossible } from './fault.ts'
 import { healAll } from './heal.ts'
 import { conflictBetween } from './conflicts.ts'
 import { healFault, injectFault } from './inject.ts'
-import { readLinksState } from '#world/wan-calls.ts'
 
 const dnsTopology = referenceTopology.parse({ steering: 'dns' })
 const spec = (id: string, options: object): FaultSpec => faultSpec.parse({ id, ...options })
@@ -158,7 +157,7 @@ const anyReply = z.unknown()
 
 void describe('links', () => {
   const up = async (world: FakeWorld, from: string, to: string): Promise<boolean | undefined> =>
-    (await readLinksState(world)).effective.find((each) => each.from === from && each.to === to)?.up
+    (await world.wan.readLinksState()).effective.find((each) => each.from === from && each.to === to)?.up
 
   for (const order of [
     [0, 1],

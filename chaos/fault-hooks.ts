@@ -2,7 +2,8 @@
 import type { FaultSpec } from '#protocol/faults.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { WanSnapshot } from '#protocol/wan-snapshot.ts'
-import type { RunningWorld, Target } from '#world/running-world.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import type { Target } from '#protocol/service.ts'
 
 /** An interval in which the stack itself applies these Docker actions to these containers. */
 export interface PlannedActivity {

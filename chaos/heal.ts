@@ -1,15 +1,15 @@
 // Heals a world using only its ledger, links and containers, so any process can do it. Idempotent and safe to run concurrently.
 import { pause } from '#runtime/wait.ts'
-import { dormantTargets, includesTarget } from '#world/deployment.ts'
+import { dormantTargets } from '#world/deployment.ts'
+import { type ContainerFacts, includesTarget, targetName } from '#protocol/service.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
-import { type ContainerFacts, type RunningWorld, targetName } from '#world/running-world.ts'
+import type { RunningWorld } from '#world/running-world.ts'
 import { HostUnreachable, requireReachable } from '#world/swarm/host-client.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { undoFault, type HealedFault } from './inject.ts'
+import { type HealedFault, undoFault } from './inject.ts'
 import { handlerOf } from './library.ts'
 import { hasPods, proveWanPath } from './proof/wan-path.ts'
 import { faultHooksOf } from './fault-hooks.ts'
-import { linkChanges, readLedger, removeLinkChange } from '#world/wan-calls.ts'
 
 export interface HealReport {
   /** One message per repair. */
@@ -43,7 +43,7 @@ export async function healAll(world: RunningWorld): Promise<HealReport> {
   const report = new Report()
   // Start the WAN and its uplinks first, because they lead to the ledger, the links and the sites.
   await report.attempt(() => wake(world, (each) => each.service === 'wan' || each.failoverRole === 'wan'))
-  const entries = await readLedger(world).catch((error: unknown) => {
+  const entries = await world.wan.readLedger().catch((error: unknown) => {
     report.left.push(`the ledger could not be read: ${messageOf(error)}`)
     return []
   })
@@ -101,8 +101,8 @@ export async function undoFaultWithRetry(world: RunningWorld, entry: LedgerEntry
 
 /** Removes all remaining link changes, including those without a ledger entry. */
 async function removeLeftLinks(world: RunningWorld): Promise<string | null> {
-  const ids = new Set((await linkChanges(world)).map((change) => change.id))
-  for (const id of ids) await removeLinkChange(world, id)
+  const ids = new Set((await world.wan.linkChanges()).map((change) => change.id))
+  for (const id of ids) await world.wan.removeLinkChange(id)
   return ids.size === 0 ? null : `link changes ${[...ids].join(', ')} removed`
 }
 

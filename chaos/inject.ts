@@ -4,25 +4,16 @@ import type { FaultSpec } from '#protocol/faults.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { DockerTimeoutError } from '#world/docker/docker-client.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { uplinkOf } from '#world/deployment.ts'
+import { uplinkOf } from '#protocol/service.ts'
 import { requireReachable } from '#world/swarm/host-client.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { InjectionFailed, FaultImpossible, NothingToBreak, type FaultEffect } from './fault.ts'
+import { type FaultEffect, FaultImpossible, InjectionFailed, NothingToBreak } from './fault.ts'
 import { noClaims } from './claims.ts'
 import { faultHooksOf } from './fault-hooks.ts'
 import { handlerOf, supportsFault } from './library.ts'
 import { hasPods, proveWanPath } from './proof/wan-path.ts'
-import { findConflict, claimsOfOtherFaults, type Claimant } from './conflicts.ts'
+import { type Claimant, claimsOfOtherFaults, findConflict } from './conflicts.ts'
 import { faultDurationMs, leaseMs } from './lease.ts'
-import {
-  clockNs,
-  deleteLedgerEntry,
-  markHealing,
-  readLedger,
-  readLedgerHistory,
-  renewLedgerEntry,
-  writeLedgerEntry,
-} from '#world/wan-calls.ts'
 
 export interface InjectedFault {
   readonly entry: LedgerEntry
@@ -46,10 +37,10 @@ const pollIntervalMs = 250
 async function conflictNow(world: RunningWorld, wanted: Claimant): Promise<string | null> {
   let conflict: string | null = null
   const isDecided = async (): Promise<boolean> => {
-    const entries = await readLedger(world)
+    const entries = await world.wan.readLedger()
     conflict = findConflict(world.topology, entries, wanted)
     if (conflict === null) return true
-    const nowNs = await clockNs(world)
+    const nowNs = await world.wan.clockNs()
     const lasting = entries.filter((each) => each.healing !== true && BigInt(each.expiresNs) > nowNs)
     return findConflict(world.topology, lasting, wanted) !== null
   }
@@ -60,7 +51,7 @@ async function conflictNow(world: RunningWorld, wanted: Claimant): Promise<strin
 /** Erases the entry of a fault that was never injected. @throws Error if that fails, since the entry would look like a fault */
 async function forget(world: RunningWorld, id: string): Promise<void> {
   try {
-    await retryUntilSuccess(() => deleteLedgerEntry(world, id), eraseWithinMs, new AbortController().signal)
+    await retryUntilSuccess(() => world.wan.deleteLedgerEntry(id), eraseWithinMs, new AbortController().signal)
   } catch (error) {
     throw new Error(
       `${messageOf(error)}. Fault ${id} was not injected but may still be in the ledger. Remove it with ./firedrill heal ${id} --world ${world.name}`,
@@ -85,7 +76,7 @@ export async function injectFault(world: RunningWorld, drill: string, spec: Faul
   refuse((await faultHooksOf(world.topology).refusal?.(world, spec)) ?? null)
   refuse(await conflictNow(world, { ...spec, id }))
   const initialState = (await handler.survey?.(world, spec)) ?? {}
-  const nowNs = await clockNs(world)
+  const nowNs = await world.wan.clockNs()
   const entry: LedgerEntry = {
     id,
     drill,
@@ -97,7 +88,7 @@ export async function injectFault(world: RunningWorld, drill: string, spec: Faul
     ...(spec.for === undefined ? { leased: true } : {}),
   }
   try {
-    await writeLedgerEntry(world, entry)
+    await world.wan.writeLedgerEntry(entry)
     // If a conflicting entry was written concurrently, the earlier one wins.
     refuse(findConflict(world.topology, await entriesBefore(world, id), { ...spec, id }))
   } catch (error) {
@@ -112,7 +103,7 @@ export async function injectFault(world: RunningWorld, drill: string, spec: Faul
       throw error
     }
     const left = await rollBack(world, entry, error)
-    const lastNs = await clockNs(world).catch(() => nowNs)
+    const lastNs = await world.wan.clockNs().catch(() => nowNs)
     const help = `the rollback also failed (${left}). Run ./firedrill heal --world ${world.name}`
     const message = left === null ? messageOf(error) : `${messageOf(error)}; ${help}`
     const isUndone = left === null
@@ -132,7 +123,7 @@ async function rollBack(world: RunningWorld, entry: LedgerEntry, error: unknown)
 }
 
 async function entriesBefore(world: RunningWorld, id: string): Promise<readonly LedgerEntry[]> {
-  const entries = await readLedger(world)
+  const entries = await world.wan.readLedger()
   return entries.slice(
     0,
     Math.max(
@@ -155,7 +146,7 @@ export function proveFault(world: RunningWorld, entry: LedgerEntry): Promise<str
  * @throws Error if the WAN or the service that applies the fault does not respond
  */
 export async function renewFault(world: RunningWorld, entry: LedgerEntry): Promise<boolean> {
-  const renewed = await renewLedgerEntry(world, entry.id, leaseMs)
+  const renewed = await world.wan.renewLedgerEntry(entry.id, leaseMs)
   if (renewed) await handlerOf(entry.kind).renew?.(world, entry, leaseMs)
   return renewed
 }
@@ -169,7 +160,7 @@ export interface HealedFault {
 
 /** Returns the earlier heal of this entry, or null. Healing it again could undo a newer fault on the same target. */
 async function healedByOthers(world: RunningWorld, { id, injectedNs }: LedgerEntry): Promise<HealedFault | null> {
-  const { past } = await readLedgerHistory(world)
+  const { past } = await world.wan.readLedgerHistory()
   const gone = past.findLast(({ entry }) => entry.id === id && entry.injectedNs === injectedNs)
   return gone === undefined ? null : { proof: 'it was already healed', atNs: BigInt(gone.goneNs) }
 }
@@ -194,7 +185,7 @@ export async function undoFault(world: RunningWorld, entry: LedgerEntry, withinM
         lastError = `; last error: ${messageOf(error)}`
         return null
       })
-    const entries = await orNull(markHealing(world, entry.id))
+    const entries = await orNull(world.wan.markHealing(entry.id))
     const by = entries?.some(({ id }) => id === entry.id) === false ? await orNull(healedByOthers(world, entry)) : null
     if (by !== null) return by
     const stackClaims = await orNull(faultHooksOf(world.topology).claims?.(world) ?? Promise.resolve(noClaims))
@@ -220,10 +211,10 @@ export async function undoFault(world: RunningWorld, entry: LedgerEntry, withinM
       )
     }
     if (proof === null) return null
-    const atNs = goneNs ?? (await clockNs(world))
+    const atNs = goneNs ?? (await world.wan.clockNs())
     const evidence = hasPods(world) ? [proof, await orNull(proveWanPath(world))] : [proof]
     if (evidence.includes(null)) return null
-    await deleteLedgerEntry(world, entry.id)
+    await world.wan.deleteLedgerEntry(entry.id)
     return { proof: evidence.join('; '), atNs }
   }
   // The uplink of a host that has restarted is stopped.

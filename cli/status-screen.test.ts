@@ -5,7 +5,7 @@ import { a, b } from '#test/fixtures/layouts.ts'
 import { readAgents } from '#world/steering/traffic.ts'
 import { plainTopology as topology } from '#test/fixtures/plain-stack.ts'
 import { targetsOf } from '#world/docker/world-containers.ts'
-import type { ContainerFacts } from '#world/running-world.ts'
+import type { ContainerFacts } from '#protocol/service.ts'
 import type { Status } from './read-status.ts'
 import { formatStatus, hasProblem } from './status-screen.ts'
 

@@ -4,7 +4,7 @@ import type { Region } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import type { Engine } from '#world/docker/docker-engine.ts'
-import { type Target, targetName } from '#world/running-world.ts'
+import { type Target, targetName } from '#protocol/service.ts'
 import { readInventory, targetsOf } from '#world/docker/world-containers.ts'
 
 /** Returns the default topology if the world does not exist, so that arguments are still validated. */

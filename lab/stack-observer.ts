@@ -1,5 +1,6 @@
 // A stack's optional additions to the dashboard, the Prometheus metrics and the traces.
-import type { RunningWorld, Target } from '#world/running-world.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import type { Target } from '#protocol/service.ts'
 
 /** A listener that serves GET /metrics. */
 export interface MetricSource extends Target {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { runProcess } from '#world/host/child-process.ts'
+import { runProcess } from '#runtime/child-process.ts'
 import { copyCore } from './rigs/core-copy.ts'
 
 const copy = copyCore()

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { checkout } from '#world/host/checkout.ts'
-import { runProcess } from '#world/host/child-process.ts'
+import { runProcess } from '#runtime/child-process.ts'
 
 /** [folder, forbidden line, rule that must report it] */
 const forbidden: readonly (readonly [string, string, string?])[] = [

@@ -1,36 +1,12 @@
 // The part of a stack that `world/` needs in order to create, inspect and repair its containers.
 import { hostOfSite, remoteHostsOf } from '#protocol/hosts.ts'
-import type { LinkClass, Region } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { HostConfig } from '#runtime/config.ts'
+import { type Service, type Target, uplinkOf } from '#protocol/service.ts'
 import type { Compose } from './docker/compose.ts'
 import type { Engine } from './docker/docker-engine.ts'
-import type { RunningWorld, Target } from './running-world.ts'
+import type { RunningWorld } from './running-world.ts'
 import type { DesignedRole, Resource } from './failover-roles.ts'
-
-/** One container of a world. `site` is null for the WAN and for containers outside all sites. */
-export interface Service extends Target {
-  /**
-   * `stack`: part of the system under test, and a possible fault target. `client`: generates load. `pod`: owns the
-   * network namespace of other containers. `job`: runs once at creation and is never restarted. `wan`: an uplink.
-   */
-  readonly kind: 'stack' | 'client' | 'pod' | 'job' | 'wan'
-  readonly linkClass: LinkClass
-  /** The `failover_role` label. */
-  readonly role: string
-  /** A TCP port that opens when the service has started; null if none is known. */
-  readonly port: number | null
-  /** The name by which other containers reach it. */
-  readonly hostname: string
-  /** The pod, in the same site, whose network namespace it uses. Assume that its own image has no shell or tools. */
-  readonly pod?: string
-  /** A container in the same site, other than a pod, whose network namespace it uses. */
-  readonly sharesNetworkWith?: string
-  /** A job that prepares a region's files runs on that region's host. */
-  readonly runsWith?: Region
-  /** Its `cpu_shares`. Only a container that states them is started at a lower priority. */
-  readonly cpuShares?: number
-}
 
 export type ComposeEntry = Readonly<Record<string, unknown>>
 
@@ -153,12 +129,6 @@ export function listServices(topology: Topology): readonly Service[] {
   return topology.swarm === undefined ? own : [...topology.swarm.hosts.map(({ name }) => uplinkOf(name)), ...own]
 }
 
-/** The container that connects a remote host to the WAN (testbed/wan/uplink.ts). */
-export function uplinkOf(host: string): Service {
-  const service = `uplink-${host.replaceAll(/[.+]/g, '_')}`
-  return { site: null, service, kind: 'wan', linkClass: 'app', role: 'wan', port: null, hostname: service }
-}
-
 /** The remote host of a container, or undefined for the hub, which runs all load clients. */
 export function hostOfTarget(topology: Topology, target: Target): string | undefined {
   const own = topology.swarm && findService(topology, target)
@@ -169,10 +139,6 @@ export function hostOfTarget(topology: Topology, target: Target): string | undef
 
 export function findService(topology: Topology, { site, service }: Target): Service | undefined {
   return listServices(topology).find((each) => each.site === site && each.service === service)
-}
-
-export function includesTarget(targets: readonly Target[], { site, service }: Target): boolean {
-  return targets.some((each) => each.site === site && each.service === service)
 }
 
 export function jobsOf(topology: Topology): readonly Target[] {

@@ -1,7 +1,7 @@
-import { includesTarget } from './deployment.ts'
-import { lastLines } from './host/child-process.ts'
+import { lastLines } from '#runtime/child-process.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { type RunningWorld, type Target, targetName } from './running-world.ts'
+import { includesTarget, type Target, targetName } from '#protocol/service.ts'
+import type { RunningWorld } from './running-world.ts'
 
 /** Containers are not restarted, so there is no point in waiting after an exit. @param among by default, all */
 export async function findExit(world: RunningWorld, among?: readonly Target[]): Promise<Error | null> {

@@ -1,12 +1,12 @@
 // Converts the timestamps of remote hosts to the hub's clock. Containers on the hub cost no request.
 import type { HostClock, HostEstimate } from '#protocol/hosts.ts'
 import { eventsReply } from '#protocol/timeline.ts'
-import { hostOfTarget, listServices } from './deployment.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { type RunningWorld, targetName } from './running-world.ts'
-import { readHostEstimates } from './wan-calls.ts'
+import { targetName } from '#protocol/service.ts'
+import { hostOfTarget, listServices } from './deployment.ts'
+import type { RunningWorld } from './running-world.ts'
 
-type World = Pick<RunningWorld, 'gateway' | 'topology'>
+type World = Pick<RunningWorld, 'gateway' | 'wan' | 'topology'>
 
 /** An older estimate may predate a reboot, which resets the host's monotonic clock. */
 const maxSilentMs = 5000
@@ -31,7 +31,7 @@ function requireRecent(host: string, estimate: HostEstimate | undefined): HostEs
 export async function readClockOffset(world: World, container: string) {
   const host = remoteHostOf(world, container)
   if (host === undefined) return { offsetNs: 0n, errorNs: 0n, wallOffsetMs: 0 }
-  const { offsetNs, errorMs, wallOffsetMs } = requireRecent(host, (await readHostEstimates(world)).hosts[host])
+  const { offsetNs, errorMs, wallOffsetMs } = requireRecent(host, (await world.wan.readHostEstimates()).hosts[host])
   return { offsetNs: BigInt(offsetNs), errorNs: BigInt(Math.ceil(errorMs * 1e6)), wallOffsetMs }
 }
 
@@ -43,7 +43,7 @@ export class HostClocks {
 
   /** Call this regularly, so that drift does not affect events that are fetched long after they occurred. */
   async update(world: World): Promise<Readonly<Record<string, HostEstimate>>> {
-    const { atNs, hosts } = await readHostEstimates(world)
+    const { atNs, hosts } = await world.wan.readHostEstimates()
     for (const [host, estimate] of Object.entries(hosts).filter(([, each]) => each.silentMs <= maxSilentMs)) {
       const earlier = this.#history.get(host)?.slice(1 - maxEstimates) ?? []
       this.#history.set(host, [...earlier, { ...estimate, atNs: BigInt(atNs) }])

@@ -2,14 +2,14 @@
 import type Dockerode from 'dockerode'
 import type { Topology } from '#protocol/topology.ts'
 import { ledgerReply } from '#protocol/wan.ts'
+import { type ContainerFacts, includesTarget, type Target, targetName } from '#protocol/service.ts'
 import { openWorldOn } from './docker/docker-world.ts'
 import type { ExistingWorld } from './existing.ts'
 import type { BuiltImages } from './images/build-images.ts'
-import { type ContainerFacts, type Target, targetName } from './running-world.ts'
 import { readTopology, recreateCommand } from './topology-environment.ts'
 import { missingContainers, readInventory, worldLabel } from './docker/world-containers.ts'
 import { type TopologyDifference, topologyDifferences } from './topology-difference.ts'
-import { deploymentOf, dormantTargets, includesTarget, jobsOf, type PreparedStack } from './deployment.ts'
+import { deploymentOf, dormantTargets, jobsOf, type PreparedStack } from './deployment.ts'
 import { fingerprintLabel } from './docker/testbed.ts'
 
 const answersWithinMs = 5000

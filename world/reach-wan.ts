@@ -2,10 +2,9 @@
 import { ports } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { pause, retryUntilSuccess } from '#runtime/wait.ts'
-import type { DockerWorld } from './docker/docker-world.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { clockNs } from './wan-calls.ts'
-import { wanTarget } from './running-world.ts'
+import { wanTarget } from '#protocol/service.ts'
+import type { DockerWorld } from './docker/docker-world.ts'
 
 const answersWithinMs = 5000
 const pollIntervalMs = 200
@@ -30,7 +29,7 @@ export async function waitForWan(world: DockerWorld, signal: AbortSignal, within
     await pause(pollIntervalMs)
   }
   try {
-    await retryUntilSuccess(() => clockNs(world), answersWithinMs, signal)
+    await retryUntilSuccess(() => world.wan.clockNs(), answersWithinMs, signal)
   } catch (error) {
     signal.throwIfAborted()
     const { host, port } = world.gateway.address

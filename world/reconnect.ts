@@ -1,7 +1,7 @@
 // Reconnects containers that were disconnected from their site's network, with their original static addresses.
 import type Dockerode from 'dockerode'
+import { targetName } from '#protocol/service.ts'
 import { containerHandle, listContainers } from './docker/world-containers.ts'
-import { targetName } from './running-world.ts'
 import { dockerAt } from './swarm/host-client.ts'
 
 /** @returns the names of the reconnected containers */

@@ -1,13 +1,13 @@
 // Recreates a world's missing containers, e.g. after `docker container prune`, reusing the remaining volumes.
 import { readFile } from 'node:fs/promises'
-import type Dockerode from 'dockerode'
 import { LineCounter, parseDocument } from 'yaml'
 import type { Topology } from '#protocol/topology.ts'
 import type { HostConfig } from '#runtime/config.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
+import { type ContainerFacts, includesTarget, targetName } from '#protocol/service.ts'
 import { ensureCompose, freeProjectName, saveComposeFile, savedComposePath } from './docker/compose.ts'
 import type { Engine } from './docker/docker-engine.ts'
 import { openWorldOn } from './docker/docker-world.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
 import { imageId } from './images/base.ts'
 import { buildImages } from './images/build-images.ts'
 import { waitForWan } from './reach-wan.ts'
@@ -23,10 +23,10 @@ import {
   targetsOf,
   worldFilter,
 } from './docker/world-containers.ts'
-import { targetName, type ContainerFacts } from './running-world.ts'
-import { deploymentOf, dormantTargets, findService, includesTarget, listServices } from './deployment.ts'
+import { deploymentOf, dormantTargets, findService, listServices } from './deployment.ts'
 import { readComposeRoles } from './docker/compose-roles.ts'
 import { composeKey, fingerprintLabel, prefixesLabel, tagLabel, worldComposeFile } from './docker/testbed.ts'
+import type Dockerode from 'dockerode'
 
 const projectLabel = 'com.docker.compose.project'
 const volumeLabel = 'com.docker.compose.volume'

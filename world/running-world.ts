@@ -1,44 +1,13 @@
 // The interface through which higher layers use a running world. Only `world/` talks to Docker.
-import type { Socket } from 'node:net'
-import type { Dispatcher } from 'undici'
-import type { z } from 'zod'
-import type { Site } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { Secrets } from '#runtime/config.ts'
+import type { ContainerFacts, Target } from '#protocol/service.ts'
 import type { UnsupportedFault } from './docker/fault-support.ts'
+import type { WanClient } from './wan-client.ts'
+import type { Gateway } from './gateway.ts'
 
 /** The harness reaches the provisioner through the gateway. */
 export type KnownSecrets = Omit<Secrets, 'provisioner'>
-
-/** One container of a world. `site` is null for the WAN and for containers outside all sites. */
-export interface Target {
-  readonly site: Site | null
-  readonly service: string
-}
-
-export const wanTarget: Target = { site: null, service: 'wan' }
-
-/** `client.na`, or `wan`. */
-export function targetName(target: Target): string {
-  return target.site === null ? target.service : `${target.service}.${target.site}`
-}
-
-export interface ContainerFacts extends Target {
-  readonly id: string
-  readonly name: string
-  readonly image: string
-  /** Its remote host; absent on the hub. */
-  readonly host?: string
-  /** `unreachable`: Docker on its host does not respond, so `id`, `name`, `image` and `networks` are empty. */
-  readonly state: 'unreachable' | 'created' | 'running' | 'paused' | 'restarting' | 'removing' | 'exited' | 'dead'
-  /** Present if it is running and has a health check. */
-  readonly health?: 'starting' | 'healthy' | 'unhealthy'
-  /** Present if it has exited or is restarting. */
-  readonly exitCode?: number
-  readonly failoverRole: string | null
-  /** Names of the networks that it is attached to. */
-  readonly networks: readonly string[]
-}
 
 /** The Docker that a world runs on, for reports. */
 export interface EngineFacts {
@@ -50,30 +19,6 @@ export interface EngineFacts {
   readonly memoryBytes: number
   readonly kernel: string
   readonly system: string
-}
-
-/** The WAN's out-of-band listener: the harness's only path into sites. */
-export interface Gateway {
-  /** One JSON call to the WAN itself, e.g. POST /links. Throws CallRefused for 4xx and 5xx. */
-  wan<Shape extends z.ZodType>(call: GatewayCall<Shape>): Promise<z.infer<Shape>>
-  /** One JSON call to the control listener of `host` (such as `client.na`), through CONNECT. */
-  control<Shape extends z.ZodType>(host: string, call: GatewayCall<Shape>): Promise<z.infer<Shape>>
-  /** A raw stream to `host:port`, through CONNECT. Rejects within `timeoutMs` (default 3000). */
-  connect(host: string, port: number, timeoutMs?: number): Promise<Socket>
-  /** HTTP dispatcher that reaches any host through pooled CONNECT tunnels. */
-  readonly tunnels: Dispatcher
-  /** Opens a port on 127.0.0.1 and forwards its connections to `host:port`. */
-  forward(host: string, port: number): Promise<{ readonly port: number; close(): Promise<void> }>
-}
-
-export interface GatewayCall<Shape extends z.ZodType> {
-  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE'
-  readonly path: string
-  /** Control port (default: that of the first data set). */
-  readonly port?: number
-  readonly body?: unknown
-  readonly reply: Shape
-  readonly timeoutMs: number
 }
 
 /** A container's resource limits. Null means unlimited. */
@@ -129,6 +74,7 @@ export interface RunningWorld<T extends Topology = Topology> extends AsyncDispos
   readonly topology: T
   readonly secrets: KnownSecrets
   readonly gateway: Gateway
+  readonly wan: WanClient
   containers(): Promise<readonly ContainerFacts[]>
   engine(): Promise<EngineFacts>
   unsupportedFaults(): Promise<readonly UnsupportedFault[]>

@@ -3,12 +3,12 @@
 import type Dockerode from 'dockerode'
 import type { Topology } from '#protocol/topology.ts'
 import { clockReply, type LedgerEntry, ledgerReply } from '#protocol/wan.ts'
+import type { ContainerFacts } from '#protocol/service.ts'
 import { type DockerWorld, openWorldOn } from './docker/docker-world.ts'
-import type { ContainerFacts, RunningWorld } from './running-world.ts'
+import type { RunningWorld } from './running-world.ts'
 import { requireInventory } from './docker/world-containers.ts'
 import { type AgentReading, readAgents } from './steering/traffic.ts'
 import { type HostStatus, hostStatuses } from './swarm/host-status.ts'
-import { readHostEstimates } from './wan-calls.ts'
 
 const timeoutMs = 2500
 
@@ -46,7 +46,7 @@ export async function readWorldStatus<Details>(
     readDetails(topology, world, wanState),
     world === null ? { faults: null, nowNs: null, wanReason } : queryLedger(world),
     world === null ? [] : readAgents(world),
-    world && topology.swarm && readHostEstimates(world).catch(() => null),
+    world && topology.swarm && world.wan.readHostEstimates().catch(() => null),
   ])
   const status = { world: name, topology, containers, steering, ...ledger, ...details }
   return topology.swarm ? { ...status, hosts: hostStatuses(status, estimates?.hosts) } : status

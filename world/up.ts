@@ -2,42 +2,42 @@
 import { randomUUID } from 'node:crypto'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type Dockerode from 'dockerode'
 import { remoteHostsOf } from '#protocol/hosts.ts'
 import { worldName } from '#protocol/names.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { HostConfig } from '#runtime/config.ts'
 import { messageOf } from '#runtime/message-of.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
+import { type Target, targetName } from '#protocol/service.ts'
+import { type Redact, redactor } from '#runtime/secrets.ts'
 import {
-  removeStaleReservations,
+  checkAddressRange,
   freeRangeHint,
   networkPrefixes,
+  removeStaleReservations,
   requireFreeSubnets,
   reserveRange,
-  checkAddressRange,
 } from './docker/address-range.ts'
 import { stateFolder } from './host/checkout.ts'
-import { ensureCompose, type Compose, freeProjectName, saveComposeFile } from './docker/compose.ts'
+import { type Compose, ensureCompose, freeProjectName, saveComposeFile } from './docker/compose.ts'
 import type { Engine } from './docker/docker-engine.ts'
 import { type DockerWorld, openWorldOn } from './docker/docker-world.ts'
 import { readContainerOutput } from './docker/docker-output.ts'
 import type { WorldLock } from './locks/world-lock.ts'
 import { removeWorld } from './down.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
 import { checkHostResources, missingImages } from './prerequisites.ts'
 import {
   DecisionNeeded,
-  type StartupPlan,
-  planStartup,
-  type ExistingWorld,
   describeDeletion,
   describeNotReady,
+  type ExistingWorld,
+  planStartup,
+  type StartupPlan,
 } from './existing.ts'
 import { buildImages } from './images/build-images.ts'
 import { inspectExistingWorld, type WorldInputs } from './inspect-existing.ts'
 import { type ProgressCallback, showSteps } from './host/progress.ts'
 import { waitForWan } from './reach-wan.ts'
-import { type Target, targetName } from './running-world.ts'
 import { markCreationFinished, markCreationStarted } from './unfinished.ts'
 import { startWan } from './wan-start.ts'
 import { containerHandle, listContainers, parseTarget, readInventory, worldFilter } from './docker/world-containers.ts'
@@ -48,7 +48,7 @@ import { placeWorld } from './swarm/placement.ts'
 import { topologyDifferences } from './topology-difference.ts'
 import { deploymentOf, type PrepareContext, type StartContext } from './deployment.ts'
 import { worldComposeFile } from './docker/testbed.ts'
-import { type Redact, redactor } from '#runtime/secrets.ts'
+import type Dockerode from 'dockerode'
 
 /** Docker may still be processing requests that compose sent before it was interrupted. */
 const interruptedSettleMs = 2000

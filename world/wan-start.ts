@@ -1,10 +1,9 @@
 // Resumes a stopped or paused WAN, without which nothing in a world can be reached or healed.
 import type Dockerode from 'dockerode'
 import { retryUntilSuccess } from '#runtime/wait.ts'
-import { openWorldOn } from './docker/docker-world.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { clockNs } from './wan-calls.ts'
-import { findContainer, currentRecreateCommand } from './docker/world-containers.ts'
+import { openWorldOn } from './docker/docker-world.ts'
+import { currentRecreateCommand, findContainer } from './docker/world-containers.ts'
 
 const answersWithinMs = 20_000
 
@@ -20,7 +19,7 @@ export async function startWan(docker: Dockerode, world: string): Promise<string
     if (state === 'paused') await container.unpause()
     else if (state !== 'running') await container.start()
     await using opened = await openWorldOn(docker, world)
-    await retryUntilSuccess(() => clockNs(opened), answersWithinMs, new AbortController().signal)
+    await retryUntilSuccess(() => opened.wan.clockNs(), answersWithinMs, new AbortController().signal)
   } catch (error) {
     const problem = state === 'running' ? 'is running but not responding' : `is ${state} and does not start`
     throw new EnvironmentError(

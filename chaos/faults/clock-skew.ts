@@ -5,14 +5,13 @@ import { z } from 'zod'
 import { pollFor } from '#runtime/wait.ts'
 import { ports } from '#protocol/sites.ts'
 import { clockReply } from '#protocol/wan.ts'
-import { type RunningWorld, type Target, targetName } from '#world/running-world.ts'
-import { hasControlApi, containersInState } from '../proof/containers.ts'
-import { FaultUnproven, type FaultHandler } from '../fault.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { type Target, targetName } from '#protocol/service.ts'
+import { readClockOffset } from '#world/host-clocks.ts'
+import { containersInState, hasControlApi } from '../proof/containers.ts'
+import { type FaultHandler, FaultUnproven } from '../fault.ts'
 import { claimOn } from '../claims.ts'
 import { servicesOf } from '../proof/targets.ts'
-import { sendViaGateway } from '#world/site-http.ts'
-import { timeOnWanClock } from '#world/wan-calls.ts'
-import { readClockOffset } from '#world/host-clocks.ts'
 
 const skewFile = '/var/lib/firedrill-clock'
 const skewDetail = z.object({ target: z.string(), byMs: z.number() })
@@ -85,8 +84,7 @@ async function skewOfProgram(world: RunningWorld, target: Target, command: reado
 async function skewOfEtcd(world: RunningWorld, target: Target): Promise<number> {
   const name = targetName(target)
   const call = { name, method: 'GET', authority: `${name}:${ports.etcd}`, path: '/version', timeoutMs } as const
-  const dateMs = async (): Promise<number> =>
-    Date.parse(String((await sendViaGateway(world.gateway.tunnels, call)).headers['date']))
+  const dateMs = async (): Promise<number> => Date.parse(String((await world.gateway.request(call)).headers['date']))
   const firstMs = await dateMs()
   for (;;) {
     await sleep(100)
@@ -146,7 +144,7 @@ export const clockSkew: FaultHandler<'clock-skew'> = {
 
   inject(world, entry) {
     const { target, byMs } = skewDetail.parse(entry.detail)
-    return timeOnWanClock(world, () => write(world, target, byMs))
+    return world.wan.time(() => write(world, target, byMs))
   },
 
   async prove(world, entry) {

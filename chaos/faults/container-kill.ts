@@ -1,11 +1,10 @@
 import { z } from 'zod'
-import { inspectContainers, checkContainersRunning, startStoppedContainers } from '../proof/containers.ts'
-import { FaultUnproven, type FaultHandler } from '../fault.ts'
-import { describeClaims, claimOn, noClaims, unclaimedTargets } from '../claims.ts'
+import { targetName } from '#protocol/service.ts'
+import { checkContainersRunning, inspectContainers, startStoppedContainers } from '../proof/containers.ts'
+import { type FaultHandler, FaultUnproven } from '../fault.ts'
+import { claimOn, describeClaims, noClaims, unclaimedTargets } from '../claims.ts'
 import { containerFaultStatus } from '../proof/snapshot.ts'
 import { regionsOfServices, servicesOf } from '../proof/targets.ts'
-import { targetName } from '#world/running-world.ts'
-import { timeOnWanClock } from '#world/wan-calls.ts'
 
 const killDetail = z.object({ signal: z.enum(['kill', 'stop']) })
 
@@ -24,7 +23,7 @@ export const containerKill: FaultHandler<'container-kill'> = {
   inject(world, entry) {
     const { signal } = killDetail.parse(entry.detail)
     const targets = servicesOf(world.topology, entry.target)
-    return timeOnWanClock(world, () => (signal === 'kill' ? world.kill(targets) : world.stop(targets)))
+    return world.wan.time(() => (signal === 'kill' ? world.kill(targets) : world.stop(targets)))
   },
 
   async prove(world, { target }) {

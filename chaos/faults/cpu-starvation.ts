@@ -2,13 +2,13 @@
 import { z } from 'zod'
 import { pollFor } from '#runtime/wait.ts'
 import { settleAllOrThrow } from '#runtime/all-done.ts'
-import { type RunningWorld, type Target, targetName } from '#world/running-world.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { type Target, targetName } from '#protocol/service.ts'
 import { inspectContainers } from '../proof/containers.ts'
-import { FaultUnproven, type FaultHandler } from '../fault.ts'
+import { type FaultHandler, FaultUnproven } from '../fault.ts'
 import { claimOn } from '../claims.ts'
-import { readLimitsToLower, findChangedLimit, savedLimits } from '../proof/limits.ts'
+import { findChangedLimit, readLimitsToLower, savedLimits } from '../proof/limits.ts'
 import { regionsOfServices, servicesOf } from '../proof/targets.ts'
-import { timeOnWanClock } from '#world/wan-calls.ts'
 
 const starvationDetail = z.object({ target: z.string(), share: z.number(), before: savedLimits })
 
@@ -50,7 +50,7 @@ export const cpuStarvation: FaultHandler<'cpu-starvation'> = {
 
   inject(world, entry) {
     const { target, share } = starvationDetail.parse(entry.detail)
-    return timeOnWanClock(world, () =>
+    return world.wan.time(() =>
       settleAllOrThrow(servicesOf(world.topology, target).map(async (each) => world.limit(each, { cpus: share }))),
     )
   },

@@ -5,23 +5,22 @@ import { parseFaultTarget } from '#protocol/fault-target.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import { baseDelayMs } from '#protocol/layout.ts'
 import { type LinkClass, linkClasses } from '#protocol/sites.ts'
-import { linkSetting, type LedgerEntry, type LinkChange, type LinkSetting } from '#protocol/wan.ts'
+import { type LedgerEntry, type LinkChange, linkSetting, type LinkSetting } from '#protocol/wan.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import {
+  type LinkSample,
   proveBandwidth,
   proveDelay,
   provePacketRatio,
   verifyRoundTrip,
-  type LinkSample,
 } from '../proof/degrade-proof.ts'
-import { FaultUnproven, type FaultHandler, type FaultOptionError } from '../fault.ts'
+import { type FaultHandler, type FaultOptionError, FaultUnproven } from '../fault.ts'
 import { findEndpoints, runningContainerNames } from '../proof/network-probes.ts'
 import { faultDurationMs } from '../lease.ts'
 import { linkFaultStatus } from '../proof/snapshot.ts'
 import { expandLinks, linkName, linksOf, regionsOfLinks } from '../proof/targets.ts'
 import { effectiveLinkSetting } from '../proof/traffic.ts'
-import { changeLinks, linkChanges, readLinksState, removeLinkChange } from '#world/wan-calls.ts'
 
 const degradeDetail = z.object({
   target: z.string(),
@@ -52,7 +51,7 @@ async function prove(world: RunningWorld, entry: LedgerEntry): Promise<string> {
   const [first] = samples
   if (first === undefined)
     throw new FaultUnproven(`cannot measure ${entry.target}: it needs a running container at each end`)
-  const state = await readLinksState(world)
+  const state = await world.wan.readLinksState()
   const evidence: string[] = []
   for (const sample of samples) {
     const effective = effectiveLinkSetting(state, sample.link, sample.ends.class)
@@ -168,7 +167,7 @@ export const linkDegrade: FaultHandler<'link-degrade'> = {
   async inject(world, entry) {
     const { target, ...options } = degradeDetail.parse(entry.detail)
     const changes = linksOf(world.topology, target).map((link): LinkChange => ({ id: entry.id, ...link, ...options }))
-    const atNs = await changeLinks(world, changes)
+    const atNs = await world.wan.changeLinks(changes)
     return { firstNs: atNs, lastNs: atNs }
   },
 
@@ -177,10 +176,10 @@ export const linkDegrade: FaultHandler<'link-degrade'> = {
   endedIn: (topology, entry, snapshot) =>
     linkFaultStatus(entry, linksOf(topology, degradeDetail.parse(entry.detail).target).length, snapshot),
 
-  heal: (world, entry) => removeLinkChange(world, entry.id),
+  heal: (world, entry) => world.wan.removeLinkChange(entry.id),
 
   async isHealed(world, entry) {
-    const changes = await linkChanges(world)
+    const changes = await world.wan.linkChanges()
     if (changes.some((change) => change.id === entry.id)) return null
     const [sample] = await samplesOf(world, degradeDetail.parse(entry.detail))
     const evidence = sample === undefined ? null : await verifyRoundTrip(world, sample)

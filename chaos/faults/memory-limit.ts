@@ -1,13 +1,12 @@
 // Limits the memory of containers. At the limit, the kernel reclaims caches and then kills a process.
 import { z } from 'zod'
 import { settleAllOrThrow } from '#runtime/all-done.ts'
-import { inspectContainers, checkContainersRunning, startStoppedContainers } from '../proof/containers.ts'
-import { FaultUnproven, type FaultHandler } from '../fault.ts'
-import { describeClaims, claimOn, noClaims, unclaimedTargets } from '../claims.ts'
-import { readLimitsToLower, findChangedLimit, savedLimits } from '../proof/limits.ts'
+import { targetName } from '#protocol/service.ts'
+import { checkContainersRunning, inspectContainers, startStoppedContainers } from '../proof/containers.ts'
+import { type FaultHandler, FaultUnproven } from '../fault.ts'
+import { claimOn, describeClaims, noClaims, unclaimedTargets } from '../claims.ts'
+import { findChangedLimit, readLimitsToLower, savedLimits } from '../proof/limits.ts'
 import { regionsOfServices, servicesOf } from '../proof/targets.ts'
-import { targetName } from '#world/running-world.ts'
-import { timeOnWanClock } from '#world/wan-calls.ts'
 
 const memoryDetail = z.object({ target: z.string(), limitBytes: z.number(), before: savedLimits })
 
@@ -44,7 +43,7 @@ export const memoryLimit: FaultHandler<'memory-limit'> = {
         await world.limit(each, { memoryBytes: limitBytes })
       }
     })
-    return timeOnWanClock(world, () => settleAllOrThrow(limit.map(async (each) => each())))
+    return world.wan.time(() => settleAllOrThrow(limit.map(async (each) => each())))
   },
 
   async prove(world, entry) {

@@ -11,6 +11,7 @@ import { skipPauses } from '#test/fixtures/skip-pauses.ts'
 import { FaultImpossible, FaultUnproven, type FaultHandler } from '../fault.ts'
 import { healFault, injectFault, proveFault } from '../inject.ts'
 import { handlerOf } from '../library.ts'
+import { overrideGateway } from '#test/fixtures/override-gateway.ts'
 
 function specOf(options: Record<string, unknown>): FaultSpec {
   return faultSpec.parse({ id: 'x', for: '30s', ...options })
@@ -86,13 +87,12 @@ void test('a power loss is not healed until packets pass, even if the containers
   const { entry } = await injectFault(world, 'd', specOf({ kind: 'power-loss', target: 'region a' }))
   const silent = {
     ...world,
-    gateway: {
-      ...world.gateway,
+    ...overrideGateway(world, {
       wan: ((call) =>
         call.path === '/counters'
           ? Promise.resolve({ atNs: '0', links: [] })
           : world.gateway.wan(call)) as typeof world.gateway.wan,
-    },
+    }),
   }
   await assert.rejects(healFault(silent, entry, 0), /could not heal/)
   assert.equal(world.stateOf('app.a'), 'running')

@@ -8,8 +8,7 @@ import type { FaultHandler, FaultOptionError } from '../fault.ts'
 import { cutChanges, proveCut, verifyDelivery } from '../proof/cut.ts'
 import { faultDurationMs } from '../lease.ts'
 import { linkFaultStatus } from '../proof/snapshot.ts'
-import { parseCutTarget, expandLinks, linkName, regionsOfLinks, parseOrDefault } from '../proof/targets.ts'
-import { changeLinks, linkChanges, removeLinkChange } from '#world/wan-calls.ts'
+import { expandLinks, linkName, parseCutTarget, parseOrDefault, regionsOfLinks } from '../proof/targets.ts'
 
 function validate(topology: Topology, fault: Extract<FaultSpec, { kind: 'partition' }>): readonly FaultOptionError[] {
   const { target, clients, flap } = fault
@@ -90,7 +89,7 @@ export const partition: FaultHandler<'partition'> = {
   }),
 
   async inject(world, entry) {
-    const atNs = await changeLinks(world, cutChanges(entry))
+    const atNs = await world.wan.changeLinks(cutChanges(entry))
     return { firstNs: atNs, lastNs: atNs }
   },
 
@@ -98,10 +97,10 @@ export const partition: FaultHandler<'partition'> = {
 
   endedIn: (_, entry, snapshot) => linkFaultStatus(entry, cutChanges(entry).length, snapshot),
 
-  heal: (world, entry) => removeLinkChange(world, entry.id),
+  heal: (world, entry) => world.wan.removeLinkChange(entry.id),
 
   async isHealed(world, entry) {
-    const changes = await linkChanges(world)
+    const changes = await world.wan.linkChanges()
     return changes.some((change) => change.id === entry.id) ? null : await verifyDelivery(world, entry)
   },
 }

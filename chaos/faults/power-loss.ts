@@ -1,27 +1,27 @@
 // A region loses power: its links are cut at one instant, its containers are frozen, and then they are killed. Volumes survive.
 // Its clients keep running, and so do its pods, so that the names of the dead services still resolve.
-import { listServices, type Service } from '#world/deployment.ts'
+import { listServices } from '#world/deployment.ts'
+import { type ContainerFacts, type Service, type Target, targetName } from '#protocol/service.ts'
 import type { Topology } from '#protocol/topology.ts'
-import { type ContainerFacts, type RunningWorld, type Target, targetName } from '#world/running-world.ts'
-import { inspectContainers, checkContainersRunning, containersInState } from '../proof/containers.ts'
-import { FaultUnproven, type FaultHandler } from '../fault.ts'
-import { describeClaims, claimOn, noClaims, unclaimedTargets } from '../claims.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { isElector } from '#protocol/layout.ts'
+import type { Region } from '#protocol/sites.ts'
+import { checkContainersRunning, containersInState, inspectContainers } from '../proof/containers.ts'
+import { type FaultHandler, FaultUnproven } from '../fault.ts'
+import { claimOn, describeClaims, noClaims, unclaimedTargets } from '../claims.ts'
 import { faultDurationMs } from '../lease.ts'
 import { thaw } from '../proof/pausing.ts'
-import { containerFaultStatus, linkFaultStatus, combineStatuses } from '../proof/snapshot.ts'
+import { combineStatuses, containerFaultStatus, linkFaultStatus } from '../proof/snapshot.ts'
 import { cutChanges, proveCut, verifyDelivery } from '../proof/cut.ts'
 import {
   containersOf,
-  parseCutTarget,
   expandLinks,
   type Link,
   linkName,
   namespaceOwner,
+  parseCutTarget,
   regionOf,
 } from '../proof/targets.ts'
-import { changeLinks, clockNs, linkChanges, readLedger, removeLinkChange } from '#world/wan-calls.ts'
-import { isElector } from '#protocol/layout.ts'
-import type { Region } from '#protocol/sites.ts'
 
 /** Tearing containers down costs about a second of CPU time, which must not compete with the failover being measured. */
 const killDelayMs = 2000
@@ -37,7 +37,7 @@ const isDead = ({ state }: ContainerFacts): boolean => state === 'exited' || sta
 /** A pod keeps the sockets of its dead service. After the cut it would deliver their queued data, which hides data loss. */
 async function restartPods(world: RunningWorld, id: string, services: readonly Service[]): Promise<void> {
   if (podsOf(services).length === 0) return
-  if ((await linkChanges(world)).some((change) => change.id === id)) {
+  if ((await world.wan.linkChanges()).some((change) => change.id === id)) {
     const dead = new Set((await world.containers()).filter(isDead).map(targetName))
     for (const pod of podsOf(services.filter((each) => dead.has(targetName(each))))) await world.kill([pod])
   }
@@ -97,20 +97,20 @@ export const powerLoss: FaultHandler<'power-loss'> = {
     const region = regionOf(world.topology, entry.target)
     const targets = containersOf(world.topology, region)
     const running = await containersInState(world, targets, 'running')
-    const firstNs = await changeLinks(world, cutChanges(entry))
+    const firstNs = await world.wan.changeLinks(cutChanges(entry))
     // A container that cannot be frozen is already cut off, and is killed with the others.
     const [freezing] = await Promise.allSettled([world.pause(running)])
-    const frozenNs = await clockNs(world)
+    const frozenNs = await world.wan.clockNs()
     // Docker thaws a container to kill it, and child processes would answer the local client until PID 1 has exited.
     await switchPods(world, targets, 'disconnect')
     // A short fault must be complete before it expires, and a single region has no failover to protect.
     const remainingMs = Number(BigInt(entry.expiresNs) - frozenNs) / 1e6
     if (remainingMs > 3 * killDelayMs && world.topology.regions.length > 1) await world.sleep(killDelayMs)
     const isInForce = async (): Promise<boolean> =>
-      (await readLedger(world)).some(({ id, healing }) => id === entry.id && healing !== true)
+      (await world.wan.readLedger()).some(({ id, healing }) => id === entry.id && healing !== true)
     // One at a time: Docker 20.10 can deadlock when containers of one network end at once (moby/moby issue 46661).
     for (const target of targets) if (await isInForce()) await world.kill([target])
-    return { firstNs, lastNs: freezing.status === 'fulfilled' ? frozenNs : await clockNs(world) }
+    return { firstNs, lastNs: freezing.status === 'fulfilled' ? frozenNs : await world.wan.clockNs() }
   },
 
   async prove(world, entry) {
@@ -138,7 +138,7 @@ export const powerLoss: FaultHandler<'power-loss'> = {
     await thaw(world, targets, claimOwners)
     await restartPods(world, entry.id, targets)
     await switchPods(world, all, 'reconnect')
-    await removeLinkChange(world, entry.id)
+    await world.wan.removeLinkChange(entry.id)
     await world.start(targets)
   },
 
@@ -147,7 +147,7 @@ export const powerLoss: FaultHandler<'power-loss'> = {
     const all = containersOf(world.topology, region)
     const free = unclaimedTargets(all, 'dead', claimOwners)
     if ((await checkContainersRunning(world, free)) !== null) return null
-    const changes = await linkChanges(world)
+    const changes = await world.wan.linkChanges()
     if (changes.some((change) => change.id === entry.id)) return null
     const delivery = await verifyDelivery(world, entry, isBetweenRegions(world.topology))
     if (delivery === null) return null

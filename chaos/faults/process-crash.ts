@@ -1,24 +1,23 @@
 // Sends SIGKILL to one process inside a container.
 import { z } from 'zod'
 import { pollFor } from '#runtime/wait.ts'
-import type { Service } from '#world/deployment.ts'
-import { type RunningWorld, type Target, targetName } from '#world/running-world.ts'
-import { checkContainersRunning, startStoppedContainers, containersInState } from '../proof/containers.ts'
-import { FaultUnproven, type FaultHandler } from '../fault.ts'
+import { type Service, type Target, targetName } from '#protocol/service.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { readClockOffset } from '#world/host-clocks.ts'
+import { checkContainersRunning, containersInState, startStoppedContainers } from '../proof/containers.ts'
+import { type FaultHandler, FaultUnproven } from '../fault.ts'
 import { faultHooksOf } from '../fault-hooks.ts'
 import { describeClaims, noClaims, unclaimedTargets } from '../claims.ts'
 import {
   findProcess,
+  findTargetProcess,
   processesOf,
   processIdentity,
-  signalProcess,
-  findTargetProcess,
-  workerTitle,
   type ProcessIdentity,
+  signalProcess,
+  workerTitle,
 } from '../proof/processes.ts'
 import { regionsOfServices, servicesOf } from '../proof/targets.ts'
-import { clockNs, readSnapshot } from '#world/wan-calls.ts'
-import { readClockOffset } from '#world/host-clocks.ts'
 
 const diesWithinMs = 3000
 /** Time for a supervisor in the container to replace the process, before a heal restarts the container. */
@@ -81,7 +80,7 @@ export const processCrash: FaultHandler<'process-crash'> = {
 
   async inject(world, entry) {
     const { target, victims } = crashDetail.parse(entry.detail)
-    const { links, wallMs } = await readSnapshot(world)
+    const { links, wallMs } = await world.wan.readSnapshot()
     const sentMs = await Promise.all(
       servicesOf(world.topology, target).map(async (each) => {
         const victim = victims[targetName(each)]
@@ -97,7 +96,7 @@ export const processCrash: FaultHandler<'process-crash'> = {
       }),
     )
     // The time to start a container with tools is not part of the outage.
-    const [beganNs, lastNs] = [BigInt(links.atNs), await clockNs(world)]
+    const [beganNs, lastNs] = [BigInt(links.atNs), await world.wan.clockNs()]
     const sentNs = beganNs + BigInt(Math.round(Math.min(...sentMs) - wallMs)) * 1_000_000n
     return { firstNs: sentNs > beganNs && sentNs < lastNs ? sentNs : beganNs, lastNs }
   },
@@ -125,7 +124,7 @@ export const processCrash: FaultHandler<'process-crash'> = {
     // In firedrill's own images, every process is supervised or ends its container.
     for (const each of targets.filter(({ pod }) => pod !== undefined))
       if (
-        (await clockNs(world)) > BigInt(entry.injectedNs) + supervisorWaitNs &&
+        (await world.wan.clockNs()) > BigInt(entry.injectedNs) + supervisorWaitNs &&
         (await needsRestart(world, each, crash))
       )
         await world.stop([each])

@@ -5,9 +5,9 @@ import { remoteAreasOf } from '#protocol/layout.ts'
 import { type FailureMode, failureMode, origins } from '#protocol/steering/agent.ts'
 import { dnsNamesOf, dnsZone } from '#protocol/steering/dns.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
-import { type RunningWorld, type Target, targetName } from '#world/running-world.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { type Target, targetName } from '#protocol/service.ts'
 import { callAgent, readAgent } from '#world/steering/agents.ts'
-import { timeOnWanClock } from '#world/wan-calls.ts'
 import { claimOn } from '../claims.ts'
 import { type FaultHandler, FaultUnproven } from '../fault.ts'
 import { faultDurationMs } from '../lease.ts'
@@ -40,7 +40,7 @@ function agentFault(claim: 'dns' | 'blind', probe: Probe): Omit<FaultHandler, 's
     inject(world, entry) {
       const { mode, ...body } = failureDetail.parse(entry.detail)
       const agents = servicesOf(world.topology, entry.target)
-      return timeOnWanClock(world, () => callEach(world, agents, { method: 'PUT', path: `/failures/${mode}`, body }))
+      return world.wan.time(() => callEach(world, agents, { method: 'PUT', path: `/failures/${mode}`, body }))
     },
 
     async prove(world, entry) {

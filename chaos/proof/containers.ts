@@ -1,8 +1,9 @@
 // Container status helpers for fault handlers.
 import type { Topology } from '#protocol/topology.ts'
 import { requireReachable } from '#world/swarm/host-client.ts'
-import { type ContainerFacts, type RunningWorld, type Target, targetName } from '#world/running-world.ts'
-import { unclaimedTargets, type ClaimOwners } from '../claims.ts'
+import { type ContainerFacts, type Target, targetName } from '#protocol/service.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { type ClaimOwners, unclaimedTargets } from '../claims.ts'
 import { faultHooksOf } from '../fault-hooks.ts'
 
 export async function inspectContainers(

@@ -1,14 +1,13 @@
 // Verifies link degradation by timing TCP handshakes from inside a site and by reading the WAN's packet counters.
 // Each check takes at most about 3 s.
-import { pollFor, pause } from '#runtime/wait.ts'
+import { pause, pollFor } from '#runtime/wait.ts'
 import type { LinkClass } from '#protocol/sites.ts'
 import type { LinkSetting, LinksReply } from '#protocol/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { FaultUnproven } from '../fault.ts'
-import { handshakeTimes, sendDatagrams, type LinkEndpoints } from './network-probes.ts'
-import { linkName, type Link } from './targets.ts'
-import { linkCounterValue, effectiveLinkSetting, isUsable } from './traffic.ts'
-import { linkCounters, readLinksState } from '#world/wan-calls.ts'
+import { handshakeTimes, type LinkEndpoints, sendDatagrams } from './network-probes.ts'
+import { type Link, linkName } from './targets.ts'
+import { effectiveLinkSetting, isUsable, linkCounterValue } from './traffic.ts'
 
 const proofMs = 2500
 const pollIntervalMs = 100
@@ -61,7 +60,7 @@ function milliseconds(times: readonly number[]): string {
 /** Verifies delay and jitter. @throws FaultUnproven */
 export async function proveDelay(world: RunningWorld, sample: LinkSample, set: LinkSetting): Promise<string> {
   const name = linkName(sample.link)
-  const expected = roundTrip(await readLinksState(world), sample)
+  const expected = roundTrip(await world.wan.readLinksState(), sample)
   if (!expected.isUsable) return `${name} carries no handshake, so its delay is not measured`
   if (expected.minMs > longestRoundTripMs) return proveNoHandshake(world, sample, expected)
   const spreadMs = expected.maxMs - expected.minMs
@@ -107,14 +106,14 @@ export async function provePacketRatio(
   ratio: number,
 ): Promise<string> {
   const { link, ends } = sample
-  const before = await linkCounters(world)
+  const before = await world.wan.linkCounters()
   const beganMs = performance.now()
   const each = Math.min(400, Math.max(20, Math.ceil(8 / ratio)))
   for (;;) {
     await sendDatagrams(world, [ends], { rounds: 1, pauseMs: 0, each, bytes: 1 })
     // Dropped packets are counted immediately, but delivered packets only after the link's delay.
     await pause(pollIntervalMs)
-    const now = await linkCounters(world)
+    const now = await world.wan.linkCounters()
     const since = (of: 'packets' | 'dropped' | 'reordered'): number =>
       linkCounterValue(now, link, sample.class, of) - linkCounterValue(before, link, sample.class, of)
     const all = since('packets') + since('dropped')
@@ -137,7 +136,7 @@ const headerBytes = 28
 /** Verifies a bandwidth limit by measuring throughput or by overflowing the link's queue. @throws FaultUnproven */
 export async function proveBandwidth(world: RunningWorld, sample: LinkSample, bandwidthBps: number): Promise<string> {
   const name = linkName(sample.link)
-  const setting = effectiveLinkSetting(await readLinksState(world), sample.link, sample.ends.class)
+  const setting = effectiveLinkSetting(await world.wan.readLinksState(), sample.link, sample.ends.class)
   if (bandwidthBps > widestOverflownBps || !isUsable(setting))
     return `the bandwidth of ${name} is not measured: it is ${isUsable(setting) ? 'too fast to saturate with a short burst' : 'hardly usable for other reasons'}`
   return bandwidthBps > widestMeasuredBps ? proveOverflow(world, sample) : proveRate(world, sample, bandwidthBps / 8000)
@@ -147,10 +146,10 @@ export async function proveBandwidth(world: RunningWorld, sample: LinkSample, ba
 const overflowingBurst = { rounds: 1, pauseMs: 0, each: 1000, bytes: 1200 }
 
 async function proveOverflow(world: RunningWorld, { link, ends, class: linkClass }: LinkSample): Promise<string> {
-  const before = linkCounterValue(await linkCounters(world), link, linkClass, 'dropped')
+  const before = linkCounterValue(await world.wan.linkCounters(), link, linkClass, 'dropped')
   const sendBurst = async (): Promise<number | false> => {
     await sendDatagrams(world, [ends], overflowingBurst)
-    const now = linkCounterValue(await linkCounters(world), link, linkClass, 'dropped')
+    const now = linkCounterValue(await world.wan.linkCounters(), link, linkClass, 'dropped')
     return now > before && now - before
   }
   const dropped = await pollFor(sendBurst, proofMs, 0)
@@ -173,7 +172,7 @@ async function proveRate(
   const sending = sendDatagrams(world, [ends], { rounds: 1, pauseMs: 0, each, bytes })
   const readings: { readonly atMs: number; readonly bytes: number }[] = []
   await pollFor(async () => {
-    const now = await linkCounters(world)
+    const now = await world.wan.linkCounters()
     readings.push({ atMs: Number(BigInt(now.atNs)) / 1e6, bytes: linkCounterValue(now, link, linkClass, 'bytes') })
     return readings.at(-1)!.bytes - readings[0]!.bytes > burst * 0.8
   }, proofMs)
@@ -200,7 +199,7 @@ export async function verifyRoundTrip(
   world: RunningWorld,
   sample: LinkSample,
 ): Promise<{ readonly fits: boolean; readonly sentence: string } | null> {
-  const expected = roundTrip(await readLinksState(world), sample)
+  const expected = roundTrip(await world.wan.readLinksState(), sample)
   if (!expected.isUsable || expected.minMs > longestRoundTripMs || expected.isNarrow) return null
   const times = await handshakeTimes(world, sample.ends, { count: 5, pauseMs: 20 })
   if (times.length === 0) return { fits: false, sentence: '' }

@@ -2,10 +2,11 @@
 import * as dnsPacket from 'dns-packet'
 import type { Packet, StringAnswer } from 'dns-packet'
 import type { Topology } from '#protocol/topology.ts'
-import { listServices, type Service } from '#world/deployment.ts'
-import { packetClass, ports, type LinkClass, type Site } from '#protocol/sites.ts'
-import { type RunningWorld, type Target, targetName } from '#world/running-world.ts'
-import { namespaceOwner, type Link, servicesOf } from './targets.ts'
+import { listServices } from '#world/deployment.ts'
+import { type Service, type Target, targetName } from '#protocol/service.ts'
+import { type LinkClass, packetClass, ports, type Site } from '#protocol/sites.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { type Link, namespaceOwner, servicesOf } from './targets.ts'
 
 const scriptLimitS = 3
 

@@ -1,11 +1,11 @@
 // Helpers shared by `region-freeze` and `container-pause`.
 import { clockReply } from '#protocol/wan.ts'
-import { type RunningWorld, type Target, targetName } from '#world/running-world.ts'
-import { inspectContainers, hasControlApi } from './containers.ts'
-import { FaultUnproven, type FaultHandler } from '../fault.ts'
-import { describeClaims, unclaimedTargets, type ClaimOwners, claimOn, noClaims } from '../claims.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { type Target, targetName } from '#protocol/service.ts'
 import type { Topology } from '#protocol/topology.ts'
-import { timeOnWanClock } from '#world/wan-calls.ts'
+import { hasControlApi, inspectContainers } from './containers.ts'
+import { type FaultHandler, FaultUnproven } from '../fault.ts'
+import { claimOn, type ClaimOwners, describeClaims, noClaims, unclaimedTargets } from '../claims.ts'
 import { containerFaultStatus } from './snapshot.ts'
 
 /** A process that does not respond within this time is considered paused. */
@@ -45,7 +45,7 @@ export function pausingFault(
   return {
     touches: (topology, { target }) => resolve(topology, target).targets.map(targetName),
     claims: (topology, target) => resolve(topology, target).targets.map(claimOn('paused')),
-    inject: (world, { target }) => timeOnWanClock(world, () => world.pause(resolve(world.topology, target).targets)),
+    inject: (world, { target }) => world.wan.time(() => world.pause(resolve(world.topology, target).targets)),
     prove(world, { target }) {
       const { targets, label } = resolve(world.topology, target)
       return provePaused(world, targets, label)

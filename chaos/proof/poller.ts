@@ -2,9 +2,9 @@
 // snapshot. All times are on the WAN's clock.
 import type { WanSnapshot } from '#protocol/wan-snapshot.ts'
 import { withTimeout } from '#runtime/wait.ts'
-import { type DockerEvent, type EventStream, type RunningWorld, targetName } from '#world/running-world.ts'
+import type { DockerEvent, EventStream, RunningWorld } from '#world/running-world.ts'
+import { targetName } from '#protocol/service.ts'
 import type { ContainerEvent, FaultSnapshot } from './snapshot.ts'
-import { readSnapshot } from '#world/wan-calls.ts'
 
 /** Shorter than the Docker client's own timeout. */
 const timeoutMs = 3000
@@ -58,7 +58,7 @@ export class WorldPoller {
 
   async #open(): Promise<void> {
     if (this.#isClosed) throw closed()
-    this.#clocks ??= clocksOf(await readSnapshot(this.#world))
+    this.#clocks ??= clocksOf(await this.#world.wan.readSnapshot())
     this.#lastReceivedMs ??= this.#clocks.wallMs
     // Replay the events that were missed while the stream was closed.
     const opened = this.#world.events(this.#lastReceivedMs, (event) => this.#receive(event))
@@ -102,7 +102,7 @@ export class WorldPoller {
     const containers = receives ? await this.#listContainers() : null
     // Take the events first, so that the snapshot contains the ledger entry or request that caused each of them.
     const received = this.#received.splice(0)
-    const wan = await readSnapshot(this.#world).catch(() => null)
+    const wan = await this.#world.wan.readSnapshot().catch(() => null)
     if (wan !== null) this.#setClocks(clocksOf(wan))
     const atNs = wan === null ? this.#guessNs() : BigInt(wan.links.atNs)
     const events = received.map((event) => this.#dated(event, atNs))

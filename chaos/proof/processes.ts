@@ -1,6 +1,7 @@
 // Lists and signals processes inside a container, using only /proc and a shell.
 import { z } from 'zod'
-import { type RunningWorld, type Target, targetName } from '#world/running-world.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { type Target, targetName } from '#protocol/service.ts'
 import { NothingToBreak } from '../fault.ts'
 import { checkContainersRunning } from './containers.ts'
 

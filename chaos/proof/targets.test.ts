@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { defaultTopology } from '#protocol/runbook.ts'
-import '#cli/stacks.ts'
 import { faultKinds, faultSpec } from '#protocol/faults.ts'
 import { wideLayout } from '#test/fixtures/layouts.ts'
-import { parseCutTarget, expandLinks, linkName, regionOf, servicesOf } from './targets.ts'
-import { targetName } from '#world/running-world.ts'
+import { targetName } from '#protocol/service.ts'
+import { expandLinks, linkName, parseCutTarget, regionOf, servicesOf } from './targets.ts'
+import '#cli/stacks.ts'
 
 const names = (sets: Parameters<typeof expandLinks>[0]): readonly string[] => expandLinks(sets).map(linkName).toSorted()
 

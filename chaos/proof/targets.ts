@@ -1,10 +1,10 @@
 // Resolves fault targets in runbook syntax to regions, containers and links.
 import type { Topology } from '#protocol/topology.ts'
-import { listServices, type Service } from '#world/deployment.ts'
+import { listServices } from '#world/deployment.ts'
+import type { Service, Target } from '#protocol/service.ts'
 import { parseFaultTarget, regionInTarget, servicesInTarget } from '#protocol/fault-target.ts'
-import { remoteAreasOf, isElector, isRegion, isSite, type Layout, otherElectors, sitesOf } from '#protocol/layout.ts'
+import { isElector, isRegion, isSite, type Layout, otherElectors, remoteAreasOf, sitesOf } from '#protocol/layout.ts'
 import type { Region, Site } from '#protocol/sites.ts'
-import type { Target } from '#world/running-world.ts'
 import { faultHooksOf } from '../fault-hooks.ts'
 
 const oneOf = new Intl.ListFormat('en-GB', { type: 'disjunction' })

@@ -1,11 +1,10 @@
 // Reads the WAN's packet counters, and generates traffic on idle links so that there is something to count.
-import { linkClasses, type LinkClass } from '#protocol/sites.ts'
+import { type LinkClass, linkClasses } from '#protocol/sites.ts'
 import type { Counters, LinksReply } from '#protocol/wan.ts'
 import { pause } from '#runtime/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { findEndpoints, runningContainerNames, sendDatagrams, type LinkEndpoints } from './network-probes.ts'
-import { linkName, type Link } from './targets.ts'
-import { linkCounters, readLinksState } from '#world/wan-calls.ts'
+import { findEndpoints, type LinkEndpoints, runningContainerNames, sendDatagrams } from './network-probes.ts'
+import { type Link, linkName } from './targets.ts'
 
 const pollIntervalMs = 150
 /** Wait this long before generating traffic. The stack's own packets often suffice. */
@@ -62,7 +61,7 @@ export async function usableLinks(
   links: readonly Link[],
   linkClass: LinkClass | undefined,
 ): Promise<readonly Link[]> {
-  const state = await readLinksState(world)
+  const state = await world.wan.readLinksState()
   return links.filter((link) =>
     (linkClass === undefined ? linkClasses : [linkClass]).every((each) =>
       isUsable(effectiveLinkSetting(state, link, each)),
@@ -80,7 +79,7 @@ export async function watchTraffic(
     readonly withinMs: number
   },
 ): Promise<TrafficObservation> {
-  const before = await linkCounters(world)
+  const before = await world.wan.linkCounters()
   const beganMs = performance.now()
   const running = await runningContainerNames(world)
   const want = (links: readonly Link[], field: Expectation['field']): Expectation[] =>
@@ -93,7 +92,7 @@ export async function watchTraffic(
     linkCounterValue(now, link, options.class, field) - linkCounterValue(before, link, options.class, field)
   for (;;) {
     await pause(pollIntervalMs)
-    const now = await linkCounters(world)
+    const now = await world.wan.linkCounters()
     const sum = (field: Expectation['field']): number =>
       all.filter((each) => each.field === field).reduce((total, each) => total + countDelta(now, each), 0)
     const missing = all.filter((each) => countDelta(now, each) <= 0)

@@ -3,9 +3,9 @@
 import { packetClass } from '#protocol/sites.ts'
 import { UserError } from '#runtime/user-error.ts'
 import { pollFor } from '#runtime/wait.ts'
-import { listServices, type Service } from '#world/deployment.ts'
-import { type RunningWorld, targetName } from '#world/running-world.ts'
-import { linkCounters, readLinksState } from '#world/wan-calls.ts'
+import { listServices } from '#world/deployment.ts'
+import { type Service, targetName } from '#protocol/service.ts'
+import type { RunningWorld } from '#world/running-world.ts'
 import { discardPort, runningContainerNames } from './network-probes.ts'
 import { linkName, namespaceOwner } from './targets.ts'
 import { effectiveLinkSetting, isUsable, linkCounterValue } from './traffic.ts'
@@ -27,8 +27,8 @@ export async function proveWanPath(world: RunningWorld): Promise<string> {
   if (!hasPods(world)) return 'the sites share no network'
   const [running, links, before] = await Promise.all([
     runningContainerNames(world),
-    readLinksState(world),
-    linkCounters(world),
+    world.wan.readLinksState(),
+    world.wan.linkCounters(),
   ])
   const services = listServices(world.topology).filter((each) => running.has(targetName(namespaceOwner(each))))
   const pods = services.filter(({ kind }) => kind === 'pod')
@@ -53,7 +53,7 @@ export async function proveWanPath(world: RunningWorld): Promise<string> {
   )
   let uncounted = probes
   const isCounted = await pollFor(async () => {
-    const now = await linkCounters(world)
+    const now = await world.wan.linkCounters()
     uncounted = probes.filter(({ link, linkClass }) => {
       const growth = (field: 'packets' | 'dropped'): number =>
         linkCounterValue(now, link, linkClass, field) - linkCounterValue(before, link, linkClass, field)

@@ -6,13 +6,13 @@ import { defaultTopology } from '#protocol/runbook.ts'
 import { faultSpec, type FaultSpec } from '#protocol/faults.ts'
 import { clockReply, type LedgerEntry } from '#protocol/wan.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
-import { isMomentary } from '../fault.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { allFaultExamples } from '#protocol/fault-examples.ts'
+import { isMomentary } from '../fault.ts'
 import { healFault, injectFault } from '../inject.ts'
 import { handlerOf } from '../library.ts'
-import { markHealing } from '#world/wan-calls.ts'
 import { FaultMonitor } from './fault-monitor.ts'
+import { overrideGateway } from '#test/fixtures/override-gateway.ts'
 
 interface Rig {
   readonly world: FakeWorld
@@ -114,7 +114,7 @@ void describe('detecting the end of a fault', () => {
 
   void test('a fault ends when its heal starts or its ledger entry disappears', async () => {
     const rig = await watched(dead)
-    await markHealing(rig.world, rig.entry.id)
+    await rig.world.wan.markHealing(rig.entry.id)
     await rig.monitor.poll()
     assert.equal(why(rig), 'another process healed it')
     const other = await watched(dead)
@@ -172,10 +172,10 @@ void describe('detecting the end of a fault', () => {
 
   void test('a WAN restart ends a link fault', async () => {
     const rig = await watched(cut)
-    rig.world.wan.sinceNs = BigInt(rig.entry.injectedNs) + 7n
+    rig.world.wanState.sinceNs = BigInt(rig.entry.injectedNs) + 7n
     await rig.monitor.poll()
     assert.deepEqual(rig.monitor.observed('drill.x').ended, {
-      atNs: rig.world.wan.sinceNs,
+      atNs: rig.world.wanState.sinceNs,
       expired: false,
       why: 'the WAN was restarted',
     })
@@ -234,13 +234,12 @@ for (const byMs of [3_600_000, -3_600_000])
     let wallMs = 1_000_000
     const wan = world.gateway.wan.bind(world.gateway)
     const onWallTime: FakeWorld = Object.assign(world, {
-      gateway: {
-        ...world.gateway,
+      ...overrideGateway(world, {
         wan: ((call) =>
           wan(call).then((reply) =>
             call.path === '/snapshot' ? Object.assign(reply as object, { wallMs }) : reply,
           )) as typeof wan,
-      },
+      }),
     })
     const rig = await watched(paused, onWallTime)
     const lastNs = BigInt((await wan(clock)).monotonicNs)
@@ -259,12 +258,12 @@ void describe('monitoring gaps', () => {
       [paused, 4000],
     ] as const) {
       const rig = await watched(fault)
-      rig.world.wan.isDead = true
+      rig.world.wanState.isDead = true
       for (const nowMs of [1000, 5000]) {
         rig.nowMs = nowMs
         await rig.monitor.poll()
       }
-      rig.world.wan.isDead = false
+      rig.world.wanState.isDead = false
       rig.nowMs = 9000
       await rig.monitor.end('drill.x')
       assert.equal(rig.monitor.observed('drill.x').blindMs, blindMs, fault.kind)

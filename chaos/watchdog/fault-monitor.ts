@@ -2,18 +2,17 @@
 // monitoring. Each snapshot is also passed to a listener.
 import type { LedgerEntry } from '#protocol/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { isMomentary, type FaultEffect } from '../fault.ts'
+import { type FaultEffect, isMomentary } from '../fault.ts'
 import { handlerOf } from '../library.ts'
 import { WorldPoller } from '../proof/poller.ts'
 import { leaseMs } from '../lease.ts'
 import {
-  ledgerEntryStatus,
   combineStatuses,
   type FaultEnd,
-  type FaultStatus,
   type FaultSnapshot,
+  type FaultStatus,
+  ledgerEntryStatus,
 } from '../proof/snapshot.ts'
-import { clockNs } from '#world/wan-calls.ts'
 
 const pollIntervalMs = 1000
 /** Interval of the more expensive probes inside containers. */
@@ -174,7 +173,7 @@ export class FaultMonitor {
     const runProbe = async (): Promise<void> => {
       const why = await handler.probeEnded?.(this.#world, entry)
       if (why === null) this.#confirm(watched, 'probe')
-      else if (why !== undefined) this.#found(watched, { atNs: await clockNs(this.#world), why, expired: false })
+      else if (why !== undefined) this.#found(watched, { atNs: await this.#world.wan.clockNs(), why, expired: false })
     }
     watched.pendingProbe ??= runProbe()
       .catch(() => {})

@@ -5,14 +5,13 @@ import { z } from 'zod'
 import type { Topology } from '#protocol/topology.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
-import { readSnapshot } from '#world/wan-calls.ts'
 import { defaultTopology } from '#protocol/runbook.ts'
-import '#cli/stacks.ts'
 import { faultRecord } from '#protocol/journal.ts'
 import type { LedgerEntry, LedgerHistory } from '#protocol/wan.ts'
 import { b } from '#test/fixtures/layouts.ts'
 import { InterferenceDetector } from './interference.ts'
 import type { ContainerEvent, FaultSnapshot } from '../proof/snapshot.ts'
+import '#cli/stacks.ts'
 
 const second = 1_000_000_000n
 
@@ -395,7 +394,7 @@ void test('a provisioner request explains only kills that match its services, re
   world.observe(1)
   world.detector.observe({
     ...snapshotOf(20, { events }),
-    wan: { ...(await readSnapshot(createFakeWorld())), provisioner },
+    wan: { ...(await createFakeWorld().wan.readSnapshot()), provisioner },
   })
   assert.deepEqual(world.reported(), [
     'docker-kill of postgres.b 2 on',
@@ -462,7 +461,7 @@ void test('an exit is reported during a fault that stops no process, and after a
 })
 
 void test('a scale-down explains an exit, and a scale-up does not', async () => {
-  const wan = await readSnapshot(createFakeWorld())
+  const wan = await createFakeWorld().wan.readSnapshot()
   for (const [size, died] of [
     ['standby', []],
     ['full', ['app.b']],

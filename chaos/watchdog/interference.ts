@@ -6,13 +6,13 @@ import { faultRecord, type FaultRecord } from '#protocol/journal.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { LedgerEntry, LedgerHistory } from '#protocol/wan.ts'
 import { listServices } from '#world/deployment.ts'
+import { targetName } from '#protocol/service.ts'
 import { isolatedAreas } from '../affected-regions.ts'
 import { claimsOf } from '../conflicts.ts'
 import { faultHooksOf, type PlannedActivity } from '../fault-hooks.ts'
 import { handlerOf } from '../library.ts'
 import type { ContainerEvent, FaultSnapshot } from '../proof/snapshot.ts'
 import { containersOf, namespaceOwner, parseOrDefault, regionOf, servicesOf } from '../proof/targets.ts'
-import { targetName } from '#world/running-world.ts'
 
 /** INT, QUIT, KILL and TERM. Any other signal is recorded as an instantaneous event. */
 const stopSignals: readonly string[] = ['2', '3', '9', '15']

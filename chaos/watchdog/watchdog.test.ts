@@ -8,6 +8,7 @@ import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { decideCleanup, Watchdog, type WatchdogPorts } from './watchdog.ts'
 import { healAll, type HealReport } from '../heal.ts'
 import { healFault, injectFault } from '../inject.ts'
+import { overrideGateway } from '#test/fixtures/override-gateway.ts'
 
 const owner: Omit<LockOwner, 'doing'> = {
   id: 'somebody',
@@ -99,10 +100,9 @@ function createRig(overrides: Partial<WatchdogPorts> = {}): Rig {
   const fake = createFakeWorld()
   const world: FakeWorld = {
     ...fake,
-    gateway: {
-      ...fake.gateway,
+    ...overrideGateway(fake, {
       wan: (call) => (rig.isMute ? Promise.reject(new Error('connection refused')) : fake.gateway.wan(call)),
-    },
+    }),
   }
   const [logged, notices, actions]: [string[], string[], string[]] = [[], [], []]
   const ports: Omit<WatchdogPorts, 'nowMs'> = {

@@ -2,12 +2,11 @@
 // clock and the world's driver lock. Side effects go through WatchdogPorts.
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { LockOwner, LockStatus } from '#protocol/locks.ts'
-import { manualDrill, type LedgerEntry } from '#protocol/wan.ts'
+import { type LedgerEntry, manualDrill } from '#protocol/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { type HealReport, healEntries } from '../heal.ts'
+import { healEntries, type HealReport } from '../heal.ts'
 import { faultHooksOf } from '../fault-hooks.ts'
-import { clockNs, readLedger } from '#world/wan-calls.ts'
 
 export interface WatchdogState {
   readonly entries: readonly LedgerEntry[]
@@ -219,8 +218,8 @@ export class Watchdog {
   }
 
   async #read(world: RunningWorld): Promise<void> {
-    this.#entries = await readLedger(world)
-    if (this.#entries.length > 0) this.#clock = { ns: await clockNs(world), atMs: this.#ports.nowMs() }
+    this.#entries = await world.wan.readLedger()
+    if (this.#entries.length > 0) this.#clock = { ns: await world.wan.clockNs(), atMs: this.#ports.nowMs() }
   }
 
   /** Extrapolates the WAN's clock. It is the kernel's clock, so it advances while the WAN is down. */

@@ -1,21 +1,21 @@
 import { type Command, Option } from 'commander'
 import { isReference } from '#services/shared/reference/topology.ts'
 import { handlerOf } from '#chaos/library.ts'
-import { clockNs, linkChanges, readFence, readLedger } from '#world/wan-calls.ts'
+import { readFence } from '#stacks/reference/control/fence-calls.ts'
 import { faultDurationParameter } from '#harness/runbook/fault-descriptions.ts'
-import { parseFaultArguments, injectManualFault } from '#harness/runbook/manual-fault.ts'
+import { injectManualFault, parseFaultArguments } from '#harness/runbook/manual-fault.ts'
 import { pause } from '#runtime/wait.ts'
 import { worldLockedError } from '#world/locks/world-lock.ts'
-import { requireEngine, type Engine } from '#world/docker/docker-engine.ts'
+import { type Engine, requireEngine } from '#world/docker/docker-engine.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
 import { describeLockOwner } from '#world/locks/lock-owner.ts'
-import { watchdogActivity, inspectWorldLock, readLocks } from '#world/locks/lock-state.ts'
+import { inspectWorldLock, readLocks, watchdogActivity } from '#world/locks/lock-state.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { checkFaultKind } from '../fault-kind.ts'
-import { faultRow, fenceLine, linkRow, formatRoundedDuration, indentedColumns } from '../fault-screen.ts'
+import { faultRow, fenceLine, formatRoundedDuration, indentedColumns, linkRow } from '../fault-screen.ts'
 import { worldTopology } from '../target.ts'
 import { ensureWatchdog } from '../watchdog.ts'
-import { hostConfig, print, printNotice, worldOption, formatWorldFlag } from '../shared.ts'
+import { formatWorldFlag, hostConfig, print, printNotice, worldOption } from '../shared.ts'
 import { collectRepeatedOption } from '../topology-options.ts'
 
 export function registerChaos(program: Command): void {
@@ -62,7 +62,7 @@ async function inject(kind: string, target: readonly string[], options: InjectOp
   await using world = await openWorldOn(engine.docker, options.world)
   const { entry, proven } = await injectManualFault(world, spec)
   const proof = await proven
-  const leftMs = Number(BigInt(entry.expiresNs) - (await clockNs(world))) / 1e6
+  const leftMs = Number(BigInt(entry.expiresNs) - (await world.wan.clockNs())) / 1e6
   const until = new Date(Date.now() + leftMs).toTimeString().slice(0, 8)
   print(`${entry.id}: ${entry.kind} of ${entry.target}
   effect  ${proof}
@@ -104,10 +104,10 @@ async function status(options: { readonly world: string; readonly json?: true })
   await ensureWatchdog(engine, options.world)
   await using world = await openWorldOn(engine.docker, options.world)
   const [faults, links, fence, nowNs, { watchdog }] = await Promise.all([
-    readLedger(world),
-    linkChanges(world),
+    world.wan.readLedger(),
+    world.wan.linkChanges(),
     readFence(world),
-    clockNs(world),
+    world.wan.clockNs(),
     readLocks(world),
   ])
   const watchdogOwner = watchdog.state === 'held' ? watchdog.holder : null

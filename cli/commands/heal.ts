@@ -1,11 +1,10 @@
 import { Argument, type Command } from 'commander'
 import { healFault } from '#chaos/inject.ts'
-import { readLedger } from '#world/wan-calls.ts'
 import { healWorld } from '#harness/drill/heal-world.ts'
 import { manualDrill } from '#protocol/wan.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { lockWorld } from '#world/locks/world-lock.ts'
-import { requireEngine, type Engine } from '#world/docker/docker-engine.ts'
+import { type Engine, requireEngine } from '#world/docker/docker-engine.ts'
 import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
 import { EnvironmentError, environmentExitCode } from '#runtime/environment-error.ts'
 import { isReference } from '#services/shared/reference/topology.ts'
@@ -17,7 +16,7 @@ import { deploymentOf } from '#world/deployment.ts'
 import { DecisionNeeded } from '#world/existing.ts'
 import { markCreationFinished } from '#world/unfinished.ts'
 import { reconnect } from '#world/reconnect.ts'
-import { hasVolumes, describeRecreated, recreateMissingContainers } from '#world/recreate-containers.ts'
+import { describeRecreated, hasVolumes, recreateMissingContainers } from '#world/recreate-containers.ts'
 import { findContainer, listContainers } from '#world/docker/world-containers.ts'
 import { convergeOverrides, newestOverrides, readAgents } from '#world/steering/traffic.ts'
 import { requireHosts } from '#world/swarm/host-status.ts'
@@ -119,7 +118,7 @@ async function ensureWanRunning(engine: Engine, world: string): Promise<string |
 
 async function healOne(docker: Engine['docker'], name: string, fault: string): Promise<void> {
   await using world = await openWorldOn(docker, name)
-  const entries = await readLedger(world)
+  const entries = await world.wan.readLedger()
   const entry = entries.find(({ id }) => id === fault || id === `${manualDrill}.${fault}`)
   if (entry === undefined) {
     const ids = entries.map(({ id }) => id)

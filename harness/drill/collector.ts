@@ -8,17 +8,16 @@ import type { TimelineEvent } from '#protocol/timeline.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { steeringEventSources } from '#world/steering/agents.ts'
 import { HostClocks } from '#world/host-clocks.ts'
-import { clockNs } from '#world/wan-calls.ts'
 import { countArrivalsBefore } from '#runtime/arrivals.ts'
-import { CpuWaitReader } from './cpu-wait-reader.ts'
-import { EventReader } from './event-reader.ts'
 import type { DrillLines } from '#harness/record/drill-folder.ts'
-import { clientOf } from './load.ts'
-import { MachineLoad } from './machine-load.ts'
 import { sortByTime } from '#harness/measure/history/operations.ts'
 import type { AreaLoad } from '#harness/measure/record.ts'
-import { OperationReader } from './operation-reader.ts'
 import { pollEvery } from '#runtime/poll.ts'
+import { CpuWaitReader } from './cpu-wait-reader.ts'
+import { EventReader } from './event-reader.ts'
+import { clientOf } from './load.ts'
+import { MachineLoad } from './machine-load.ts'
+import { OperationReader } from './operation-reader.ts'
 import { takeSample } from './sampler.ts'
 import { WorldClock } from './world-clock.ts'
 
@@ -70,7 +69,7 @@ export class Collector {
     this.#cpuWait = new CpuWaitReader(world, dataSet, this.hostClocks)
     this.#files = files
     this.#patienceMs = patience
-    this.clock = new WorldClock(() => clockNs(world))
+    this.clock = new WorldClock(() => world.wan.clockNs())
     this.#readers = new Map(areas.map((area) => [area, this.#readerOf(area)]))
   }
 

@@ -8,7 +8,6 @@ import { runbook } from '#protocol/runbook.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { na } from '#test/fixtures/layouts.ts'
-import { clockNs } from '#world/wan-calls.ts'
 import { liveFolder } from '#world/host/world-files.ts'
 import { Collector } from './collector.ts'
 import { executeDrill, type ExecutionResult } from './conduct.ts'
@@ -92,7 +91,7 @@ async function run(
       countedAreas: () => testRunbook.load.from,
       isComplete: true,
       fromNs: 0n,
-      nowNs: await clockNs(world),
+      nowNs: await world.wan.clockNs(),
       epochBefore: 0,
       endsWithinMs: 1000,
       hangingIn: () => 0,

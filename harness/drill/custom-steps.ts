@@ -16,8 +16,8 @@ import { messageOf } from '#runtime/message-of.ts'
 import { createRandom } from '#runtime/random.ts'
 import { pause, throwIfInterrupted } from '#runtime/wait.ts'
 import { listServices } from '#world/deployment.ts'
-import { type RunningWorld, type Target, targetName } from '#world/running-world.ts'
-import { sendViaGateway } from '#world/site-http.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { type Target, targetName } from '#protocol/service.ts'
 import type { Redact } from '#runtime/secrets.ts'
 
 const maxCapturedLength = 1_000_000
@@ -136,7 +136,7 @@ export async function prepareRequest(
   const authority = `${target}:${port || 80}`
   const stated = Object.fromEntries(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]))
   const request = { method, authority, path: pathname + search, headers: { host, ...stated }, body: json, timeoutMs }
-  return { target, send: () => sendViaGateway(scope.world.gateway.tunnels, { ...request, name: authority }) }
+  return { target, send: () => scope.world.gateway.request({ ...request, name: authority }) }
 }
 
 /** Returns the violated expectation, or null. */

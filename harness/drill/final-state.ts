@@ -7,7 +7,6 @@ import { waitUntil } from '#runtime/wait.ts'
 import { dormantTargets, listServices } from '#world/deployment.ts'
 import { listNonRunningContainers } from '#world/docker/world-containers.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { linkChanges, readLedger } from '#world/wan-calls.ts'
 import type { Lane } from './awaited-events.ts'
 import { readFinalValues } from './final-values.ts'
 import { expectsHomePrimary } from './home-again.ts'
@@ -91,8 +90,8 @@ async function checkFresh(
   const poll = async (): Promise<readonly string[]> => {
     const [state, ledger, links, containers, dormant] = await Promise.all([
       dataSet.problems({ atHome }),
-      readLedger(world),
-      linkChanges(world),
+      world.wan.readLedger(),
+      world.wan.linkChanges(),
       world.containers(),
       dormantTargets(world),
     ])

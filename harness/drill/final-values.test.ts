@@ -2,7 +2,7 @@ import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
-import type { Gateway } from '#world/running-world.ts'
+import type { Gateway } from '#world/gateway.ts'
 import { readFinalValues } from './final-values.ts'
 
 /** The clients give `replies` in turn, and then fail. */

@@ -8,7 +8,6 @@ import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { FakeHost, withRemoteHost } from '#test/fixtures/fake-host.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
-import { clockNs } from '#world/wan-calls.ts'
 import { watchHosts } from './host-watch.ts'
 
 const topology = withRemoteHost(referenceTopology.parse({}))
@@ -80,9 +79,9 @@ void test('loses-host must name a host of a topology with persistent disks', asy
 /** Each reading of the clock advances it by 10 s. */
 function watch() {
   const [host, fake] = [new FakeHost(), createFakeWorld(topology)]
-  fake.wan.tickNs = 10_000_000_000n
+  fake.wanState.tickNs = 10_000_000_000n
   const world = host.attach(fake)
-  return { host, world, hosts: watchHosts(world, { note: () => clockNs(world) }) }
+  return { host, world, hosts: watchHosts(world, { note: () => world.wan.clockNs() }) }
 }
 
 void test('an outage between two polls is a loss, but one before the drill is not', async () => {
@@ -90,7 +89,7 @@ void test('an outage between two polls is a loss, but one before the drill is no
   host.outage = { fromMs: -2000, toMs: 0 }
   await hosts.poll()
   assert.equal(hosts.signal.aborted, false)
-  const fromNs = await clockNs(world)
+  const fromNs = await world.wan.clockNs()
   host.outage = { fromMs: Number(fromNs) / 1e6, toMs: Number(fromNs) / 1e6 + 2000 }
   await hosts.poll()
   await hosts.poll()
@@ -103,9 +102,9 @@ void test('an outage between two polls is a loss, but one before the drill is no
 void test('the loss of Docker alone dates from its last listing', async () => {
   const { host, world, hosts } = watch()
   await hosts.poll()
-  const beforeNs = await clockNs(world)
+  const beforeNs = await world.wan.clockNs()
   await hosts.poll()
-  const afterNs = await clockNs(world)
+  const afterNs = await world.wan.clockNs()
   host.isDockerDown = true
   await hosts.poll()
   const firstNs = BigInt(hosts.faults[0]!.firstNs)
@@ -116,7 +115,7 @@ for (const isExpected of [false, true])
   void test(`a host that returns ${isExpected ? 'after a script does not end' : 'unprompted ends'} its loss early`, async () => {
     const { host, world, hosts } = watch()
     await hosts.poll()
-    const verify = hosts.expectLoss('lab-2', await clockNs(world))
+    const verify = hosts.expectLoss('lab-2', await world.wan.clockNs())
     await world.exec({ site: null, service: 'wan' }, ['power-off'])
     await verify(hosts.signal, () => {})
     await hosts.poll()

@@ -8,9 +8,9 @@ import { areasOf } from '#protocol/layout.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { pollEvery } from '#runtime/poll.ts'
 import { retryUntilSuccess, withTimeout } from '#runtime/wait.ts'
-import { dormantTargets, hostOfTarget, includesTarget, listServices } from '#world/deployment.ts'
-import { type RunningWorld, targetName } from '#world/running-world.ts'
-import { clockNs, readHostEstimates, readLedger } from '#world/wan-calls.ts'
+import { dormantTargets, hostOfTarget, listServices } from '#world/deployment.ts'
+import { includesTarget, targetName } from '#protocol/service.ts'
+import type { RunningWorld } from '#world/running-world.ts'
 import type { Collector } from './collector.ts'
 import type { Note } from './progress.ts'
 
@@ -20,7 +20,7 @@ const lastsUntil = ({ healedNs }: FaultRecord, ns: bigint): boolean => ns <= Big
 
 async function readHosts(world: RunningWorld) {
   if (world.topology.swarm === undefined) return []
-  const { atNs, hosts } = await readHostEstimates(world)
+  const { atNs, hosts } = await world.wan.readHostEstimates()
   const containers = await withTimeout(world.containers(), timesMs.poll, 'Docker did not respond').catch(() => [])
   return world.topology.swarm.hosts.map(({ name }) => {
     const { silentMs = maxSilenceMs, roundTripMs = 0, outage } = hosts[name] ?? {}
@@ -125,10 +125,10 @@ export function watchHosts(world: RunningWorld, collector: Pick<Collector, 'note
       if (fault === undefined) return
       mustStayDown.delete(host)
       const attempt = async (): Promise<void> => {
-        fault.healBeganNs ??= `${await clockNs(world)}`
+        fault.healBeganNs ??= `${await world.wan.clockNs()}`
         const dormant = await dormantTargets(world)
         const targets = servicesOn(host).filter((each) => !includesTarget(dormant, each))
-        await startStoppedContainers(world, targets, claimsOfOtherFaults(topology, await readLedger(world), null))
+        await startStoppedContainers(world, targets, claimsOfOtherFaults(topology, await world.wan.readLedger(), null))
         if ((await readHosts(world)).find(({ name }) => name === host)?.isSilent) throw new Error('its uplink is down')
         fault.healProof = `host ${host} responds and its containers were started`
         fault.healedNs = `${await collector.note('healed', fault.healProof, { id: host })}`

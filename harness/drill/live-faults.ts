@@ -7,7 +7,7 @@ import type { Check, FaultRecord } from '#protocol/journal.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { sanitizeLine } from '#protocol/names.ts'
 import { listServices } from '#world/deployment.ts'
-import { type RunningWorld, targetName } from '#world/running-world.ts'
+import type { RunningWorld } from '#world/running-world.ts'
 import { type FaultEffect, InjectionFailed, isMomentary, NothingToBreak } from '#chaos/fault.ts'
 import { undoFaultWithRetry } from '#chaos/heal.ts'
 import { injectFault, proveFault, renewFault, undoFault } from '#chaos/inject.ts'
@@ -15,13 +15,13 @@ import { renewIntervalMs } from '#chaos/lease.ts'
 import { handlerOf } from '#chaos/library.ts'
 import type { ContainerEvent } from '#chaos/proof/snapshot.ts'
 import { InterferenceDetector } from '#chaos/watchdog/interference.ts'
-import { clockNs } from '#world/wan-calls.ts'
 import { FaultMonitor } from '#chaos/watchdog/fault-monitor.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { withTimeout } from '#runtime/wait.ts'
 import { checkExternalFaultMonitoring } from '#harness/measure/verdict/checks.ts'
 import { truncate } from '#harness/report/format.ts'
 import { formatMs } from '#protocol/values.ts'
+import { targetName } from '#protocol/service.ts'
 import type { HostWatch } from './host-watch.ts'
 import type { IsolatingFault } from './isolation.ts'
 import type { Note } from './progress.ts'
@@ -197,7 +197,7 @@ export class LiveFaults {
         .isHealed(world, entry)
         .then((proof) => proof !== null)
         .catch(() => false)
-      const nowNs = isBack ? await clockNs(world).catch(() => null) : null
+      const nowNs = isBack ? await world.wan.clockNs().catch(() => null) : null
       // If a heal has started in the meantime, the heal determines the end time.
       if (nowNs === null || fault.healing !== null) continue
       fault.record = { ...fault.record, backNs: nowNs.toString() }
@@ -266,7 +266,7 @@ export class LiveFaults {
         `the fault had already ended ${formatMs(Number(BigInt(endedNs) - BigInt(firstNs)) / 1e6)} after it began: ${endedBy}`,
       )
     // If the heal is retried, keep the start time of the first attempt.
-    const beganNs = fault.record.healBeganNs ?? (await clockNs(world).catch(() => null))?.toString() ?? null
+    const beganNs = fault.record.healBeganNs ?? (await world.wan.clockNs().catch(() => null))?.toString() ?? null
     fault.record = { ...fault.record, healBeganNs: beganNs }
     try {
       const { proof, atNs } = await (retries && !hosts.signal.aborted

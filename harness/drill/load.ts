@@ -1,10 +1,9 @@
 // Starts, stops and queries the load clients. `port` selects the data set, by default the first.
 import { areasOf } from '#protocol/layout.ts'
-import { loadStatus, operation, type LoadPlan, type LoadStatus, type Operation } from '#protocol/operation.ts'
+import { type LoadPlan, loadStatus, type LoadStatus, operation, type Operation } from '#protocol/operation.ts'
 import { type Area, ports } from '#protocol/sites.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { getFromSite } from '#world/site-http.ts'
 import type { Lane } from './awaited-events.ts'
 
 const statusTimeoutMs = 3000
@@ -140,7 +139,7 @@ export async function fetchOperations(
   from: number,
   port: number = ports.control,
 ): Promise<OperationsPage> {
-  const response = await getFromSite(world, `client.${area}`, port, `/operations?from=${from}`, 5000)
+  const response = await world.gateway.get(`client.${area}`, port, `/operations?from=${from}`, 5000)
   const { status, headers, body } = response
   const run = headers['x-run']
   const [first, next, end] = ['x-first', 'x-next', 'x-end'].map((name) => Number(headers[name] ?? Number.NaN))

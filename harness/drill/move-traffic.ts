@@ -2,7 +2,8 @@
 import { describeStack } from '#harness/registry.ts'
 import { commandProblem } from '#harness/runbook/capabilities.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { type RunningWorld, targetName } from '#world/running-world.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { targetName } from '#protocol/service.ts'
 import { newestOverrides, readAgents, writeOverrides } from '#world/steering/traffic.ts'
 import * as commands from '#protocol/steering/commands.ts'
 

@@ -5,7 +5,8 @@ import type { Topology } from '#protocol/topology.ts'
 import { listServices } from '#world/deployment.ts'
 import type { Check } from '#protocol/journal.ts'
 import { clockReply } from '#protocol/wan.ts'
-import { type RunningWorld, type Target, targetName } from '#world/running-world.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { type Target, targetName } from '#protocol/service.ts'
 import { readClockOffset } from '#world/host-clocks.ts'
 
 /** Allows for a busy machine. */
@@ -24,7 +25,7 @@ const call = { method: 'GET', path: '/clock', reply: clockReply, timeoutMs } as 
  * @param dormant stopped containers to skip. They start on the same Docker host as the rest of their region.
  */
 export async function checkSharedClock(
-  world: Pick<RunningWorld, 'gateway' | 'topology'>,
+  world: Pick<RunningWorld, 'gateway' | 'wan' | 'topology'>,
   dormant: readonly Target[] = [],
 ): Promise<Check> {
   const name = 'times of one clock'

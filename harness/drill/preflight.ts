@@ -11,7 +11,6 @@ import { UserError } from '#runtime/user-error.ts'
 import { labelledConditions, waitUntil } from '#runtime/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { topologyDifferences } from '#world/topology-difference.ts'
-import { linkCounters, readLedger, readLinksState } from '#world/wan-calls.ts'
 import { requireHosts } from '#world/swarm/host-status.ts'
 import { loadedAreas } from './load.ts'
 import { checkSharedClock } from './one-clock.ts'
@@ -44,7 +43,7 @@ interface WanTraffic {
 const readyWithinMs = 120_000
 
 export async function readWanTraffic(world: RunningWorld): Promise<WanTraffic> {
-  const [{ links }, { sinceNs }] = await Promise.all([linkCounters(world), readLinksState(world)])
+  const [{ links }, { sinceNs }] = await Promise.all([world.wan.linkCounters(), world.wan.readLinksState()])
   return { bytes: links.reduce((sum, link) => sum + link.bytes, 0), sinceNs }
 }
 
@@ -64,7 +63,7 @@ export async function runPreflight(
   for (const host of methodLeaves(loaded.runbook).flatMap(({ step }) => step.exec?.['loses-host'] ?? []))
     if (!world.topology.swarm?.hosts.some(({ name }) => name === host))
       throw new DrillRefused(`${host} is not a remote host of world ${world.name}. Name another host in loses-host`)
-  const ledger = await readLedger(world)
+  const ledger = await world.wan.readLedger()
   if (ledger.length > 0)
     throw new DrillRefused(
       `world ${world.name} still has faults (${ledger.map((entry) => `${entry.kind} of ${entry.target}`).join(', ')}): run ./firedrill heal --world ${world.name}`,

@@ -3,7 +3,6 @@ import type { DataSetAdapter } from '#harness/stack.ts'
 import { describeStack, readPrimaries, waitLimitMs } from '#harness/registry.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { readLedger } from '#world/wan-calls.ts'
 
 /** Redis Sentinel needs 10 to 20 s to demote a primary that returns. */
 const demotionMs = 25_000
@@ -16,7 +15,7 @@ export function watchRivalPrimaries(world: RunningWorld, dataSet: DataSetAdapter
   let sinceMs = Infinity
   return async (): Promise<boolean> => {
     if (!hasPrimary || hasEpochs) return false
-    const ledger = await readLedger(world).catch(() => null)
+    const ledger = await world.wan.readLedger().catch(() => null)
     const hasRivals = ledger?.length === 0 && (await readPrimaries(dataSet)).length > 1
     sinceMs = hasRivals ? Math.min(sinceMs, performance.now()) : Infinity
     return performance.now() - sinceMs >= forMs

@@ -53,8 +53,8 @@ function simulate(claimants: string[], host?: FakeHost, readStores = () => check
   const [stored, lost] = [new Set<string>(), new Set<string>()]
   const log: Operation[] = []
   const state = { plan: null as LoadPlan | null, untilNs: null as bigint | null, doneNs: 0n }
-  fake.wan.tickNs = 100_000_000n
-  fake.wan.onTick = (nowNs) => {
+  fake.wanState.tickNs = 100_000_000n
+  fake.wanState.onTick = (nowNs) => {
     const { plan, untilNs, doneNs } = state
     state.doneNs = untilNs ?? nowNs
     if (plan === null) return
@@ -110,7 +110,7 @@ function simulate(claimants: string[], host?: FakeHost, readStores = () => check
     }
     if (method === 'POST' && path === '/load') state.plan = body as LoadPlan
     if (path === '/load/end') state.untilNs = BigInt((body as { untilNs: string }).untilNs)
-    if (state.untilNs !== null) fake.wan.onTick?.(state.untilNs)
+    if (state.untilNs !== null) fake.wanState.onTick?.(state.untilNs)
     const done = logOf(host).length
     const running = state.plan !== null && state.untilNs === null
     return reply.parse({ running, planned: done, done, inFlight: 0, run: 'run', drill: state.plan?.drill })

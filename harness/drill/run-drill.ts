@@ -5,7 +5,7 @@ import { type DrillRecord, emptyFinalReads } from '#harness/measure/record.ts'
 import { everyStoreRead } from '#harness/measure/verdict/checks.ts'
 import { mapSteps } from '#harness/runbook/method.ts'
 import { spanOfSteps } from '#harness/runbook/spans.ts'
-import { type DataSetAdapter, type FinalState } from '#harness/stack.ts'
+import type { DataSetAdapter, FinalState } from '#harness/stack.ts'
 import type { Failure } from '#runtime/failure.ts'
 import { allDataSetRows } from '#harness/report/data-set-rows.ts'
 import type { Check, DataSetMetrics, FaultRecord, Journal, Stall } from '#protocol/journal.ts'
@@ -16,37 +16,16 @@ import { parseOrDefault } from '#chaos/proof/targets.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import type { Redact } from '#runtime/secrets.ts'
 import type { Job, RunningWorld } from '#world/running-world.ts'
-import { clockNs } from '#world/wan-calls.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { inspectFinalState } from './final-state.ts'
-import { type DataSetBaseline, DrillRefused, runPreflight, readWanTraffic } from './preflight.ts'
-import { Collector } from './collector.ts'
-import {
-  executeDrill,
-  type ExecutionResult,
-  type ExecutionContext,
-  dataSetSeed,
-  describeInterruption,
-  returnLostRegions,
-} from './conduct.ts'
-import { recordLeftoverState } from './leftover-state.ts'
-import { LiveDrillFile, type ConfirmPrompt } from './live-drill.ts'
-import { AbortWatch, type AbortWatchOptions } from './abort-watch.ts'
-import type { Lane } from './awaited-events.ts'
-import { type HostWatch, watchHosts } from './host-watch.ts'
-import type { CountedAreas } from './isolation.ts'
-import { checkLinearizability } from './linearizability.ts'
-import { evaluateProbe } from './probes.ts'
-import { redactCommand, redactRunbook, runbookRedactor } from './redaction.ts'
 import {
   createDrillFolder,
+  type DrillFolder,
   drillName,
-  restoreLineFiles,
   openDrillFolder,
+  restoreLineFiles,
   writeLines,
   writeRecord,
   writeWorldFiles,
-  type DrillFolder,
 } from '#harness/record/drill-folder.ts'
 import { checkManifest, writeManifest } from '#harness/record/drill-manifest.ts'
 import { describeEnvironment } from '#harness/record/environment.ts'
@@ -55,13 +34,33 @@ import { auditOperations } from '#harness/measure/history/collection.ts'
 import { buildHistory } from '#harness/measure/history/history.ts'
 import { measureHistory } from '#harness/measure/measure.ts'
 import { sharedEvidence } from '#harness/workloads/workloads.ts'
-import type { Progress } from './progress.ts'
 import { writeReport } from '#harness/report/write-report.ts'
+import type { LoadedRunbook } from '#harness/runbook/validate.ts'
+import { Interrupted, throwIfInterrupted, toInterruptedError } from '#runtime/wait.ts'
+import { inspectFinalState } from './final-state.ts'
+import { type DataSetBaseline, DrillRefused, readWanTraffic, runPreflight } from './preflight.ts'
+import { Collector } from './collector.ts'
+import {
+  dataSetSeed,
+  describeInterruption,
+  executeDrill,
+  type ExecutionContext,
+  type ExecutionResult,
+  returnLostRegions,
+} from './conduct.ts'
+import { recordLeftoverState } from './leftover-state.ts'
+import { type ConfirmPrompt, LiveDrillFile } from './live-drill.ts'
+import { AbortWatch, type AbortWatchOptions } from './abort-watch.ts'
+import type { Lane } from './awaited-events.ts'
+import { type HostWatch, watchHosts } from './host-watch.ts'
+import type { CountedAreas } from './isolation.ts'
+import { checkLinearizability } from './linearizability.ts'
+import { evaluateProbe } from './probes.ts'
+import { redactCommand, redactRunbook, runbookRedactor } from './redaction.ts'
+import type { Progress } from './progress.ts'
 import { StallWatch } from './stall-watch.ts'
 import { hangThresholdMs } from './steadiness.ts'
 import { StepRunner } from './steps.ts'
-import type { LoadedRunbook } from '#harness/runbook/validate.ts'
-import { Interrupted, toInterruptedError, throwIfInterrupted } from '#runtime/wait.ts'
 
 export interface DrillOptions {
   readonly world: RunningWorld
@@ -133,7 +132,7 @@ export async function runDrill(options: DrillOptions): Promise<DrillResult> {
   const folder = await createDrillFolder(options.drillsFolder, drillName(loaded.name, startedAt), bytes)
   const drill = basename(folder.path)
   const hadLeftoverState = await recordLeftoverState(world, runbook)
-  const originNs = await clockNs(world)
+  const originNs = await world.wan.clockNs()
   const live = new LiveDrillFile({
     world: world.name,
     drill,

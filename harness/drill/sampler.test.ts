@@ -10,10 +10,10 @@ void test('takes no sample and defers the machine reading while the WAN is unrea
   const world = createFakeWorld()
   const machine = new MachineLoad()
   const read = context.mock.method(machine, 'read')
-  world.wan.isDead = true
+  world.wanState.isDead = true
   assert.equal(await takeSample(world, dataSetsIn(world)[0], machine), null)
   assert.equal(read.mock.callCount(), 0)
-  world.wan.isDead = false
+  world.wanState.isDead = false
   assert.notEqual(await takeSample(world, dataSetsIn(world)[0], machine), null)
   assert.equal(read.mock.callCount(), 1)
 })

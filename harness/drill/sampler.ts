@@ -4,7 +4,6 @@ import { memberRoles } from '#protocol/driver.ts'
 import type { Sample } from '#protocol/sample.ts'
 import { cpuTimes } from '#protocol/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { readHostEstimates, readSnapshot } from '#world/wan-calls.ts'
 import type { MachineLoad } from './machine-load.ts'
 
 const timeoutMs = 900
@@ -23,9 +22,9 @@ export async function takeSample(
   dataSet: DataSetAdapter,
   machine: MachineLoad,
 ): Promise<Sample | null> {
-  const links = readSnapshot(world, timeoutMs).catch(() => null)
+  const links = world.wan.readSnapshot(timeoutMs).catch(() => null)
   const cpu = world.gateway.wan({ method: 'GET', path: '/cpu-times', reply: cpuTimes, timeoutMs }).catch(() => null)
-  const remote = world.topology.swarm && readHostEstimates(world).catch(() => null)
+  const remote = world.topology.swarm && world.wan.readHostEstimates().catch(() => null)
   const nodes = await (dataSet.sampleNodes?.(timeoutMs) ?? nodesFromRoles(dataSet))
   const [snapshot, times] = await Promise.all([links, cpu])
   // Without the WAN there is no timestamp. Skip the machine reading so that the next sample covers this period.

@@ -13,6 +13,7 @@ import type { Failure } from '#runtime/failure.ts'
 import { Collector } from './collector.ts'
 import { watchHosts } from './host-watch.ts'
 import { StepFailed, StepRunner } from './steps.ts'
+import { overrideGateway } from '#test/fixtures/override-gateway.ts'
 import '#cli/stacks.ts'
 
 /** Always reports a steady load. */
@@ -68,8 +69,7 @@ function createRig(testRunbook: Runbook, killed = noPostmaster, signal = new Abo
       const timed = await fake.exec(target, argv)
       return timed.stdout === '' ? killed : timed
     },
-    gateway: {
-      ...fake.gateway,
+    ...overrideGateway(fake, {
       control: (host, call) => {
         requests.push(host)
         return fake.gateway.control(host, call)
@@ -78,7 +78,7 @@ function createRig(testRunbook: Runbook, killed = noPostmaster, signal = new Abo
         requests.push(`${call.method} ${call.path}`)
         return fake.gateway.wan(call)
       },
-    },
+    }),
   }
   const steps = new StepRunner({
     hosts: watchHosts(world, { note: async () => 0n }),

@@ -2,8 +2,9 @@
 import { arch, cpus, release, totalmem, type } from 'node:os'
 import type { Environment } from '#protocol/journal.ts'
 import { checkout, isInstalled } from '#world/host/checkout.ts'
-import { runProcess } from '#world/host/child-process.ts'
-import { type RunningWorld, targetName } from '#world/running-world.ts'
+import { runProcess } from '#runtime/child-process.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { targetName } from '#protocol/service.ts'
 import manifest from '../../package.json' with { type: 'json' }
 
 const gitTimeoutMs = 5000

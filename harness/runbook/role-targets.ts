@@ -1,5 +1,5 @@
 // Replaces the roles in a target, such as `region of primary`, with the names of the current members and their regions.
-import { type Target, targetName } from '#world/running-world.ts'
+import { type Target, targetName } from '#protocol/service.ts'
 import { describeStack } from '#harness/registry.ts'
 import type { Member, Roles } from '#harness/stack.ts'
 import { anyOf, linkEndpointsOf, parseFaultTarget, rolePatterns } from '#protocol/fault-target.ts'

@@ -1,7 +1,7 @@
 // Checks that the sites and services named in a runbook or fault exist.
 import { supportsFault } from '#chaos/library.ts'
 import { servicesOf } from '#chaos/proof/targets.ts'
-import { targetName } from '#world/running-world.ts'
+import { targetName } from '#protocol/service.ts'
 import { stackOf } from '#harness/registry.ts'
 import { linkEndpointsOf, parseFaultTarget, servicesInTarget } from '#protocol/fault-target.ts'
 import { faultKinds } from '#protocol/faults.ts'

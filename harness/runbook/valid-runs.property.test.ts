@@ -18,12 +18,14 @@ import { loadWorldConfig } from '#runtime/config.ts'
 import { loadSiteConfig } from '#test/fixtures/layouts.ts'
 import { environmentOf, referenceComposeFile } from '#test/fixtures/compose-files.ts'
 import { referenceRunbook } from '#test/fixtures/valid-runbook.ts'
-import type { RunningWorld, GatewayCall } from '#world/running-world.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import type { GatewayCall } from '#world/gateway.ts'
 import { topologyOf } from '#world/topology-environment.ts'
 import { drillName } from '#harness/record/drill-folder.ts'
 import { createLoadPlan } from './load-plan.ts'
 import { methodLeaves } from './method.ts'
 import { parseRunbook, RunbookInvalid } from './validate.ts'
+import { overrideGateway } from '#test/fixtures/override-gateway.ts'
 
 /** Values at, below and above every parser's bounds. */
 const durations = [
@@ -208,11 +210,10 @@ function strictWorld(world: FakeWorld): RunningWorld {
   const paused = new Set<string>()
   return {
     ...world,
-    gateway: {
-      ...world.gateway,
+    ...overrideGateway(world, {
       wan: (call) => (read(call), world.gateway.wan(call)),
       control: (host, call) => (read(call), world.gateway.control(host, call)),
-    },
+    }),
     pause: (pausing) => {
       for (const each of pausing) {
         const name = `${each.service}.${each.site}`

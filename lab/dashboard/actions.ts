@@ -6,9 +6,8 @@ import type { Engine } from '#world/docker/docker-engine.ts'
 import type { ApprovalAnswer } from '#protocol/live-drill.ts'
 import { regionName } from '#protocol/sites.ts'
 import { healFault } from '#chaos/inject.ts'
-import { readLedger } from '#world/wan-calls.ts'
 import { lockWorld, type WorldLock, worldLockedError } from '#world/locks/world-lock.ts'
-import { lastLines } from '#world/host/child-process.ts'
+import { lastLines } from '#runtime/child-process.ts'
 import { startDetached } from '#world/host/detached.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
 import { inspectWorldLock } from '#world/locks/lock-state.ts'
@@ -101,7 +100,7 @@ export class DashboardActions {
 
   async heal(id: string): Promise<string> {
     const { world } = this.#watch
-    const entry = (await readLedger(world)).find((each) => each.id === id)
+    const entry = (await world.wan.readLedger()).find((each) => each.id === id)
     if (entry === undefined) throw new ActionRefused(`fault ${id} is not in the ledger. It may already be healed`)
     const proof = await healFault(world, entry)
     this.#watch.note('healed', `${entry.kind} of ${entry.target}: ${proof}`)

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { z } from 'zod'
-import { lastLines } from '#world/host/child-process.ts'
+import { lastLines } from '#runtime/child-process.ts'
 import { startDetached } from '#world/host/detached.ts'
 import { dashboardFile, dashboardLockFile, dashboardLogFile } from '#world/host/world-files.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'

@@ -2,12 +2,12 @@
 import { loadStatus, type LoadStatus, type Operation } from '#protocol/operation.ts'
 import type { Area } from '#protocol/sites.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
-import { counters, ledgerReply, linksReply, type LedgerEntry, type LinksReply } from '#protocol/wan.ts'
-import type { RunningWorld, Target } from '#world/running-world.ts'
+import { counters, type LedgerEntry, ledgerReply, linksReply, type LinksReply } from '#protocol/wan.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import type { Target } from '#protocol/service.ts'
 import { fetchOperations } from '#harness/drill/load.ts'
 import { dormantTargets } from '#world/deployment.ts'
 import { HostClocks } from '#world/host-clocks.ts'
-import { clockNs } from '#world/wan-calls.ts'
 
 export const probeTimeoutMs = 1500
 
@@ -40,7 +40,7 @@ export async function probeWan(world: RunningWorld): Promise<WanObservation> {
 
 async function readClock(world: RunningWorld): Promise<{ readonly clockOffsetMs: number }> {
   const beforeMs = Date.now()
-  const nowNs = await clockNs(world, probeTimeoutMs)
+  const nowNs = await world.wan.clockNs(probeTimeoutMs)
   const middleMs = (beforeMs + Date.now()) / 2
   return { clockOffsetMs: middleMs - Number(nowNs / 1000n) / 1000 }
 }

@@ -15,7 +15,6 @@ import { readInventory } from '#world/docker/world-containers.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { dataSetsIn } from '#harness/registry.ts'
 import { hasSameSites } from '#world/topology-difference.ts'
-import { readHostEstimates } from '#world/wan-calls.ts'
 import { DrillFiles } from './drill-files.ts'
 import { pollMs, slowPollMs, type WorldObservations } from './observed.ts'
 import { EventFollower, OperationFollower, probeLoad, probeWan, type WanObservation } from './probes.ts'
@@ -245,7 +244,7 @@ export class WorldWatcher {
       this.#lastBytes = wan
       observed.unreachable = null
       trackFaults(observed, ledger, Date.now())
-      if (world.topology.swarm) observed.hostEstimates = (await readHostEstimates(world)).hosts
+      if (world.topology.swarm) observed.hostEstimates = (await world.wan.readHostEstimates()).hosts
     } catch (error) {
       this.#mustReopen = true
       this.#unreachable(error)

@@ -5,6 +5,7 @@ import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { b } from '#test/fixtures/layouts.ts'
 import { renderWorldMetrics } from './world-metrics.ts'
+import { overrideGateway } from '#test/fixtures/override-gateway.ts'
 
 /** Gates in a fake world never respond, so every scraped gate is reported as down. */
 function withDormantB(): FakeWorld {
@@ -26,7 +27,7 @@ void test('a dormant container is not reported as down, but other containers in 
 
 void test('all services are scraped if the WAN is down', async () => {
   const world = withDormantB()
-  world.wan.isDead = true
+  world.wanState.isDead = true
   assert.deepEqual(await downOf(world, 'gate'), ['a', 'b', 'c'])
 })
 
@@ -36,5 +37,5 @@ void test('a hanging WAN does not block the scrape', { timeout: 30_000 }, async 
     call.path === '/provisioner' ? new Promise(() => {}) : world.gateway.wan(call)
   // Keeps the process alive, as a real open socket would.
   using _socket = setInterval(() => {}, 1000)
-  assert.deepEqual(await downOf({ ...world, gateway: { ...world.gateway, wan } }, 'gate'), ['a', 'b', 'c'])
+  assert.deepEqual(await downOf({ ...world, ...overrideGateway(world, { wan }) }, 'gate'), ['a', 'b', 'c'])
 })

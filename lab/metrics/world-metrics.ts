@@ -5,10 +5,10 @@ import { z } from 'zod'
 import { registerGauges } from '#runtime/metrics.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { readLiveDrill } from '#harness/drill/live-drill.ts'
-import { getFromSite } from '#world/site-http.ts'
 import { areasOf } from '#protocol/layout.ts'
 import { ports } from '#protocol/sites.ts'
-import { dormantTargets, includesTarget } from '#world/deployment.ts'
+import { dormantTargets } from '#world/deployment.ts'
+import { includesTarget } from '#protocol/service.ts'
 import { dataSetsIn, stackOf } from '#harness/registry.ts'
 import { createDrillMetrics, readPastDrills } from './drills.ts'
 import { type ExpositionSource, mergeExpositions } from './exposition.ts'
@@ -73,7 +73,7 @@ async function scrape(world: RunningWorld, { service, site, port, path = '/metri
   const call = { method: 'GET', path, reply: z.string(), timeoutMs } as const
   if (site === null) return world.gateway.wan(call)
   const host = `${service}.${site}`
-  const { status, body } = await getFromSite(world, host, port, call.path, timeoutMs)
+  const { status, body } = await world.gateway.get(host, port, call.path, timeoutMs)
   if (status !== 200) throw new Error(`${host} returned ${status}`)
   return body
 }

@@ -2,7 +2,8 @@
 import type { Member } from '#harness/stack.ts'
 import { type Peers, rolesReply } from '#protocol/driver.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { targetName, type ContainerFacts, type RunningWorld, type Target } from '#world/running-world.ts'
+import { type ContainerFacts, type Target, targetName } from '#protocol/service.ts'
+import type { RunningWorld } from '#world/running-world.ts'
 import { composeServices, type ComposeTopology, membersOf } from './topology.ts'
 
 export type ComposeWorld = RunningWorld<ComposeTopology>

@@ -8,14 +8,13 @@ import { areasOf, sitesOf } from '#protocol/layout.ts'
 import type { Area } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { waitUntil } from '#runtime/wait.ts'
-import { type ReadyOptions, type StartContext, uplinkOf } from '#world/deployment.ts'
+import type { ReadyOptions, StartContext } from '#world/deployment.ts'
+import { type Target, targetName, uplinkOf } from '#protocol/service.ts'
 import { composeKey } from '#world/docker/testbed.ts'
-import { type Target, targetName } from '#world/running-world.ts'
-import { lastLines } from '#world/host/child-process.ts'
+import { lastLines } from '#runtime/child-process.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { waitForSteering } from '#world/steering/agents.ts'
 import { dockerAt } from '#world/swarm/host-client.ts'
-import { changeLinks, removeLinkChange } from '#world/wan-calls.ts'
 import { type Copies, copyBindSources } from './bind-mounts.ts'
 import type { Definition } from './definition.ts'
 import {
@@ -46,7 +45,7 @@ export async function startStack(
   const { world, signal } = context
   const { primary, 'ready-within': withinMs } = definition.settings
   const sites = [...sitesOf(world.topology)]
-  await changeLinks(world, [{ id: startupChange, from: sites, to: sites, set: { delayMs: 0 } }])
+  await world.wan.changeLinks([{ id: startupChange, from: sites, to: sites, set: { delayMs: 0 } }])
   for (const { host, paths } of copies.filter((each) => each.paths.size > 0)) {
     context.note(`copying mounted files${host === undefined ? '' : ` to ${host}`}`)
     const receiver = findContainer(await world.containers(), host === undefined ? wan : uplinkOf(host))
@@ -198,7 +197,7 @@ export async function waitUntilReady(
   options: ReadyOptions,
 ): Promise<void> {
   if (options.isNew) await waitUntilUsable(world, definition, options)
-  await removeLinkChange(world, startupChange)
+  await world.wan.removeLinkChange(startupChange)
   await proveWanPath(world)
   const keys = await waitUntilUsable(world, definition, options)
   const lagMs = definition.settings['ready-within'] / 3

@@ -4,7 +4,7 @@ import { remoteAreasOf, siteKeys } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { Origins } from '#protocol/steering/agent.ts'
 import { steeringOf } from '#protocol/steering/settings.ts'
-import { includesTarget } from '#world/deployment.ts'
+import { includesTarget } from '#protocol/service.ts'
 import { steeringContainers } from '#world/steering/modes.ts'
 import type { ComposeTopology } from './topology.ts'
 

@@ -5,7 +5,7 @@ import type { RunbookDefaults } from '#protocol/runbook.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { WorkloadName } from '#protocol/workload.ts'
-import type { Service } from '#world/deployment.ts'
+import type { Service } from '#protocol/service.ts'
 import { steeringContainers } from '#world/steering/modes.ts'
 
 /** One container of the user's compose file. */

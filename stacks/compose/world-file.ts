@@ -5,21 +5,15 @@ import { driverCommandPort } from '#protocol/driver.ts'
 import { areasOf, isRemoteArea, nearestRegion, valueForSite } from '#protocol/layout.ts'
 import type { SharedNetwork } from '#protocol/shared-network.ts'
 import type { Area } from '#protocol/sites.ts'
-import {
-  type ComposeEntry,
-  type ComposeFile,
-  hostOfTarget,
-  type Service,
-  type WorldAllocation,
-} from '#world/deployment.ts'
-import { clientContainer, composeKey, containerDefaults, serviceLabels, escapeDollars } from '#world/docker/testbed.ts'
-import { targetName } from '#world/running-world.ts'
+import { type ComposeEntry, type ComposeFile, hostOfTarget, type WorldAllocation } from '#world/deployment.ts'
+import { type Service, targetName } from '#protocol/service.ts'
+import { clientContainer, composeKey, containerDefaults, escapeDollars, serviceLabels } from '#world/docker/testbed.ts'
 import { lowPorts, originsVariable, type SteeringContainer, steeringContainers } from '#world/steering/modes.ts'
 import { attachmentsOf, type Network, planNetworks } from './addresses.ts'
 import { type Copies, copiesFolder, driverFiles } from './bind-mounts.ts'
 import { type ComposeProject, type ComposeService, composeService } from './compose-model.ts'
 import type { Definition } from './definition.ts'
-import { type Image, type Images } from './project.ts'
+import type { Image, Images } from './project.ts'
 import { originsOf } from './steering.ts'
 import { composeServices, type Instance, podOf, serviceOf } from './topology.ts'
 import { localWorkload } from './workload.ts'

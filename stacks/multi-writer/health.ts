@@ -12,7 +12,6 @@ import { listNonRunningContainers } from '#world/docker/world-containers.ts'
 import { findExit } from '#world/find-exit.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { getFromSite } from '#world/site-http.ts'
 import { steeringProblems, waitForSteering } from '#world/steering/agents.ts'
 
 export type World = RunningWorld<MultiWriterTopology>
@@ -73,7 +72,7 @@ async function busProblems(world: World): Promise<string[]> {
 }
 
 async function areaProblems(world: World, area: Area): Promise<readonly string[]> {
-  await getFromSite(world, `client.${area}`, ports.control, '/load', timeoutMs)
+  await world.gateway.get(`client.${area}`, ports.control, '/load', timeoutMs)
   return []
 }
 

@@ -1,5 +1,6 @@
 // CPU and memory of a world and of its host processes: first idle, then during a drill without faults.
-import { type RunningWorld, targetName } from '#world/running-world.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { targetName } from '#protocol/service.ts'
 import { describeStack } from '#harness/registry.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { listServices } from '#world/deployment.ts'

@@ -6,7 +6,6 @@ import { areasOf } from '#protocol/layout.ts'
 import { cpuTimes, type CpuTimes } from '#protocol/wan.ts'
 import { pause } from '#runtime/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { clockNs, linkCounters, readHostEstimates } from '#world/wan-calls.ts'
 import { footprintDuring, steadyRunbook } from './footprint.ts'
 
 /** A saturated host has only `memoryMb`, because its rates would describe the machine instead of the world. */
@@ -16,9 +15,9 @@ export type ScaleRow = { regions: number } & Results
 type Reading = Readonly<{ seconds: number; packets: number; hosts: Record<string, { cpuTimes: CpuTimes }> }>
 
 async function read(world: RunningWorld): Promise<Reading> {
-  const { atNs, links } = await linkCounters(world)
+  const { atNs, links } = await world.wan.linkCounters()
   const hub = await world.gateway.wan({ method: 'GET', path: '/cpu-times', reply: cpuTimes, timeoutMs: 3000 })
-  const remote = world.topology.swarm && (await readHostEstimates(world)).hosts
+  const remote = world.topology.swarm && (await world.wan.readHostEstimates()).hosts
   const hosts = { [remote ? 'the hub' : 'the host']: { cpuTimes: hub }, ...remote }
   return { seconds: Number(atNs) / 1e9, packets: sum(links.map(({ packets }) => packets)), hosts }
 }
@@ -42,7 +41,7 @@ export async function measureUsage(world: RunningWorld, signal: AbortSignal): Pr
 /** Runs no drill, whose checks would take longer than the measurement. @throws Error if the load was not served */
 export async function measureLoaded(world: RunningWorld, rate: number, signal: AbortSignal): Promise<Usage> {
   const areas = areasOf(world.topology)
-  await startLoad(world, areas, createLoadPlan(steadyRunbook(world, rate), 'bench-scale', 1, await clockNs(world)))
+  await startLoad(world, areas, createLoadPlan(steadyRunbook(world, rate), 'bench-scale', 1, await world.wan.clockNs()))
   const usage = await measureUsage(world, signal)
   await stopLoad(world, areas)
   const pages = await Promise.all(areas.map((area) => fetchOperations(world, area, 0)))

@@ -1,7 +1,8 @@
 // Cumulative CPU time and anonymous memory of a world's containers and of the host processes that serve it.
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'
-import { targetName, type RunningWorld, type Target } from '#world/running-world.ts'
+import { type Target, targetName } from '#protocol/service.ts'
+import type { RunningWorld } from '#world/running-world.ts'
 
 /** One reading of a container or a host process. */
 export interface ResourceUsage {

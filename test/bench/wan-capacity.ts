@@ -4,8 +4,8 @@ import { discardPort } from '#chaos/proof/network-probes.ts'
 import { percentile } from '#harness/measure/incidents/service.ts'
 import { areasOf } from '#protocol/layout.ts'
 import { ports } from '#protocol/sites.ts'
-import { type RunningWorld, type Target, targetName } from '#world/running-world.ts'
-import { changeLinks } from '#world/wan-calls.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { type Target, targetName } from '#protocol/service.ts'
 
 const accuracy = { roundTripMs: 80, errorP95Ms: 2, loss: 0.001 }
 const packetRates = [2500, 5000, 10_000, 15_000, 20_000, 30_000, 45_000, 60_000, 90_000, 120_000]
@@ -14,7 +14,6 @@ const packetBytes = 1200 // Includes 28 bytes of headers, and fits into the MTU 
 // The kernel's own timing of a TCP handshake (tcp_info) excludes the generator's scheduling delays.
 // A stalled generator catches up by at most 2 ms, because a longer burst would be a higher load than the requested one.
 const probeScript = `
-import { setTimeout as pause } from 'node:timers/promises'
 const { address } = await dns.promises.lookup(process.argv[1]), rate = process.argv[2]
 const udp = dgram.createSocket('udp4'), payload = Buffer.alloc(${packetBytes - 28}), sockets = [], startMs = performance.now()
 let sent = 0, lastMs = startMs
@@ -71,7 +70,7 @@ export async function measureCapacity(world: RunningWorld, signal: AbortSignal):
   const from = { site: areasOf(world.topology)[0]!, service: 'client' }
   const to = { site: world.topology.regions.at(-1)!, service: 'gate' }
   const ends = [from.site, to.site]
-  await changeLinks(world, [{ id: 'bench', from: ends, to: ends, set: { delayMs: accuracy.roundTripMs / 2 } }])
+  await world.wan.changeLinks([{ id: 'bench', from: ends, to: ends, set: { delayMs: accuracy.roundTripMs / 2 } }])
   // The kernel counts datagrams to closed ports (NoPorts), so no receiving process can fall behind.
   const arrived = async (): Promise<number> =>
     z.coerce.number().parse(/^Udp: \d+ (\d+)/m.exec((await world.exec(to, ['cat', '/proc/net/snmp'])).stdout)?.[1])

@@ -1,16 +1,15 @@
 // Measures the accuracy of the WAN's delay under load, and the throughput of one link in an idle world.
 import { z } from 'zod'
 import type { ReferenceWorld } from '#stacks/reference/control/data-set-view.ts'
-import type { DeveloperBenchOptions } from './options.ts'
 import { runbook } from '#protocol/runbook.ts'
-import { areasOf, roundTripMs, regionAt } from '#protocol/layout.ts'
+import { areasOf, regionAt, roundTripMs } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
-import { clockNs } from '#world/wan-calls.ts'
 import { startLoad, stopLoad } from '#harness/drill/load.ts'
 import { createLoadPlan } from '#harness/runbook/load-plan.ts'
 import { percentile } from '#harness/measure/incidents/service.ts'
 import { pause } from '#runtime/wait.ts'
 import { distribution } from '#harness/report/distribution.ts'
+import type { DeveloperBenchOptions } from './options.ts'
 import type { BenchResult } from './bench.ts'
 import { probeLink } from './wan-capacity.ts'
 import { runScript } from './run-script.ts'
@@ -91,7 +90,7 @@ export async function benchWan(options: DeveloperBenchOptions): Promise<BenchRes
   })
   const rtts = await progress.step('Round trips under 100 operations/s', async () => {
     const areas = areasOf(world.topology)
-    const startNs = (await clockNs(world)) + 300_000_000n
+    const startNs = (await world.wan.clockNs()) + 300_000_000n
     await startLoad(world, areas, createLoadPlan(parsed, `bench-wan-${startNs}`, 1, startNs))
     try {
       await pause(3000, signal)

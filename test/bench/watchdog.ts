@@ -15,7 +15,7 @@ import { entryPoint } from '#world/host/checkout.ts'
 import { unsupportedReason } from '#chaos/inject.ts'
 import { handlerOf } from '#chaos/library.ts'
 import { servicesOf } from '#chaos/proof/targets.ts'
-import { linkChanges, readFence, readLedger } from '#world/wan-calls.ts'
+import { readFence } from '#stacks/reference/control/fence-calls.ts'
 import { loadedAreas } from '#harness/drill/load.ts'
 import { formatMs } from '#protocol/values.ts'
 import { prepareWorld } from '#harness/drill/ready-world.ts'
@@ -97,7 +97,7 @@ export async function measureCleanup(
   const drill = startDrill(file, world.name, drillsFolder)
   try {
     await drill.injected
-    const [entry] = await readLedger(world)
+    const [entry] = await world.wan.readLedger()
     if (entry === undefined) return { ...nothing, why: 'the drill left nothing in the ledger' }
     const killedMs = performance.now()
     await killDrillAndControllers(world, drill.terminal)
@@ -200,7 +200,7 @@ async function watch(
   let left: readonly string[] = []
   while (performance.now() - killedMs < watchedMs) {
     // If the ledger cannot be read, assume that the fault is still active.
-    const ledger = await readLedger(world).catch(() => [entry])
+    const ledger = await world.wan.readLedger().catch(() => [entry])
     if (healedMs === null && !ledger.some((each) => each.id === entry.id)) {
       const proof = await handlerOf(entry.kind)
         .isHealed(world, entry)
@@ -217,8 +217,8 @@ async function watch(
 /** Lists the state that a crashed drill has left behind. */
 async function findLeftovers(world: ReferenceWorld): Promise<readonly string[]> {
   const [ledger, links, fence, containers] = await Promise.all([
-    readLedger(world),
-    linkChanges(world),
+    world.wan.readLedger(),
+    world.wan.linkChanges(),
     readFence(world),
     world.containers(),
   ])

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { shippedTopologies } from '#harness/runbook/topology-file.ts'
 import { checkout } from '#world/host/checkout.ts'
-import { runProcess } from '#world/host/child-process.ts'
+import { runProcess } from '#runtime/child-process.ts'
 import { firedrillInProcess as firedrill } from '../rigs/in-process.ts'
 
 const commands = [

@@ -1,11 +1,10 @@
 // Tests the watchdog process and the commands that start it, in a minimal world of a WAN and two hosts.
 import assert from 'node:assert/strict'
-import { spawn, type ChildProcess } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { after, afterEach, before, describe, test } from 'node:test'
 import { b } from '#test/fixtures/layouts.ts'
-import { linkChanges, readLedger } from '#world/wan-calls.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
@@ -21,10 +20,6 @@ const docker = dockerOf(loadHostConfig())
 /** Script of a fake drill that locks the world, injects a fault and waits. */
 const drill = (world: string, fault: object): string => `
 import '#cli/stacks.ts'
-import { lockWorld } from '#world/locks/world-lock.ts'
-import { openWorld } from '#test/rigs/open-world.ts'
-import { injectFault } from '#chaos/inject.ts'
-import { faultSpec } from '#protocol/faults.ts'
 const world = await openWorld('${world}')
 await lockWorld({ docker: world.docker, world: '${world}', doing: 'run a-drill', say: () => {} })
 await injectFault(world, 'a-drill', faultSpec.parse(${JSON.stringify({ id: 'struck', ...fault })}))
@@ -63,7 +58,7 @@ describe('the watchdog of a world', () => {
   }
   const ledger = async (): Promise<readonly string[]> => {
     await using world = await openWorldOn(docker, name)
-    return (await readLedger(world)).map((each) => each.id)
+    return (await world.wan.readLedger()).map((each) => each.id)
   }
   const ledgerIsEmpty = () => eventually('an empty ledger', async () => (await ledger()).length === 0)
 
@@ -140,7 +135,7 @@ describe('the watchdog of a world', () => {
     )
     drill.kill('SIGKILL')
     await eventually('only the fault of the drill to be healed', async () => (await ledger()).join() === id)
-    assert.deepEqual(await linkChanges(other), [])
+    assert.deepEqual(await other.wan.linkChanges(), [])
     assert.equal(await stateOf('controller'), 'exited')
     const healed = await firedrill('heal', id, ...at())
     assert.match(healed.stdout, /healed: container-kill of controller\.b/)

@@ -1,7 +1,7 @@
 // Launches Chromium for browser tests, installing Debian's package if necessary.
 import { existsSync } from 'node:fs'
 import { chromium, type Browser } from 'playwright-core'
-import { lastLines, runProcess } from '#world/host/child-process.ts'
+import { lastLines, runProcess } from '#runtime/child-process.ts'
 
 const places = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome']
 

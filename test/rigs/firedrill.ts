@@ -2,7 +2,7 @@
 import '#cli/stacks.ts'
 import { join } from 'node:path'
 import { checkout } from '#world/host/checkout.ts'
-import { type ProcessResult, runProcess } from '#world/host/child-process.ts'
+import { type ProcessResult, runProcess } from '#runtime/child-process.ts'
 
 /** Path of the CLI's entry point. */
 export const cliEntryPoint = join(checkout, 'cli', 'main.ts')

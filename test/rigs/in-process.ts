@@ -1,6 +1,6 @@
 import { mock } from 'node:test'
 import { runCommand } from '#cli/run-command.ts'
-import type { ProcessResult } from '#world/host/child-process.ts'
+import type { ProcessResult } from '#runtime/child-process.ts'
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 

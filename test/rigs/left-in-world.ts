@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import { linkChanges, readLedger } from '#world/wan-calls.ts'
 import { loadedAreas } from '#harness/drill/load.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
 import { targetsOf } from '#world/docker/world-containers.ts'
@@ -7,8 +6,8 @@ import { targetsOf } from '#world/docker/world-containers.ts'
 /** Lists the faults, link changes, load and stopped containers that remain in a world. */
 export async function findWorldLeftovers(world: DockerWorld): Promise<readonly string[]> {
   const [ledger, links, loaded, containers] = await Promise.all([
-    readLedger(world),
-    linkChanges(world),
+    world.wan.readLedger(),
+    world.wan.linkChanges(),
     loadedAreas(world),
     world.containers(),
   ])

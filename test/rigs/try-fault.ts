@@ -5,10 +5,9 @@ import { asReference, ordersView } from '#stacks/reference/control/data-set-view
 import type { FaultExample } from '#protocol/fault-examples.ts'
 import { healFault, injectFault, proveFault } from '#chaos/inject.ts'
 import { handlerOf } from '#chaos/library.ts'
-import { linkChanges, readLedger } from '#world/wan-calls.ts'
 import { unmetHealthConditions } from '#stacks/reference/control/conditions.ts'
 import { readWorldView } from '#stacks/reference/control/view-world.ts'
-import { faultSpec, type FaultKind } from '#protocol/faults.ts'
+import { type FaultKind, faultSpec } from '#protocol/faults.ts'
 import { manualDrill } from '#protocol/wan.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
 import { eventually } from './rig.ts'
@@ -64,6 +63,6 @@ export async function tryFault(
   assert.equal(early, null, 'the fault was reported as healed while it was active')
   // Healing is idempotent.
   await healFault(world, entry)
-  assert.deepEqual([await readLedger(world), await linkChanges(world)], [[], []])
+  assert.deepEqual([await world.wan.readLedger(), await world.wan.linkChanges()], [[], []])
   return proof
 }

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { pathToFileURL } from 'node:url'
-import { type ProcessResult, runProcess } from '#world/host/child-process.ts'
+import { type ProcessResult, runProcess } from '#runtime/child-process.ts'
 
 let folder = ''
 before(async () => {

@@ -1,11 +1,12 @@
 // Follows Docker's events for a world's containers. Unlike polling, this also catches short-lived changes.
 import type { Readable } from 'node:stream'
-import type Dockerode from 'dockerode'
 import { z } from 'zod'
 import { isSite, type Layout } from '#protocol/layout.ts'
 import { onLines } from '#runtime/lines.ts'
-import type { DockerEvent, EventStream, Target } from '../running-world.ts'
+import type { Target } from '#protocol/service.ts'
+import type { DockerEvent, EventStream } from '../running-world.ts'
 import { serviceLabel, siteLabel, worldLabel } from './world-containers.ts'
+import type Dockerode from 'dockerode'
 
 const watchedActions = ['start', 'kill', 'die', 'pause', 'unpause', 'update', 'destroy', 'connect', 'disconnect']
 

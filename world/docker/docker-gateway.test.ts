@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import http from 'node:http'
 import { type AddressInfo, connect } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { afterEach, mock, test } from 'node:test'
 import { z } from 'zod'
-import { GatewayFailed } from '../site-http.ts'
+import { GatewayFailed } from '#runtime/gateway-failed.ts'
 import { DockerGateway } from './docker-gateway.ts'
+import http from 'node:http'
 
 let close = (): void => {}
 afterEach(() => close())

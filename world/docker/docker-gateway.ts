@@ -4,9 +4,9 @@ import type { Dispatcher } from 'undici'
 import type { z } from 'zod'
 import { ports } from '#protocol/sites.ts'
 import { CallRefused } from '#runtime/call-refused.ts'
-import { createPoolWithConnector, createKeepAlivePool, parseReply } from '#runtime/http.ts'
-import type { Gateway, GatewayCall } from '../running-world.ts'
-import { toGatewayError, GatewayFailed, sendViaGateway } from '../site-http.ts'
+import { createKeepAlivePool, createPoolWithConnector, type HttpResponse, parseReply } from '#runtime/http.ts'
+import { GatewayFailed } from '#runtime/gateway-failed.ts'
+import { type Gateway, type GatewayCall, sendViaGateway, type SiteRequest, toGatewayError } from '../gateway.ts'
 import { connectOverSsh, httpAgentOverSsh } from './ssh-forward.ts'
 
 /** An ES import would evaluate the lazy `WebSocket` export and load Node's bundled undici in every command. */
@@ -58,6 +58,16 @@ export class DockerGateway implements Gateway {
 
   async control<Shape extends z.ZodType>(host: string, call: GatewayCall<Shape>): Promise<z.infer<Shape>> {
     return sendCall(this.tunnels, host, `${host}:${call.port ?? ports.control}`, this.address.controlToken, call)
+  }
+
+  request(request: SiteRequest): Promise<HttpResponse> {
+    return sendViaGateway(this.tunnels, request)
+  }
+
+  get(host: string, port: number, path: string, timeoutMs: number, headers = {}): Promise<HttpResponse> {
+    const name = `GET ${host}${path}`
+    const token = this.address.controlToken
+    return this.request({ name, method: 'GET', authority: `${host}:${port}`, path, token, headers, timeoutMs })
   }
 
   async connect(host: string, port: number, timeoutMs = connectTimeoutMs): Promise<net.Socket> {

@@ -4,7 +4,7 @@ import { accessSync, appendFileSync, constants, existsSync, mkdirSync, openSync,
 import { join } from 'node:path'
 import { loadHostConfig } from '#runtime/config.ts'
 import { pollFor } from '#runtime/wait.ts'
-import { lastLines, runProcess } from '../host/child-process.ts'
+import { lastLines, runProcess } from '#runtime/child-process.ts'
 import { stateFolder } from '../host/checkout.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 

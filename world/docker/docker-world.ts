@@ -5,7 +5,18 @@ import { remoteHostsOf } from '#protocol/hosts.ts'
 import { ports } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { settleAllOrThrow } from '#runtime/all-done.ts'
-import { secretsShape, loadHostConfig } from '#runtime/config.ts'
+import { loadHostConfig, secretsShape } from '#runtime/config.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
+import {
+  type ContainerFacts,
+  includesTarget,
+  type Service,
+  type Target,
+  targetName,
+  wanTarget,
+} from '#protocol/service.ts'
+import type { Redact } from '#runtime/secrets.ts'
+import { pause, pollFor } from '#runtime/wait.ts'
 import { waitUntilListed } from './container-state.ts'
 import { spareCpuShares } from './cpu-shares.ts'
 import { findEndpoint } from './docker-endpoint.ts'
@@ -16,22 +27,17 @@ import { limitContainer, readContainerLimits, readContainerStatistics } from './
 import { readContainerOutput, runInContainer } from './docker-output.ts'
 import { DockerGateway } from './docker-gateway.ts'
 import { forwardOverSsh } from './ssh-forward.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
 import { freeze, thaw } from './freeze.ts'
-import {
-  type ContainerFacts,
-  type ContainerStatistics,
-  type DockerEvent,
-  type EngineFacts,
-  type EventStream,
-  type Job,
-  type KnownSecrets,
-  type ContainerLimits,
-  type RunningWorld,
-  type StartPriority,
-  type Target,
-  targetName,
-  wanTarget,
+import type {
+  ContainerLimits,
+  ContainerStatistics,
+  DockerEvent,
+  EngineFacts,
+  EventStream,
+  Job,
+  KnownSecrets,
+  RunningWorld,
+  StartPriority,
 } from '../running-world.ts'
 import { readTopology } from '../topology-environment.ts'
 import {
@@ -42,15 +48,14 @@ import {
   readInventory,
   worldLabel,
 } from './world-containers.ts'
-import { unsupportedFaults, type EngineInfo, type UnsupportedFault } from './fault-support.ts'
-import { findService, hostOfTarget, includesTarget, listServices, type Service } from '../deployment.ts'
+import { type EngineInfo, type UnsupportedFault, unsupportedFaults } from './fault-support.ts'
+import { findService, hostOfTarget, listServices } from '../deployment.ts'
 import { dockerAt, readHost } from '../swarm/host-client.ts'
 import { followHostEvents } from '../swarm/host-events.ts'
 import { redactorOf } from '../redact.ts'
-import { type Redact } from '#runtime/secrets.ts'
-import { pause, pollFor } from '#runtime/wait.ts'
 import { buildImages } from '../images/build-images.ts'
 import { createJob, runInToolbox } from './toolbox.ts'
+import { WanClient } from '../wan-client.ts'
 
 /** Version of the compose that created a container. */
 const composeVersionLabel = 'com.docker.compose.version'
@@ -71,6 +76,7 @@ export class DockerWorld implements RunningWorld {
   readonly redact: Redact
   readonly secrets: KnownSecrets
   readonly gateway: DockerGateway
+  readonly wan: WanClient
   readonly docker: Dockerode
   private ids = new Map<string, string>()
 
@@ -80,6 +86,7 @@ export class DockerWorld implements RunningWorld {
     this.redact = options.redact
     this.secrets = options.secrets
     this.gateway = options.gateway
+    this.wan = new WanClient(options.gateway)
     this.docker = options.docker
   }
 

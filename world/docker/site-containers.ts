@@ -4,11 +4,12 @@ import { addressOf, type AddressPlan, lastOctet, siteHosts, type SiteNetworks } 
 import type { Site } from '#protocol/sites.ts'
 import type { Origins } from '#protocol/steering/agent.ts'
 import type { Topology } from '#protocol/topology.ts'
-import type { ComposeEntry, ComposeFile, Service, WorldAllocation } from '../deployment.ts'
+import type { Service } from '#protocol/service.ts'
+import type { ComposeEntry, ComposeFile, WorldAllocation } from '../deployment.ts'
 import { roleLabel } from '../failover-roles.ts'
 import { originsVariable, steeringContainers } from '../steering/modes.ts'
-import * as testbed from './testbed.ts'
 import { siteLabel } from './world-containers.ts'
+import * as testbed from './testbed.ts'
 
 export interface SiteService extends Service {
   readonly site: Site

@@ -1,10 +1,10 @@
 import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type Dockerode from 'dockerode'
-import { listContainers, listWorlds, readInventory, serviceLabel, siteLabel, worldLabel } from './world-containers.ts'
-import { targetName } from '../running-world.ts'
+import { targetName } from '#protocol/service.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
+import { listContainers, listWorlds, readInventory, serviceLabel, siteLabel, worldLabel } from './world-containers.ts'
+import type Dockerode from 'dockerode'
 
 const container = (service: string, site: string | null, Image = 'firedrill-node:0123456789ab') => ({
   Id: service,

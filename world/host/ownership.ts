@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { runProcess } from './child-process.ts'
+import { runProcess } from '#runtime/child-process.ts'
 
 /** Folders that firedrill writes in a clone. */
 const written = ['.firedrill', 'node_modules', 'drills']

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { stripVTControlCharacters } from 'node:util'
-import { runProcess } from './child-process.ts'
+import { runProcess } from '#runtime/child-process.ts'
 
 test('on a terminal, shows the duration of a slow step and the error of a failed one', async (context) => {
   const folder = await mkdtemp(join(tmpdir(), 'firedrill-terminal-'))

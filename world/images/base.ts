@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process'
 import type Dockerode from 'dockerode'
 import type { HostConfig } from '#runtime/config.ts'
-import { lastLines } from '../host/child-process.ts'
+import { lastLines } from '#runtime/child-process.ts'
 import { followProgress } from '../docker/docker-client.ts'
 import { canInstallPackages, findProgram, installPackages } from '../docker/docker-set-up.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'

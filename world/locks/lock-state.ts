@@ -9,9 +9,9 @@ import {
   leasesReply,
   type LockName,
   locksFile,
-  storedLocks,
   type LocksReply,
   type LockStatus,
+  storedLocks,
   type StoredLocks,
 } from '#protocol/locks.ts'
 import { messageOf } from '#runtime/message-of.ts'
@@ -20,7 +20,8 @@ import { openWorldOn } from '../docker/docker-world.ts'
 import type { GatewayAddress } from '../docker/docker-gateway.ts'
 import { ownerProcessState } from './lock-owner.ts'
 import { findCreationLockOwner } from './creation-lock.ts'
-import type { Gateway, RunningWorld } from '../running-world.ts'
+import type { Gateway } from '../gateway.ts'
+import type { RunningWorld } from '../running-world.ts'
 import { listContainers } from '../docker/world-containers.ts'
 
 /** The `doing` text with which the watchdog locks a world. */

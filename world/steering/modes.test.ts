@@ -6,8 +6,8 @@ import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { loadSteeringConfig } from '#runtime/config.ts'
 import { environmentOf, referenceComposeFile } from '#test/fixtures/compose-files.ts'
 import { witnessedLayout } from '#test/fixtures/layouts.ts'
+import { targetName } from '#protocol/service.ts'
 import { deploymentOf, listServices } from '../deployment.ts'
-import { targetName } from '../running-world.ts'
 import { steeringContainers } from './modes.ts'
 
 for (const [steering, image, names] of [

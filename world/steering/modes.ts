@@ -4,7 +4,8 @@ import { ports, type Site } from '#protocol/sites.ts'
 import type { Origins } from '#protocol/steering/agent.ts'
 import { modeOf, type SteeringMode } from '#protocol/steering/settings.ts'
 import type { Topology } from '#protocol/topology.ts'
-import type { ComposeEntry, Service } from '../deployment.ts'
+import type { Service } from '#protocol/service.ts'
+import type { ComposeEntry } from '../deployment.ts'
 import { cpuShares } from '../docker/cpu-shares.ts'
 
 export interface SteeringContainer extends Service {

@@ -3,8 +3,8 @@ import type { AgentStatus, TrafficOverrides, TrafficSplit } from '#protocol/stee
 import { describeOverrides, noOverrides, type Overrides } from '#protocol/steering/commands.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { waitUntil } from '#runtime/wait.ts'
-import { includesTarget } from '../deployment.ts'
-import { type RunningWorld, type Target, targetName } from '../running-world.ts'
+import { includesTarget, type Target, targetName } from '#protocol/service.ts'
+import type { RunningWorld } from '../running-world.ts'
 import { callAgent, readAgent, steeringAgents } from './agents.ts'
 
 /** `status` is null if the agent did not respond. */

@@ -1,23 +1,23 @@
 // Runs a world's saved compose file on all of its hosts.
 import { readFile } from 'node:fs/promises'
-import type Dockerode from 'dockerode'
 import { parse } from 'yaml'
 import type { Topology } from '#protocol/topology.ts'
 import { settleAllOrThrow } from '#runtime/all-done.ts'
 import { pause } from '#runtime/wait.ts'
-import { uplinkOf } from '../deployment.ts'
+import { uplinkOf } from '#protocol/service.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { type ComposeOptions, composeUp, saveComposeFile, savedComposePath } from '../docker/compose.ts'
 import { requireEngine } from '../docker/docker-engine.ts'
 import { readContainerFile, writeContainerFile } from '../docker/docker-files.ts'
 import { secretsFile } from '../docker/docker-world.ts'
 import { composeKey, secretsMount } from '../docker/testbed.ts'
 import { containerHandle, findContainer, hubLabel, listContainers } from '../docker/world-containers.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
 import { nodeIdOf, requireHost, requireReachable, withContext } from './host-client.ts'
 import { createOverlay } from './overlay.ts'
 import { sendImages } from './send-images.ts'
 import { mapValues, splitByHost, type WorldFile } from './split-file.ts'
 import { startableServices } from './start-order.ts'
+import type Dockerode from 'dockerode'
 
 type Request = Partial<Pick<ComposeOptions, 'services' | 'start' | 'onLine' | 'signal'>>
 

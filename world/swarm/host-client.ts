@@ -5,10 +5,10 @@ import type { Topology } from '#protocol/topology.ts'
 import { type HostConfig, loadHostConfig } from '#runtime/config.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { withTimeout } from '#runtime/wait.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
+import type { ContainerFacts } from '#protocol/service.ts'
 import { abortRequests } from '../docker/docker-client.ts'
 import { dockerOf } from '../docker/docker-engine.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
-import type { ContainerFacts } from '../running-world.ts'
 
 /** Selects a Docker context, regardless of DOCKER_HOST and the current context. `host` disables the check of published ports. */
 export function withContext(config: HostConfig, context: string): HostConfig {

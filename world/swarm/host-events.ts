@@ -2,7 +2,6 @@
 import { type HostEstimate, maxSilenceMs, remoteHostsOf } from '#protocol/hosts.ts'
 import { type EventSource, followEvents } from '../docker/docker-events.ts'
 import type { DockerEvent, EventStream, RunningWorld } from '../running-world.ts'
-import { readHostEstimates } from '../wan-calls.ts'
 import { readHost } from './host-client.ts'
 
 /** A stream that lacks a host or has an outdated offset closes within this time, so that its reader reopens it. */
@@ -23,7 +22,7 @@ export async function followHostEvents(
   sinceMs: number | null,
   onEvent: (event: DockerEvent) => void,
 ): Promise<EventStream> {
-  const { hosts } = await readHostEstimates(world)
+  const { hosts } = await world.wan.readHostEstimates()
   const local = await followEvents(world, sinceMs, onEvent)
   const remote = remoteHostsOf(world.topology).map(async ({ name }) => {
     const offsetMs = currentOffsetMs(hosts[name], offsetsMs.get(name))
@@ -41,7 +40,7 @@ export async function followHostEvents(
     for (const stream of streams) stream?.close()
   }
   const recheck = async (): Promise<void> => {
-    const latest = (await readHostEstimates(world)).hosts
+    const latest = (await world.wan.readHostEstimates()).hosts
     if (streams.includes(null) || used.some(([name, ms]) => currentOffsetMs(latest[name], ms) !== ms)) close()
   }
   const timer = setInterval(() => void recheck().catch(() => {}), recheckMs).unref()

@@ -4,7 +4,8 @@ import type { HostEstimate } from '#protocol/hosts.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { b } from '#test/fixtures/layouts.ts'
 import { skipPauses } from '#test/fixtures/skip-pauses.ts'
-import type { ContainerFacts, RunningWorld } from '../running-world.ts'
+import type { ContainerFacts } from '#protocol/service.ts'
+import type { RunningWorld } from '../running-world.ts'
 import { describeHost, hostStatuses, requireHosts } from './host-status.ts'
 
 const swarm = { hosts: [{ name: 'lab', nodeId: 'n', sites: [b] }], underlayMtu: 1500, mtu: 1450 }
@@ -26,8 +27,8 @@ for (const [name, down, estimates, expected] of [
 test('a world is refused while a host is silent or farther away than a link allows', async (context) => {
   skipPauses(context)
   const check = (changes: Partial<HostEstimate>): Promise<void> => {
-    const gateway = { wan: async () => ({ hosts: { lab: { ...lab, ...changes } } }) }
-    const world = { name: 'w', topology, gateway, containers: async () => [] }
+    const wan = { readHostEstimates: async () => ({ hosts: { lab: { ...lab, ...changes } } }) }
+    const world = { name: 'w', topology, wan, containers: async () => [] }
     return requireHosts(world as unknown as RunningWorld, context.signal)
   }
   await check({ roundTripMs: 20 })

@@ -3,8 +3,8 @@ import { findShortLinks, type HostEstimate, maxSilenceMs, type RemoteHost, remot
 import type { Topology } from '#protocol/topology.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import type { ContainerFacts, RunningWorld } from '../running-world.ts'
-import { readHostEstimates } from '../wan-calls.ts'
+import type { ContainerFacts } from '#protocol/service.ts'
+import type { RunningWorld } from '../running-world.ts'
 
 /** `problem` includes a fix, and is null if the host works. */
 export type HostStatus = RemoteHost & Readonly<{ estimate: HostEstimate | null; problem: string | null }>
@@ -34,7 +34,7 @@ export async function requireHosts(world: RunningWorld, signal: AbortSignal): Pr
   if (topology.swarm === undefined) return
   const findProblems = async (): Promise<readonly string[]> => {
     const containers = await world.containers()
-    const hosts = hostStatuses({ world: name, topology, containers }, (await readHostEstimates(world)).hosts)
+    const hosts = hostStatuses({ world: name, topology, containers }, (await world.wan.readHostEstimates()).hosts)
     const roundTripsMs = new Map(hosts.map((each) => [each.name, each.estimate?.roundTripMs ?? 0]))
     return [
       ...hosts.flatMap((each) => (each.problem === null ? [] : `host ${each.name} is unreachable: ${each.problem}`)),

@@ -1,7 +1,7 @@
 // Implements `depends_on` across hosts, since each Compose process sees only its own.
-import { composeKey } from '../docker/testbed.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { type ContainerFacts, targetName } from '../running-world.ts'
+import { type ContainerFacts, targetName } from '#protocol/service.ts'
+import { composeKey } from '../docker/testbed.ts'
 import type { ServiceEntry } from './split-file.ts'
 
 /**

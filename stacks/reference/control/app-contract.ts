@@ -9,7 +9,6 @@ import { parseJson } from '#runtime/parse-json.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import { currentPrimary } from './conditions.ts'
 import { ordersView, type ReferenceWorld } from './data-set-view.ts'
-import { getFromSite, sendViaGateway } from '#world/site-http.ts'
 import { readWorldView } from './view-world.ts'
 
 const page = 'docs/how-to/bring-your-own-app.md'
@@ -69,9 +68,9 @@ async function firstOrder(
   let response: AppResponse = { status: 0, body: '' }
   const attempt = async (): Promise<readonly string[]> => {
     primary = currentPrimary(await readWorldView(ordersView(world))) ?? primary
-    const ready = await getFromSite(world, `gate.${primary}`, ports.app, '/readyz?for=writes', answerWithinMs).catch(
-      () => null,
-    )
+    const ready = await world.gateway
+      .get(`gate.${primary}`, ports.app, '/readyz?for=writes', answerWithinMs)
+      .catch(() => null)
     response = await place(world, primary, key, 1)
     return response.status === 503 && ready?.status !== 200 ? [response.body] : []
   }
@@ -111,21 +110,23 @@ async function hasEvent(world: ReferenceWorld, primary: Region, signal: AbortSig
 /** Unlike `getFromSite`, omits the control token, which a user's app must not learn. */
 function getFromApp(world: ReferenceWorld, region: Region, path: string): Promise<AppResponse> {
   const [name, authority] = [`GET app.${region}${path}`, `app.${region}:${ports.app}`]
-  return sendViaGateway(world.gateway.tunnels, { name, method: 'GET', authority, path, timeoutMs: answerWithinMs })
+  return world.gateway.request({ name, method: 'GET', authority, path, timeoutMs: answerWithinMs })
 }
 
 /** Sends an order directly to the app, bypassing the gate. The status is 0 if there is no response. */
 async function place(world: ReferenceWorld, region: Region, key: string, quantity: number): Promise<AppResponse> {
   const host = `app.${region}`
-  return await sendViaGateway(world.gateway.tunnels, {
-    name: `POST ${host}/orders`,
-    authority: `${host}:${ports.app}`,
-    method: 'POST',
-    path: '/orders',
-    headers: { 'idempotency-key': key },
-    body: { customer: readinessCustomer, item: 'probe', quantity },
-    timeoutMs: answerWithinMs,
-  }).catch((error: Error) => ({ status: 0, body: error.message }))
+  return await world.gateway
+    .request({
+      name: `POST ${host}/orders`,
+      authority: `${host}:${ports.app}`,
+      method: 'POST',
+      path: '/orders',
+      headers: { 'idempotency-key': key },
+      body: { customer: readinessCustomer, item: 'probe', quantity },
+      timeoutMs: answerWithinMs,
+    })
+    .catch((error: Error) => ({ status: 0, body: error.message }))
 }
 
 function replyIn({ status, body }: AppResponse, expected: number): OrderReply | null {

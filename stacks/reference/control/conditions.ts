@@ -1,12 +1,11 @@
 // Health and failover conditions, evaluated on a snapshot of the controllers, agents and gates. Pure.
 import type { AgentStatus } from '#services/shared/reference/agent.ts'
 import type { ControllerStatus } from '#services/shared/reference/controller.ts'
-import { lsnToBigInt, type EpochRecord } from '#services/shared/reference/epoch.ts'
+import { type EpochRecord, lsnToBigInt } from '#services/shared/reference/epoch.ts'
 import { siteEntries, siteKeys, valueForSite } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { type DerivedStore, storeLabels } from '#services/shared/reference/stores.ts'
-import type { Target } from '#world/running-world.ts'
-import { includesTarget } from '#world/deployment.ts'
+import { includesTarget, type Target } from '#protocol/service.ts'
 
 /** A snapshot of one data set. A status is null if its process did not respond. */
 export interface WorldView {

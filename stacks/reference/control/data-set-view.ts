@@ -1,10 +1,11 @@
 // Access to one data set of a running reference world. Data sets share hosts and use different ports.
-import { type DataSet, builtInDataSet, dataSetsOf, portsOf } from '#services/shared/reference/data-set.ts'
+import { builtInDataSet, type DataSet, dataSetsOf, portsOf } from '#services/shared/reference/data-set.ts'
 import { isReference, type ReferenceTopology, topologyForDataSet } from '#services/shared/reference/topology.ts'
 import type { Site } from '#protocol/sites.ts'
 import { UserError } from '#runtime/user-error.ts'
 import { labelledConditions } from '#runtime/wait.ts'
-import type { Gateway, RunningWorld } from '#world/running-world.ts'
+import type { Gateway } from '#world/gateway.ts'
+import type { RunningWorld } from '#world/running-world.ts'
 
 export type ReferenceWorld = RunningWorld<ReferenceTopology>
 

@@ -2,7 +2,7 @@
 import { checkAllStoresRead } from '#harness/measure/verdict/checks.ts'
 import type { DataSetAdapter } from '#harness/stack.ts'
 import { storeNames } from '#services/shared/reference/stores.ts'
-import { includesTarget } from '#world/deployment.ts'
+import { includesTarget } from '#protocol/service.ts'
 import { lastAcceptedLossEpoch } from '../analysis/accepted-loss.ts'
 import { storesForEntity } from '../final-reads/entity.ts'
 import { FinalStores } from '../final-reads/final-reads.ts'

@@ -6,6 +6,7 @@ import { createIntentStore } from '#test/fixtures/intent-store.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
 import { type IntentStore, readIntents, withIntent } from './intents.ts'
 import { formatPendingOperation, readPendingOperations } from './pending-operations.ts'
+import { overrideGateway } from '#test/fixtures/override-gateway.ts'
 
 const request = { to: b, wasStandby: true }
 
@@ -44,7 +45,7 @@ void test('a failed operation survives a WAN restart, and is listed with all oth
   fake.responses.set('postgres.a', [{ description: 'replaying', ageMs: 5000 }])
   const wan: IntentStore['wan'] = (call) => (call.path.startsWith('/intents') ? store : fake.gateway).wan(call)
   assert.deepEqual(
-    (await readPendingOperations({ ...fake, gateway: { ...fake.gateway, wan } })).map(formatPendingOperation),
+    (await readPendingOperations({ ...fake, ...overrideGateway(fake, { wan }) })).map(formatPendingOperation),
     [
       'switchover of orders to region b: draining, began 2 s ago',
       'restore of orders in region a: replaying, began 5 s ago',

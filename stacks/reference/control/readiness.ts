@@ -1,6 +1,5 @@
 // A world is ready when it is healthy, accepts a write and its steering works. Docker health checks are not used.
 import { randomUUID } from 'node:crypto'
-import { type DataSetView, ordersView, type ReferenceWorld, unmetConditionsAcrossDataSets } from './data-set-view.ts'
 import { orderReply } from '#services/shared/reference/order.ts'
 import type { Region } from '#protocol/sites.ts'
 import { portsOf } from '#services/shared/reference/data-set.ts'
@@ -8,11 +7,12 @@ import { readinessCustomer } from '#services/shared/reference/own-customers.ts'
 import { steeringOf } from '#protocol/steering/settings.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { waitUntil } from '#runtime/wait.ts'
-import { includesTarget, type ReadyOptions } from '#world/deployment.ts'
+import { includesTarget } from '#protocol/service.ts'
+import type { ReadyOptions } from '#world/deployment.ts'
 import { waitForSteering } from '#world/steering/agents.ts'
+import { type DataSetView, ordersView, type ReferenceWorld, unmetConditionsAcrossDataSets } from './data-set-view.ts'
 import { checkAppContract } from './app-contract.ts'
 import { currentPrimary, unmetHealthConditions } from './conditions.ts'
-import { sendViaGateway } from '#world/site-http.ts'
 import { readDormantTargets } from './sizes.ts'
 import { tryFailback } from './step-home.ts'
 import { readControllersView, readWorldView } from './view-world.ts'
@@ -62,7 +62,7 @@ async function missingForUse(view: DataSetView, isNew: boolean): Promise<readonl
 
 async function placeOrder(view: DataSetView, primary: Region): Promise<void> {
   const host = `gate.${primary}`
-  const { status, body } = await sendViaGateway(view.world.gateway.tunnels, {
+  const { status, body } = await view.world.gateway.request({
     name: host,
     authority: `${host}:${portsOf(view.dataSet).app}`,
     method: 'POST',

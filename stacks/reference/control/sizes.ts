@@ -1,13 +1,12 @@
 // Determines which regions are at standby size and how that affects their containers (docs/decisions/014).
-import { includesTarget } from '#world/deployment.ts'
-import { hostsOf, regionsWith, type RegionHost } from '#services/shared/reference/hosts.ts'
+import { includesTarget, type Target } from '#protocol/service.ts'
+import { hostsOf, type RegionHost, regionsWith } from '#services/shared/reference/hosts.ts'
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import { regionsAtStandbySize } from '#protocol/provisioner.ts'
 import type { Region } from '#protocol/sites.ts'
 import { mapStores, storeNames } from '#services/shared/reference/stores.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { fullMemoryMiB } from '../deployment/full-memory.ts'
-import type { Target } from '#world/running-world.ts'
 import type { ReferenceWorld } from './data-set-view.ts'
 import { readProvisioner } from './provisioner-calls.ts'
 

@@ -5,7 +5,6 @@ import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import type { Region } from '#protocol/sites.ts'
 import { steeringOf } from '#protocol/steering/settings.ts'
 import { waitUntil } from '#runtime/wait.ts'
-import { sendViaGateway } from '#world/site-http.ts'
 import { readAgent, steeringAgents } from '#world/steering/agents.ts'
 import type { DataSetView } from './data-set-view.ts'
 import { readObjectStoreStatus } from './object-stores.ts'
@@ -41,7 +40,7 @@ export async function targetProblem(
     const reasons = agents.flatMap((each) => each?.unhealthy[to] ?? [])
     if (reasons.length === 0) return []
     // If the region itself is unhealthy, its controller gives the more precise reason.
-    const own = await sendViaGateway(gateway.tunnels, { ...gate, method: 'GET', path: '/readyz' }).catch(() => null)
+    const own = await gateway.request({ ...gate, method: 'GET', path: '/readyz' }).catch(() => null)
     return own?.status === 200 ? reasons : []
   }
   // The region may just have been scaled up or healed.

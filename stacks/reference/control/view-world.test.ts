@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { test } from 'node:test'
-import { Agent } from 'undici'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { a } from '#test/fixtures/layouts.ts'
 import { ordersView, type ReferenceWorld } from './data-set-view.ts'
@@ -16,11 +15,10 @@ async function unreadyWith(answer: string): Promise<readonly string[] | undefine
     socket.on('error', () => {}).on('data', () => socket.end(answer))
   }).listen(0, '127.0.0.1')
   await once(server, 'listening')
-  const tunnels = new Agent({ connect: (_options, callback) => callback(new Error('nobody is there'), null) })
   const gateway = {
     connect: async () => connect((server.address() as AddressInfo).port, '127.0.0.1'),
     control: () => Promise.reject(new Error('nobody is there')),
-    tunnels,
+    get: () => Promise.reject(new Error('nobody is there')),
   }
   const view = await readWorldView(
     ordersView({
@@ -30,7 +28,6 @@ async function unreadyWith(answer: string): Promise<readonly string[] | undefine
     } as unknown as ReferenceWorld),
   )
   for (const each of open) each.destroy()
-  await tunnels.destroy()
   return view.unreadyStores[a]
 }
 

@@ -3,18 +3,17 @@ import { attachmentBucket } from '#services/shared/reference/attachments.ts'
 import { archiveStatus, backupBucket, describeFullStore, maxArchiveLagMs } from '#services/shared/reference/backups.ts'
 import { busReply } from '#services/shared/reference/bus.ts'
 import { portsOf } from '#services/shared/reference/data-set.ts'
-import { electorateOf, siteEntries, otherRegions } from '#protocol/layout.ts'
-import { regionsWith, type RegionHost } from '#services/shared/reference/hosts.ts'
-import { regionsAtStandbySize, latestJobPerRegion } from '#protocol/provisioner.ts'
+import { electorateOf, otherRegions, siteEntries } from '#protocol/layout.ts'
+import { type RegionHost, regionsWith } from '#services/shared/reference/hosts.ts'
+import { latestJobPerRegion, regionsAtStandbySize } from '#protocol/provisioner.ts'
 import type { Region } from '#protocol/sites.ts'
 import { type DerivedStore, derivedStores, stores } from '#services/shared/reference/stores.ts'
+import { includesTarget } from '#protocol/service.ts'
 import type { DataSetView } from './data-set-view.ts'
 import { queryAgent, queryController } from './query-status.ts'
 import { objectReplicationLagMs, readObjectStoreStatus } from './object-stores.ts'
 import type { ControllersView, RegionSizes, WorldView } from './conditions.ts'
-import { getFromSite } from '#world/site-http.ts'
 import { dormantTargets, hasStandbySize, withoutDormant } from './sizes.ts'
-import { includesTarget } from '#world/deployment.ts'
 import { readProvisioner } from './provisioner-calls.ts'
 
 const timeoutMs = 1500
@@ -113,7 +112,7 @@ export async function readWorldView(view: DataSetView): Promise<WorldView> {
     return Object.fromEntries(await Promise.all(entries))
   }
   const ready = (path: string) => async (region: Region) =>
-    (await getFromSite(view.world, `gate.${region}`, portsOf(view.dataSet).app, path, timeoutMs)).status === 200
+    (await view.world.gateway.get(`gate.${region}`, portsOf(view.dataSet).app, path, timeoutMs)).status === 200
   const relayBehind = async (region: Region): Promise<number | null> => {
     const call = { method: 'GET', path: '/bus', timeoutMs, reply: busReply } as const
     return (await view.control(`gate.${region}`, call)).relay.behindMs

@@ -7,17 +7,16 @@ import { regionAt } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { settleAllOrThrow } from '#runtime/all-done.ts'
 import { pollFor, waitUntil } from '#runtime/wait.ts'
+import { type FaultHandler, FaultUnproven } from '#chaos/fault.ts'
+import { claimOn } from '#chaos/claims.ts'
+import { runningContainerNames, runningServicesOf } from '#chaos/proof/network-probes.ts'
+import { regionOf, servicesOf } from '#chaos/proof/targets.ts'
+import { targetName } from '#protocol/service.ts'
 import { listBackups, takeBackup } from '../control/backups.ts'
 import { readDamage } from '../control/object-damage.ts'
 import { queryObjectStore, readObjectStoreStatus } from '../control/object-stores.ts'
-import { timeOnWanClock } from '#world/wan-calls.ts'
-import { FaultUnproven, type FaultHandler } from '#chaos/fault.ts'
-import { claimOn } from '#chaos/claims.ts'
 import { runShellScript } from './lost-disk.ts'
 import { runningTargets } from './stores.ts'
-import { runningContainerNames, runningServicesOf } from '#chaos/proof/network-probes.ts'
-import { regionOf, servicesOf } from '#chaos/proof/targets.ts'
-import { targetName } from '#world/running-world.ts'
 import { ordersView, type ReferenceWorld } from '../control/data-set-view.ts'
 
 const copiedWithinMs = 60_000
@@ -105,7 +104,7 @@ export const badBackup: FaultHandler<'bad-backup', ReferenceTopology> = {
       Promise.all(stores.map((store) => runShellScript(world, store, script)))
     // Saving is a separate step, so that all copies are corrupted before one store can repair another.
     await runInStores(saveScript(folder))
-    return timeOnWanClock(world, () => runInStores(corruptScript))
+    return world.wan.time(() => runInStores(corruptScript))
   },
 
   async prove(world, { target }) {
@@ -185,7 +184,7 @@ export const backupsDeleted: FaultHandler<'backups-deleted', ReferenceTopology> 
 
   inject(world, { target }) {
     const call = { method: 'POST', path: '/delete-all', reply: z.unknown() } as const
-    return timeOnWanClock(world, () => queryObjectStore(world, targetRegion(world, target), call, deletedWithinMs))
+    return world.wan.time(() => queryObjectStore(world, targetRegion(world, target), call, deletedWithinMs))
   },
 
   async prove(world, { target, detail }) {

@@ -4,15 +4,13 @@ import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { hostOfSite } from '#protocol/hosts.ts'
 import { isRegion } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
-import { diskFolder } from '../deployment/compose-entries.ts'
-import { uplinkOf } from '#world/deployment.ts'
-import { targetName, wanTarget } from '#world/running-world.ts'
+import { targetName, uplinkOf, wanTarget } from '#protocol/service.ts'
 import { checkContainersRunning, startStoppedContainers } from '#chaos/proof/containers.ts'
-import { checkPostgresRecovered } from './postgres-status.ts'
-import { FaultUnproven, type FaultHandler } from '#chaos/fault.ts'
-import { describeClaims, claimOn, noClaims, unclaimedTargets } from '#chaos/claims.ts'
+import { type FaultHandler, FaultUnproven } from '#chaos/fault.ts'
+import { claimOn, describeClaims, noClaims, unclaimedTargets } from '#chaos/claims.ts'
 import { regionsOfServices, servicesOf } from '#chaos/proof/targets.ts'
-import { timeOnWanClock } from '#world/wan-calls.ts'
+import { diskFolder } from '../deployment/compose-entries.ts'
+import { checkPostgresRecovered } from './postgres-status.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
 
 const filler = 'firedrill-filler'
@@ -62,7 +60,7 @@ export const diskFull: FaultHandler<'disk-full', ReferenceTopology> = {
   detail: (_, spec) => ({ target: spec.target }),
 
   inject(world, { target }) {
-    return timeOnWanClock(world, () =>
+    return world.wan.time(() =>
       Promise.all(regionsOf(world.topology, target).map(async (each) => onDisk(world, each, filling))),
     )
   },

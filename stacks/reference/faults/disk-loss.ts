@@ -1,19 +1,18 @@
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { electorateOf, isElector, majorityOf } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
-import { type Target, targetName } from '#world/running-world.ts'
-import { proveInEachDataSet, type DataSetView, type ReferenceWorld } from '../control/data-set-view.ts'
+import { type Target, targetName } from '#protocol/service.ts'
+import { type FaultHandler, FaultUnproven } from '#chaos/fault.ts'
+import { claimOn, describeRecovery, noClaims, unclaimedTargets } from '#chaos/claims.ts'
+import { containerFaultStatus } from '#chaos/proof/snapshot.ts'
+import { runningContainerNames } from '#chaos/proof/network-probes.ts'
+import { parseOrDefault, regionsOfServices, servicesOf } from '#chaos/proof/targets.ts'
+import { type DataSetView, proveInEachDataSet, type ReferenceWorld } from '../control/data-set-view.ts'
 import { readObjectStoreStatus } from '../control/object-stores.ts'
 import { findPrimary, nodeStatus } from './postgres-status.ts'
 import { type LostDiskScripts, runShellScript, startAfterDiskLoss } from './lost-disk.ts'
 import { checkMemberRecovered } from './etcd-loss.ts'
-import { FaultUnproven, type FaultHandler } from '#chaos/fault.ts'
-import { describeRecovery, claimOn, noClaims, unclaimedTargets } from '#chaos/claims.ts'
-import { containerFaultStatus } from '#chaos/proof/snapshot.ts'
 import { runningTargets } from './stores.ts'
-import { runningContainerNames } from '#chaos/proof/network-probes.ts'
-import { regionsOfServices, servicesOf, parseOrDefault } from '#chaos/proof/targets.ts'
-import { timeOnWanClock } from '#world/wan-calls.ts'
 
 const aside = 'lost'
 
@@ -80,7 +79,7 @@ export const diskLoss: FaultHandler<'disk-loss', ReferenceTopology> = {
 
   async inject(world, entry) {
     const targets = await runningTargets(world, entry.target)
-    return timeOnWanClock(world, async () => {
+    return world.wan.time(async () => {
       await Promise.all(targets.map((each) => runShellScript(world, each, putAside(folderOf(each)))))
       await world.kill(targets)
     })

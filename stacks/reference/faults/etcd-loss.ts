@@ -2,14 +2,13 @@ import { pollFor } from '#runtime/wait.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { electorateOf, isElector, majorityOf } from '#protocol/layout.ts'
 import { ports, type Region } from '#protocol/sites.ts'
-import { type Target, targetName } from '#world/running-world.ts'
-import { FaultUnproven, type FaultHandler } from '#chaos/fault.ts'
-import { describeRecovery, claimOn, noClaims, unclaimedTargets } from '#chaos/claims.ts'
+import { type Target, targetName } from '#protocol/service.ts'
+import { type FaultHandler, FaultUnproven } from '#chaos/fault.ts'
+import { claimOn, describeRecovery, noClaims, unclaimedTargets } from '#chaos/claims.ts'
 import { containerFaultStatus } from '#chaos/proof/snapshot.ts'
-import { reachableRegions, runningTargets } from './stores.ts'
 import { runningContainerNames } from '#chaos/proof/network-probes.ts'
 import { regionsOfServices, servicesOf } from '#chaos/proof/targets.ts'
-import { timeOnWanClock } from '#world/wan-calls.ts'
+import { reachableRegions, runningTargets } from './stores.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
 
 const requestTimeoutMs = 2000
@@ -86,7 +85,7 @@ export const etcdLoss: FaultHandler<'etcd-loss', ReferenceTopology> = {
 
   async inject(world, entry) {
     const targets = await runningTargets(world, entry.target)
-    return timeOnWanClock(world, () => world.kill(targets))
+    return world.wan.time(() => world.kill(targets))
   },
 
   async prove(world, entry) {

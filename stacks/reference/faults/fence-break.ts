@@ -2,10 +2,10 @@ import { z } from 'zod'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { ports } from '#protocol/sites.ts'
 import { fenceBreak as breakOrder, fenceState } from '#protocol/wan.ts'
-import { FaultUnproven, type FaultHandler } from '#chaos/fault.ts'
+import { type FaultHandler, FaultUnproven } from '#chaos/fault.ts'
 import { faultDurationMs } from '#chaos/lease.ts'
-import { probeDevice, deviceFaultStatus } from './wan-device.ts'
-import { timeOnWanClock, repairFenceDevice, readFence } from '#world/wan-calls.ts'
+import { readFence, repairFenceDevice } from '../control/fence-calls.ts'
+import { deviceFaultStatus, probeDevice } from './wan-device.ts'
 
 const breakDetail = z.object({ mode: breakOrder.shape.mode, expiresInMs: z.number() })
 const device = { secret: 'fence', port: ports.control, path: '/fence' }
@@ -27,7 +27,7 @@ export const fenceBreak: FaultHandler<'fence-break', ReferenceTopology> = {
 
   async inject(world, entry) {
     const body = { id: entry.id, ...breakDetail.parse(entry.detail) }
-    return timeOnWanClock(world, () =>
+    return world.wan.time(() =>
       world.gateway.wan({ method: 'POST', path: '/fence/break', body, reply: fenceState, timeoutMs }),
     )
   },

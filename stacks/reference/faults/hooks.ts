@@ -2,7 +2,7 @@
 import type { FaultHooks } from '#chaos/fault-hooks.ts'
 import { regionOf, servicesOf } from '#chaos/proof/targets.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
-import { repairFenceDevice } from '#world/wan-calls.ts'
+import { repairFenceDevice } from '../control/fence-calls.ts'
 import { recoverIntents } from '../control/recover-intents.ts'
 import { readStandbyRegions } from '../control/sizes.ts'
 import { checkPostgresRecovered } from './postgres-status.ts'

@@ -8,16 +8,15 @@ import { copiesPartition, positionsReply } from '#services/shared/bridge.ts'
 import { topicPrefixOf } from '#services/shared/reference/data-set.ts'
 import { ordersTopic } from '#services/shared/reference/order.ts'
 import { ports, type Region } from '#protocol/sites.ts'
-import { type Target, targetName } from '#world/running-world.ts'
-import { runShellScript, startAfterDiskLoss } from './lost-disk.ts'
-import { FaultUnproven, type FaultHandler } from '#chaos/fault.ts'
-import { describeRecovery, claimOn, noClaims, unclaimedTargets } from '#chaos/claims.ts'
+import { type Target, targetName } from '#protocol/service.ts'
+import { type FaultHandler, FaultUnproven } from '#chaos/fault.ts'
+import { claimOn, describeRecovery, noClaims, unclaimedTargets } from '#chaos/claims.ts'
 import { containerFaultStatus } from '#chaos/proof/snapshot.ts'
-import { proveInEachDataSet, type DataSetView, type ReferenceWorld } from '../control/data-set-view.ts'
-import { readOrdersEndOffsets, reachableRegions, runningTargets } from './stores.ts'
 import { runningContainerNames } from '#chaos/proof/network-probes.ts'
 import { regionOf, servicesOf } from '#chaos/proof/targets.ts'
-import { timeOnWanClock } from '#world/wan-calls.ts'
+import { runShellScript, startAfterDiskLoss } from './lost-disk.ts'
+import { type DataSetView, proveInEachDataSet, type ReferenceWorld } from '../control/data-set-view.ts'
+import { reachableRegions, readOrdersEndOffsets, runningTargets } from './stores.ts'
 
 const lossDetail = z.object({ data: z.enum(['kept', 'lost']) })
 const requestTimeoutMs = 2000
@@ -89,7 +88,7 @@ export const kafkaLoss: FaultHandler<'kafka-loss', ReferenceTopology> = {
   async inject(world, { target, detail }) {
     const { data } = lossDetail.parse(detail)
     const targets = await runningTargets(world, target)
-    return timeOnWanClock(world, async () => {
+    return world.wan.time(async () => {
       if (data === 'lost') await Promise.all(targets.map((each) => runShellScript(world, each, putAside)))
       await world.kill(targets)
     })

@@ -1,6 +1,6 @@
 // Simulates disk loss by moving the data away just before the kill, because commands cannot run in a stopped container.
 // The container restarts without data, and the heal deletes the moved files.
-import { type Target, targetName } from '#world/running-world.ts'
+import { type Target, targetName } from '#protocol/service.ts'
 import { FaultUnproven } from '#chaos/fault.ts'
 import { runningContainerNames } from '#chaos/proof/network-probes.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'

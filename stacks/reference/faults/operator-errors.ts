@@ -4,11 +4,10 @@ import { z } from 'zod'
 import type { FaultKind } from '#protocol/faults.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { lsn } from '#services/shared/reference/epoch.ts'
+import { type FaultHandler, FaultUnproven, NothingToBreak } from '#chaos/fault.ts'
 import { primaryOf, runSql } from '../control/backups.ts'
 import { readRecoveryWindows } from '../control/recovery-windows.ts'
 import { restoreRows } from '../control/restore.ts'
-import { timeOnWanClock, readLedger } from '#world/wan-calls.ts'
-import { FaultUnproven, NothingToBreak, type FaultHandler } from '#chaos/fault.ts'
 import { needsBackups } from './backup-faults.ts'
 import { ordersView, type ReferenceWorld } from '../control/data-set-view.ts'
 
@@ -48,7 +47,7 @@ function handlerFor({ damage, effect }: OperatorError) {
     async survey(world) {
       const hasBackup = (await readRecoveryWindows(ordersView(world))).some(({ ranges }) => ranges.length > 0)
       // Healing `backups-deleted` brings the backups back.
-      if (hasBackup || (await readLedger(world)).some(({ kind }) => kind === 'backups-deleted')) return {}
+      if (hasBackup || (await world.wan.readLedger()).some(({ kind }) => kind === 'backups-deleted')) return {}
       throw new NothingToBreak('the damage would be unrecoverable, because no store has a usable backup')
     },
 
@@ -57,7 +56,7 @@ function handlerFor({ damage, effect }: OperatorError) {
       // This LSN is after the commit of every damaged row, and not after this transaction's commit.
       const record = `json_build_object('fault', ${literal(id)}, 'rows', touched, 'lsn', pg_current_wal_insert_lsn())`
       const block = `DECLARE touched bigint; BEGIN ${damage}; EXECUTE format('COMMENT ON TABLE orders IS %L', ${record}); END`
-      return timeOnWanClock(world, () => runSql(ordersView(world), primary, `DO ${literal(block)}`))
+      return world.wan.time(() => runSql(ordersView(world), primary, `DO ${literal(block)}`))
     },
 
     async prove(world, { id }) {

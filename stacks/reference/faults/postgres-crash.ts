@@ -3,13 +3,12 @@ import { z } from 'zod'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { pollFor } from '#runtime/wait.ts'
 import { regionName } from '#protocol/sites.ts'
-import { checkPostgresRecovered } from './postgres-status.ts'
-import { FaultUnproven, NothingToBreak, type FaultHandler } from '#chaos/fault.ts'
+import { type FaultHandler, FaultUnproven, NothingToBreak } from '#chaos/fault.ts'
 import { regionOf } from '#chaos/proof/targets.ts'
+import { readClockOffset } from '#world/host-clocks.ts'
+import { checkPostgresRecovered } from './postgres-status.ts'
 import { queryAgent } from '../control/query-status.ts'
 import { dataSetViewsAt } from '../control/data-set-view.ts'
-import { timeOnWanClock } from '#world/wan-calls.ts'
-import { readClockOffset } from '#world/host-clocks.ts'
 
 /** How long to wait for a postmaster. None runs during a rewind or base backup, or while an incomplete node has no primary. */
 const postmasterWithinMs = { required: 15_000, optional: 3000 }
@@ -65,7 +64,7 @@ export const postgresCrash: FaultHandler<'postgres-crash', ReferenceTopology> = 
     const { region, waitMs } = crashDetail.parse(entry.detail)
     const { offsetNs, errorNs } = await readClockOffset(world, `postgres.${region}`)
     let output = ''
-    const outer = await timeOnWanClock(world, async () => {
+    const outer = await world.wan.time(async () => {
       const argv = ['node', '-e', killPostmaster(waitMs)]
       const { exitCode, stdout, stderr } = await world.exec({ site: region, service: 'postgres' }, argv)
       const message = `could not kill the postmaster in region ${region}: ${stderr.trim()}`

@@ -3,13 +3,12 @@ import { z } from 'zod'
 import { pollFor } from '#runtime/wait.ts'
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import { nextJobReply, type ProvisionJob } from '#protocol/provisioner.ts'
-import { type Target, targetName } from '#world/running-world.ts'
+import { type Target, targetName } from '#protocol/service.ts'
 import { HostUnreachable } from '#world/swarm/host-client.ts'
-import { dormantTargets, memoryLimitedTargets, hasStandbySize, cpuLimitedTargets } from '../control/sizes.ts'
-import { readLedger } from '#world/wan-calls.ts'
 import { claimOn, type ClaimType } from '#chaos/claims.ts'
 import { claimsOfOtherFaults } from '#chaos/conflicts.ts'
 import { inspectContainers } from '#chaos/proof/containers.ts'
+import { cpuLimitedTargets, dormantTargets, hasStandbySize, memoryLimitedTargets } from '../control/sizes.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
 
 const writePath: ReadonlySet<Target['service']> = new Set(['postgres', 'gate', 'app'])
@@ -17,7 +16,7 @@ const timeoutMs = 3000
 
 /** Whether no fault claims the container. Checked before each step, because a fault can start at any time. */
 async function isFree(world: ReferenceWorld, target: Target, ...verbs: readonly ClaimType[]): Promise<boolean> {
-  const claimOwners = claimsOfOtherFaults(world.topology, await readLedger(world), null)
+  const claimOwners = claimsOfOtherFaults(world.topology, await world.wan.readLedger(), null)
   return verbs.every((verb) => !claimOwners.has(claimOn(verb)(target)))
 }
 

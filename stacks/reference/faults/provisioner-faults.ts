@@ -7,11 +7,10 @@ import { provisionerFailure, provisionerState } from '#protocol/provisioner.ts'
 import { ports } from '#protocol/sites.ts'
 import { refusalReason } from '#runtime/call-refused.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
-import { timeOnWanClock } from '#world/wan-calls.ts'
-import { repairProvisioner, readProvisioner } from '../control/provisioner-calls.ts'
-import { FaultUnproven, type FaultHandler } from '#chaos/fault.ts'
+import { type FaultHandler, FaultUnproven } from '#chaos/fault.ts'
 import { faultDurationMs } from '#chaos/lease.ts'
-import { probeDevice, deviceFaultStatus } from './wan-device.ts'
+import { readProvisioner, repairProvisioner } from '../control/provisioner-calls.ts'
+import { deviceFaultStatus, probeDevice } from './wan-device.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
 
 const breakDetail = z.object({ failure: provisionerFailure, expiresInMs: z.number() })
@@ -40,7 +39,7 @@ const common = {
   inject(world, entry) {
     const body = { id: entry.id, ...breakDetail.parse(entry.detail) }
     const call = { method: 'POST', path: '/provisioner/break', body, reply: provisionerState, timeoutMs: 3000 } as const
-    return timeOnWanClock(world, () => world.gateway.wan(call))
+    return world.wan.time(() => world.gateway.wan(call))
   },
 
   endedIn: (_, entry, snapshot) => deviceFaultStatus('provisioner', entry, snapshot),

@@ -2,14 +2,13 @@
 // Kafka topic. The cache refills as orders are read.
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { redisKeys } from '#services/shared/reference/order.ts'
-import { type Target, targetName } from '#world/running-world.ts'
-import { FaultUnproven, NothingToBreak, type FaultHandler } from '#chaos/fault.ts'
+import { type Target, targetName } from '#protocol/service.ts'
+import { type FaultHandler, FaultUnproven, NothingToBreak } from '#chaos/fault.ts'
 import { findProcess, processesOf } from '#chaos/proof/processes.ts'
-import { proveInEachDataSet, type DataSetView, ordersView } from '../control/data-set-view.ts'
-import { readOrdersEndOffsets, runningTargets } from './stores.ts'
 import { runningContainerNames, runningServicesOf } from '#chaos/proof/network-probes.ts'
 import { regionOf, servicesOf } from '#chaos/proof/targets.ts'
-import { timeOnWanClock } from '#world/wan-calls.ts'
+import { type DataSetView, ordersView, proveInEachDataSet } from '../control/data-set-view.ts'
+import { readOrdersEndOffsets, runningTargets } from './stores.ts'
 
 /** Marker key, set atomically with the flush as evidence that it happened. It expires automatically. */
 const markKey = 'firedrill:emptied'
@@ -79,7 +78,7 @@ export const redisEmpty: FaultHandler<'redis-empty', ReferenceTopology> = {
   async inject(world, entry) {
     const targets = await runningTargets(world, entry.target)
     const mark = ['EVAL', emptyScript, '1', markKey, entry.id, String(longestMarkSeconds)]
-    return timeOnWanClock(world, () =>
+    return world.wan.time(() =>
       Promise.all(targets.map((target) => runRedisCommand(ordersView(world), target, ...mark))),
     )
   },

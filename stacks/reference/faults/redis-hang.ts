@@ -4,22 +4,21 @@ import { z } from 'zod'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { ports } from '#protocol/sites.ts'
 import { settleAllOrThrow } from '#runtime/all-done.ts'
-import { type ContainerFacts, type Target, targetName } from '#world/running-world.ts'
-import { FaultUnproven, type FaultHandler } from '#chaos/fault.ts'
-import { describeRecovery, claimOn, noClaims, unclaimedTargets } from '#chaos/claims.ts'
+import { type ContainerFacts, type Target, targetName } from '#protocol/service.ts'
+import { type FaultHandler, FaultUnproven } from '#chaos/fault.ts'
+import { claimOn, describeRecovery, noClaims, unclaimedTargets } from '#chaos/claims.ts'
 import { inspectContainers } from '#chaos/proof/containers.ts'
 import { runInside } from '#chaos/proof/network-probes.ts'
 import {
+  findTargetProcess,
   processesOf,
   processIdentity,
-  signalProcess,
-  findTargetProcess,
   type ProcessIdentity,
+  signalProcess,
 } from '#chaos/proof/processes.ts'
 import { servicesOf } from '#chaos/proof/targets.ts'
-import { timeOnWanClock } from '#world/wan-calls.ts'
-import type { ReferenceWorld } from '../control/data-set-view.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
+import type { ReferenceWorld } from '../control/data-set-view.ts'
 
 const hangDetail = z.object({
   /** The process to stop, by container name. */
@@ -97,7 +96,7 @@ export const redisHang: FaultHandler<'redis-hang', ReferenceTopology> = {
 
   async inject(world, entry) {
     const affected = await serversOf(world, entry)
-    return timeOnWanClock(world, () =>
+    return world.wan.time(() =>
       settleAllOrThrow(affected.map(async (each) => signalProcess(world, each.target, each.process, 'STOP'))),
     )
   },

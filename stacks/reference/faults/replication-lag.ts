@@ -2,18 +2,17 @@
 // one more failure then blocks writes until it catches up. With `commit: async`, promoting it loses the missing WAL.
 import { z } from 'zod'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
-import { agentCommandBody, awaitLsnReply, type AgentStatus } from '#services/shared/reference/agent.ts'
+import { agentCommandBody, type AgentStatus, awaitLsnReply } from '#services/shared/reference/agent.ts'
 import { lsnFromBigInt, lsnToBigInt } from '#services/shared/reference/epoch.ts'
 import { otherRegions } from '#protocol/layout.ts'
 import { type Region, regionName } from '#protocol/sites.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
-import { findPrimary, nodeStatus } from './postgres-status.ts'
-import { FaultUnproven, type FaultHandler } from '#chaos/fault.ts'
+import { type FaultHandler, FaultUnproven } from '#chaos/fault.ts'
 import { faultDurationMs } from '#chaos/lease.ts'
 import { linkFaultStatus } from '#chaos/proof/snapshot.ts'
 import { linkName, regionOf } from '#chaos/proof/targets.ts'
 import { pause } from '#runtime/wait.ts'
-import { changeLinks, linkChanges, removeLinkChange } from '#world/wan-calls.ts'
+import { findPrimary, nodeStatus } from './postgres-status.ts'
 import { ordersView, type ReferenceWorld } from '../control/data-set-view.ts'
 
 const lagDetail = z.object({ region: regionName, bandwidthBps: z.number(), expiresInMs: z.number() })
@@ -114,7 +113,7 @@ export const replicationLag: FaultHandler<'replication-lag', ReferenceTopology> 
   async inject(world, entry) {
     const { region, bandwidthBps, expiresInMs } = lagDetail.parse(entry.detail)
     const from = [...otherRegions(world.topology, region)]
-    const atNs = await changeLinks(world, [
+    const atNs = await world.wan.changeLinks([
       { id: entry.id, from, to: [region], class: 'replication', set: { bandwidthBps }, expiresInMs },
     ])
     return { firstNs: atNs, lastNs: atNs }
@@ -124,11 +123,11 @@ export const replicationLag: FaultHandler<'replication-lag', ReferenceTopology> 
 
   endedIn: (_, entry, snapshot) => linkFaultStatus(entry, 1, snapshot),
 
-  heal: (world, entry) => removeLinkChange(world, entry.id),
+  heal: (world, entry) => world.wan.removeLinkChange(entry.id),
 
   async isHealed(world, entry) {
     const { region } = lagDetail.parse(entry.detail)
-    const changes = await linkChanges(world)
+    const changes = await world.wan.linkChanges()
     if (changes.some((change) => change.id === entry.id)) return null
     const [primary, standby] = [await findPrimary(ordersView(world)), await nodeStatus(ordersView(world), region)]
     const lsn = primary?.position?.lsn

@@ -2,7 +2,7 @@
 import { type Claim, claimOn, type ClaimOwners } from '#chaos/claims.ts'
 import { claimsOf, excludes, parseClaim } from '#chaos/conflicts.ts'
 import { parseOrDefault, servicesOf } from '#chaos/proof/targets.ts'
-import { targetName } from '#world/running-world.ts'
+import { targetName } from '#protocol/service.ts'
 import { parseFaultTarget } from '#protocol/fault-target.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'

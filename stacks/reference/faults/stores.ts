@@ -3,11 +3,10 @@ import { runningServicesOf } from '#chaos/proof/network-probes.ts'
 import { topicPrefixOf } from '#services/shared/reference/data-set.ts'
 import { otherElectors } from '#protocol/layout.ts'
 import { ordersTopic } from '#services/shared/reference/order.ts'
-import { ports, type LinkClass, type Region } from '#protocol/sites.ts'
+import { type LinkClass, ports, type Region } from '#protocol/sites.ts'
 import { type KafkaSession, withTopicPrefix } from '#services/shared/clients/kafka.ts'
-import type { Target } from '#world/running-world.ts'
+import type { Target } from '#protocol/service.ts'
 import { NothingToBreak } from '#chaos/fault.ts'
-import { readLinksState } from '#world/wan-calls.ts'
 import type { DataSetView, ReferenceWorld } from '../control/data-set-view.ts'
 
 export interface OpenSession extends AsyncDisposable {
@@ -54,7 +53,7 @@ export async function reachableRegions(
   region: Region,
   linkClass: LinkClass,
 ): Promise<readonly Region[]> {
-  const { effective, fenced } = await readLinksState(world)
+  const { effective, fenced } = await world.wan.readLinksState()
   if (fenced.includes(region)) return []
   const isCut = (other: Region): boolean =>
     effective.some(

@@ -3,7 +3,6 @@ import { type FaultSnapshot, type FaultStatus, wanFaultStatus } from '#chaos/pro
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { electorateOf, otherElectors } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
-import { readLinksState } from '#world/wan-calls.ts'
 import { runInside, runningContainerNames } from '#chaos/proof/network-probes.ts'
 import { effectiveLinkSetting } from '#chaos/proof/traffic.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
@@ -26,7 +25,7 @@ read -r -t 1.5 _ status _ <&3 && echo "$status"
 
 /** Finds a connected region with a running controller. Even a working device may not respond to an isolated region. */
 async function findProbeSource(world: ReferenceWorld): Promise<Region | null> {
-  const [running, state] = [await runningContainerNames(world), await readLinksState(world)]
+  const [running, state] = [await runningContainerNames(world), await world.wan.readLinksState()]
   const found = electorateOf(world.topology).find(
     (region) =>
       running.has(`controller.${region}`) &&

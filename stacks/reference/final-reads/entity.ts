@@ -1,6 +1,6 @@
 // Describes the entity that a workload writes and its location in each store, so that readers are workload-independent.
 import type { z } from 'zod'
-import type { Target } from '#world/running-world.ts'
+import type { Target } from '#protocol/service.ts'
 import type { DataSetView } from '../control/data-set-view.ts'
 import { withoutDormant } from '../control/sizes.ts'
 import type { Row } from './region-postgres.ts'

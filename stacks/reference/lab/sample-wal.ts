@@ -2,7 +2,6 @@
 import { lsnToBigInt } from '#services/shared/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
 import { pause } from '#runtime/wait.ts'
-import { clockNs } from '#world/wan-calls.ts'
 import type { DataSetView } from '../control/data-set-view.ts'
 import { RegionPostgres } from '../final-reads/region-postgres.ts'
 import type { WalSample } from './restore-oracle.ts'
@@ -17,9 +16,9 @@ export function sampleWal(view: DataSetView, stop: AbortSignal): readonly WalSam
   const read = async (postgres: RegionPostgres): Promise<void> => {
     // Connect first, so that the bracket is narrow and standbys need no clock readings.
     if ((await postgres.query(positionSql)).length === 0) return
-    const firstNs = await clockNs(view.world)
+    const firstNs = await view.world.wan.clockNs()
     const rows = await postgres.query(positionSql)
-    const lastNs = await clockNs(view.world)
+    const lastNs = await view.world.wan.clockNs()
     for (const { lsn, us, epoch } of rows)
       samples.push({ firstNs, lastNs, lsn: lsnToBigInt(String(lsn)), wallUs: Number(us), epoch: Number(epoch) })
   }

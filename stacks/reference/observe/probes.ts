@@ -10,7 +10,6 @@ import { homesOf, portsOf } from '#services/shared/reference/data-set.ts'
 import { areasUsing } from '#services/shared/reference/users.ts'
 import type { Region } from '#protocol/sites.ts'
 import { fenceState, type FenceState } from '#protocol/wan.ts'
-import { getFromSite } from '#world/site-http.ts'
 import { currentEpoch } from '../control/conditions.ts'
 import { type DataSetView, dataSetViews, ordersView, type ReferenceWorld } from '../control/data-set-view.ts'
 import { objectReplicationLagMs } from '../control/object-stores.ts'
@@ -74,7 +73,7 @@ async function probeApp(view: DataSetView, region: Region, timeoutMs: number): P
   const { world, dataSet } = view
   const host = `gate.${region}`
   const ready = async (path: string): Promise<AppObservation['reads']> => {
-    const { status, body } = await getFromSite(world, host, portsOf(dataSet).app, path, timeoutMs)
+    const { status, body } = await world.gateway.get(host, portsOf(dataSet).app, path, timeoutMs)
     return { status, reason: readyReply.parse(JSON.parse(body)).reason }
   }
   // This header stops the gate from forwarding the request to another region.
@@ -82,7 +81,7 @@ async function probeApp(view: DataSetView, region: Region, timeoutMs: number): P
   const [reads, writes, order, relay] = await Promise.all([
     ready('/readyz'),
     ready('/readyz?for=writes'),
-    getFromSite(world, host, portsOf(dataSet).app, missingOrderPath, timeoutMs, forwarded),
+    world.gateway.get(host, portsOf(dataSet).app, missingOrderPath, timeoutMs, forwarded),
     view
       .control(host, { method: 'GET', path: '/bus', timeoutMs, reply: busReply })
       .then((bus) => bus.relay.behindMs)
@@ -113,13 +112,9 @@ async function probeDataSet(view: DataSetView, timeoutMs: number): Promise<DataS
   const ready =
     primary === null
       ? null
-      : await getFromSite(
-          view.world,
-          `gate.${primary}`,
-          portsOf(view.dataSet).app,
-          '/readyz?for=writes',
-          timeoutMs,
-        ).catch(() => null)
+      : await view.world.gateway
+          .get(`gate.${primary}`, portsOf(view.dataSet).app, '/readyz?for=writes', timeoutMs)
+          .catch(() => null)
   return {
     home: view.topology.home,
     areas: areasUsing(view.world.topology, view.dataSet.home, homesOf(view.world.topology)),

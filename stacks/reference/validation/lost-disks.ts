@@ -1,7 +1,7 @@
 // Finds the Postgres disks that a runbook destroys. Only disk loss can lose acknowledged writes with `commit: quorum`.
 import { handlerOf } from '#chaos/library.ts'
-import { servicesOf, parseOrDefault } from '#chaos/proof/targets.ts'
-import { targetName } from '#world/running-world.ts'
+import { parseOrDefault, servicesOf } from '#chaos/proof/targets.ts'
+import { targetName } from '#protocol/service.ts'
 import { majorityOf } from '#protocol/layout.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { isPair, type ReferenceTopology } from '#services/shared/reference/topology.ts'

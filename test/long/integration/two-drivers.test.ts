@@ -2,18 +2,17 @@
 // with the identity of the first, and must not heal its faults.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { cpSync, mkdirSync, mkdtempSync, rmSync, statSync, symlinkSync, chownSync, chmodSync } from 'node:fs'
+import { chmodSync, chownSync, cpSync, mkdirSync, mkdtempSync, rmSync, statSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { readLedger } from '#world/wan-calls.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
 import { readLocks } from '#world/locks/lock-state.ts'
-import { runCli, Driver, localOrigin, type Origin } from '#test/rigs/drivers.ts'
+import { Driver, localOrigin, type Origin, runCli } from '#test/rigs/drivers.ts'
 import { eventually } from '#test/rigs/rig.ts'
 import { WanWorld } from '#test/rigs/wan-world.ts'
 
@@ -79,7 +78,7 @@ describe('two drivers', () => {
   const twoPollsMs = 3000
   const ledger = async (): Promise<readonly string[]> => {
     await using world = await openWorldOn(docker, small.name)
-    return (await readLedger(world)).map((each) => each.id)
+    return (await world.wan.readLedger()).map((each) => each.id)
   }
 
   for (const [first, second] of [

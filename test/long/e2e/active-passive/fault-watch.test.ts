@@ -3,7 +3,6 @@ import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, test } from 'node:test'
 import { healFault, injectFault, renewFault } from '#chaos/inject.ts'
 import { c } from '#test/fixtures/layouts.ts'
-import { clockNs, readLedger, renewLedgerEntry } from '#world/wan-calls.ts'
 import { watchHosts } from '#harness/drill/host-watch.ts'
 import { LiveFaults } from '#harness/drill/live-faults.ts'
 import { faultSpec } from '#protocol/faults.ts'
@@ -11,10 +10,10 @@ import type { FaultRecord } from '#protocol/journal.ts'
 import { ports } from '#protocol/sites.ts'
 import { manualDrill } from '#protocol/wan.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
-import type { Target } from '#world/running-world.ts'
+import type { Target } from '#protocol/service.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { eventually } from '#test/rigs/rig.ts'
-import { docker, releaseSharedWorld, sharedWorldName, acquireSharedWorld } from '#test/rigs/take-world.ts'
+import { acquireSharedWorld, docker, releaseSharedWorld, sharedWorldName } from '#test/rigs/take-world.ts'
 
 const controller: Target = { site: c, service: 'controller' }
 
@@ -67,9 +66,9 @@ describe('fault monitoring', () => {
   test('an outside unpause between two polls is detected with its time', async (t) => {
     const faults = newFaults()
     await faults.inject(faultSpec.parse({ id: 'still', kind: 'container-pause', target: 'controller.c' }), () => {})
-    const beforeNs = await clockNs(world)
+    const beforeNs = await world.wan.clockNs()
     await world.unpause([controller])
-    const afterNs = await clockNs(world)
+    const afterNs = await world.wan.clockNs()
     await world.pause([controller])
     const endedNs = BigInt(await eventually('the end', async () => firstOf(faults).endedNs ?? false, 10_000))
     t.diagnostic(
@@ -117,18 +116,18 @@ describe('fault monitoring', () => {
     await faults.inject(faultSpec.parse({ id: 'still', kind: 'container-pause', target: 'controller.c' }), () => {})
     const killed = faultSpec.parse({ id: 'kill', kind: 'container-kill', target: 'controller.c' })
     await assert.rejects(injectFault(world, 'other', killed), /one pauses controller\.c, the other kills it/)
-    const [before] = await readLedger(world)
-    await renewLedgerEntry(world, 'manual.slow', 60_000)
-    const [after] = await readLedger(world)
+    const [before] = await world.wan.readLedger()
+    await world.wan.renewLedgerEntry('manual.slow', 60_000)
+    const [after] = await world.wan.readLedger()
     assert.ok(BigInt(after?.expiresNs ?? 0) > BigInt(before?.expiresNs ?? 0))
     assert.deepEqual(await faults.healRest(() => {}), [])
-    assert.deepEqual(await readLedger(world), [])
+    assert.deepEqual(await world.wan.readLedger(), [])
   })
 
   test('a blind health check survives a renewal', async () => {
     const faults = newFaults()
     await faults.inject(faultSpec.parse({ id: 'blind', kind: 'health-check-blind', target: 'glb.ap' }), () => {})
-    const [entry] = await readLedger(world)
+    const [entry] = await world.wan.readLedger()
     assert.ok(entry)
     assert.equal(await renewFault(world, entry), true)
     assert.equal(firstOf(faults).endedBy, null)

@@ -7,13 +7,12 @@ import { healFault, injectFault } from '#chaos/inject.ts'
 import { handshakeTimes } from '#chaos/proof/network-probes.ts'
 import { handlerOf } from '#chaos/library.ts'
 import { b } from '#test/fixtures/layouts.ts'
-import { linkChanges, readLedger } from '#world/wan-calls.ts'
 import { faultSpec } from '#protocol/faults.ts'
-import { manualDrill, type LedgerEntry } from '#protocol/wan.ts'
+import { type LedgerEntry, manualDrill } from '#protocol/wan.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
 import { eventually } from '#test/rigs/rig.ts'
 import { faultVariantName, networkFaultVariants } from '#test/rigs/fault-forms.ts'
-import { releaseSharedWorld, acquireSharedWorld } from '#test/rigs/take-world.ts'
+import { acquireSharedWorld, releaseSharedWorld } from '#test/rigs/take-world.ts'
 import { tryFault } from '#test/rigs/try-fault.ts'
 
 /** One example of each kind, plus a flapping link. */
@@ -61,13 +60,13 @@ describe('network faults in a world', () => {
       context.diagnostic(`${faultVariantName({ kind, options })}: ${end}`)
     })
     await Promise.all(expiries)
-    assert.deepEqual(await linkChanges(world), [])
+    assert.deepEqual(await world.wan.linkChanges(), [])
   })
 
   test('replication lag cannot target the primary', async () => {
     const spec = faultSpec.parse({ id: 'lag', kind: 'replication-lag', target: 'region a' })
     await assert.rejects(injectFault(world, manualDrill, spec), FaultImpossible)
-    assert.deepEqual(await readLedger(world), [])
+    assert.deepEqual(await world.wan.readLedger(), [])
   })
 
   test('cutting one class blocks its TCP handshakes but not those of other classes', async () => {

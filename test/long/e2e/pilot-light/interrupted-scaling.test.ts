@@ -12,8 +12,7 @@ import { killCommandWhen, untilNothingIsPending } from '#test/rigs/pending.ts'
 import { eventually } from '#test/rigs/rig.ts'
 import { acquireSharedWorld, docker, releaseSharedWorld } from '#test/rigs/take-world.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
-import { targetName } from '#world/running-world.ts'
-import { readLedger } from '#world/wan-calls.ts'
+import { targetName } from '#protocol/service.ts'
 
 let world: DockerWorld
 before(async () => void (world = await acquireSharedWorld('--pattern', 'pilot-light')))
@@ -59,7 +58,7 @@ void test('a scale-down outlasts a provisioner outage and a frozen container, an
     /^PENDING: scaling for a move of the primary to region b: .*provisioner is down/m,
   )
   await world.pause(frozen)
-  await healEntries(world, await readLedger(world))
+  await healEntries(world, await world.wan.readLedger())
   const hasBegun = async () =>
     (await world.containers()).some((each) => targetName(each) === 'app.a' && each.state === 'exited')
   await eventually('the scale-down', hasBegun, 60_000)

@@ -4,7 +4,7 @@ import { journal as journalShape } from '#protocol/journal.ts'
 import { assertPassed } from '#test/rigs/assert-passed.ts'
 import { copyCore } from '#test/rigs/core-copy.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
-import { runProcess } from '#world/host/child-process.ts'
+import { runProcess } from '#runtime/child-process.ts'
 
 test('the core passes region-loss on etcd without the shipped stacks', async () => {
   using copy = copyCore()

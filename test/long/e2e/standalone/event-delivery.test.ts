@@ -11,7 +11,7 @@ import { testWorldName } from '#test/rigs/world-name.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
 import { removeWorld } from '#world/down.ts'
 import { checkout } from '#world/host/checkout.ts'
-import { runProcess } from '#world/host/child-process.ts'
+import { runProcess } from '#runtime/child-process.ts'
 
 const world = testWorldName('bus')
 afterEach(() => removeWorld(dockerOf(loadHostConfig()), world))

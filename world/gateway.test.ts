@@ -3,7 +3,7 @@ import { createServer } from 'node:http'
 import { test } from 'node:test'
 import { createKeepAlivePool } from '#runtime/http.ts'
 import { listen } from '#test/fixtures/drivers.ts'
-import { sendViaGateway } from './site-http.ts'
+import { sendViaGateway } from './gateway.ts'
 
 void test('only a control API may send a large response', async (context) => {
   const body = Buffer.alloc(9 * 2 ** 20)

@@ -1,0 +1,66 @@
+// The containers of a world: their names, their definitions and their observed state.
+import type { LinkClass, Region, Site } from './sites.ts'
+
+/** One container of a world. `site` is null for the WAN and for containers outside all sites. */
+export interface Target {
+  readonly site: Site | null
+  readonly service: string
+}
+
+export const wanTarget: Target = { site: null, service: 'wan' }
+
+/** `client.na`, or `wan`. */
+export function targetName(target: Target): string {
+  return target.site === null ? target.service : `${target.service}.${target.site}`
+}
+
+export function includesTarget(targets: readonly Target[], { site, service }: Target): boolean {
+  return targets.some((target) => target.site === site && target.service === service)
+}
+
+/** The definition of a container. */
+export interface Service extends Target {
+  /**
+   * `stack`: part of the system under test, and a possible fault target. `client`: generates load. `pod`: owns the
+   * network namespace of other containers. `job`: runs once at creation and is never restarted. `wan`: an uplink.
+   */
+  readonly kind: 'stack' | 'client' | 'pod' | 'job' | 'wan'
+  readonly linkClass: LinkClass
+  /** The `failover_role` label. */
+  readonly role: string
+  /** A TCP port that opens when the service has started; null if none is known. */
+  readonly port: number | null
+  /** The name by which other containers reach it. */
+  readonly hostname: string
+  /** The pod, in the same site, whose network namespace it uses. Assume that its own image has no shell or tools. */
+  readonly pod?: string
+  /** A container in the same site, other than a pod, whose network namespace it uses. */
+  readonly sharesNetworkWith?: string
+  /** A job that prepares a region's files runs on that region's host. */
+  readonly runsWith?: Region
+  /** Its `cpu_shares`. Only a container that states them is started at a lower priority. */
+  readonly cpuShares?: number
+}
+
+/** The container that connects a remote host to the WAN (testbed/wan/uplink.ts). */
+export function uplinkOf(host: string): Service {
+  const service = `uplink-${host.replaceAll(/[.+]/g, '_')}`
+  return { site: null, service, kind: 'wan', linkClass: 'app', role: 'wan', port: null, hostname: service }
+}
+
+export interface ContainerFacts extends Target {
+  readonly id: string
+  readonly name: string
+  readonly image: string
+  /** Its remote host; absent on the hub. */
+  readonly host?: string
+  /** `unreachable`: Docker on its host does not respond, so `id`, `name`, `image` and `networks` are empty. */
+  readonly state: 'unreachable' | 'created' | 'running' | 'paused' | 'restarting' | 'removing' | 'exited' | 'dead'
+  /** Present if it is running and has a health check. */
+  readonly health?: 'starting' | 'healthy' | 'unhealthy'
+  /** Present if it has exited or is restarting. */
+  readonly exitCode?: number
+  readonly failoverRole: string | null
+  /** Names of the networks that it is attached to. */
+  readonly networks: readonly string[]
+}

@@ -1,0 +1,116 @@
+// Client for the WAN's API: clock, links and ledger.
+import { z } from 'zod'
+import { hostsReply } from '#protocol/hosts.ts'
+import {
+  clockReply,
+  counters,
+  type Counters,
+  type LedgerEntry,
+  ledgerHistory,
+  type LedgerHistory,
+  ledgerReply,
+  type LinkChange,
+  linkReply,
+  linksReply,
+  type LinksReply,
+  renewReply,
+} from '#protocol/wan.ts'
+import { wanSnapshot, type WanSnapshot } from '#protocol/wan-snapshot.ts'
+import type { Gateway } from './gateway.ts'
+
+const timeoutMs = 3000
+const anything = z.unknown()
+
+export class WanClient {
+  readonly #gateway: Gateway
+
+  constructor(gateway: Gateway) {
+    this.#gateway = gateway
+  }
+
+  /** Monotonic ns of the hub, which the WAN and the load clients share. */
+  async clockNs(withinMs = timeoutMs): Promise<bigint> {
+    const reply = await this.#gateway.wan({ method: 'GET', path: '/clock', reply: clockReply, timeoutMs: withinMs })
+    return BigInt(reply.monotonicNs)
+  }
+
+  /** Runs `work` between two readings of the WAN's clock: the effect lies somewhere between them. */
+  async time(work: () => Promise<unknown>): Promise<{ readonly firstNs: bigint; readonly lastNs: bigint }> {
+    const firstNs = await this.clockNs()
+    await work()
+    return { firstNs, lastNs: await this.clockNs() }
+  }
+
+  /** Applies all changes at one instant. @returns that instant */
+  async changeLinks(changes: readonly LinkChange[]): Promise<bigint> {
+    const reply = await this.#gateway.wan({
+      method: 'POST',
+      path: '/links',
+      body: { changes },
+      reply: linkReply,
+      timeoutMs,
+    })
+    return BigInt(reply.atNs)
+  }
+
+  /** Removes all changes with this ID, if any. @returns the time of the removal */
+  async removeLinkChange(id: string): Promise<bigint> {
+    const path = `/links/${encodeURIComponent(id)}`
+    const { atNs } = await this.#gateway.wan({ method: 'DELETE', path, reply: linkReply, timeoutMs })
+    return BigInt(atNs)
+  }
+
+  /** @throws Error if the WAN does not respond within `withinMs` */
+  async readSnapshot(withinMs = timeoutMs): Promise<WanSnapshot> {
+    return this.#gateway.wan({ method: 'GET', path: '/snapshot', reply: wanSnapshot, timeoutMs: withinMs })
+  }
+
+  /** Returns the link changes and the resulting link settings. */
+  async readLinksState(): Promise<LinksReply> {
+    return this.#gateway.wan({ method: 'GET', path: '/links', reply: linksReply, timeoutMs })
+  }
+
+  /** Every change of links that is neither healed nor expired, base excluded. */
+  async linkChanges(): Promise<readonly LinkChange[]> {
+    return (await this.readLinksState()).layers.filter((change) => change.id !== 'base')
+  }
+
+  async linkCounters(): Promise<Counters> {
+    return this.#gateway.wan({ method: 'GET', path: '/counters', reply: counters, timeoutMs })
+  }
+
+  async writeLedgerEntry(entry: LedgerEntry): Promise<void> {
+    const path = `/ledger/${encodeURIComponent(entry.id)}`
+    await this.#gateway.wan({ method: 'PUT', path, body: entry, reply: anything, timeoutMs })
+  }
+
+  async deleteLedgerEntry(id: string): Promise<void> {
+    await this.#gateway.wan({ method: 'DELETE', path: `/ledger/${encodeURIComponent(id)}`, reply: anything, timeoutMs })
+  }
+
+  /** Marks a fault as being healed, so that other healers ignore its claims. @returns the updated ledger */
+  async markHealing(id: string): Promise<readonly LedgerEntry[]> {
+    const path = `/ledger/${encodeURIComponent(id)}/healing`
+    return (await this.#gateway.wan({ method: 'POST', path, reply: ledgerReply, timeoutMs })).entries
+  }
+
+  /** @returns false if there is no such entry */
+  async renewLedgerEntry(id: string, expiresInMs: number): Promise<boolean> {
+    const path = `/ledger/${encodeURIComponent(id)}/renew`
+    return (await this.#gateway.wan({ method: 'POST', path, body: { expiresInMs }, reply: renewReply, timeoutMs }))
+      .renewed
+  }
+
+  async readLedger(): Promise<readonly LedgerEntry[]> {
+    return (await this.readLedgerHistory()).entries
+  }
+
+  /** Returns current and past ledger entries. */
+  async readLedgerHistory(): Promise<LedgerHistory> {
+    return this.#gateway.wan({ method: 'GET', path: '/ledger', reply: ledgerHistory, timeoutMs })
+  }
+
+  readHostEstimates(): Promise<z.infer<typeof hostsReply>> {
+    return this.#gateway.wan({ method: 'GET', path: '/hosts', reply: hostsReply, timeoutMs })
+  }
+}
