@@ -7,8 +7,8 @@ import type { Area, Region, Site } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { listServices } from '#world/deployment.ts'
 import { targetName } from '#protocol/service.ts'
-import { handlerOf } from './library.ts'
 import { namespaceOwner, regionsDependingOn } from './proof/targets.ts'
+import { faultOf } from './library.ts'
 
 /** The regions that become unfit to be primary. @throws RangeError if the kind or target is invalid */
 export function regionsAffectedBy(
@@ -17,7 +17,7 @@ export function regionsAffectedBy(
   { kind, target, regions }: Readonly<{ kind: string; target: string; regions?: readonly Region[] | undefined }>,
 ): readonly Region[] {
   if (regions !== undefined) return regions
-  if (!kind.startsWith('docker-')) return handlerOf(kind).affectedRegions?.(topology, target) ?? []
+  if (!kind.startsWith('docker-')) return faultOf(topology, kind).affectedRegions?.(topology, target) ?? []
   const names = target.split(', ')
   // Losing the WAN disconnects every region.
   if (names.includes('wan')) return topology.regions
@@ -39,9 +39,9 @@ export function lostRegionsOf(topology: Topology, faults: readonly FaultRecord[]
 export function isolatedAreas(topology: Topology, spec: FaultSpec): Area[] {
   const local = areasOf(topology).filter((area): boolean => !isRemoteArea(topology, area))
   if (local.length === 0) return []
-  const handler = handlerOf(spec.kind)
+  const handler = faultOf(topology, spec.kind)
   // Flapping links isolate the clients in every down phase.
-  const cut = handler.cuts?.(topology, spec.kind === 'partition' ? { ...spec, flap: undefined } : spec, 'app') ?? []
+  const cut = handler.cuts?.(topology, { ...spec, flap: undefined }, 'app') ?? []
   if (cut.length === 0 && handler.takesRegion === undefined) return []
   const region = regionInTarget(spec.target)
   if (region !== null) return local.filter((area) => area === region)

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
-import { faultSpec, type FaultSpec } from '#protocol/faults.ts'
+import type { FaultSpec } from '#protocol/faults.ts'
 import { defaultTopology } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
@@ -10,16 +10,17 @@ import { plainStack, plainTopology } from '#test/fixtures/plain-stack.ts'
 import { skipPauses } from '#test/fixtures/skip-pauses.ts'
 import { listServices } from '#world/deployment.ts'
 import type { Gateway } from '#world/gateway.ts'
+import { overrideGateway } from '#test/fixtures/override-gateway.ts'
 import { isolatedAreas } from './affected-regions.ts'
 import { healAll } from './heal.ts'
 import { healFault, injectFault, proveFault } from './inject.ts'
 import { discardPort, handshakeTimes } from './proof/network-probes.ts'
 import { proveWanPath } from './proof/wan-path.ts'
-import { overrideGateway } from '#test/fixtures/override-gateway.ts'
+import { parseFault } from './fault-schema.ts'
 
 const [east, db1] = ['region us-east-1', 'db1.us-east-1']
 const spec = (kind: string, target: string, more: object = {}): FaultSpec =>
-  faultSpec.parse({ id: 'x', kind, target, ...more })
+  parseFault({ id: 'x', kind, target, ...more })
 const changes = (world: FakeWorld<Topology>): readonly string[] =>
   world.done.filter((each) => /^(kill|stop|start|DELETE .links) \S/.test(each))
 

@@ -4,17 +4,18 @@ import { describe, test } from 'node:test'
 import { z } from 'zod'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { defaultTopology } from '#protocol/runbook.ts'
-import { faultSpec, type FaultSpec } from '#protocol/faults.ts'
+import type { FaultSpec } from '#protocol/faults.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { skipPauses } from '#test/fixtures/skip-pauses.ts'
-import { allFaultExamples } from '#protocol/fault-examples.ts'
+import { allFaultExamples } from '#test/fixtures/fault-examples.ts'
 import { FaultImpossible } from './fault.ts'
 import { healAll } from './heal.ts'
 import { conflictBetween } from './conflicts.ts'
 import { healFault, injectFault } from './inject.ts'
+import { parseFault } from './fault-schema.ts'
 
 const dnsTopology = referenceTopology.parse({ steering: 'dns' })
-const spec = (id: string, options: object): FaultSpec => faultSpec.parse({ id, ...options })
+const spec = (id: string, options: object): FaultSpec => parseFault({ id, ...options })
 const small = spec('small', { kind: 'container-pause', target: 'controller.c' })
 const big = spec('big', { kind: 'region-freeze', target: 'region c' })
 const killed = spec('small', { kind: 'container-kill', target: 'redis.c, app.c' })

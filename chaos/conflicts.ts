@@ -1,10 +1,10 @@
 // Detects conflicting claims. A fault is refused unless it can be healed independently of all active faults.
 import type { Topology } from '#protocol/topology.ts'
-import type { FaultKind, FaultSpec } from '#protocol/faults.ts'
+import type { FaultSpec } from '#protocol/faults.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
-import type { ClaimOwners, Claim, SharedClaimType, ClaimType } from './claims.ts'
-import { handlerOf } from './library.ts'
+import type { Claim, ClaimOwners, ClaimType, SharedClaimType } from './claims.ts'
 import { parseOrDefault } from './proof/targets.ts'
+import { faultOf } from './library.ts'
 
 const shared: readonly string[] = ['paused', 'dead', 'hung'] satisfies readonly SharedClaimType[]
 
@@ -47,7 +47,7 @@ export function claimsOf(
   topology: Topology,
   { kind, target }: { readonly kind: string; readonly target: string },
 ): readonly Claim[] {
-  return parseOrDefault(() => handlerOf(kind).claims(topology, target), [])
+  return parseOrDefault(() => faultOf(topology, kind).claims?.(topology, target) ?? [], [])
 }
 
 const described = ({ kind, target, id }: Claimant): string => `${kind} of ${target} (${id})`
@@ -71,7 +71,7 @@ export function conflictBetween(topology: Topology, one: Claimant, other: Claima
 /** Returns the first conflict with a ledger entry, or null. A heal in progress conflicts too, since it could undo the new fault. */
 export function findConflict(topology: Topology, entries: readonly LedgerEntry[], wanted: Claimant): string | null {
   for (const entry of entries) {
-    const conflict = conflictBetween(topology, { ...entry, kind: entry.kind as FaultKind }, wanted)
+    const conflict = conflictBetween(topology, entry, wanted)
     if (conflict !== null) return conflict
     const own = claimsOf(topology, wanted)
     const both = entry.healing === true ? claimsOf(topology, entry).find((each) => own.includes(each)) : undefined

@@ -1,12 +1,13 @@
-// The fault handler interface. A fault stores everything needed to heal it in its ledger entry, so any process can heal it.
+// The interface of a fault kind. A fault stores everything needed to heal it in its ledger entry, so any process can heal it.
+import type { z } from 'zod'
 import type { Topology } from '#protocol/topology.ts'
-import type { FaultKind, FaultSpec } from '#protocol/faults.ts'
+import type { FaultSettings, FaultSpec } from '#protocol/faults.ts'
 import type { LinkClass, Region } from '#protocol/sites.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { UserError } from '#runtime/user-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import type { ClaimOwners, Claim } from './claims.ts'
-import type { FaultStatus, FaultSnapshot } from './proof/snapshot.ts'
+import type { Claim, ClaimOwners } from './claims.ts'
+import type { FaultSnapshot, FaultStatus } from './proof/snapshot.ts'
 import type { Link } from './proof/targets.ts'
 
 /** Thrown when a fault was injected but its effect could not be verified. */
@@ -52,7 +53,7 @@ export class FaultImpossible extends UserError {
   override readonly name = 'FaultImpossible'
 }
 
-type SpecOf<Kind extends FaultKind> = Extract<FaultSpec, { kind: Kind }>
+export type SpecWith<Options extends z.ZodRawShape> = FaultSpec & { [Key in keyof Options]: z.output<Options[Key]> }
 
 /** A validation error in a fault's options, printed as `expected …, found …`. */
 export interface FaultOptionError {
@@ -62,22 +63,42 @@ export interface FaultOptionError {
   readonly found: string
 }
 
-export interface FaultHandler<Kind extends FaultKind = FaultKind, T extends Topology = Topology> {
-  /** One-line description for `list faults`. */
+/** A kind of fault. See "Adding a fault" in HACKING.md. */
+export interface Fault<
+  T extends Topology = Topology,
+  Options extends z.ZodRawShape = z.ZodRawShape,
+> extends FaultHandler<T, SpecWith<Options>> {
+  /** The name in runbooks, such as `container-pause`. */
+  readonly kind: string
+  /** One-line description for `list faults`, editors and the fault reference. */
   readonly summary: string
+  /** Default: any services, by name or by role. */
+  readonly target?: z.ZodType<string>
+  /** The schema of each option, with a description. */
+  readonly options?: Options
+  /** Forms that a world survives, the simplest first. Editors suggest them, and tests inject them. */
+  readonly examples: readonly [FaultSettings, ...FaultSettings[]]
+}
+
+/** The behavior of a fault. Several kinds can share one. */
+export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec> {
   /** Component that ends the fault on expiry, such as `the WAN`. Default: the watchdog. */
   readonly endsBy?: string
-  /** Describes the expected effect in one sentence, for dry runs. */
-  expected(topology: T, spec: SpecOf<Kind>): string
-  /** Affected containers (`db1.a`) and links (`a -> b`). */
-  touches(topology: T, spec: SpecOf<Kind>): readonly string[]
+  /** Describes the expected effect in one sentence, for dry runs. Default: the summary. */
+  expected?(topology: T, spec: Spec): string
+  /** Affected containers (`db1.a`) and links (`a -> b`). Default: the target's containers, or the target itself. */
+  touches?(topology: T, spec: Spec): readonly string[]
   /**
    * Resources that the fault claims, such as `paused:db1.a` or `cpu:app.b`. Two faults that claim the same resource
    * conflict, unless both pause it or both kill it. Link changes stack, so they need no claim; nor do instantaneous faults.
    */
-  claims(topology: T, target: string): readonly Claim[]
+  claims?(topology: T, target: string): readonly Claim[]
+  /** Set if the fault ends no process, and so does not explain a container's exit. A fault in the WAN never does. */
+  readonly sparesProcesses?: true
+  /** Set if the fault may change the stack in a way that neither its heal nor a reset undoes. */
+  readonly outlastsHeal?: true
   /** Runs the option checks that the schema cannot express. */
-  validate?(topology: T, spec: SpecOf<Kind>): readonly FaultOptionError[]
+  validate?(topology: T, spec: Spec): readonly FaultOptionError[]
   /**
    * Regions that become unreachable, or unable to be primary or to vote. A failover away from one of them is attributed
    * to this fault. Default: none.
@@ -97,20 +118,20 @@ export interface FaultHandler<Kind extends FaultKind = FaultKind, T extends Topo
   /** Links that must carry traffic for the fault to be verifiable. Default: none. */
   verifiedOn?(topology: T, target: string): readonly Link[]
   /** Links on which the fault blocks all traffic of the given class. Default: none. */
-  cuts?(topology: T, spec: SpecOf<Kind>, linkClass: LinkClass): readonly Link[]
+  cuts?(topology: T, spec: Spec, linkClass: LinkClass): readonly Link[]
   /** The fault has an effect only if at least one of these containers is running. Default: no requirement. */
-  requiredContainers?(topology: T, spec: SpecOf<Kind>): readonly string[]
+  requiredContainers?(topology: T, spec: Spec): readonly string[]
   /** An optional fault is skipped if its target is not running, and other heals do not wait for it. Default: false. */
-  isOptional?(spec: SpecOf<Kind>): boolean
+  isOptional?(spec: Spec): boolean
   /** Returns the reason why this world or machine does not support the fault, or null if it does. */
-  impossible?(world: RunningWorld<T>, spec: SpecOf<Kind>): Promise<string | null>
-  /** Returns the data that `heal` and `isHealed` need. It is written to the ledger before `inject` is called. */
-  detail(topology: T, spec: SpecOf<Kind>): Record<string, unknown>
+  impossible?(world: RunningWorld<T>, spec: Spec): Promise<string | null>
+  /** The data that the other methods need. It is written to the ledger before `inject` is called. Default: the options. */
+  detail?(topology: T, spec: Spec): Record<string, unknown>
   /**
    * Reads the pre-fault state needed to verify or heal the fault. The result is added to `detail` in the ledger.
    * @throws NothingToBreak, FaultImpossible
    */
-  survey?(world: RunningWorld<T>, spec: SpecOf<Kind>): Promise<Record<string, unknown>>
+  survey?(world: RunningWorld<T>, spec: Spec): Promise<Record<string, unknown>>
   /** Resolves when Docker or the WAN has applied the fault. */
   inject(world: RunningWorld<T>, entry: LedgerEntry): Promise<FaultEffect>
   /**

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { AgentStatus } from '#services/shared/reference/agent.ts'
-import { faultSpec, type FaultSpec } from '#protocol/faults.ts'
+import type { FaultSpec } from '#protocol/faults.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { a } from '#test/fixtures/layouts.ts'
@@ -10,14 +10,15 @@ import { FaultUnproven, NothingToBreak } from './fault.ts'
 import { healAll } from './heal.ts'
 import { healFault, injectFault, proveFault } from './inject.ts'
 import { leaseMs } from './lease.ts'
+import { parseFault } from './fault-schema.ts'
 
 const specs: readonly FaultSpec[] = [
-  faultSpec.parse({ id: 'outage', kind: 'power-loss', target: 'region a' }),
-  faultSpec.parse({ id: 'cut', kind: 'partition', target: 'region a' }),
-  faultSpec.parse({ id: 'stay', kind: 'partition', target: 'region a', clients: 'stay', class: 'control' }),
-  faultSpec.parse({ id: 'frozen', kind: 'region-freeze', target: 'region b' }),
-  faultSpec.parse({ id: 'slow', kind: 'link-degrade', target: 'a <-> b,c', delay: '1s', class: 'replication' }),
-  faultSpec.parse({ id: 'dead', kind: 'container-kill', target: 'controller.*, etcd.a' }),
+  parseFault({ id: 'outage', kind: 'power-loss', target: 'region a' }),
+  parseFault({ id: 'cut', kind: 'partition', target: 'region a' }),
+  parseFault({ id: 'stay', kind: 'partition', target: 'region a', clients: 'stay', class: 'control' }),
+  parseFault({ id: 'frozen', kind: 'region-freeze', target: 'region b' }),
+  parseFault({ id: 'slow', kind: 'link-degrade', target: 'a <-> b,c', delay: '1s', class: 'replication' }),
+  parseFault({ id: 'dead', kind: 'container-kill', target: 'controller.*, etcd.a' }),
 ]
 
 for (const spec of specs) {
@@ -67,7 +68,7 @@ void test('every link change has an expiry', async () => {
 
 void test('a region loses its links before its first container dies', async () => {
   const world = createFakeWorld()
-  await injectFault(world, 'drill', faultSpec.parse({ id: 'x', kind: 'power-loss', target: 'region c' }))
+  await injectFault(world, 'drill', parseFault({ id: 'x', kind: 'power-loss', target: 'region c' }))
   const cut = world.done.indexOf('POST /links')
   const kill = world.done.findIndex((each) => each.startsWith('kill'))
   assert.ok(cut >= 0 && cut < kill)
@@ -79,7 +80,7 @@ void test('a freeze fails verification if a pause failed silently', async () => 
   const { entry } = await injectFault(
     world,
     'drill',
-    faultSpec.parse({ id: 'x', kind: 'region-freeze', target: 'region b' }),
+    parseFault({ id: 'x', kind: 'region-freeze', target: 'region b' }),
   )
   await assert.rejects(proveFault(world, entry), (error) => {
     return error instanceof FaultUnproven && error.message.includes('redis.b')
@@ -130,7 +131,7 @@ void test('postgres-crash without a running postmaster throws and leaves the led
     },
   }
   for (const optional of [true, false]) {
-    const spec = faultSpec.parse({ id: 'x', kind: 'postgres-crash', target: 'region a', optional })
+    const spec = parseFault({ id: 'x', kind: 'postgres-crash', target: 'region a', optional })
     await assert.rejects(injectFault(without, 'drill', spec), NothingToBreak)
     assert.deepEqual(world.ledger, [])
   }
@@ -146,7 +147,7 @@ void test('postgres-crash is healed once the agent responds, even if the node st
 void test('a partial injection is rolled back immediately', async () => {
   const world = createFakeWorld()
   const refusing = { ...world, kill: () => Promise.reject(new Error('Docker failed')) }
-  const spec = faultSpec.parse({ id: 'x', kind: 'power-loss', target: 'region a' })
+  const spec = parseFault({ id: 'x', kind: 'power-loss', target: 'region a' })
   await assert.rejects(injectFault(refusing, 'drill', spec), /Docker failed/)
   assert.deepEqual([world.ledger, world.links], [[], []])
 })
@@ -155,18 +156,14 @@ void test('a fault stays in the ledger if both its injection and its rollback fa
   const world = createFakeWorld()
   const broken = (): Promise<never> => Promise.reject(new Error('Docker failed'))
   const refusing = { ...world, kill: broken, start: broken }
-  const spec = faultSpec.parse({ id: 'x', kind: 'power-loss', target: 'region a' })
+  const spec = parseFault({ id: 'x', kind: 'power-loss', target: 'region a' })
   await assert.rejects(injectFault(refusing, 'drill', spec), /the rollback also failed .*firedrill heal/)
   assert.equal(world.ledger.length, 1)
 })
 
 void test('a fault that was only partly injected before its drill was killed is healed', async () => {
   const world = createFakeWorld()
-  const { entry } = await injectFault(
-    world,
-    'drill',
-    faultSpec.parse({ id: 'x', kind: 'power-loss', target: 'region a' }),
-  )
+  const { entry } = await injectFault(world, 'drill', parseFault({ id: 'x', kind: 'power-loss', target: 'region a' }))
   world.links.length = 0
   world.setState('app.a', 'running')
   await healAll(world)
@@ -185,7 +182,7 @@ void test('healAll restores paused and dead containers without a ledger entry, s
 
 void test('a failed heal is reported and does not block other heals', async () => {
   const world = createFakeWorld()
-  await injectFault(world, 'drill', faultSpec.parse({ id: 'cut', kind: 'partition', target: 'region a' }))
+  await injectFault(world, 'drill', parseFault({ id: 'cut', kind: 'partition', target: 'region a' }))
   world.ledger.push({ ...world.ledger[0]!, id: 'drill.odd', kind: 'no-such-kind' })
   const { healed, left } = await healAll(world)
   assert.equal(world.links.length, 0)
@@ -199,7 +196,7 @@ for (const byMs of [3_600_000, -3_600_000])
     const { entry } = await injectFault(
       world,
       'drill',
-      faultSpec.parse({ id: 'x', kind: 'container-pause', target: 'app.b' }),
+      parseFault({ id: 'x', kind: 'container-pause', target: 'app.b' }),
     )
     world.stuck.add('app.b')
     let offsetMs = 0
@@ -222,13 +219,13 @@ void test('a power loss kills one container at a time', async () => {
     await world.kill(targets)
     inFlight -= targets.length
   }
-  await injectFault({ ...world, kill }, 'drill', faultSpec.parse({ id: 'x', kind: 'power-loss', target: 'region c' }))
+  await injectFault({ ...world, kill }, 'drill', parseFault({ id: 'x', kind: 'power-loss', target: 'region c' }))
   assert.equal(maxConcurrent, 1)
 })
 
 void test('power loss freezes the region at once and kills it only after the failover', async () => {
   const world = createFakeWorld()
-  await injectFault(world, 'drill', faultSpec.parse({ id: 'x', kind: 'power-loss', target: 'region c' }))
+  await injectFault(world, 'drill', parseFault({ id: 'x', kind: 'power-loss', target: 'region c' }))
   const steps = world.done.flatMap((each) => /^(POST \/links|pause|sleep|kill)/.exec(each)?.[0] ?? [])
   assert.deepEqual([...new Set(steps)], ['POST /links', 'pause', 'sleep', 'kill'])
 })
@@ -236,6 +233,6 @@ void test('power loss freezes the region at once and kills it only after the fai
 void test('a power loss that is healed while the region is frozen leaves every container running', async () => {
   const world = createFakeWorld()
   const sleep = async (): Promise<void> => void (await healFault(world, world.ledger[0]!))
-  await injectFault({ ...world, sleep }, 'drill', faultSpec.parse({ id: 'x', kind: 'power-loss', target: 'region c' }))
+  await injectFault({ ...world, sleep }, 'drill', parseFault({ id: 'x', kind: 'power-loss', target: 'region c' }))
   assert.ok((await world.containers()).every((each) => each.state === 'running'))
 })

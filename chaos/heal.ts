@@ -7,9 +7,9 @@ import type { RunningWorld } from '#world/running-world.ts'
 import { HostUnreachable, requireReachable } from '#world/swarm/host-client.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { type HealedFault, undoFault } from './inject.ts'
-import { handlerOf } from './library.ts'
 import { hasPods, proveWanPath } from './proof/wan-path.ts'
 import { faultHooksOf } from './fault-hooks.ts'
+import { faultOf } from './library.ts'
 
 export interface HealReport {
   /** One message per repair. */
@@ -86,7 +86,7 @@ async function healEach(world: RunningWorld, entries: readonly LedgerEntry[], re
 /** Retries `undoFault` for up to a minute, because another fault can block it: a paused container cannot be started. */
 export async function undoFaultWithRetry(world: RunningWorld, entry: LedgerEntry): Promise<HealedFault> {
   // Fail immediately on an unknown fault kind, since retrying cannot help.
-  handlerOf(entry.kind)
+  faultOf(world.topology, entry.kind)
   const deadline = performance.now() + healWithinMs
   for (;;) {
     try {

@@ -1,7 +1,7 @@
 // The ledger stays accurate when the WAN, Docker or another process interferes with an injection.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { faultSpec } from '#protocol/faults.ts'
+import { parseFault } from '#chaos/fault-schema.ts'
 import { manualDrill } from '#protocol/wan.ts'
 import { DockerTimeoutError } from '#world/docker/docker-client.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
@@ -9,7 +9,7 @@ import { InjectionFailed } from './fault.ts'
 import { healEntries } from './heal.ts'
 import { injectFault, undoFault } from './inject.ts'
 
-const starve = (id: string, time = '1h') => faultSpec.parse({ id, kind: 'cpu-starvation', target: 'app.b', for: time })
+const starve = (id: string, time = '1h') => parseFault({ id, kind: 'cpu-starvation', target: 'app.b', for: time })
 
 void test('a WAN timeout before the injection leaves no ledger entry', async () => {
   const world = createFakeWorld()

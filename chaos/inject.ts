@@ -10,7 +10,7 @@ import { messageOf } from '#runtime/message-of.ts'
 import { type FaultEffect, FaultImpossible, InjectionFailed, NothingToBreak } from './fault.ts'
 import { noClaims } from './claims.ts'
 import { faultHooksOf } from './fault-hooks.ts'
-import { handlerOf, supportsFault } from './library.ts'
+import { faultOf, supportsFault } from './library.ts'
 import { hasPods, proveWanPath } from './proof/wan-path.ts'
 import { type Claimant, claimsOfOtherFaults, findConflict } from './conflicts.ts'
 import { faultDurationMs, leaseMs } from './lease.ts'
@@ -25,7 +25,7 @@ export async function unsupportedReason(world: RunningWorld, spec: FaultSpec): P
   if (!supportsFault(world.topology, spec.kind))
     return `a ${world.topology.stack} stack does not support this fault kind`
   const unsupported = (await world.unsupportedFaults()).find(({ kind }) => kind === spec.kind)
-  return unsupported?.reason ?? (await handlerOf(spec.kind).impossible?.(world, spec)) ?? null
+  return unsupported?.reason ?? (await faultOf(world.topology, spec.kind).impossible?.(world, spec)) ?? null
 }
 
 /** How long to wait for an expired fault to be healed, which normally takes seconds. */
@@ -67,7 +67,7 @@ async function forget(world: RunningWorld, id: string): Promise<void> {
  * @throws InjectionFailed if the injection failed partway, after attempting a rollback
  */
 export async function injectFault(world: RunningWorld, drill: string, spec: FaultSpec): Promise<InjectedFault> {
-  const handler = handlerOf(spec.kind)
+  const handler = faultOf(world.topology, spec.kind)
   const id = `${drill}.${spec.id}`
   const refuse = (reason: string | null): void => {
     if (reason !== null) throw new FaultImpossible(`cannot inject ${spec.kind} of ${spec.target}: ${reason}`)
@@ -76,13 +76,14 @@ export async function injectFault(world: RunningWorld, drill: string, spec: Faul
   refuse((await faultHooksOf(world.topology).refusal?.(world, spec)) ?? null)
   refuse(await conflictNow(world, { ...spec, id }))
   const initialState = (await handler.survey?.(world, spec)) ?? {}
+  const options = Object.fromEntries(Object.keys(handler.options ?? {}).map((key) => [key, spec[key]]))
   const nowNs = await world.wan.clockNs()
   const entry: LedgerEntry = {
     id,
     drill,
     kind: spec.kind,
     target: spec.target,
-    detail: { ...handler.detail(world.topology, spec), ...initialState },
+    detail: { ...(handler.detail?.(world.topology, spec) ?? options), ...initialState },
     injectedNs: nowNs.toString(),
     expiresNs: (nowNs + BigInt(Math.round(faultDurationMs(spec))) * 1_000_000n).toString(),
     ...(spec.for === undefined ? { leased: true } : {}),
@@ -137,7 +138,7 @@ const healAgainMs = 5000
 
 /** @throws FaultUnproven */
 export function proveFault(world: RunningWorld, entry: LedgerEntry): Promise<string> {
-  return handlerOf(entry.kind).prove(world, entry)
+  return faultOf(world.topology, entry.kind).prove(world, entry)
 }
 
 /**
@@ -147,7 +148,7 @@ export function proveFault(world: RunningWorld, entry: LedgerEntry): Promise<str
  */
 export async function renewFault(world: RunningWorld, entry: LedgerEntry): Promise<boolean> {
   const renewed = await world.wan.renewLedgerEntry(entry.id, leaseMs)
-  if (renewed) await handlerOf(entry.kind).renew?.(world, entry, leaseMs)
+  if (renewed) await faultOf(world.topology, entry.kind).renew?.(world, entry, leaseMs)
   return renewed
 }
 
@@ -170,7 +171,7 @@ async function healedByOthers(world: RunningWorld, { id, injectedNs }: LedgerEnt
  * @throws Error if the heal is not verified within `withinMs` or before `signal`; the entry then stays in the ledger
  */
 export async function undoFault(world: RunningWorld, entry: LedgerEntry, withinMs = 60_000, signal?: AbortSignal) {
-  const handler = handlerOf(entry.kind)
+  const handler = faultOf(world.topology, entry.kind)
   const healError = (why: string, cause?: unknown): Error =>
     new Error(`could not heal fault ${entry.id} (${entry.kind} of ${entry.target}): ${why}`, { cause })
   let healedMs = Number.NEGATIVE_INFINITY

@@ -1,7 +1,9 @@
-// The registry of fault handlers.
-import type { FaultKind } from '#protocol/faults.ts'
+// The registry of fault kinds.
+import { z } from 'zod'
 import type { Topology } from '#protocol/topology.ts'
-import type { FaultHandler } from './fault.ts'
+import type { FaultSpec } from '#protocol/faults.ts'
+import { anyOf, serviceNamePattern, servicesPattern } from '#protocol/fault-target.ts'
+import { targetName } from '#protocol/service.ts'
 import { containerKill } from './faults/container-kill.ts'
 import { containerPause } from './faults/container-pause.ts'
 import { cpuStarvation } from './faults/cpu-starvation.ts'
@@ -12,39 +14,73 @@ import { powerLoss } from './faults/power-loss.ts'
 import { processCrash } from './faults/process-crash.ts'
 import { regionFreeze } from './faults/region-freeze.ts'
 import { dnsFail, healthCheckBlind } from './faults/steering-faults.ts'
+import type { Fault } from './fault.ts'
+import { servicesOf } from './proof/targets.ts'
 
-export type FaultHandlers = { readonly [Kind in FaultKind]?: FaultHandler<Kind> }
-
-const genericHandlers: FaultHandlers = {
-  'power-loss': powerLoss,
+const genericFaults: readonly Fault[] = [
+  powerLoss,
   partition,
-  'link-degrade': linkDegrade,
-  'region-freeze': regionFreeze,
-  'container-pause': containerPause,
-  'container-kill': containerKill,
-  'process-crash': processCrash,
-  'cpu-starvation': cpuStarvation,
-  'memory-limit': memoryLimit,
+  linkDegrade,
+  regionFreeze,
+  containerPause,
+  containerKill,
+  processCrash,
+  cpuStarvation,
+  memoryLimit,
+]
+const steeringFaults: readonly Fault[] = [dnsFail, healthCheckBlind]
+
+const faultsByStack = new Map<string, readonly Fault[]>()
+let registered: readonly Fault[] = [...genericFaults, ...steeringFaults]
+
+/** A stack's fault replaces the behavior of a known kind in that stack. The first one registered defines the syntax. */
+export function registerFaults(stackName: string, faults: readonly Fault[]): void {
+  faultsByStack.set(stackName, faults)
+  registered = [...registered, ...faults.filter(({ kind }) => findFault(kind) === undefined)]
 }
 
-const steeringHandlers: FaultHandlers = { 'dns-fail': dnsFail, 'health-check-blind': healthCheckBlind }
+/** One fault of each kind that any stack supports. */
+export function allFaults(): readonly Fault[] {
+  return registered
+}
 
-const handlersByStack = new Map<string, FaultHandlers>()
-const allHandlers: FaultHandlers = { ...genericHandlers, ...steeringHandlers }
+export function faultKinds(): readonly string[] {
+  return registered.map(({ kind }) => kind)
+}
 
-/** Adds a stack's own fault kinds. Stacks that share a kind must share its handler. */
-export function registerFaults(stackName: string, handlers: FaultHandlers): void {
-  handlersByStack.set(stackName, handlers)
-  Object.assign(allHandlers, handlers)
+function findFault(kind: string, faults = registered): Fault | undefined {
+  return faults.find((fault) => fault.kind === kind)
 }
 
 export function supportsFault({ stack, steering }: Pick<Topology, 'stack' | 'steering'>, kind: string): boolean {
-  if (Object.hasOwn(steeringHandlers, kind)) return steering !== undefined
-  return Object.hasOwn(genericHandlers, kind) || Object.hasOwn(handlersByStack.get(stack) ?? {}, kind)
+  if (findFault(kind, steeringFaults) !== undefined) return steering !== undefined
+  return findFault(kind, [...genericFaults, ...(faultsByStack.get(stack) ?? [])]) !== undefined
+}
+
+export function supportedFaults(topology: Topology): readonly Fault[] {
+  return faultKinds()
+    .filter((kind) => supportsFault(topology, kind))
+    .map((kind) => faultOf(topology, kind))
 }
 
 /** @throws RangeError if no registered stack has this kind */
-export function handlerOf(kind: string): FaultHandler {
-  if (Object.hasOwn(allHandlers, kind)) return allHandlers[kind as FaultKind] as FaultHandler
-  throw new RangeError(`unknown fault kind ${JSON.stringify(kind)}. Use one of: ${Object.keys(allHandlers).join(', ')}`)
+export function faultOf({ stack }: Pick<Topology, 'stack'>, kind: string): Fault {
+  const fault = findFault(kind, faultsByStack.get(stack) ?? []) ?? findFault(kind)
+  if (fault !== undefined) return fault
+  throw new RangeError(`unknown fault kind ${JSON.stringify(kind)}. Use one of: ${faultKinds().join(', ')}`)
+}
+
+/** The names of the containers and links that a fault affects. */
+export function touchedBy(topology: Topology, spec: FaultSpec): readonly string[] {
+  const fault = faultOf(topology, spec.kind)
+  if (fault.touches !== undefined) return fault.touches(topology, spec)
+  return targetsServices(spec) ? servicesOf(topology, spec.target).map(targetName) : [spec.target]
+}
+
+const serviceList = anyOf(servicesPattern(['a standby', serviceNamePattern]))
+
+/** Whether the target lists services, by name or by role. A service may have the same name as a keyword, such as `all`. */
+export function targetsServices({ kind, target }: { readonly kind: string; readonly target: string }): boolean {
+  const takesKeyword = kind === linkDegrade.kind || findFault(kind)?.target instanceof z.ZodLiteral
+  return !takesKeyword && serviceList.test(target)
 }

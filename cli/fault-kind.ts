@@ -1,13 +1,13 @@
-import { faultKinds } from '#protocol/faults.ts'
-import { unsupportedFaults } from '#protocol/unsupported-faults.ts'
+import { unsupportedFaults } from '#chaos/fault-schema.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
+import { faultKinds } from '#chaos/library.ts'
 
 /** @throws EnvironmentError if the fault kind is unknown or unsupported */
 export function checkFaultKind(kind: string): void {
-  if (faultKinds.some((each) => each === kind)) return
+  if (faultKinds().includes(kind)) return
   const problem = Object.hasOwn(unsupportedFaults, kind)
     ? `${kind} is not supported: ${unsupportedFaults[kind]}`
-    : `unknown fault kind ${JSON.stringify(kind)}${didYouMean(kind, faultKinds)}`
+    : `unknown fault kind ${JSON.stringify(kind)}${didYouMean(kind, faultKinds())}`
   throw new EnvironmentError(`${problem}; see: ./firedrill list faults`)
 }

@@ -1,7 +1,7 @@
 // Formats faults for `status`, `chaos status` and `list faults`.
-import type { FaultDescription, FaultParameter } from '#harness/runbook/fault-descriptions.ts'
-import { manualDrill, type FenceState, type LedgerEntry, type LinkChange } from '#protocol/wan.ts'
+import { type FenceState, type LedgerEntry, type LinkChange, manualDrill } from '#protocol/wan.ts'
 import { alignColumns } from '#harness/report/distribution.ts'
+import type { FaultDescription, FaultParameter } from '#chaos/fault-schema.ts'
 
 /** Left-aligns the rows in columns, and indents them below a heading. */
 export function indentedColumns(rows: readonly (readonly string[])[]): readonly string[] {
@@ -47,17 +47,18 @@ export function formatFaultDetails(faults: readonly FaultDescription[], lasting:
   const blocks = faults.map(({ kind, summary, target, parameters, healedBy }) => {
     const rows = [
       ['target', target],
-      ...parameters.map((each) => [each.name, `${each.expected}${noteOf(each)}`]),
+      ...parameters.map((parameter) => [parameter.name, describeParameter(parameter)]),
       ['healed by', healedBy],
     ]
     return [`${kind}: ${summary}`, ...indentedColumns(rows)].join('\n')
   })
-  return [...blocks, `maximum duration (--for, or "for" in a runbook): ${lasting.expected}${noteOf(lasting)}`].join(
-    '\n\n',
-  )
+  return [...blocks, `maximum duration (--for, or "for" in a runbook): ${describeParameter(lasting)}`].join('\n\n')
 }
 
-function noteOf(parameter: FaultParameter): string {
-  if (parameter.default !== null) return ` (default ${parameter.default})`
-  return parameter.required ? ' (required)' : ''
+function describeParameter(parameter: FaultParameter): string {
+  const notes: string[] = []
+  if (parameter.type === 'choice') notes.push(`one of ${parameter.choices.join(', ')}`)
+  if (parameter.default !== null) notes.push(`default ${parameter.default}`)
+  if (parameter.required) notes.push('required')
+  return notes.length === 0 ? parameter.description : `${parameter.description} (${notes.join('; ')})`
 }

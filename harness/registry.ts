@@ -10,7 +10,7 @@ import type { DataSetAdapter, Member, Stack, StackDescription } from './stack.ts
 const stacks = new Map<string, Stack>()
 
 export function registerStack(stack: Stack): void {
-  const { deployment, faults = {} } = stack
+  const { deployment, faults = [] } = stack
   stacks.set(deployment.name, stack)
   registerDeployment(deployment)
   registerFaults(deployment.name, faults)

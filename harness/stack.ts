@@ -1,6 +1,5 @@
 // Everything that the harness knows about a system under test. `cli/stacks.ts` registers the implementations.
 import type { FaultHooks } from '#chaos/fault-hooks.ts'
-import type { FaultHandlers } from '#chaos/library.ts'
 import type { MemberRole, Replication } from '#protocol/driver.ts'
 import type { Capacity } from '#protocol/journal.ts'
 import type { Operation } from '#protocol/operation.ts'
@@ -15,6 +14,7 @@ import type { Target } from '#protocol/service.ts'
 import type { StackLab } from '#lab/stack-lab.ts'
 import type { StackObserver } from '#lab/stack-observer.ts'
 import type { ContainerState, StackState } from '#protocol/stack-state.ts'
+import type { Fault } from '#chaos/fault.ts'
 import type { Progress } from './drill/progress.ts'
 import type { Analysis } from './measure/analysis.ts'
 import type { DataSetSupport, DrillSupport } from './drill/stack-support.ts'
@@ -133,9 +133,7 @@ export interface Stack<T extends Topology = Topology> {
   readonly settings?: TopologyRules<T>
   readonly runbooks?: RunbookRules<T>
   /** Fault kinds in addition to those that fit any stack. */
-  readonly faults?: FaultHandlers
-  /** Whether a kind of fault may change the stack in a way that neither its heal nor `drills.reset` undoes. */
-  outlastsHeal?(faultKind: string): boolean
+  readonly faults?: readonly Fault<T>[]
   /** Required if the stack has operator commands. */
   readonly drills?: DrillSupport<T>
   readonly faultHooks?: FaultHooks<T>

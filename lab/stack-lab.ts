@@ -1,7 +1,6 @@
 // A stack's optional settings for fuzzing and soak tests, and their defaults.
 import type { z } from 'zod'
 import { describeStack, stackOf } from '#harness/registry.ts'
-import type { FaultKind } from '#protocol/faults.ts'
 import { sitesOf } from '#protocol/layout.ts'
 import type { ActionSpec, runbook } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
@@ -11,7 +10,7 @@ import type { StackInvariants } from './fuzz/invariant.ts'
 import type { FuzzScenario } from './fuzz/scenario.ts'
 
 export interface FaultGenerator {
-  readonly kind: FaultKind
+  readonly kind: string
   /** Favors the topology's home region. */
   generate(random: SeededRandom, topology: Topology): GeneratedFault
 }

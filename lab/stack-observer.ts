@@ -11,8 +11,6 @@ export interface MetricSource extends Target {
 }
 
 export interface StackObserver {
-  /** Suggestions for the fault form, in addition to the regions, links and containers. */
-  readonly faultTargets?: readonly string[]
   /** In addition to the WAN and the load clients. */
   readonly metricSources?: (world: RunningWorld) => readonly MetricSource[]
 }

@@ -1,11 +1,10 @@
 // The runbook schema. Parsing converts durations to milliseconds. The descriptions are the source of the runbook
 // reference and of runbooks/runbook.schema.json.
 import { z } from 'zod'
+import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { anomalyKinds } from './consistency.ts'
-import { faultSpec } from './faults.ts'
 import { anyText, lineOfText, nonEmptyText } from './names.ts'
 import { regionName, regionNameRule } from './sites.ts'
-import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { execSpec, httpSpec, probeSpec } from './custom-steps.ts'
 import { shiftSpec, trafficKinds, trafficRegion } from './steering/commands.ts'
 import type { Topology } from './topology.ts'
@@ -18,6 +17,7 @@ import {
   parseDuration,
   positiveDurationText as someTime,
 } from './values.ts'
+import { anyFault, type FaultSpec } from './faults.ts'
 
 const parameterValue = z.union([anyText, z.number(), z.boolean()], {
   error: 'expected text, a number, true or false',
@@ -158,10 +158,7 @@ const rollbackKeys = {
 
 const singleKeys = {
   ...rollbackKeys,
-  fault: faultSpec
-    .meta({ id: 'fault' })
-    .optional()
-    .meta({ description: 'Inject a fault and verify that it has taken effect.' }),
+  fault: anyFault.optional(),
   approve: nonEmptyText.optional().meta({
     description: 'Ask the operator this question. The drill continues if they approve and ends if they decline.',
   }),
@@ -218,19 +215,28 @@ const fileKeys = {
   only: nonEmptyText.optional().meta({ description: 'Include the step only on this stack, such as `reference`.' }),
   except: nonEmptyText.optional().meta({ description: 'Include the step on every stack except this one.' }),
 }
-const singleFileStep = stepOf({ ...singleKeys, ...fileKeys }, singleKinds).meta({ id: 'step' })
-const repeatedStep = stepOf({ ...singleFileStep.shape, parallel: parallelKey(singleFileStep) }, stepKinds).meta({
-  id: 'repeated-step',
-})
-const repeatKey = z
-  .strictObject({
-    times: z.number().int().min(1).max(maxSteps).meta({ description: 'The number of rounds.' }),
-    steps: stepList(repeatedStep).meta({ description: 'The steps of one round. They cannot include `repeat`.' }),
+
+/** The `method` of a runbook file. The caller supplies the schema of a fault, because stacks add their own kinds. */
+export function methodSchema(faultSchema: z.ZodType<FaultSpec>) {
+  const fault = faultSchema
+    .meta({ id: 'fault' })
+    .optional()
+    .meta({ description: 'Inject a fault and verify that it has taken effect.' })
+  const singleFileStep = stepOf({ ...singleKeys, fault, ...fileKeys }, singleKinds).meta({ id: 'step' })
+  const repeatedStep = stepOf({ ...singleFileStep.shape, parallel: parallelKey(singleFileStep) }, stepKinds).meta({
+    id: 'repeated-step',
   })
-  .optional()
-  .meta({ description: 'Run steps several times. The round number is appended to the id of each fault.' })
-const fileStep = stepOf({ ...repeatedStep.shape, repeat: repeatKey }, [...stepKinds, 'repeat'])
-export type FileStep = z.infer<typeof fileStep>
+  const repeatKey = z
+    .strictObject({
+      times: z.number().int().min(1).max(maxSteps).meta({ description: 'The number of rounds.' }),
+      steps: stepList(repeatedStep).meta({ description: 'The steps of one round. They cannot include `repeat`.' }),
+    })
+    .optional()
+    .meta({ description: 'Run steps several times. The round number is appended to the id of each fault.' })
+  const fileStep = stepOf({ ...repeatedStep.shape, repeat: repeatKey }, [...stepKinds, 'repeat'])
+  return stepList(fileStep).meta({ description: 'The steps to run, in order.' })
+}
+export type FileStep = RunbookFile['method'][number]
 
 const lowerBound = z
   .string({ error: 'expected a bound such as ">= 1"' })
@@ -460,7 +466,7 @@ export const runbookFile = z.strictObject({
     description:
       'Limits that are checked continuously. If one is exceeded, the drill stops, rolls back, heals all faults and fails.',
   }),
-  method: stepList(fileStep).meta({ description: 'The steps to run, in order.' }),
+  method: methodSchema(anyFault),
   rollback: z
     .array(stepOf({ ...rollbackKeys, ...fileKeys }, rollbackKinds))
     .default([])

@@ -10,7 +10,7 @@ import { areaHosts, regionHosts } from '#services/shared/reference/hosts.ts'
 const checkout = join(import.meta.dirname, '..')
 const folders = 'chaos,cli,harness,lab,orchestrator,protocol,runtime,services,stacks,testbed,world'
 /** The default topology, and examples written for it. */
-const exemptFiles = ['protocol/layout.ts', 'protocol/fault-examples.ts', 'cli/starter-files.ts', 'cli/examples.ts']
+const exemptFiles = ['protocol/layout.ts', 'cli/starter-files.ts', 'cli/examples.ts']
 
 const anyOf = (words: readonly string[]): string => `(?:${words.join('|')})`
 const site = anyOf(sitesOf(standardLayout))
@@ -26,10 +26,10 @@ const literals = [
   inRow(areasOf(standardLayout)),
 ].map((each) => new RegExp(each))
 
-/** Finds lines that name a site, except in comments and examples (after `such as`, in commands or in double quotes). */
+/** Finds lines that name a site, except in comments and examples (of faults, after `such as`, in commands or in double quotes). */
 function literalsIn(file: string, text: string): readonly string[] {
   return text.split('\n').flatMap((line, index) => {
-    if (/^\s*(\/\/|\/?\*|#)/.test(line) || /such as|\.\/firedrill /.test(line)) return []
+    if (/^\s*(\/\/|\/?\*|#)/.test(line) || /^\s*(examples: |\{ target: )|such as|\.\/firedrill /.test(line)) return []
     const code = file.endsWith('.ts') ? line.replaceAll(/"[^"]*"/g, '') : line
     return literals.some((each) => each.test(code)) ? [`${file}:${index + 1}: ${line.trim()}`] : []
   })

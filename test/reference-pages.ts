@@ -1,9 +1,8 @@
 // Generates the CLI, runbook and fault references from the command-line parser and the runbook's JSON Schema.
 import type { Command } from 'commander'
 import { stringify } from 'yaml'
-import { faultExamples } from '#protocol/fault-examples.ts'
 import { createProgram } from '#cli/program.ts'
-import type { FaultKind } from '#protocol/faults.ts'
+import { allFaults } from '#chaos/library.ts'
 import runbookSchema from '../runbooks/runbook.schema.json' with { type: 'json' }
 
 interface Schema {
@@ -73,7 +72,7 @@ function faultsPage(): string {
   const isCommon = (key: string): boolean => ['id', 'for', 'background', 'wait-out'].includes(key)
   const sections = faults.flatMap((fault) => {
     const { const: kind, description = '' } = fault.properties?.['kind'] ?? {}
-    const example = { id: 'example', kind, ...faultExamples[kind as FaultKind][0] }
+    const example = { id: 'example', kind, ...allFaults().find((known) => known.kind === kind)?.examples[0] }
     return [
       `## ${String(kind)}`,
       description.replace(/^./, (first) => first.toUpperCase()).replace(/\.?$/, '.'),

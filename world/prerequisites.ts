@@ -1,11 +1,10 @@
 // Checks prerequisites for `doctor`: the Docker engine, compose, images, memory, disk space and address ranges.
-import { statfsSync, existsSync } from 'node:fs'
+import { existsSync, statfsSync } from 'node:fs'
 import { availableParallelism, hostname, totalmem } from 'node:os'
-import { faultKinds } from '#protocol/faults.ts'
 import { sitesOf } from '#protocol/layout.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { HostConfig } from '#runtime/config.ts'
-import { freeRangeHint, checkAddressRange } from './docker/address-range.ts'
+import { checkAddressRange, freeRangeHint } from './docker/address-range.ts'
 import { findCompose } from './docker/compose.ts'
 import { type Engine, probeEngine } from './docker/docker-engine.ts'
 import { canInstallPackages, findProgram } from './docker/docker-set-up.ts'
@@ -144,7 +143,7 @@ function checkCapacity(resource: string, availableBytes: number, neededBytes: nu
 }
 
 export function faultFindings({ unsupportedFaults }: Engine): readonly Finding[] {
-  if (unsupportedFaults.length === 0) return [finding('ok', `all ${faultKinds.length} fault kinds are supported`)]
+  if (unsupportedFaults.length === 0) return [finding('ok', 'all fault kinds are supported')]
   const fix = 'enable cgroup support in Docker (see docs.docker.com/engine/security/rootless), or avoid these faults'
   return unsupportedFaults.map(({ kind, reason }) =>
     finding('warning', `fault ${kind} is not supported: ${reason}`, fix),

@@ -8,8 +8,12 @@ import { clockReply } from '#protocol/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { type Target, targetName } from '#protocol/service.ts'
 import { readClockOffset } from '#world/host-clocks.ts'
+import { skewText } from '#protocol/values.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { servicesTarget } from '#protocol/faults.ts'
+import { regionHosts } from '#services/shared/reference/hosts.ts'
 import { containersInState, hasControlApi } from '../proof/containers.ts'
-import { type FaultHandler, FaultUnproven } from '../fault.ts'
+import { type Fault, FaultUnproven } from '../fault.ts'
 import { claimOn } from '../claims.ts'
 import { servicesOf } from '../proof/targets.ts'
 
@@ -23,7 +27,7 @@ const timeoutMs = 2000
 const readWithinMs = 1500
 
 /** Formats an offset for libfaketime: signed seconds. */
-function skewText(byMs: number): string {
+function formatOffset(byMs: number): string {
   return `${byMs < 0 ? '-' : '+'}${Math.abs(byMs) / 1000}\n`
 }
 
@@ -35,7 +39,7 @@ async function write(world: RunningWorld, target: string, byMs: number): Promise
   const { kafka = [], others = [] } = Object.groupBy(servicesOf(world.topology, target), ({ service }) =>
     service === 'kafka' ? 'kafka' : 'others',
   )
-  for (const each of [...others, ...kafka]) await world.writeFile(each, skewFile, skewText(byMs))
+  for (const each of [...others, ...kafka]) await world.writeFile(each, skewFile, formatOffset(byMs))
   if (kafka.length > 0) await sleep(readWithinMs)
 }
 
@@ -131,12 +135,28 @@ async function proveSkew(world: RunningWorld, target: Target, byMs: number): Pro
   )
 }
 
+const options = {
+  by: skewText.meta({ description: 'Clock offset, such as `+90s` (ahead) or `-5m` (behind).' }),
+}
+
 /** Only a stack whose containers preload libfaketime may register this fault. */
-export const clockSkew: FaultHandler<'clock-skew'> = {
+export const clockSkew: Fault<Topology, typeof options> = {
+  kind: 'clock-skew',
+  target: servicesTarget(
+    // In `objects`, this affects replication and the catalog, but not the S3 gateway, which is a static Go binary.
+    Object.keys(regionHosts),
+    '"controller.a" or "app.*"',
+  ),
+  options,
+  examples: [
+    { target: 'controller.b', by: '+90s' },
+    { target: 'app.*', by: '-5m' },
+    { target: 'postgres.b', by: '+5m' },
+  ],
+  sparesProcesses: true,
   summary: 'shift the wall clock of services; monotonic clocks are unaffected',
   expected: (_, spec) =>
     `${spec.target}: the wall clock is off by ${seconds(spec.by)}; the monotonic clock is unchanged`,
-  touches: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
   movesRole: 'never',
   claims: (topology, target) => servicesOf(topology, target).map(claimOn('clock')),
 

@@ -1,16 +1,17 @@
 // Container faults in a fake world: previous state is restored from the ledger, and ineffective faults fail verification.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { faultSpec, type FaultSpec } from '#protocol/faults.ts'
+import type { FaultSpec } from '#protocol/faults.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { ap } from '#test/fixtures/layouts.ts'
 import { skipPauses } from '#test/fixtures/skip-pauses.ts'
 import { FaultImpossible, FaultUnproven, NothingToBreak } from '../fault.ts'
 import { healFault, injectFault, proveFault } from '../inject.ts'
-import { handlerOf } from '../library.ts'
+import { parseFault } from '../fault-schema.ts'
+import { faultOf } from '../library.ts'
 
-const spec = (options: object): FaultSpec => faultSpec.parse({ id: 'x', ...options })
+const spec = (options: object): FaultSpec => parseFault({ id: 'x', ...options })
 const answering = { state: 'standby', responsive: true }
 
 function stubAgentStatus(world: FakeWorld, region: string, overrides: object): void {
@@ -43,7 +44,7 @@ void describe('limits', () => {
     const { entry } = await injectFault(world, 'drill', starved)
     assert.equal(world.limits.get('app.a')?.cpus, 0.1)
     assert.match(await proveFault(world, entry), /throttled by the kernel/)
-    const handler = handlerOf('cpu-starvation')
+    const handler = faultOf({ stack: 'reference' }, 'cpu-starvation')
     await handler.heal(world, JSON.parse(JSON.stringify(entry)))
     assert.deepEqual(
       ['app.a', 'app.b'].map((name) => world.limits.get(name)?.cpus),
@@ -107,7 +108,7 @@ void describe('limits', () => {
   void test('a second limit of the same kind on one container is refused', async () => {
     const world = createFakeWorld()
     await injectFault(world, 'drill', starved)
-    const second = faultSpec.parse({ id: 'y', kind: 'cpu-starvation', target: 'app.b' })
+    const second = parseFault({ id: 'y', kind: 'cpu-starvation', target: 'app.b' })
     await assert.rejects(injectFault(world, 'drill', second), (error) => {
       return (
         error instanceof FaultImpossible &&
@@ -242,19 +243,22 @@ void describe('clock skew', () => {
     }
     stubClock(-90_000)
     assert.match(await proveFault(world, entry), /gate\.a itself reports -90\.0 s/)
-    await handlerOf('clock-skew').heal(world, entry)
+    await faultOf({ stack: 'reference' }, 'clock-skew').heal(world, entry)
     assert.equal(world.files.get(file), '+0\n')
     stubClock(-90_000)
-    assert.equal(await handlerOf('clock-skew').isHealed(world, entry), null)
+    assert.equal(await faultOf({ stack: 'reference' }, 'clock-skew').isHealed(world, entry), null)
     stubClock(0)
-    assert.match((await handlerOf('clock-skew').isHealed(world, entry)) ?? '', /the wall clock is correct/)
+    assert.match(
+      (await faultOf({ stack: 'reference' }, 'clock-skew').isHealed(world, entry)) ?? '',
+      /the wall clock is correct/,
+    )
   })
 
   void test('is not reported as healed if the clock cannot be read', async () => {
     const world = createFakeWorld()
     const { entry } = await injectFault(world, 'drill', spec({ kind: 'clock-skew', target: 'redis.a', by: '-90s' }))
     const silent = { ...world, exec: () => Promise.resolve({ exitCode: 1, stdout: '', stderr: 'Connection refused' }) }
-    assert.equal(await handlerOf('clock-skew').isHealed(silent, entry), null)
+    assert.equal(await faultOf({ stack: 'reference' }, 'clock-skew').isHealed(silent, entry), null)
   })
 
   void test('is healed without verification if the container is stopped', async () => {
@@ -291,7 +295,7 @@ void describe('pauses and kills', () => {
     const { entry } = await injectFault(world, 'drill', spec({ kind: 'container-pause', target: 'redis.b' }))
     assert.equal(world.stateOf('redis.b'), 'paused')
     world.setState('redis.b', 'exited')
-    await handlerOf('container-pause').heal(world, entry)
+    await faultOf({ stack: 'reference' }, 'container-pause').heal(world, entry)
     assert.ok(!world.done.some((each) => each.startsWith('start')))
   })
 

@@ -1,24 +1,31 @@
 import { z } from 'zod'
-import { targetName } from '#protocol/service.ts'
+import type { Topology } from '#protocol/topology.ts'
 import { checkContainersRunning, inspectContainers, startStoppedContainers } from '../proof/containers.ts'
-import { type FaultHandler, FaultUnproven } from '../fault.ts'
+import { type Fault, FaultUnproven } from '../fault.ts'
 import { claimOn, describeClaims, noClaims, unclaimedTargets } from '../claims.ts'
 import { containerFaultStatus } from '../proof/snapshot.ts'
 import { regionsOfServices, servicesOf } from '../proof/targets.ts'
 
 const killDetail = z.object({ signal: z.enum(['kill', 'stop']) })
 
-export const containerKill: FaultHandler<'container-kill'> = {
+const options = {
+  signal: z
+    .enum(['kill', 'stop'])
+    .default('kill')
+    .meta({ description: '`kill` terminates the container immediately; `stop` lets it shut down gracefully.' }),
+}
+
+export const containerKill: Fault<Topology, typeof options> = {
+  kind: 'container-kill',
+  options,
+  examples: [{ target: 'app.b, bridge.b' }, { target: 'controller.b, postgres.b', signal: 'stop' }],
   summary: 'kill containers (signal: kill) or stop them gracefully (signal: stop); healing restarts them',
   expected: (_, spec) =>
     spec.signal === 'kill'
       ? `${spec.target}: killed immediately; connections are reset and the disk is preserved`
       : `${spec.target}: stopped gracefully, as for maintenance; the disk is preserved`,
-  touches: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
   affectedRegions: regionsOfServices,
   claims: (topology, target) => servicesOf(topology, target).map(claimOn('dead')),
-
-  detail: (_, spec) => ({ target: spec.target, signal: spec.signal }),
 
   inject(world, entry) {
     const { signal } = killDetail.parse(entry.detail)

@@ -4,8 +4,9 @@ import { pollFor } from '#runtime/wait.ts'
 import { settleAllOrThrow } from '#runtime/all-done.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { type Target, targetName } from '#protocol/service.ts'
+import type { Topology } from '#protocol/topology.ts'
 import { inspectContainers } from '../proof/containers.ts'
-import { type FaultHandler, FaultUnproven } from '../fault.ts'
+import { type Fault, FaultUnproven } from '../fault.ts'
 import { claimOn } from '../claims.ts'
 import { findChangedLimit, readLimitsToLower, savedLimits } from '../proof/limits.ts'
 import { regionsOfServices, servicesOf } from '../proof/targets.ts'
@@ -34,11 +35,23 @@ async function isThrottled(world: RunningWorld, target: Target, share: number): 
   return exitCode === 126 || exitCode === 127 ? null : false
 }
 
-export const cpuStarvation: FaultHandler<'cpu-starvation'> = {
+const options = {
+  share: z
+    .number()
+    .min(0.01)
+    .max(1)
+    .default(0.05)
+    .meta({ description: 'CPU limit of each container, as a fraction of one core, from 0.01 to 1.' }),
+}
+
+export const cpuStarvation: Fault<Topology, typeof options> = {
+  kind: 'cpu-starvation',
+  options,
+  examples: [{ target: 'app.b' }, { target: 'postgres.b', share: 0.02 }],
+  sparesProcesses: true,
   summary: 'limit containers to a fraction of one CPU (default: 0.05); healing restores the previous limit',
   expected: (_, spec) =>
     `${spec.target}: slow responses, with ${Math.round(spec.share * 100)} % of one CPU per container`,
-  touches: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
   affectedRegions: regionsOfServices,
   claims: (topology, target) => servicesOf(topology, target).map(claimOn('cpu')),
 

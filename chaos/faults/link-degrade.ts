@@ -1,13 +1,14 @@
 // Adds delay, loss, reordering or a bandwidth limit to links, for all traffic or for one traffic class.
 import { z } from 'zod'
 import type { Topology } from '#protocol/topology.ts'
-import { parseFaultTarget } from '#protocol/fault-target.ts'
-import type { FaultSpec } from '#protocol/faults.ts'
+import { anyOf, parseFaultTarget, targetPatterns } from '#protocol/fault-target.ts'
 import { baseDelayMs } from '#protocol/layout.ts'
 import { type LinkClass, linkClasses } from '#protocol/sites.ts'
 import { type LedgerEntry, type LinkChange, linkSetting, type LinkSetting } from '#protocol/wan.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import { delayMs, durationWithin, fraction } from '#protocol/values.ts'
+import { bitsPerSecond, classOption, maxTargetLength } from '#protocol/faults.ts'
 import {
   type LinkSample,
   proveBandwidth,
@@ -15,7 +16,7 @@ import {
   provePacketRatio,
   verifyRoundTrip,
 } from '../proof/degrade-proof.ts'
-import { type FaultHandler, type FaultOptionError, FaultUnproven } from '../fault.ts'
+import { type Fault, type FaultOptionError, FaultUnproven, type SpecWith } from '../fault.ts'
 import { findEndpoints, runningContainerNames } from '../proof/network-probes.ts'
 import { faultDurationMs } from '../lease.ts'
 import { linkFaultStatus } from '../proof/snapshot.ts'
@@ -73,7 +74,7 @@ async function prove(world: RunningWorld, entry: LedgerEntry): Promise<string> {
   return evidence.length === 0 ? `the WAN applies it to ${entry.target}` : evidence.join('; ')
 }
 
-function describeDegradation(spec: Extract<FaultSpec, { kind: 'link-degrade' }>): string {
+function describeDegradation(spec: SpecWith<typeof options>): string {
   const percent = (share: number): string => `${Math.round(share * 1000) / 10} %`
   return [
     ...(spec.delay === undefined ? [] : [`${spec.delay} ms one way`]),
@@ -84,10 +85,7 @@ function describeDegradation(spec: Extract<FaultSpec, { kind: 'link-degrade' }>)
   ].join(', ')
 }
 
-function validate(
-  topology: Topology,
-  fault: Extract<FaultSpec, { kind: 'link-degrade' }>,
-): readonly FaultOptionError[] {
+function validate(topology: Topology, fault: SpecWith<typeof options>): readonly FaultOptionError[] {
   const { target, delay, jitter, loss, reorder, bandwidth } = fault
   const flaws: FaultOptionError[] = []
   if ([delay, jitter, loss, reorder, bandwidth].every((each) => each === undefined))
@@ -129,7 +127,34 @@ function hasBaseDelay(topology: Topology, target: string, ms: number): boolean {
   return links.length > 0 && links.every(({ from, to }) => baseDelayMs(topology, from, to) === ms)
 }
 
-export const linkDegrade: FaultHandler<'link-degrade'> = {
+const linkTarget = z
+  .string()
+  .max(maxTargetLength, `expected a target of at most ${maxTargetLength} characters`)
+  .regex(
+    anyOf(targetPatterns['all-links'], targetPatterns['one-way'], targetPatterns['both-ways']),
+    'expected "all", "a -> b,c" or "a <-> b"',
+  )
+  .meta({
+    description:
+      'The links: `all`, `a -> b,c` (one direction) or `a <-> b` (both directions). A site can be a role, as in `primary -> others`.',
+  })
+
+const options = {
+  class: classOption,
+  delay: durationWithin(delayMs)
+    .optional()
+    .meta({ description: 'One-way delay, such as `300ms`, which replaces the normal delay of the link.' }),
+  jitter: fraction.optional().meta({ description: 'Random variation as a fraction of the delay, from 0 to 1.' }),
+  loss: fraction.optional().meta({ description: 'Fraction of packets to drop, from 0 to 1.' }),
+  reorder: fraction.optional().meta({ description: 'Fraction of packets to deliver out of order, from 0 to 1.' }),
+  bandwidth: bitsPerSecond.optional().meta({ description: 'Bandwidth limit, such as `500kbit` or `10Mbit`.' }),
+}
+
+export const linkDegrade: Fault<Topology, typeof options> = {
+  kind: 'link-degrade',
+  target: linkTarget,
+  options,
+  examples: [{ target: 'a <-> b', delay: '300ms', loss: 0.05 }],
   summary: 'add delay, jitter, packet loss, reordering or a bandwidth limit to links',
   endsBy: 'the WAN',
   expected: (_, spec) =>
@@ -145,8 +170,6 @@ export const linkDegrade: FaultHandler<'link-degrade'> = {
     spec.loss === 1 && (spec.class ?? linkClass) === linkClass ? expandLinks(linksOf(topology, spec.target)) : [],
   movesRole: 'never',
   verifiedOn: (topology, target) => expandLinks(linksOf(topology, target)),
-  // Link changes stack, and healing one leaves the others in place.
-  claims: () => [],
 
   detail(_, spec) {
     const set: LinkSetting = {

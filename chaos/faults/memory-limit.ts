@@ -2,8 +2,10 @@
 import { z } from 'zod'
 import { settleAllOrThrow } from '#runtime/all-done.ts'
 import { targetName } from '#protocol/service.ts'
+import { memoryLimitText } from '#protocol/values.ts'
+import type { Topology } from '#protocol/topology.ts'
 import { checkContainersRunning, inspectContainers, startStoppedContainers } from '../proof/containers.ts'
-import { type FaultHandler, FaultUnproven } from '../fault.ts'
+import { type Fault, FaultUnproven } from '../fault.ts'
 import { claimOn, describeClaims, noClaims, unclaimedTargets } from '../claims.ts'
 import { findChangedLimit, readLimitsToLower, savedLimits } from '../proof/limits.ts'
 import { regionsOfServices, servicesOf } from '../proof/targets.ts'
@@ -15,11 +17,20 @@ const maxPageBytes = 65_536
 
 const mebibytes = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} MiB`
 
-export const memoryLimit: FaultHandler<'memory-limit'> = {
+const options = {
+  limit: memoryLimitText.prefault('64MiB').meta({ description: 'Memory limit of each container, such as `64MiB`.' }),
+}
+
+export const memoryLimit: Fault<Topology, typeof options> = {
+  kind: 'memory-limit',
+  options,
+  examples: [
+    { target: 'app.b', limit: '200MiB' },
+    { target: 'kafka.b', limit: '64MiB' },
+  ],
   summary: 'limit the memory of containers (default: 64MiB); healing lifts the limit and restarts killed containers',
   expected: (_, spec) =>
     `${spec.target}: no more than ${mebibytes(spec.limit)} each; caches are evicted, and a process that needs more is killed by the kernel`,
-  touches: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
   affectedRegions: regionsOfServices,
   claims: (topology, target) => servicesOf(topology, target).map(claimOn('memory')),
 

@@ -2,19 +2,20 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { AgentStatus } from '#services/shared/reference/agent.ts'
-import { faultSpec, type FaultSpec } from '#protocol/faults.ts'
+import type { FaultSpec } from '#protocol/faults.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { LinkChange } from '#protocol/wan.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { skipPauses } from '#test/fixtures/skip-pauses.ts'
-import { FaultImpossible, FaultUnproven, type FaultHandler } from '../fault.ts'
-import { healFault, injectFault, proveFault } from '../inject.ts'
-import { handlerOf } from '../library.ts'
 import { overrideGateway } from '#test/fixtures/override-gateway.ts'
+import { type FaultHandler, FaultImpossible, FaultUnproven } from '../fault.ts'
+import { healFault, injectFault, proveFault } from '../inject.ts'
+import { parseFault } from '../fault-schema.ts'
+import { faultOf } from '../library.ts'
 
 function specOf(options: Record<string, unknown>): FaultSpec {
-  return faultSpec.parse({ id: 'x', for: '30s', ...options })
+  return parseFault({ id: 'x', for: '30s', ...options })
 }
 const unproven =
   (expected: RegExp) =>
@@ -165,7 +166,8 @@ void test('only a standby can lag, and only while it streams', async (context) =
 void test('a lag is healed when the standby has caught up, or when there is nothing to catch up with', async () => {
   const world = createFakeWorld()
   const { entry } = await injectFault(world, 'd', specOf({ kind: 'replication-lag', target: 'region b' }))
-  const isHealed: FaultHandler['isHealed'] = (...of) => handlerOf('replication-lag').isHealed(...of)
+  const isHealed: FaultHandler['isHealed'] = (...of) =>
+    faultOf({ stack: 'reference' }, 'replication-lag').isHealed(...of)
   assert.equal(await isHealed(world, entry), null)
   world.links.length = 0
   assert.match((await isHealed(world, entry)) ?? '', /no primary to catch up with/)

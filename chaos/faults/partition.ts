@@ -1,16 +1,17 @@
 // Network partitions: links are cut while all containers keep running.
+import { z } from 'zod'
 import type { Topology } from '#protocol/topology.ts'
-import { linkEndpointsOf, parseFaultTarget } from '#protocol/fault-target.ts'
-import type { FaultSpec } from '#protocol/faults.ts'
+import { anyOf, linkEndpointsOf, parseFaultTarget, rolePatterns, targetPatterns } from '#protocol/fault-target.ts'
 import { isRemoteArea, remoteAreasOf } from '#protocol/layout.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
-import type { FaultHandler, FaultOptionError } from '../fault.ts'
+import { classOption, flapOption, maxTargetLength } from '#protocol/faults.ts'
+import type { Fault, FaultOptionError, SpecWith } from '../fault.ts'
 import { cutChanges, proveCut, verifyDelivery } from '../proof/cut.ts'
 import { faultDurationMs } from '../lease.ts'
 import { linkFaultStatus } from '../proof/snapshot.ts'
 import { expandLinks, linkName, parseCutTarget, parseOrDefault, regionsOfLinks } from '../proof/targets.ts'
 
-function validate(topology: Topology, fault: Extract<FaultSpec, { kind: 'partition' }>): readonly FaultOptionError[] {
+function validate(topology: Topology, fault: SpecWith<typeof options>): readonly FaultOptionError[] {
   const { target, clients, flap } = fault
   const found = JSON.stringify(target)
   const read = parseFaultTarget(target)
@@ -55,7 +56,38 @@ function validate(topology: Topology, fault: Extract<FaultSpec, { kind: 'partiti
   return flaws
 }
 
-export const partition: FaultHandler<'partition'> = {
+const cutTarget = z
+  .string()
+  .max(maxTargetLength, `expected a target of at most ${maxTargetLength} characters`)
+  .regex(
+    anyOf(
+      targetPatterns.region,
+      rolePatterns.region,
+      targetPatterns['one-way'],
+      targetPatterns.groups,
+      targetPatterns.bridge,
+    ),
+    'expected "region a" (from all others), "a -> b,c" (one way), "a,na|b,c" (groups) or "bridge b" (the others reach only b)',
+  )
+  .meta({
+    description:
+      'The links to cut, such as `region a` (isolates a), `a -> b,c` (one direction), `a,na|b,c` (between groups) or `bridge b` (the other regions reach only b). Roles work too, as in `region of primary` or `primary|others`.',
+  })
+
+const options = {
+  clients: z.enum(['cut', 'stay']).optional().meta({
+    description:
+      'Whether client areas also lose access to the region (`cut`, the default) or stay connected (`stay`). Applies only to a `region X` target.',
+  }),
+  class: classOption,
+  flap: flapOption,
+}
+
+export const partition: Fault<Topology, typeof options> = {
+  kind: 'partition',
+  target: cutTarget,
+  options,
+  examples: [{ target: 'region b' }],
   summary: 'cut links around a region, in one direction, between groups or around a bridge; optionally flapping',
   endsBy: 'the WAN',
 
@@ -78,8 +110,6 @@ export const partition: FaultHandler<'partition'> = {
       ? parseOrDefault(() => expandLinks(parseCutTarget(topology, spec.target, spec.clients ?? 'cut').cut), [])
       : [],
   movesRole: 'without-majority',
-  // Link changes stack, and healing one leaves the others in place.
-  claims: () => [],
 
   detail: (topology, spec) => ({
     ...parseCutTarget(topology, spec.target, spec.clients ?? 'cut'),

@@ -6,8 +6,9 @@ import type { Topology } from '#protocol/topology.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { isElector } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
+import { permanentOption, regionTarget } from '#protocol/faults.ts'
 import { checkContainersRunning, containersInState, inspectContainers } from '../proof/containers.ts'
-import { type FaultHandler, FaultUnproven } from '../fault.ts'
+import { type Fault, FaultUnproven } from '../fault.ts'
 import { claimOn, describeClaims, noClaims, unclaimedTargets } from '../claims.ts'
 import { faultDurationMs } from '../lease.ts'
 import { thaw } from '../proof/pausing.ts'
@@ -70,7 +71,15 @@ const isBetweenRegions =
   ({ from, to }: Link): boolean =>
     isElector(topology, from) && isElector(topology, to)
 
-export const powerLoss: FaultHandler<'power-loss'> = {
+const options = {
+  permanent: permanentOption,
+}
+
+export const powerLoss: Fault<Topology, typeof options> = {
+  kind: 'power-loss',
+  target: regionTarget,
+  options,
+  examples: [{ target: 'region b' }],
   summary: "cut a region's links, then kill its containers; disks are preserved",
   endsBy: 'the WAN (links) and the watchdog (containers)',
   expected: (_, spec) =>

@@ -4,8 +4,10 @@ import { pollFor } from '#runtime/wait.ts'
 import { type Service, type Target, targetName } from '#protocol/service.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { readClockOffset } from '#world/host-clocks.ts'
+import { nonEmptyText } from '#protocol/names.ts'
+import type { Topology } from '#protocol/topology.ts'
 import { checkContainersRunning, containersInState, startStoppedContainers } from '../proof/containers.ts'
-import { type FaultHandler, FaultUnproven } from '../fault.ts'
+import { type Fault, FaultUnproven } from '../fault.ts'
 import { faultHooksOf } from '../fault-hooks.ts'
 import { describeClaims, noClaims, unclaimedTargets } from '../claims.ts'
 import {
@@ -60,14 +62,25 @@ async function needsRestart(world: RunningWorld, service: Service, crash: Crash)
   return (await processesOf(world, service)).some(({ startedTicks }) => startedTicks <= victimTicks)
 }
 
-export const processCrash: FaultHandler<'process-crash'> = {
+const options = {
+  process: nonEmptyText.max(100, 'expected a process name of at most 100 characters').meta({
+    description: 'The process name or the start of its command line, such as `walreceiver`, `node` or `haproxy`.',
+  }),
+}
+
+export const processCrash: Fault<Topology, typeof options> = {
+  kind: 'process-crash',
+  options,
+  examples: [
+    { target: 'postgres.b', process: 'walreceiver' },
+    { target: 'app.b', process: 'node' },
+    { target: 'glb.ap', process: 'haproxy' },
+  ],
   summary: 'kill one process in a container, selected by name or command-line prefix (the oldest, if several match)',
   expected: (_, spec) =>
     `${spec.process} in ${spec.target} is killed immediately; the container exits if that was its main process`,
-  touches: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
   affectedRegions: regionsOfServices,
   requiredContainers: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
-  claims: () => [],
 
   detail: (_, spec) => ({ target: spec.target, process: spec.process }),
 

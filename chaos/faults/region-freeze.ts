@@ -1,8 +1,13 @@
-import type { FaultHandler } from '../fault.ts'
+import { regionTarget } from '#protocol/faults.ts'
+import type { Fault } from '../fault.ts'
 import { pausingFault } from '../proof/pausing.ts'
 import { containersOf, regionOf } from '../proof/targets.ts'
 
-export const regionFreeze: FaultHandler<'region-freeze'> = {
+export const regionFreeze: Fault = {
+  kind: 'region-freeze',
+  target: regionTarget,
+  examples: [{ target: 'region b' }],
+  sparesProcesses: true,
   ...pausingFault((topology, target) => {
     const region = regionOf(topology, target)
     return { targets: containersOf(topology, region), label: `region ${region}` }
@@ -12,5 +17,4 @@ export const regionFreeze: FaultHandler<'region-freeze'> = {
     `${spec.target} freezes with its connections open; if it was the primary, another region takes over (if there is one), which it discovers on resuming`,
   affectedRegions: (topology, target) => [regionOf(topology, target)],
   takesRegion: 'frozen',
-  detail: (topology, spec) => ({ region: regionOf(topology, spec.target) }),
 }

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encode } from 'dns-packet'
-import { faultSpec } from '#protocol/faults.ts'
+import { parseFault } from '#chaos/fault-schema.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { healFault, injectFault, proveFault } from '../inject.ts'
-import { handlerOf } from '../library.ts'
+import { faultOf } from '../library.ts'
 
 const dnsWorld = () => createFakeWorld(referenceTopology.parse({ steering: 'dns' }))
 const inject = async (world: FakeWorld, kind: string, options: object) =>
-  (await injectFault(world, 'd', faultSpec.parse({ id: kind, kind, ...options }))).entry
+  (await injectFault(world, 'd', parseFault({ id: kind, kind, ...options }))).entry
 
 function answerWith(world: FakeWorld, code: number, ...addresses: string[]): void {
   const dataSets = [{ name: 'orders', port: 80, home: 'a', regions: ['a'] }]
@@ -37,11 +37,11 @@ void test('a DNS server is healed once it returns an address, or if it does not 
   const world = dnsWorld()
   const entry = await inject(world, 'dns-fail', { target: 'dns.a, dns.b', mode: 'silent' })
   answerWith(world, 0, '198.18.0.1')
-  assert.equal(await handlerOf('dns-fail').isHealed(world, entry), null)
+  assert.equal(await faultOf({ stack: 'reference' }, 'dns-fail').isHealed(world, entry), null)
   world.setState('dns.b', 'exited')
   assert.equal(await healFault(world, entry), 'dns.a returns NOERROR with 198.18.0.1 again; dns.b is not running')
   answerWith(world, 0)
-  assert.equal(await handlerOf('dns-fail').isHealed(world, entry), null)
+  assert.equal(await faultOf({ stack: 'reference' }, 'dns-fail').isHealed(world, entry), null)
 })
 
 void test('health-check-blind overlaps with dns-fail, and is healed separately', async () => {

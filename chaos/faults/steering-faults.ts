@@ -2,14 +2,16 @@
 import { randomBytes } from 'node:crypto'
 import { z } from 'zod'
 import { remoteAreasOf } from '#protocol/layout.ts'
-import { type FailureMode, failureMode, origins } from '#protocol/steering/agent.ts'
+import { dnsFailureModes, type FailureMode, failureMode, origins } from '#protocol/steering/agent.ts'
 import { dnsNamesOf, dnsZone } from '#protocol/steering/dns.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { type Target, targetName } from '#protocol/service.ts'
 import { callAgent, readAgent } from '#world/steering/agents.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { servicesTarget } from '#protocol/faults.ts'
 import { claimOn } from '../claims.ts'
-import { type FaultHandler, FaultUnproven } from '../fault.ts'
+import { type Fault, type FaultHandler, FaultUnproven } from '../fault.ts'
 import { faultDurationMs } from '../lease.ts'
 import { type DnsReply, queryDns, runningContainerNames, runningServicesOf } from '../proof/network-probes.ts'
 import { combineStatuses } from '../proof/snapshot.ts'
@@ -29,13 +31,12 @@ async function callEach(world: RunningWorld, agents: readonly Target[], call: Pa
   await Promise.all(agents.map((each) => callAgent(world, each, call)))
 }
 
-function agentFault(claim: 'dns' | 'blind', probe: Probe): Omit<FaultHandler, 'summary' | 'expected'> {
+function agentFault(claim: 'dns' | 'blind', probe: Probe): FaultHandler {
   return {
     endsBy: 'the steering agent',
-    touches: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
     requiredContainers: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
     claims: (topology, target) => servicesOf(topology, target).map(claimOn(claim)),
-    detail: (_, spec) => ({ mode: spec.kind === 'dns-fail' ? spec.mode : 'blind', expiresInMs: faultDurationMs(spec) }),
+    detail: (_, spec) => ({ mode: spec['mode'] ?? 'blind', expiresInMs: faultDurationMs(spec) }),
 
     inject(world, entry) {
       const { mode, ...body } = failureDetail.parse(entry.detail)
@@ -122,7 +123,18 @@ const queryServer: Probe = async (world, server, mode) => {
   return [`returns ${reply}`, reply.startsWith((mode && failedReplies[mode]) ?? 'NOERROR')]
 }
 
-export const dnsFail: FaultHandler<'dns-fail'> = {
+const options = {
+  mode: z.enum(dnsFailureModes).default('servfail').meta({
+    description:
+      '`servfail` returns errors, `silent` drops queries, `stale` keeps returning the old address, and `empty` returns no address (NODATA).',
+  }),
+}
+
+export const dnsFail: Fault<Topology, typeof options> = {
+  kind: 'dns-fail',
+  target: servicesTarget(['dns'], '"dns.a" or "dns.*"'),
+  options,
+  examples: [{ target: 'dns.b' }],
   ...agentFault('dns', queryServer),
   summary: 'make authoritative DNS servers return SERVFAIL, nothing, stale records or empty answers',
   expected(topology, { target, mode }) {
@@ -140,7 +152,10 @@ export const dnsFail: FaultHandler<'dns-fail'> = {
   },
 }
 
-export const healthCheckBlind: FaultHandler<'health-check-blind'> = {
+export const healthCheckBlind: Fault = {
+  kind: 'health-check-blind',
+  target: servicesTarget(['dns', 'glb', 'router'], '"dns.b", "glb.na" or "router.*"'),
+  examples: [{ target: 'glb.ap' }],
   ...agentFault('blind', (_world, _agent, mode) =>
     Promise.resolve([`reports that its health checks ${mode === null ? 'work' : 'are blind'}`, true]),
   ),

@@ -3,13 +3,13 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import type { Layout } from '#protocol/layout.ts'
 import { defaultTopology } from '#protocol/runbook.ts'
-import { faultSpec } from '#protocol/faults.ts'
+import { parseFault } from '#chaos/fault-schema.ts'
 import { wideLayout } from '#test/fixtures/layouts.ts'
 import { type Target, targetName } from '#protocol/service.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { FaultUnproven, NothingToBreak } from '../fault.ts'
 import { healFault, injectFault, proveFault } from '../inject.ts'
-import { handlerOf } from '../library.ts'
+import { faultOf } from '../library.ts'
 
 type ExecResult = { readonly exitCode: number; readonly stdout: string; readonly stderr: string }
 
@@ -25,10 +25,10 @@ function withExec(world: FakeWorld, answer: (command: string) => Partial<ExecRes
   }
 }
 const acts = (world: FakeWorld): readonly string[] => world.done.filter((each) => /^(exec|kill|start)/.test(each))
-const lost = faultSpec.parse({ id: 'x', kind: 'kafka-loss', target: 'kafka.a' })
-const kept = faultSpec.parse({ id: 'x', kind: 'kafka-loss', target: 'kafka.a', data: 'kept' })
-const empty = faultSpec.parse({ id: 'x', kind: 'redis-empty', target: 'redis.b' })
-const member = faultSpec.parse({ id: 'x', kind: 'etcd-loss', target: 'etcd.b' })
+const lost = parseFault({ id: 'x', kind: 'kafka-loss', target: 'kafka.a' })
+const kept = parseFault({ id: 'x', kind: 'kafka-loss', target: 'kafka.a', data: 'kept' })
+const empty = parseFault({ id: 'x', kind: 'redis-empty', target: 'redis.b' })
+const member = parseFault({ id: 'x', kind: 'etcd-loss', target: 'etcd.b' })
 
 void test('kafka-loss moves the data away before the kill, and only with data: lost', async () => {
   for (const [spec, wanted] of [
@@ -47,16 +47,16 @@ void test('healing kills and restarts a broker that was left running without its
   const { entry } = await injectFault(world, 'drill', lost)
   world.setState('kafka.a', 'running')
   world.done.length = 0
-  await handlerOf('kafka-loss').heal(world, entry)
+  await faultOf({ stack: 'reference' }, 'kafka-loss').heal(world, entry)
   assert.deepEqual(acts(world).slice(0, 3), ['exec kafka.a', 'kill kafka.a', 'start kafka.a'])
 })
 
 void test('a broker that has its disk is not killed by heal', async () => {
   const world = withExec(createFakeWorld(), () => ({}))
   const { entry } = await injectFault(world, 'drill', lost)
-  await handlerOf('kafka-loss').heal(world, entry)
+  await faultOf({ stack: 'reference' }, 'kafka-loss').heal(world, entry)
   world.done.length = 0
-  await handlerOf('kafka-loss').heal(world, entry)
+  await faultOf({ stack: 'reference' }, 'kafka-loss').heal(world, entry)
   assert.ok(acts(world).every((each) => !each.startsWith('kill')))
 })
 
@@ -85,16 +85,19 @@ void test('redis-empty fails verification if the marker is from another fault', 
 void test('redis-empty counts as healed while another fault blocks the rebuild, and names the missing service', async () => {
   const world = withExec(createFakeWorld(), () => ({}))
   const { entry } = await injectFault(world, 'drill', empty)
-  assert.equal(await handlerOf('redis-empty').isHealed(world, entry), null)
+  assert.equal(await faultOf({ stack: 'reference' }, 'redis-empty').isHealed(world, entry), null)
   world.setState('kafka.b', 'exited')
-  assert.match((await handlerOf('redis-empty').isHealed(world, entry)) ?? '', /when kafka\.b runs again/)
+  assert.match(
+    (await faultOf({ stack: 'reference' }, 'redis-empty').isHealed(world, entry)) ?? '',
+    /when kafka\.b runs again/,
+  )
 })
 
 void test('etcd-loss predicts whether a quorum remains', () => {
   const expected = (target: string, layout: Layout = defaultTopology): string =>
-    handlerOf('etcd-loss').expected(
+    faultOf({ stack: 'reference' }, 'etcd-loss').expected!(
       { ...defaultTopology, ...layout },
-      faultSpec.parse({ id: 'x', kind: 'etcd-loss', target }),
+      parseFault({ id: 'x', kind: 'etcd-loss', target }),
     )
   assert.match(expected('etcd.b'), /the other 2 members form a quorum/)
   assert.match(expected('etcd.*'), /0 of 3 members cannot form a quorum/)
@@ -103,7 +106,7 @@ void test('etcd-loss predicts whether a quorum remains', () => {
 })
 
 void describe('a Redis that hangs', () => {
-  const hang = (id: string, target = 'redis.b') => faultSpec.parse({ id, kind: 'redis-hang', target })
+  const hang = (id: string, target = 'redis.b') => parseFault({ id, kind: 'redis-hang', target })
 
   /** Simulates a Redis process in each container: signal handling, its /proc entry and its response to PING. */
   function withRedis() {
@@ -135,7 +138,7 @@ void describe('a Redis that hangs', () => {
       await proveFault(world, entry),
       /redis\.a accepted a connection and did not respond.*redis\.c accepted/,
     )
-    assert.equal(await handlerOf('redis-hang').isHealed(world, entry), null)
+    assert.equal(await faultOf({ stack: 'reference' }, 'redis-hang').isHealed(world, entry), null)
     assert.equal(
       await healFault(world, structuredClone(entry)),
       'redis.a responds again; redis.b responds again; redis.c responds again',
@@ -144,7 +147,7 @@ void describe('a Redis that hangs', () => {
       signals,
       ['STOP', 'CONT'].flatMap((signal) => ['a', 'b', 'c'].map((region) => `${signal} redis.${region} 7 since 70`)),
     )
-    await handlerOf('redis-hang').heal(world, entry)
+    await faultOf({ stack: 'reference' }, 'redis-hang').heal(world, entry)
     assert.deepEqual(world.ledger, [])
   })
 
@@ -158,7 +161,7 @@ void describe('a Redis that hangs', () => {
   void test('is no longer hung after it is resumed, restarted or stopped', async () => {
     const { world, stopped, server } = withRedis()
     const { entry } = await injectFault(world, 'drill', hang('x'))
-    const probe = () => handlerOf('redis-hang').probeEnded?.(world, entry)
+    const probe = () => faultOf({ stack: 'reference' }, 'redis-hang').probeEnded?.(world, entry)
     assert.equal(await probe(), null)
     stopped.clear()
     assert.equal(await probe(), 'redis.b was resumed externally')
@@ -185,7 +188,7 @@ void describe('a Redis that hangs', () => {
   void test('cannot be paused or flushed', async () => {
     const { world } = withRedis()
     await injectFault(world, 'drill', hang('x'))
-    const frozen = faultSpec.parse({ id: 'y', kind: 'region-freeze', target: 'region b' })
+    const frozen = parseFault({ id: 'y', kind: 'region-freeze', target: 'region b' })
     await assert.rejects(injectFault(world, 'drill', frozen), /one hangs redis\.b, the other pauses it/)
     await assert.rejects(injectFault(world, 'drill', empty), NothingToBreak)
     assert.equal(world.ledger.length, 1)

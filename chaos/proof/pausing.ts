@@ -41,7 +41,7 @@ export async function thaw(world: RunningWorld, targets: readonly Target[], clai
 /** @param resolve returns the containers of a fault's target, and their name in messages */
 export function pausingFault(
   resolve: (topology: Topology, target: string) => { readonly targets: readonly Target[]; readonly label: string },
-): Omit<FaultHandler, 'summary' | 'expected' | 'detail'> {
+): FaultHandler {
   return {
     touches: (topology, { target }) => resolve(topology, target).targets.map(targetName),
     claims: (topology, target) => resolve(topology, target).targets.map(claimOn('paused')),

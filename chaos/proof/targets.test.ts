@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { defaultTopology } from '#protocol/runbook.ts'
-import { faultKinds, faultSpec } from '#protocol/faults.ts'
 import { wideLayout } from '#test/fixtures/layouts.ts'
 import { targetName } from '#protocol/service.ts'
 import { expandLinks, linkName, parseCutTarget, regionOf, servicesOf } from './targets.ts'
+import { faultKinds } from '../library.ts'
+import { faultSchema } from '../fault-schema.ts'
 import '#cli/stacks.ts'
 
 const names = (sets: Parameters<typeof expandLinks>[0]): readonly string[] => expandLinks(sets).map(linkName).toSorted()
@@ -59,14 +60,14 @@ void test('targets are resolved against the given layout', () => {
 
 void test('load clients cannot be fault targets, but load balancers and resolvers can', () => {
   for (const target of ['client.na', 'client.*', 'app.a, client.eu'])
-    for (const kind of faultKinds) {
-      const read = faultSpec.safeParse({ id: 'x', kind, target, process: 'node', by: '+1m' })
+    for (const kind of faultKinds()) {
+      const read = faultSchema().safeParse({ id: 'x', kind, target, process: 'node', by: '+1m' })
       assert.equal(read.success, false, `${kind} of ${target}`)
     }
-  const { error } = faultSpec.safeParse({ id: 'x', kind: 'container-pause', target: 'app.a, client.eu' })
+  const { error } = faultSchema().safeParse({ id: 'x', kind: 'container-pause', target: 'app.a, client.eu' })
   assert.match(error?.issues[0]?.message ?? '', /client takes the measurements, so target its links/)
-  const other = faultSpec.safeParse({ id: 'x', kind: 'container-pause', target: 'app.z' }).error
+  const other = faultSchema().safeParse({ id: 'x', kind: 'container-pause', target: 'app.z' }).error
   assert.doesNotMatch(other?.issues[0]?.message ?? '', /measurements/)
   for (const target of ['glb.na', 'resolver.eu', 'glb.*, resolver.*'])
-    assert.ok(faultSpec.safeParse({ id: 'x', kind: 'container-kill', target }).success, target)
+    assert.ok(faultSchema().safeParse({ id: 'x', kind: 'container-kill', target }).success, target)
 })

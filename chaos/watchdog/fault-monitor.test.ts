@@ -2,17 +2,17 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { z } from 'zod'
-import { defaultTopology } from '#protocol/runbook.ts'
-import { faultSpec, type FaultSpec } from '#protocol/faults.ts'
+import type { FaultSpec } from '#protocol/faults.ts'
 import { clockReply, type LedgerEntry } from '#protocol/wan.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
-import { allFaultExamples } from '#protocol/fault-examples.ts'
+import { overrideGateway } from '#test/fixtures/override-gateway.ts'
+import { allFaultExamples } from '#test/fixtures/fault-examples.ts'
 import { isMomentary } from '../fault.ts'
 import { healFault, injectFault } from '../inject.ts'
-import { handlerOf } from '../library.ts'
 import { FaultMonitor } from './fault-monitor.ts'
-import { overrideGateway } from '#test/fixtures/override-gateway.ts'
+import { parseFault } from '../fault-schema.ts'
+import { faultOf } from '../library.ts'
 
 interface Rig {
   readonly world: FakeWorld
@@ -23,7 +23,7 @@ interface Rig {
   nowMs: number
 }
 
-const spec = (options: object): FaultSpec => faultSpec.parse({ id: 'x', ...options })
+const spec = (options: object): FaultSpec => parseFault({ id: 'x', ...options })
 const paused = spec({ kind: 'container-pause', target: 'controller.c' })
 const dead = spec({ kind: 'container-kill', target: 'app.a, redis.a' })
 const cut = spec({ kind: 'partition', target: 'region a', for: '15s' })
@@ -287,11 +287,11 @@ void describe('monitoring gaps', () => {
 
 void test('only faults without claims are instantaneous', () => {
   const momentary = new Set<string>()
-  for (const { kind, options } of allFaultExamples()) {
-    const handler = handlerOf(kind)
+  for (const { kind } of allFaultExamples()) {
+    const handler = faultOf({ stack: 'reference' }, kind)
     if (!isMomentary(handler)) continue
     momentary.add(kind)
-    assert.deepEqual(handler.claims(defaultTopology, String(options['target'])), [], kind)
+    assert.ok(handler.claims === undefined, kind)
   }
   assert.deepEqual([...momentary].toSorted(), ['postgres-crash', 'process-crash', 'redis-empty'])
 })

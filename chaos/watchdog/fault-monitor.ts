@@ -3,7 +3,6 @@
 import type { LedgerEntry } from '#protocol/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { type FaultEffect, isMomentary } from '../fault.ts'
-import { handlerOf } from '../library.ts'
 import { WorldPoller } from '../proof/poller.ts'
 import { leaseMs } from '../lease.ts'
 import {
@@ -13,6 +12,8 @@ import {
   type FaultStatus,
   ledgerEntryStatus,
 } from '../proof/snapshot.ts'
+import { faultOf } from '../library.ts'
+import { claimsOf } from '../conflicts.ts'
 
 const pollIntervalMs = 1000
 /** Interval of the more expensive probes inside containers. */
@@ -71,7 +72,7 @@ export class FaultMonitor {
   begin(entry: LedgerEntry, effect: FaultEffect): void {
     // Docker's events for this fault may not have arrived yet.
     this.#poller.invalidate()
-    const handler = handlerOf(entry.kind)
+    const handler = faultOf(this.#world.topology, entry.kind)
     const nowMs = this.#ports.nowMs()
     const ways: ('snapshot' | 'probe')[] = []
     if (handler.endedIn !== undefined) ways.push('snapshot')
@@ -101,7 +102,7 @@ export class FaultMonitor {
     if (watched === undefined) return { momentary: false, ended: null, blindMs: 0 }
     const { ended, entry } = watched
     return {
-      momentary: isMomentary(handlerOf(entry.kind)),
+      momentary: isMomentary(faultOf(this.#world.topology, entry.kind)),
       ended: ended === null ? null : explainEnd(entry, ended),
       blindMs: Math.round(watched.blindMs),
     }
@@ -150,7 +151,7 @@ export class FaultMonitor {
     if (watched.seenAtMs.size === 0) return
     const { entry, effect } = watched
     const { topology } = this.#world
-    const handler = handlerOf(entry.kind)
+    const handler = faultOf(this.#world.topology, entry.kind)
     const events = snapshot.events.filter(({ atNs }) => atNs > effect.firstNs)
     const judgement = firstEnd(
       handler.endedIn?.(topology, entry, { ...snapshot, events }) ?? 'unseen',
@@ -158,16 +159,14 @@ export class FaultMonitor {
     )
     if (typeof judgement === 'object') return this.#found(watched, judgement)
     if (judgement === 'in-force') this.#confirm(watched, 'snapshot')
-    const isTouched = events.some(({ name }) =>
-      handler.claims(topology, entry.target).some((hold) => hold.endsWith(`:${name}`)),
-    )
+    const isTouched = events.some(({ name }) => claimsOf(topology, entry).some((claim) => claim.endsWith(`:${name}`)))
     if (isTouched || this.#ports.nowMs() - watched.probeStartedMs >= probeIntervalMs) void this.#probe(watched)
   }
 
   /** Runs concurrently with polling, because a probe can be slow. Never rejects. */
   #probe(watched: MonitoredFault): Promise<void> {
     const { entry } = watched
-    const handler = handlerOf(entry.kind)
+    const handler = faultOf(this.#world.topology, entry.kind)
     if (handler.probeEnded === undefined) return Promise.resolve()
     watched.probeStartedMs = this.#ports.nowMs()
     const runProbe = async (): Promise<void> => {

@@ -1,7 +1,6 @@
 // Detects interference with a drill: faults injected by others, and Docker events that neither a fault nor the stack
 // explains. Does no I/O; the drill passes in its snapshots.
 import { regionInTarget } from '#protocol/fault-target.ts'
-import { faultSpec } from '#protocol/faults.ts'
 import { faultRecord, type FaultRecord } from '#protocol/journal.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { LedgerEntry, LedgerHistory } from '#protocol/wan.ts'
@@ -10,9 +9,10 @@ import { targetName } from '#protocol/service.ts'
 import { isolatedAreas } from '../affected-regions.ts'
 import { claimsOf } from '../conflicts.ts'
 import { faultHooksOf, type PlannedActivity } from '../fault-hooks.ts'
-import { handlerOf } from '../library.ts'
 import type { ContainerEvent, FaultSnapshot } from '../proof/snapshot.ts'
 import { containersOf, namespaceOwner, parseOrDefault, regionOf, servicesOf } from '../proof/targets.ts'
+import { faultOf } from '../library.ts'
+import { faultSchema } from '../fault-schema.ts'
 
 /** INT, QUIT, KILL and TERM. Any other signal is recorded as an instantaneous event. */
 const stopSignals: readonly string[] = ['2', '3', '9', '15']
@@ -31,13 +31,6 @@ const endings: Readonly<Record<string, readonly [kind: string, description: stri
   update: ['docker-update', 'was updated again'],
   connect: ['docker-disconnect', 'is attached again'],
 }
-/** Like the faults in the WAN, these stop no process, so they do not explain an exit. */
-const survivableKinds: ReadonlySet<string> = new Set([
-  'clock-skew',
-  'container-pause',
-  'cpu-starvation',
-  'region-freeze',
-])
 /** Maximum error in converting Docker's timestamps to the WAN's clock. */
 const clockToleranceNs = 100_000_000n
 
@@ -207,7 +200,7 @@ function activitiesOf(topology: Topology, { entry, goneNs }: KnownFault): readon
   const killed = kind === 'process-crash' ? services.filter(({ pod }) => pod !== undefined) : []
   const pods = kind === 'power-loss' ? services.map(namespaceOwner) : []
   const healSpan = { ...span, fromNs: BigInt(healingNs) }
-  const isSurvivable = survivableKinds.has(kind) || endsInWan(kind)
+  const isSurvivable = sparesProcesses(topology, kind)
   // A container that exits after the heal has started it again has failed to start.
   const isRestarting = healing === true && ['container-kill', 'power-loss'].includes(kind)
   const exitSpan = isRestarting ? { ...span, toNs: healSpan.fromNs } : span
@@ -224,8 +217,12 @@ function activitiesOf(topology: Topology, { entry, goneNs }: KnownFault): readon
   ]
 }
 
-function endsInWan(kind: string): boolean {
-  return parseOrDefault(() => handlerOf(kind).endsBy === 'the WAN', false)
+function sparesProcesses(topology: Topology, kind: string): boolean {
+  return endsInWan(topology, kind) || parseOrDefault(() => faultOf(topology, kind).sparesProcesses === true, false)
+}
+
+function endsInWan(topology: Topology, kind: string): boolean {
+  return parseOrDefault(() => faultOf(topology, kind).endsBy === 'the WAN', false)
 }
 
 function endedAt(atNs: bigint, healProof: string): Partial<FaultRecord> {
@@ -239,11 +236,11 @@ function externalRecord(firstNs: string, fields: Partial<FaultRecord>): FaultRec
 
 function recordOfEntry(topology: Topology, { entry, goneNs }: KnownFault): FaultRecord {
   const { id, kind, target, detail, injectedNs, expiresNs, healingNs } = entry
-  const hasExpiredInWan = goneNs !== null && endsInWan(kind)
+  const hasExpiredInWan = goneNs !== null && endsInWan(topology, kind)
   const ends = [healingNs, goneNs?.toString(), hasExpiredInWan ? expiresNs : undefined].filter(
     (each) => each !== undefined,
   )
-  const { data: spec } = faultSpec.safeParse({
+  const { data: spec } = faultSchema().safeParse({
     id: 'external',
     kind,
     target,

@@ -1,7 +1,7 @@
 // The watchdog's decisions and actions in a fake world.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { faultSpec } from '#protocol/faults.ts'
+import { parseFault } from '#chaos/fault-schema.ts'
 import type { LockOwner, LockStatus } from '#protocol/locks.ts'
 import { manualDrill, type LedgerEntry } from '#protocol/wan.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
@@ -155,8 +155,8 @@ function createRig(overrides: Partial<WatchdogPorts> = {}): Rig {
   return rig
 }
 /** Bypasses validation of `for`, so that the fault can expire immediately. */
-const cut = (ms: number) => ({ ...faultSpec.parse({ id: 'cut', kind: 'partition', target: 'region a' }), for: ms })
-const outage = faultSpec.parse({ id: 'outage', kind: 'power-loss', target: 'region b' })
+const cut = (ms: number) => ({ ...parseFault({ id: 'cut', kind: 'partition', target: 'region a' }), for: ms })
+const outage = parseFault({ id: 'outage', kind: 'power-loss', target: 'region b' })
 
 void test('an expired fault is healed while its drill runs, and the drill can safely heal it again', async () => {
   const rig = createRig()
@@ -293,7 +293,7 @@ void test('a stuck heal does not delay other heals', { timeout: 30_000 }, async 
   const rig = createRig()
   rig.lock = by('held')
   const pause = (id: string) => ({
-    ...faultSpec.parse({ id, kind: 'container-pause', target: `controller.${id}` }),
+    ...parseFault({ id, kind: 'container-pause', target: `controller.${id}` }),
     for: 1,
   })
   await injectFault(rig.world, 'a-drill', pause('a'))

@@ -1,9 +1,7 @@
 import { type Command, Option } from 'commander'
 import { isReference } from '#services/shared/reference/topology.ts'
-import { handlerOf } from '#chaos/library.ts'
 import { readFence } from '#stacks/reference/control/fence-calls.ts'
-import { faultDurationParameter } from '#harness/runbook/fault-descriptions.ts'
-import { injectManualFault, parseFaultArguments } from '#harness/runbook/manual-fault.ts'
+import { faultDurationParameter, injectManualFault, parseFaultArguments } from '#harness/runbook/manual-fault.ts'
 import { pause } from '#runtime/wait.ts'
 import { worldLockedError } from '#world/locks/world-lock.ts'
 import { type Engine, requireEngine } from '#world/docker/docker-engine.ts'
@@ -11,6 +9,7 @@ import { openWorldOn } from '#world/docker/docker-world.ts'
 import { describeLockOwner } from '#world/locks/lock-owner.ts'
 import { inspectWorldLock, readLocks, watchdogActivity } from '#world/locks/lock-state.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import { faultOf } from '#chaos/library.ts'
 import { checkFaultKind } from '../fault-kind.ts'
 import { faultRow, fenceLine, formatRoundedDuration, indentedColumns, linkRow } from '../fault-screen.ts'
 import { worldTopology } from '../target.ts'
@@ -29,9 +28,7 @@ export function registerChaos(program: Command): void {
     .argument('<kind>', 'fault kind, such as partition; see ./firedrill list faults')
     .argument('<target...>', 'fault target, such as primary, region of primary, app.b or "a -> b,c"')
     .addOption(worldOption())
-    .addOption(
-      new Option('--for <time>', `maximum duration of the fault (default: ${faultDurationParameter().default})`),
-    )
+    .addOption(new Option('--for <time>', `maximum duration of the fault (default: ${faultDurationParameter.default})`))
     .option('--set <key=value>', 'set a fault parameter, such as loss=0.1 (repeatable)', collectRepeatedOption, [])
     .action(inject)
   chaos
@@ -66,7 +63,7 @@ async function inject(kind: string, target: readonly string[], options: InjectOp
   const until = new Date(Date.now() + leftMs).toTimeString().slice(0, 8)
   print(`${entry.id}: ${entry.kind} of ${entry.target}
   effect  ${proof}
-  lasts   until ${until} (${formatRoundedDuration(leftMs)} left), then ${handlerOf(entry.kind).endsBy ?? 'the watchdog'} ends it
+  lasts   until ${until} (${formatRoundedDuration(leftMs)} left), then ${faultOf(world.topology, entry.kind).endsBy ?? 'the watchdog'} ends it
   heal    ./firedrill heal ${entry.id}${formatWorldFlag(options.world)}`)
 }
 

@@ -1,8 +1,8 @@
 // Generates static completion scripts from the command definitions, so that pressing Tab does not start Node.
 import { Argument, type Command } from 'commander'
-import { faultKinds } from '#protocol/faults.ts'
 import { shippedTopologies } from '#harness/runbook/topology-file.ts'
 import { shippedRunbooks } from '#harness/runbook/validate.ts'
+import { faultKinds } from '#chaos/library.ts'
 import { print } from '../shared.ts'
 
 interface CommandCompletion {
@@ -35,7 +35,7 @@ To enable completion, add one of these lines to your shell's startup file:
         'firedrill run': runbooks,
         'firedrill validate': runbooks,
         'firedrill history': runbooks,
-        'firedrill chaos inject': faultKinds,
+        'firedrill chaos inject': faultKinds(),
         'firedrill help': visibleSubcommands(program).map((each) => each.name()),
         '--topology': await shippedTopologies(),
       }

@@ -2,17 +2,18 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Argument, type Command } from 'commander'
 import { defaultTopology, type Runbook } from '#protocol/runbook.ts'
-import { unsupportedFaults } from '#protocol/unsupported-faults.ts'
-import { describeFaults, faultDurationParameter } from '#harness/runbook/fault-descriptions.ts'
+import { unsupportedFaults } from '#chaos/fault-schema.ts'
 import { shippedTopologies } from '#harness/runbook/topology-file.ts'
 import { loadRunbook, shippedRunbooks } from '#harness/runbook/validate.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
+import { alignColumns } from '#harness/report/distribution.ts'
+import { describeFaults } from '#chaos/fault-schema.ts'
+import { faultDurationParameter } from '#harness/runbook/manual-fault.ts'
 import { checkFaultKind } from '../fault-kind.ts'
 import { formatFaultDetails } from '../fault-screen.ts'
 import { readExistingTopology } from '../existing-topology.ts'
 import { print, printNotice, worldOption } from '../shared.ts'
-import { alignColumns } from '#harness/report/distribution.ts'
 
 const categories = ['runbooks', 'topologies', 'faults'] as const
 
@@ -75,8 +76,8 @@ async function printFaultKinds(kind: string | undefined, { world, json }: ListOp
       `the ${topology.stack} stack of world ${world} does not support ${kind}; run ./firedrill list faults`,
     )
   if (json === true)
-    return print(JSON.stringify({ kinds, for: faultDurationParameter(), notOffered: unsupportedFaults }, null, 2))
-  if (kind !== undefined) return print(formatFaultDetails(kinds, faultDurationParameter()))
+    return print(JSON.stringify({ kinds, for: faultDurationParameter, notOffered: unsupportedFaults }, null, 2))
+  if (kind !== undefined) return print(formatFaultDetails(kinds, faultDurationParameter))
   print(formatEntries(kinds.map((each) => ({ name: each.kind, title: each.summary }))))
   printNotice('for targets and parameters, run ./firedrill list faults KIND')
 }

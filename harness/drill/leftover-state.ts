@@ -1,8 +1,9 @@
 // Tracks state that a drill leaves in a world and that no heal removes, so that the next drill gets a new world.
 import { allLeaves } from '#harness/runbook/method.ts'
-import { stackOf } from '#harness/registry.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import { listServices } from '#world/deployment.ts'
+import { faultOf } from '#chaos/library.ts'
 
 const wan = { site: null, service: 'wan' }
 // These empty files are in the WAN's volume, so they last exactly as long as the world.
@@ -17,9 +18,11 @@ async function hasFile(world: RunningWorld, file: string): Promise<boolean> {
 }
 
 function leavesState(runbook: Runbook): boolean {
+  // Only a user's containers need pods. Any fault can move their primary or leave a pool stuck, and nothing resets them.
+  const runsUserImages = listServices(runbook.topology).some(({ kind }) => kind === 'pod')
   return allLeaves(runbook).some(({ step: { fault, exec, http, skipped } }) => {
     if (skipped !== undefined) return false
-    if (fault !== undefined) return stackOf(runbook.topology).outlastsHeal?.(fault.kind) === true
+    if (fault !== undefined) return runsUserImages || faultOf(runbook.topology, fault.kind).outlastsHeal === true
     return exec !== undefined || (http !== undefined && http.method !== 'GET')
   })
 }

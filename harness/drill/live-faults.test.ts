@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import '#cli/stacks.ts'
-import { faultSpec, type FaultSpec } from '#protocol/faults.ts'
+import type { FaultSpec } from '#protocol/faults.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { FaultUnproven } from '#chaos/fault.ts'
+import { parseFault } from '#chaos/fault-schema.ts'
 import { watchHosts } from './host-watch.ts'
 import { LiveFaults } from './live-faults.ts'
+import '#cli/stacks.ts'
 
-const spec = (fields: object): FaultSpec => faultSpec.parse({ id: 'x', ...fields })
+const spec = (fields: object): FaultSpec => parseFault({ id: 'x', ...fields })
 const cut = { kind: 'partition', target: 'region a' }
 
 interface Rig {

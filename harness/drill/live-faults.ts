@@ -12,7 +12,6 @@ import { type FaultEffect, InjectionFailed, isMomentary, NothingToBreak } from '
 import { undoFaultWithRetry } from '#chaos/heal.ts'
 import { injectFault, proveFault, renewFault, undoFault } from '#chaos/inject.ts'
 import { renewIntervalMs } from '#chaos/lease.ts'
-import { handlerOf } from '#chaos/library.ts'
 import type { ContainerEvent } from '#chaos/proof/snapshot.ts'
 import { InterferenceDetector } from '#chaos/watchdog/interference.ts'
 import { FaultMonitor } from '#chaos/watchdog/fault-monitor.ts'
@@ -22,6 +21,7 @@ import { checkExternalFaultMonitoring } from '#harness/measure/verdict/checks.ts
 import { truncate } from '#harness/report/format.ts'
 import { formatMs } from '#protocol/values.ts'
 import { targetName } from '#protocol/service.ts'
+import { faultOf } from '#chaos/library.ts'
 import type { HostWatch } from './host-watch.ts'
 import type { IsolatingFault } from './isolation.ts'
 import type { Note } from './progress.ts'
@@ -143,7 +143,7 @@ export class LiveFaults {
   ): Promise<FaultEffect | null> {
     const { world, drill, collector } = this.#context
     await this.#watch.start()
-    const isOptional = handlerOf(spec.kind).isOptional?.(spec) ?? false
+    const isOptional = faultOf(this.#context.world.topology, spec.kind).isOptional?.(spec) ?? false
     const { id, kind, target, background } = spec
     const role = requestedTarget === target ? {} : { requestedTarget, members }
     const identity = { id, kind, target, background, ...role, isolatedAreas: [...isolatedAreas(world.topology, spec)] }
@@ -173,7 +173,7 @@ export class LiveFaults {
     await collector.note('fault', `${kind} of ${target}`, { id, ...role }, effect.firstNs)
     note(await this.#prove(fault))
     // Start this after verification, because a process that has not exited yet would appear to have restarted.
-    if (isMomentary(handlerOf(spec.kind))) void this.#noteReturn(fault)
+    if (isMomentary(faultOf(this.#context.world.topology, spec.kind))) void this.#noteReturn(fault)
     return effect
   }
 
@@ -193,7 +193,7 @@ export class LiveFaults {
     const { entry } = fault
     while (!this.#stopped && fault.healing === null && fault.record.healedNs === null) {
       await sleep(returnEveryMs, undefined, { ref: false })
-      const isBack = await handlerOf(entry.kind)
+      const isBack = await faultOf(this.#context.world.topology, entry.kind)
         .isHealed(world, entry)
         .then((proof) => proof !== null)
         .catch(() => false)

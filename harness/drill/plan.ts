@@ -3,20 +3,20 @@ import { toLogEntry } from '#protocol/names.ts'
 import { hasRole, nominalTarget } from '#harness/runbook/role-targets.ts'
 import { steeringOf } from '#protocol/steering/settings.ts'
 import type { Topology } from '#protocol/topology.ts'
-import { handlerOf } from '#chaos/library.ts'
 import { type FaultSpec, isPermanent } from '#protocol/faults.ts'
 import type { AwaitedEvent, Runbook, SingleStep } from '#protocol/runbook.ts'
-import { describeAbortConditions } from './abort-conditions.ts'
-import { redactRunbook, runbookRedactor } from './redaction.ts'
 import { meanGaps } from '#harness/runbook/measurability.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
-import { branchesOf, rollbackLeaves, type LeafStep } from '#harness/runbook/method.ts'
+import { branchesOf, type LeafStep, rollbackLeaves } from '#harness/runbook/method.ts'
 import { parameterValues } from '#harness/runbook/parameters.ts'
 import { formatExactPercent } from '#harness/report/format-metrics.ts'
 import { durationOf } from '#harness/runbook/spans.ts'
 import { titleOf } from '#harness/runbook/titles.ts'
 import { describeTopology } from '#harness/runbook/describe-topology.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
+import { faultOf, touchedBy } from '#chaos/library.ts'
+import { describeAbortConditions } from './abort-conditions.ts'
+import { redactRunbook, runbookRedactor } from './redaction.ts'
 
 const eventDescriptions: Readonly<Record<AwaitedEvent, string>> = {
   suspected: 'the primary is suspected to have failed',
@@ -53,12 +53,12 @@ function detailsOf(topology: Topology, step: SingleStep): readonly string[] {
   }
   if (step.fault !== undefined) {
     const fault = nominalTarget(topology, step.fault)
-    const handler = handlerOf(step.fault.kind)
+    const handler = faultOf(topology, step.fault.kind)
     return [
       ...notes,
       ...(hasRole(step.fault) ? [`target: resolved at injection, for example ${fault.target}`] : []),
-      `expected: ${handler.expected(topology, fault)}`,
-      `affects: ${handler.touches(topology, fault).join(', ')}`,
+      `expected: ${handler.expected?.(topology, fault) ?? handler.summary}`,
+      `affects: ${touchedBy(topology, fault).join(', ')}`,
       `${describeFaultDuration(step.fault)}${step.fault.background ? '; in the background' : ''}`,
     ]
   }

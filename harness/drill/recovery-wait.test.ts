@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { injectFault } from '#chaos/inject.ts'
 import type { DataSetAdapter } from '#harness/stack.ts'
-import { faultSpec } from '#protocol/faults.ts'
+import { parseFault } from '#chaos/fault-schema.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { plainTopology as topology } from '#test/fixtures/plain-stack.ts'
 import { watchRivalPrimaries } from './recovery-wait.ts'
@@ -21,10 +21,6 @@ void test('a wait is hopeless once two primaries have persisted without a fault'
   roles = ['standby', 'primary']
   assert.equal(await after(0), false)
   roles = ['primary', 'primary']
-  await injectFault(
-    world,
-    'drill',
-    faultSpec.parse({ id: 'cut', kind: 'partition', target: `region ${topology.home}` }),
-  )
+  await injectFault(world, 'drill', parseFault({ id: 'cut', kind: 'partition', target: `region ${topology.home}` }))
   assert.deepEqual([await after(0), await after(60_000)], [false, false])
 })

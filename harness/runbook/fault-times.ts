@@ -1,7 +1,6 @@
 // Static checks of fault timing: faults that expire before their heal step, and the effects of overlapping faults.
 import { regionInTarget } from '#protocol/fault-target.ts'
 import { claimsOf, conflictBetween } from '#chaos/conflicts.ts'
-import { handlerOf } from '#chaos/library.ts'
 import { type Link, parseOrDefault } from '#chaos/proof/targets.ts'
 import { stackOf } from '#harness/registry.ts'
 import { type FaultSpec, isPermanent } from '#protocol/faults.ts'
@@ -10,6 +9,7 @@ import type { Runbook } from '#protocol/runbook.ts'
 import { type LinkClass, linkClasses, type Region } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
+import { faultOf } from '#chaos/library.ts'
 import { rollbackLeaves } from './method.ts'
 import type { Problem } from './problems.ts'
 import { hasRole } from './role-targets.ts'
@@ -128,8 +128,8 @@ function activeFaultProblems(rows: readonly StepRow[], runbook: Runbook): readon
 }
 
 /** The region that the fault takes down entirely; null if there is none. */
-export function lostRegion({ kind, target }: Pick<FaultSpec, 'kind' | 'target'>): string | null {
-  return handlerOf(kind).takesRegion !== undefined ? regionInTarget(target) : null
+export function lostRegion(topology: Topology, { kind, target }: Pick<FaultSpec, 'kind' | 'target'>): string | null {
+  return faultOf(topology, kind).takesRegion !== undefined ? regionInTarget(target) : null
 }
 
 /** Whether a link fault cannot be verified because each of its links has an endpoint in a region that is down. */
@@ -138,7 +138,7 @@ export function isUnverifiable(
   { kind, target }: Pick<FaultSpec, 'kind' | 'target'>,
   downRegions: readonly string[],
 ): boolean {
-  const links = handlerOf(kind).verifiedOn?.(topology, target) ?? []
+  const links = faultOf(topology, kind).verifiedOn?.(topology, target) ?? []
   return links.length > 0 && links.every(({ from, to }) => downRegions.includes(from) || downRegions.includes(to))
 }
 
@@ -166,7 +166,9 @@ function unverifiableFaultProblems(
 ): readonly Problem[] {
   const path = [...placed.leaf.path, 'fault', 'target']
   const found = JSON.stringify(fault.target)
-  const downRegions = [...new Set(others.map((each) => lostRegion(each.fault)).filter((region) => region !== null))]
+  const downRegions = [
+    ...new Set(others.map((each) => lostRegion(topology, each.fault)).filter((region) => region !== null)),
+  ]
   if (isUnverifiable(topology, fault, downRegions))
     return [
       {
@@ -174,7 +176,7 @@ function unverifiableFaultProblems(
         message: `a fault on ${found} cannot be verified while ${downRegions.join(', ')} ${downRegions.length === 1 ? 'is' : 'are'} down. Choose a link between running sites.`,
       },
     ]
-  const stopped = parseOrDefault(() => handlerOf(fault.kind).requiredContainers?.(topology, fault) ?? [], [])
+  const stopped = parseOrDefault(() => faultOf(topology, fault.kind).requiredContainers?.(topology, fault) ?? [], [])
   if (stopped.length === 0 || !stopped.every((name) => isStopped(topology, name, lasting))) return []
   return [
     {
@@ -193,7 +195,7 @@ export function isStopped(topology: Topology, name: string, faults: readonly Fau
 /** Whether the link is cut in at least one direction, which is enough to break a connection. */
 export function isCut(topology: Topology, link: Link, faults: readonly FaultSpec[], linkClass: LinkClass): boolean {
   return faults.some((fault) =>
-    (handlerOf(fault.kind).cuts?.(topology, fault, linkClass) ?? []).some(
+    (faultOf(topology, fault.kind).cuts?.(topology, fault, linkClass) ?? []).some(
       ({ from, to }) => (from === link.from && to === link.to) || (from === link.to && to === link.from),
     ),
   )
@@ -207,7 +209,8 @@ export function takesAllRegionsDown(topology: Topology, faults: readonly FaultSp
 function isGone(topology: Topology, region: Region, faults: readonly FaultSpec[]): boolean {
   const isServiceStopped = (service: string): boolean => isStopped(topology, `${service}.${region}`, faults)
   const isDown =
-    stackOf(topology).runbooks?.isRegionDown(isServiceStopped) ?? faults.some((each) => lostRegion(each) === region)
+    stackOf(topology).runbooks?.isRegionDown(isServiceStopped) ??
+    faults.some((each) => lostRegion(topology, each) === region)
   const isAlone = (): boolean =>
     sitesOf(topology).every((site) => {
       const link = { from: region, to: site }
@@ -234,7 +237,7 @@ function overlapProblems(
   }
   const all = [...lasting, fault]
   // Losing every region is valid in two kinds of drill: recovery from total disk loss, and a single-region restart.
-  const { destroysDisks: takesDisks } = handlerOf(fault.kind)
+  const { destroysDisks: takesDisks } = faultOf(topology, fault.kind)
   if (takesDisks === true || topology.regions.length === 1 || !takesAllRegionsDown(topology, all)) return []
   const lost = all.filter(
     (each) =>

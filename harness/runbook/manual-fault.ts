@@ -1,6 +1,6 @@
 // Parses and injects manual faults, which belong to no drill and last until they expire.
 import { randomBytes } from 'node:crypto'
-import { faultSpec, type FaultSpec } from '#protocol/faults.ts'
+import type { FaultSpec } from '#protocol/faults.ts'
 import { stackOf } from '#harness/registry.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { type LedgerEntry, manualDrill } from '#protocol/wan.ts'
@@ -8,6 +8,7 @@ import { UserError } from '#runtime/user-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { FaultUnproven } from '#chaos/fault.ts'
 import { healFault, injectFault, proveFault } from '#chaos/inject.ts'
+import { type FaultParameter, faultSchema } from '#chaos/fault-schema.ts'
 import { faultSemanticProblems } from './semantics.ts'
 import { type Problem, problemsOf, problemText } from './problems.ts'
 import { parseValue } from './read-yaml.ts'
@@ -34,8 +35,15 @@ export interface FaultProblem {
   readonly message: string
 }
 
-/** The default duration. No drill renews or heals a manual fault, so it always needs an expiry. */
-export const defaultManualFaultDuration = '10m'
+/** No drill renews or heals a manual fault, so it always needs an expiry. */
+export const faultDurationParameter: FaultParameter = {
+  name: 'for',
+  description: 'A duration such as 30s or 2m, at most 1h',
+  type: 'text',
+  choices: [],
+  default: '10m',
+  required: false,
+}
 
 /** IDs are unique so that a heal still in progress cannot remove the ledger entry of a later fault. */
 function newId(kind: string): string {
@@ -48,9 +56,9 @@ export function readFault(
   raw: Readonly<Record<string, unknown>>,
 ): { readonly spec: FaultSpec } | { readonly problems: readonly FaultProblem[] } {
   const id = newId(/^[a-z-]+$/.exec(String(raw['kind']))?.[0] ?? 'fault')
-  const root = { for: defaultManualFaultDuration, ...raw, id }
-  const parsed = faultSpec.safeParse(root)
-  const problems = parsed.success ? [] : problemsOf(faultSpec, root, parsed.error)
+  const root = { for: faultDurationParameter.default, ...raw, id }
+  const parsed = faultSchema().safeParse(root)
+  const problems = parsed.success ? [] : problemsOf(faultSchema(), root, parsed.error)
   const isReported = problems.some(({ path }) => path.length === 0 || path[0] === 'kind' || path[0] === 'target')
   const unknown = isReported ? null : findUnknownSiteInTarget(topology, raw['kind'], String(raw['target']))
   if (parsed.success && unknown === null) return { spec: parsed.data }

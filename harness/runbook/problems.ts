@@ -1,9 +1,9 @@
 // Converts schema errors to one-line messages with the path, the expected value and the actual value.
 import { z } from 'zod'
-import { faultKinds } from '#protocol/faults.ts'
 import { toPrintable } from '#protocol/names.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
 import { UserError } from '#runtime/user-error.ts'
+import { faultKinds } from '#chaos/library.ts'
 import { formatPath } from './method.ts'
 
 interface Located {
@@ -174,7 +174,7 @@ function fromIssue(schema: z.core.$ZodType, root: unknown, issue: z.core.$ZodIss
         ? `expected one of ${[...new Set(options)].join(', ')}`
         : expectedOf(issue)
     const actual = valueAt(root, issue.path)
-    const hint = issue.discriminator === 'kind' && typeof actual === 'string' ? didYouMean(actual, faultKinds) : ''
+    const hint = issue.discriminator === 'kind' && typeof actual === 'string' ? didYouMean(actual, faultKinds()) : ''
     return [{ path, expected, found: `${formatValue(actual)}${hint}` }]
   }
   if (issue.code === 'invalid_key')

@@ -6,8 +6,8 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { Ajv } from 'ajv'
 import { parse } from 'yaml'
-import { faultKinds } from '#protocol/faults.ts'
 import { checkout } from '#world/host/checkout.ts'
+import { faultKinds } from '#chaos/library.ts'
 import { runbookSchema } from './schema.ts'
 import { parseRunbook, shippedRunbooks } from './validate.ts'
 
@@ -70,7 +70,7 @@ void test('runbook.schema.json is up to date', async () => {
 void test('every fault kind has a description and valid example targets', () => {
   const { fault } = schema['definitions'] as Record<string, { readonly oneOf: readonly Branch[] }>
   const branches = fault?.oneOf.map(({ properties }) => properties) ?? []
-  assert.equal(new Set(branches.map(({ kind }) => kind.description)).size, faultKinds.length)
+  assert.equal(new Set(branches.map(({ kind }) => kind.description)).size, faultKinds().length)
   for (const { kind, target } of branches) {
     assert.ok(target.examples.length > 0, kind.const)
     const pattern = new RegExp(target.anyOf?.[0]?.pattern ?? target.const ?? '')

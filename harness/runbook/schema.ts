@@ -1,9 +1,7 @@
 // Generates the runbook JSON Schema for editors from the zod schema.
 import { z } from 'zod'
-import { faultExamples } from '#protocol/fault-examples.ts'
-import type { FaultKind } from '#protocol/faults.ts'
-import { defaultTopology, runbookFile } from '#protocol/runbook.ts'
-import { describeFaults } from './fault-descriptions.ts'
+import { methodSchema, runbookFile } from '#protocol/runbook.ts'
+import { faultSchema } from '#chaos/fault-schema.ts'
 import { configurableStacks } from './topology-file.ts'
 
 type Json = { readonly [key: string]: unknown }
@@ -42,30 +40,6 @@ function allowParameters(value: unknown): unknown {
   )
 }
 
-/** Adds each fault kind's summary and example targets, for completion in editors. */
-function describeKinds(definitions: Json): Json {
-  const { fault } = definitions
-  if (!isJson(fault) || !Array.isArray(fault['oneOf'])) throw new TypeError('the schema defines no fault')
-  const kinds = describeFaults(defaultTopology)
-  const oneOf = fault['oneOf'].map((branch: unknown) => {
-    const properties = isJson(branch) && isJson(branch['properties']) ? branch['properties'] : {}
-    const { kind, target } = properties
-    const help = kinds.find((each) => isJson(kind) && each.kind === kind['const'])
-    if (help === undefined || !isJson(kind) || !isJson(target))
-      throw new TypeError('a fault schema has no valid kind or target')
-    const described = {
-      kind: { description: help.summary, ...kind },
-      target: { examples: targetExamples(help.kind), ...target },
-    }
-    return { ...(isJson(branch) ? branch : {}), properties: { ...properties, ...described } }
-  })
-  return { ...definitions, fault: { ...fault, oneOf } }
-}
-
-function targetExamples(kind: FaultKind): readonly string[] {
-  return [...new Set(faultExamples[kind].map(({ target }) => String(target)))]
-}
-
 /** Keys and parameter declarations cannot reference parameters. */
 function isDeclaration(key: string, value: unknown): boolean {
   return key === 'propertyNames' || (key === 'parameters' && isJson(value) && 'propertyNames' in value)
@@ -75,11 +49,11 @@ function isDeclaration(key: string, value: unknown): boolean {
 export function runbookSchema(): string {
   const topologies = [...configurableStacks().values()].map(({ schema }) => schema)
   const topology = z.union(topologies).optional().meta({ description: runbookFile.shape.topology.description })
-  const { definitions: plain, ...bare } = z.toJSONSchema(runbookFile.extend({ topology }), {
+  const plain = z.toJSONSchema(runbookFile.extend({ topology, method: methodSchema(faultSchema()) }), {
     io: 'input',
     target: 'draft-7',
   })
-  const generated = allowParameters({ ...bare, definitions: describeKinds(isJson(plain) ? plain : {}) })
+  const generated = allowParameters(plain)
   const { $schema, definitions, ...rest } = isJson(generated) ? generated : {}
   const schema = {
     $schema,

@@ -2,7 +2,6 @@
 import { parseFaultTarget } from '#protocol/fault-target.ts'
 import { regionsAffectedBy } from '#chaos/affected-regions.ts'
 import { claimsOf } from '#chaos/conflicts.ts'
-import { handlerOf } from '#chaos/library.ts'
 import { parseOrDefault, servicesOf } from '#chaos/proof/targets.ts'
 import { deploymentOf } from '#world/deployment.ts'
 import { targetName } from '#protocol/service.ts'
@@ -12,6 +11,7 @@ import type { Region } from '#protocol/sites.ts'
 import type { ActionSpec, AwaitedEvent, Runbook, SingleStep, Step } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
+import { faultOf } from '#chaos/library.ts'
 import { unsupportedInFault } from './capabilities.ts'
 import { faultTimeProblems } from './fault-times.ts'
 import { measurabilityProblems } from './measurability.ts'
@@ -165,7 +165,7 @@ function stepProblems(
     // The effect of an invalid fault is unknown, so assume that it may affect the primary.
     if (wrong.length > 0) state.regionFaults.add(step.fault.id)
     if (wrong.length > 0) state.primary = null
-    const topologyProblem = handlerOf(step.fault.kind).checkTopology?.(topology) ?? null
+    const topologyProblem = faultOf(topology, step.fault.kind).checkTopology?.(topology) ?? null
     if (topologyProblem !== null) problems.push({ path: [...path, 'fault', 'kind'], ...topologyProblem })
   }
   if (step.action !== undefined) {
@@ -208,7 +208,7 @@ function faultProblems(
   injected.add(fault.id)
   if (parseFaultTarget(fault.target).form === 'services')
     problems.push(...targetProblems(topology, [...path, 'target'], fault.target))
-  const handler = handlerOf(fault.kind)
+  const handler = faultOf(topology, fault.kind)
   for (const { key, expected, found } of handler.validate?.(topology, fault) ?? [])
     problems.push({ path: key === null ? path : [...path, key], expected, found })
   if (handler.needsFollower === true && fault.target === `region ${primary}`)

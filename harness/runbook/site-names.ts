@@ -4,7 +4,6 @@ import { servicesOf } from '#chaos/proof/targets.ts'
 import { targetName } from '#protocol/service.ts'
 import { stackOf } from '#harness/registry.ts'
 import { linkEndpointsOf, parseFaultTarget, servicesInTarget } from '#protocol/fault-target.ts'
-import { faultKinds } from '#protocol/faults.ts'
 import {
   areasOf,
   electorateOf,
@@ -89,9 +88,9 @@ function unlessUnresolved(check: () => Mismatch | null): NameProblem | null {
 
 /** Checks that the sites and services in a fault target exist. An unsupported kind is reported elsewhere. */
 export function findUnknownSiteInTarget(topology: Topology, kind: unknown, target: string): NameProblem | null {
-  const supported = faultKinds.find((each) => each === kind && supportsFault(topology, each))
-  if (supported === undefined || unsupportedBySteering(topology, supported) !== null) return null
-  return unlessUnresolved(() => unknownInTarget(topology, nominalTarget(topology, { kind: supported, target }).target))
+  if (typeof kind !== 'string' || !supportsFault(topology, kind) || unsupportedBySteering(topology, kind) !== null)
+    return null
+  return unlessUnresolved(() => unknownInTarget(topology, nominalTarget(topology, { kind, target }).target))
 }
 
 function unknownInTarget(topology: Topology, target: string): Mismatch | null {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { unsupportedFaults } from '#protocol/unsupported-faults.ts'
+import { unsupportedFaults } from '#chaos/fault-schema.ts'
 import { validRunbookYaml, problems, referenceRunbook } from '#test/fixtures/valid-runbook.ts'
 import { loadRunbook, loadRunbooks, parseRunbook, shippedRunbooks } from './validate.ts'
 

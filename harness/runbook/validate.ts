@@ -7,10 +7,12 @@ import { z } from 'zod'
 import { describeStack, stackOf } from '#harness/registry.ts'
 import { areasOf } from '#protocol/layout.ts'
 import { toPrintable } from '#protocol/names.ts'
-import { type Runbook, runbookDefaultsShape, runbookFile } from '#protocol/runbook.ts'
+import { methodSchema, type Runbook, runbookDefaultsShape, runbookFile } from '#protocol/runbook.ts'
 import { type Topology, withoutSwarm } from '#protocol/topology.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
 import { memoize } from '#runtime/memoize.ts'
+import type { FaultSpec } from '#protocol/faults.ts'
+import { faultSchema } from '#chaos/fault-schema.ts'
 import type { TopologyRules } from './rules.ts'
 import { semanticProblems } from './semantics.ts'
 import { allLeaves, formatPath, type Path } from './method.ts'
@@ -237,7 +239,9 @@ interface CheckedRunbook {
   readonly pathInFile?: (path: Path) => Path
 }
 
-const runbookSchemaFor = memoize((rules: TopologyRules) => runbookFile.extend({ topology: rules.schema }))
+const runbookSchemaFor = memoize((fault: z.ZodType<FaultSpec>) =>
+  memoize((rules: TopologyRules) => runbookFile.extend({ topology: rules.schema, method: methodSchema(fault) })),
+)
 
 /** Stops at the first stage that finds a problem. @param whole null if the runbook's `topology` block applies */
 function checkRunbook(
@@ -266,7 +270,7 @@ function checkRunbook(
     const timeout = `${stated.timeout ?? describeStack(draft.topology).defaults.timeout}ms`
     if (isMapping(blocks['load'])) blocks['load'] = { from: areasOf(draft.topology), timeout, ...blocks['load'] }
   }
-  const shape = runbookSchemaFor(rules)
+  const shape = runbookSchemaFor(faultSchema())(rules)
   const parsed = shape.safeParse(plain)
   const malformed = withSiteProblems(draft, plain, parsed.success ? [] : problemsOf(shape, plain, parsed.error))
   if (!parsed.success || malformed.length > 0) return { runbook: null, problems: malformed }

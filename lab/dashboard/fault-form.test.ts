@@ -1,20 +1,20 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { faultKinds } from '#protocol/faults.ts'
-import '#cli/stacks.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
+import { faultKinds } from '#chaos/library.ts'
 import { faultForms, readForm } from './fault-form.ts'
 import { runbookCatalogue } from './catalogue.ts'
+import '#cli/stacks.ts'
 
 const layout = referenceTopology.parse({ backups: true })
-const forms = new Map((await faultForms(layout)).map((form) => [form.kind, form]))
+const forms = new Map(faultForms(layout).map((form) => [form.kind, form]))
 
-void test('every fault kind has a form with a summary and valid initial values', async () => {
+void test('every fault kind has a form with a summary and valid initial values', () => {
   assert.ok(!forms.has('dns-fail'))
   const withDns = { ...layout, steering: 'dns' } as const
-  const all = new Map((await faultForms(withDns)).map((form) => [form.kind, form]))
-  assert.deepEqual([...all.keys()], [...faultKinds])
+  const all = new Map(faultForms(withDns).map((form) => [form.kind, form]))
+  assert.deepEqual([...all.keys()], [...faultKinds()])
   // Required fields that have no default.
   const needed: Readonly<Record<string, Record<string, string>>> = {
     'process-crash': { process: 'node' },
@@ -34,7 +34,7 @@ void test('a field shows the hint from the schema and suggests only valid values
   assert.deepEqual(target?.suggestions, ['region a', 'region b', 'region c'])
   assert.equal(
     target.hint,
-    '"region of primary", "region of a standby", "random region" or "region X" where X is one of a, b, c',
+    'A region, such as "region a", "region of primary", "region of a standby" or "random region" (regions: a, b, c)',
   )
   assert.equal(target.required, true)
   const skewed = forms.get('clock-skew')?.fields[0]?.suggestions ?? []
@@ -93,7 +93,7 @@ void test('each validation error names its field', () => {
 })
 
 void test('a plain stack is offered only the faults, targets and runbooks that it supports', async () => {
-  const plain = await faultForms(plainTopology)
+  const plain = faultForms(plainTopology)
   assert.doesNotMatch(plain.map(({ kind }) => kind).join(), /kafka|postgres|fence|clock-skew/)
   const targets = plain.find(({ kind }) => kind === 'container-pause')?.fields[0]?.suggestions.join() ?? ''
   assert.match(targets, /db3\.ap-southeast-2/)

@@ -1,12 +1,12 @@
 // Generates a form for each fault kind from the runbook schema, and validates submitted values against that schema.
-import type { FaultKind } from '#protocol/faults.ts'
 import { remoteAreasOf } from '#protocol/layout.ts'
 import { unsupportedBySteering } from '#harness/runbook/capabilities.ts'
-import { describeFaults, faultDurationParameter, type FaultParameter } from '#harness/runbook/fault-descriptions.ts'
-import { readFault } from '#harness/runbook/manual-fault.ts'
+import { faultDurationParameter, readFault } from '#harness/runbook/manual-fault.ts'
 import type { Topology } from '#protocol/topology.ts'
-import { stackOf } from '#harness/registry.ts'
 import { listServices } from '#world/deployment.ts'
+import { describeFaults, type FaultParameter } from '#chaos/fault-schema.ts'
+import { supportedFaults } from '#chaos/library.ts'
+import { parseFaultTarget } from '#protocol/fault-target.ts'
 import type { FaultForm, FormField } from './model/catalogue.ts'
 
 function targetsIn(topology: Topology): readonly string[] {
@@ -25,10 +25,11 @@ function targetsIn(topology: Topology): readonly string[] {
 }
 const durationExample = '30s'
 
-export async function faultForms(topology: Topology): Promise<readonly FaultForm[]> {
-  const observer = await stackOf(topology).observer?.()
-  const targets = [...new Set([...targetsIn(topology), ...(observer?.faultTargets ?? [])])]
-  const time: FormField = { ...fieldOf(faultDurationParameter()), initial: durationExample }
+export function faultForms(topology: Topology): readonly FaultForm[] {
+  const examples = supportedFaults(topology).map((fault) => fault.examples[0].target)
+  const named = examples.filter((target) => parseFaultTarget(target).form === 'other')
+  const targets = [...new Set([...targetsIn(topology), ...named])]
+  const time: FormField = { ...fieldOf(faultDurationParameter), initial: durationExample }
   const faults = describeFaults(topology).filter(({ kind }) => unsupportedBySteering(topology, kind) === null)
   return faults.map(({ kind, summary, target, parameters }) => {
     const suggestions = targets.filter((each) => takesTarget(topology, kind, each))
@@ -45,12 +46,12 @@ export async function faultForms(topology: Topology): Promise<readonly FaultForm
   })
 }
 
-function fieldOf({ name, type, required, expected, choices, default: initial }: FaultParameter): FormField {
-  const hint = type === 'number' || type === 'text' ? expected : ''
+function fieldOf({ name, type, required, description, choices, default: initial }: FaultParameter): FormField {
+  const hint = type === 'number' || type === 'text' ? description : ''
   return { name, type, required, hint, choices, suggestions: [], initial: initial ?? '' }
 }
 
-function takesTarget(topology: Topology, kind: FaultKind, target: string): boolean {
+function takesTarget(topology: Topology, kind: string, target: string): boolean {
   const read = readForm(topology, { kind, target })
   return 'spec' in read || !read.problems.some((each) => each.field === 'target')
 }

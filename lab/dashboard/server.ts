@@ -96,7 +96,7 @@ function addPages(
   })
   server.get('/api/catalogue', async () => ({
     runbooks: await runbookCatalogue(watch.observed.topology),
-    faults: await faultForms(watch.observed.topology),
+    faults: faultForms(watch.observed.topology),
   }))
   server.get('/api/live', (_incoming, reply) => {
     reply.hijack()

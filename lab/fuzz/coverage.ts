@@ -1,5 +1,4 @@
 // Coverage of a fuzzing session: how often each fault kind ran, and which kinds overlapped each other or an operator command.
-import { type FaultKind, faultKinds } from '#protocol/faults.ts'
 import { renderTable } from '#harness/report/distribution.ts'
 import type { FuzzSchedule, PlannedFault } from './schedule.ts'
 
@@ -7,9 +6,9 @@ import type { FuzzSchedule, PlannedFault } from './schedule.ts'
 const commandDurationMs = 1000
 
 export interface Coverage {
-  readonly kinds: readonly FaultKind[]
+  readonly kinds: readonly string[]
   readonly generated: Readonly<Record<string, number>>
-  /** Number of overlaps for each pair of fault kinds, keyed by `kind + kind` in `faultKinds` order. */
+  /** Number of overlaps for each pair of fault kinds, keyed by `kind + kind` in alphabetical order. */
   readonly overlaps: ReadonlyMap<string, number>
   /** Number of operator commands issued during or just before a fault of each kind. */
   readonly withCommand: Readonly<Record<string, number>>
@@ -19,11 +18,11 @@ function overlap(one: PlannedFault, other: PlannedFault): boolean {
   return one.fromMs <= other.toMs && other.fromMs <= one.toMs
 }
 
-function pairName(one: FaultKind, other: FaultKind): string {
-  return [one, other].toSorted((left, right) => faultKinds.indexOf(left) - faultKinds.indexOf(right)).join(' + ')
+function pairName(one: string, other: string): string {
+  return [one, other].toSorted().join(' + ')
 }
 
-export function coverageOf(kinds: readonly FaultKind[], schedules: readonly FuzzSchedule[]): Coverage {
+export function coverageOf(kinds: readonly string[], schedules: readonly FuzzSchedule[]): Coverage {
   const generated = Object.fromEntries(kinds.map((kind) => [kind, 0]))
   const withCommand = { ...generated }
   const overlaps = new Map<string, number>()

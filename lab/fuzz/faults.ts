@@ -1,24 +1,20 @@
 // Generates one random fault of a given kind in runbook syntax, so that it can be saved and replayed.
-import type { z } from 'zod'
 import { claimsOf, parseClaim } from '#chaos/conflicts.ts'
 import { isMomentary } from '#chaos/fault.ts'
 import { carriesClass } from '#chaos/faults/link-degrade.ts'
-import { handlerOf } from '#chaos/library.ts'
 import { containersOf, targetableServices } from '#chaos/proof/targets.ts'
 import { targetName } from '#protocol/service.ts'
 import { nominalTarget, TargetUnresolved } from '#harness/runbook/role-targets.ts'
-import { faultSpec } from '#protocol/faults.ts'
+import { parseFault } from '#chaos/fault-schema.ts'
 import { sitesOf } from '#protocol/layout.ts'
 import type { LinkClass, Region } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { SeededRandom } from '#runtime/seeded-random.ts'
+import type { FaultSettings } from '#protocol/faults.ts'
+import { faultOf, touchedBy } from '#chaos/library.ts'
 
-/** A fault in runbook syntax. */
-export type FuzzFaultInput = z.input<typeof faultSpec>
-
-type WithoutId<Input> = Input extends unknown ? Omit<Input, 'id' | 'for'> : never
 export interface GeneratedFault {
-  readonly spec: WithoutId<FuzzFaultInput>
+  readonly spec: FaultSettings & { readonly kind: string }
   /** Time from injection to heal. */
   readonly lastsMs: number
 }
@@ -43,7 +39,7 @@ export function freeze(random: SeededRandom, topology: Topology): GeneratedFault
 }
 
 /** Mild degradation that must not affect service. */
-function poorLink(random: SeededRandom): Pick<GeneratedFault['spec'] & { kind: 'link-degrade' }, 'jitter' | 'loss'> {
+function poorLink(random: SeededRandom): { jitter: number; loss: number } {
   return { jitter: random.between(0, 0.1, 0.05), loss: random.pick([0.002, 0.005, 0.01]) }
 }
 
@@ -92,8 +88,8 @@ export function killService(random: SeededRandom, topology: Topology): Generated
  * at a time, so that each fault can be verified separately.
  */
 export function claimedContainers(topology: Topology, spec: GeneratedFault['spec']): ReadonlySet<string> {
-  const handler = handlerOf(spec.kind)
-  if (isMomentary(handler)) return new Set(handler.touches(topology, faultSpec.parse({ id: 'generated', ...spec })))
+  const handler = faultOf(topology, spec.kind)
+  if (isMomentary(handler)) return new Set(touchedBy(topology, parseFault({ id: 'generated', ...spec })))
   return new Set(claimsOf(topology, spec).map((claim) => parseClaim(claim).resource))
 }
 

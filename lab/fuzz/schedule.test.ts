@@ -98,7 +98,7 @@ void test('no link of a region is degraded while that region is down', () => {
       if (heal !== undefined) down.delete(heal)
       if (fault?.kind === 'link-degrade')
         for (const region of down.values()) assert.ok(!fault.target.split(' ').includes(region), fault.target)
-      const lost = fault === undefined ? null : lostRegion(fault)
+      const lost = fault === undefined ? null : lostRegion(runbook.topology, fault)
       if (fault !== undefined && lost !== null) down.set(fault.id, lost)
     }
   })

@@ -2,16 +2,16 @@
 import { stringify } from 'yaml'
 import { isWholeTopology, type TopologySettings, withoutRunbookDefaults } from '#harness/runbook/topology-file.ts'
 import type { Topology } from '#protocol/topology.ts'
-import { type FaultKind, faultSpec } from '#protocol/faults.ts'
 import type { Layout } from '#protocol/layout.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { Region } from '#protocol/sites.ts'
-import { isUnverifiable, takesAllRegionsDown, lostRegion } from '#harness/runbook/fault-times.ts'
+import { isUnverifiable, lostRegion, takesAllRegionsDown } from '#harness/runbook/fault-times.ts'
 import { parseRunbook } from '#harness/runbook/validate.ts'
 import { SeededRandom } from '#runtime/seeded-random.ts'
-import { type GeneratedFault, claimedContainers, withRoleTarget } from './faults.ts'
+import { parseFault } from '#chaos/fault-schema.ts'
+import { claimedContainers, type GeneratedFault, withRoleTarget } from './faults.ts'
 import type { ExpectedMove } from './planned-moves.ts'
-import { shuffleDeck, type FaultOpening, type MoveScript, type RunbookInput, type StepInput } from './scenario.ts'
+import { type FaultOpening, type MoveScript, type RunbookInput, shuffleDeck, type StepInput } from './scenario.ts'
 import { type FuzzProfile, fuzzProfileOf, scheduleEndMs } from '../stack-lab.ts'
 
 export interface ScheduleOptions {
@@ -57,7 +57,7 @@ const triesPerFault = 100
 /** Limited because a region is slow to restart, especially on a busy machine. */
 const maxPowerLosses = 2
 /** Typical injection and heal times in ms, measured on two cores. They are subtracted from the holds between steps. */
-const takesMs: Partial<Record<FaultKind, { readonly inject: number; readonly heal: number }>> = {
+const takesMs: Partial<Record<string, { readonly inject: number; readonly heal: number }>> = {
   'power-loss': { inject: 1500, heal: 6000 },
   partition: { inject: 0, heal: 0 },
   'region-freeze': { inject: 1000, heal: 200 },
@@ -185,14 +185,14 @@ function hasHiddenFault(topology: Topology, faults: readonly PlannedFault[]): bo
     return isUnverifiable(
       topology,
       spec,
-      active.flatMap((each) => lostRegion(each.spec) ?? []),
+      active.flatMap((each) => lostRegion(topology, each.spec) ?? []),
     )
   })
 }
 
 /** Runbook validation rejects faults that leave no region available. */
 function loseEverything(topology: Topology, faults: readonly PlannedFault[]): boolean {
-  const specs = faults.map(({ id, spec }) => faultSpec.parse({ id, ...spec }))
+  const specs = faults.map(({ id, spec }) => parseFault({ id, ...spec }))
   return takesAllRegionsDown(topology, specs)
 }
 

@@ -2,7 +2,7 @@
 import { stringify } from 'yaml'
 import { describeStack, stackOf } from '#harness/registry.ts'
 import { isWholeTopology, type TopologySettings, withoutRunbookDefaults } from '#harness/runbook/topology-file.ts'
-import { faultSpec } from '#protocol/faults.ts'
+import { parseFault } from '#chaos/fault-schema.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { maxDrillMs } from '#protocol/values.ts'
 import { faultSemanticProblems } from '#harness/runbook/semantics.ts'
@@ -128,6 +128,6 @@ function generateValidFault(
     // Generators favor the home region, but the primary moves during a soak. A random home removes that bias.
     const named = random.pick(generators).generate(random, { ...topology, home: random.pick(topology.regions) }).spec
     const spec = usesRoles ? withRoleTarget(topology, named) : named
-    if (faultSemanticProblems(topology, faultSpec.parse({ id: 'drawn', ...spec })).length === 0) return spec
+    if (faultSemanticProblems(topology, parseFault({ id: 'drawn', ...spec })).length === 0) return spec
   }
 }

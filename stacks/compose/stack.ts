@@ -105,7 +105,5 @@ export const composeStack: Stack<ComposeTopology> = {
     commands: [],
     defaults: topology.defaults,
   }),
-  // Any fault can move the primary or leave a pool stuck, and firedrill cannot reset a stack that it does not know.
-  outlastsHeal: () => true,
   dataSets: (world) => [adapterFor(world)],
 }

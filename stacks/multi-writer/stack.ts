@@ -114,9 +114,8 @@ export const multiWriterStack: Stack<MultiWriterTopology> = {
   describe,
   settings: multiWriterSettings,
   dataSets: (world) => [adapterFor(world)],
-  faults: { 'clock-skew': clockSkew },
   // Logical clocks never go back, so they keep a jump.
-  outlastsHeal: (kind) => kind === 'clock-skew',
+  faults: [{ ...clockSkew, outlastsHeal: true }],
   faultHooks: {
     controlApiServices: ['app'],
     refusal: async ({ topology }, { kind, target }) =>

@@ -8,12 +8,11 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { stringify } from 'yaml'
 import type { ReferenceWorld } from '#stacks/reference/control/data-set-view.ts'
-import { type FaultKind, faultKinds, faultSpec, type FaultSpec } from '#protocol/faults.ts'
+import type { FaultSpec } from '#protocol/faults.ts'
 import type { Verdict } from '#protocol/journal.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { entryPoint } from '#world/host/checkout.ts'
 import { unsupportedReason } from '#chaos/inject.ts'
-import { handlerOf } from '#chaos/library.ts'
 import { servicesOf } from '#chaos/proof/targets.ts'
 import { readFence } from '#stacks/reference/control/fence-calls.ts'
 import { loadedAreas } from '#harness/drill/load.ts'
@@ -22,8 +21,9 @@ import { prepareWorld } from '#harness/drill/ready-world.ts'
 import { pause } from '#runtime/wait.ts'
 import { renderTable } from '#harness/report/distribution.ts'
 import { unsupportedBySteering } from '#harness/runbook/capabilities.ts'
-import { faultExamples } from '#protocol/fault-examples.ts'
 import { messageOf } from '#runtime/message-of.ts'
+import { faultKinds, faultOf } from '#chaos/library.ts'
+import { parseFault } from '#chaos/fault-schema.ts'
 import type { DeveloperBenchOptions } from './options.ts'
 import type { BenchResult } from './bench.ts'
 
@@ -33,7 +33,7 @@ const watchedMs = 120_000
 const pollIntervalMs = 250
 
 export interface WatchdogMeasurement {
-  readonly kind: FaultKind
+  readonly kind: string
   readonly target: string
   /** Time from the kill until the heal was verified; null if it never was. */
   readonly healedMs: number | null
@@ -44,12 +44,12 @@ export interface WatchdogMeasurement {
 }
 
 export async function benchWatchdog(options: DeveloperBenchOptions): Promise<BenchResult> {
-  const kinds = faultKinds.filter((kind) => options.kinds.length === 0 || options.kinds.includes(kind))
+  const kinds = faultKinds().filter((kind) => options.kinds.length === 0 || options.kinds.includes(kind))
   const results: WatchdogMeasurement[] = []
   let { world } = options
   for (const kind of kinds) {
     if (options.signal.aborted) break
-    const spec = faultSpec.parse({ ...faultExamples[kind][0], id: 'struck', kind })
+    const spec = parseFault({ ...faultOf(world.topology, kind).examples[0], id: 'struck', kind })
     const impossible = unsupportedBySteering(world.topology, kind) ?? (await unsupportedReason(world, spec))
     if (impossible !== null) {
       results.push({ kind, target: spec.target, healedMs: null, wholeMs: null, why: `skipped: ${impossible}` })
@@ -113,7 +113,7 @@ export async function measureCleanup(
 /** Topology settings that the disk and backup faults require. */
 export const watchdogTopology = { disk: '512MiB', backups: true }
 
-function drillText(world: ReferenceWorld, kind: FaultKind): string {
+function drillText(world: ReferenceWorld, kind: string): string {
   const { home, commit, steering } = world.topology
   return stringify({
     title: `Crash while ${kind} is active`,
@@ -123,7 +123,7 @@ function drillText(world: ReferenceWorld, kind: FaultKind): string {
     method: [
       { hold: '1s' },
       // Long enough that the fault cannot expire during the measurement.
-      { fault: { ...faultExamples[kind][0], id: 'struck', kind, for: '30m' } },
+      { fault: { ...faultOf(world.topology, kind).examples[0], id: 'struck', kind, for: '30m' } },
       { hold: '20m' },
     ],
   })
@@ -202,7 +202,7 @@ async function watch(
     // If the ledger cannot be read, assume that the fault is still active.
     const ledger = await world.wan.readLedger().catch(() => [entry])
     if (healedMs === null && !ledger.some((each) => each.id === entry.id)) {
-      const proof = await handlerOf(entry.kind)
+      const proof = await faultOf(world.topology, entry.kind)
         .isHealed(world, entry)
         .catch(() => null)
       if (proof !== null) healedMs = performance.now() - killedMs

@@ -22,7 +22,7 @@ const drill = (world: string, fault: object): string => `
 import '#cli/stacks.ts'
 const world = await openWorld('${world}')
 await lockWorld({ docker: world.docker, world: '${world}', doing: 'run a-drill', say: () => {} })
-await injectFault(world, 'a-drill', faultSpec.parse(${JSON.stringify({ id: 'struck', ...fault })}))
+await injectFault(world, 'a-drill', parseFault(${JSON.stringify({ id: 'struck', ...fault })}))
 console.log('injected')
 setInterval(() => {}, 1000)
 `

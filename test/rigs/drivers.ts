@@ -53,7 +53,7 @@ import { lockWorld } from '#world/locks/world-lock.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
 import { injectFault } from '#chaos/inject.ts'
-import { faultSpec } from '#protocol/faults.ts'
+import { parseFault } from '#chaos/fault-schema.ts'
 const say = (line) => console.log(line)
 const docker = dockerOf(loadHostConfig())
 try {
@@ -61,7 +61,7 @@ try {
   if ('${mode}' === 'claim') await lock.claim()
   lock.lost.addEventListener('abort', () => say('lost: ' + lock.lost.reason.message))
   const fault = ${JSON.stringify(fault)}
-  if (fault !== null) await injectFault(await openWorldOn(docker, '${world}'), 'a-drill', faultSpec.parse(fault))
+  if (fault !== null) await injectFault(await openWorldOn(docker, '${world}'), 'a-drill', parseFault(fault))
   say('driving')
 } catch (error) {
   say('refused: ' + error.message)

@@ -1,5 +1,5 @@
 // Fault variants for the tests in test/long/e2e/active-passive, which inject each one into a world.
-import type { FaultExample } from '#protocol/fault-examples.ts'
+import type { FaultExample } from '#test/fixtures/fault-examples.ts'
 
 /** Network faults, each with a pattern that its proof must match. */
 export const networkFaultVariants: readonly (readonly [FaultExample, RegExp])[] = [

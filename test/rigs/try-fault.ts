@@ -2,18 +2,18 @@
 import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
 import { asReference, ordersView } from '#stacks/reference/control/data-set-view.ts'
-import type { FaultExample } from '#protocol/fault-examples.ts'
 import { healFault, injectFault, proveFault } from '#chaos/inject.ts'
-import { handlerOf } from '#chaos/library.ts'
 import { unmetHealthConditions } from '#stacks/reference/control/conditions.ts'
 import { readWorldView } from '#stacks/reference/control/view-world.ts'
-import { type FaultKind, faultSpec } from '#protocol/faults.ts'
 import { manualDrill } from '#protocol/wan.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
+import type { FaultExample } from '#test/fixtures/fault-examples.ts'
+import { parseFault } from '#chaos/fault-schema.ts'
+import { faultOf } from '#chaos/library.ts'
 import { eventually } from './rig.ts'
 
 /** These faults recover automatically, possibly before they are healed. */
-const selfHealing: readonly FaultKind[] = ['process-crash', 'postgres-crash', 'redis-empty']
+const selfHealing: readonly string[] = ['process-crash', 'postgres-crash', 'redis-empty']
 
 /** A Kafka that lost its disk is filled again before it is healed. */
 const healWithinMs = 120_000
@@ -43,7 +43,7 @@ export async function tryFault(
   context: TestContext,
   meanwhile?: () => Promise<unknown>,
 ): Promise<string> {
-  const spec = faultSpec.parse({ ...options, kind, id: 'tried', for: '10m' })
+  const spec = parseFault({ ...options, kind, id: 'tried', for: '10m' })
   const [{ entry }, injectSeconds] = await timed(injectFault(world, manualDrill, spec))
   const [proof, proofSeconds] = await timed(
     proveFault(world, entry).catch(async (error: unknown) => {
@@ -53,7 +53,7 @@ export async function tryFault(
   )
   const early = selfHealing.includes(kind)
     ? null
-    : await handlerOf(kind)
+    : await faultOf(world.topology, kind)
         .isHealed(world, entry)
         .catch(() => null)
   await meanwhile?.()

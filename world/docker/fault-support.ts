@@ -1,8 +1,7 @@
 // Determines which faults a Docker engine cannot inject. Rootless engines and old kernels may lack cgroups.
-import type { FaultKind } from '#protocol/faults.ts'
 
 export interface UnsupportedFault {
-  readonly kind: FaultKind
+  readonly kind: string
   readonly reason: string
 }
 
@@ -17,7 +16,7 @@ export function unsupportedFaults(info: EngineInfo): readonly UnsupportedFault[]
   const hasNoGroups = info.CgroupDriver === 'none'
   const without = 'this Docker has no cgroup support (rootless Docker needs cgroup v2 and systemd)'
   const found: UnsupportedFault[] = []
-  const add = (kinds: readonly FaultKind[], isMissing: boolean, reason: string): void => {
+  const add = (kinds: readonly string[], isMissing: boolean, reason: string): void => {
     if (isMissing) found.push(...kinds.map((kind) => ({ kind, reason })))
   }
   add(['region-freeze', 'container-pause'], hasNoGroups, without)

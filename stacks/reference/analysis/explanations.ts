@@ -5,7 +5,6 @@ import { isRegion, majorityOf } from '#protocol/layout.ts'
 import { regionsWith } from '#services/shared/reference/hosts.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { regionsAffectedBy } from '#chaos/affected-regions.ts'
-import { handlerOf } from '#chaos/library.ts'
 import { parseOrDefault } from '#chaos/proof/targets.ts'
 import { sinceMs } from '#harness/measure/history/operations.ts'
 import { isUnproven } from '#harness/measure/incidents/causes.ts'
@@ -28,8 +27,7 @@ export interface FaultImpactPeriod {
 
 /** How long after its end a fault can still cause a failover. */
 function aftermathMs({ kind, target, backNs }: FaultRecord): number {
-  // External faults, such as Docker events, have no handler.
-  const hasRestarted = kind === 'host-loss' || parseOrDefault(() => handlerOf(kind).takesRegion === 'dead', false)
+  const hasRestarted = kind === 'host-loss' || kind === 'power-loss'
   const isOfVoters = servicesInTarget(target).some(({ service }) => service === 'controller' || service === 'etcd')
   return backNs !== null || hasRestarted || isOfVoters ? restartAftermathMs : maxDetectionLagMs
 }

@@ -1,17 +1,17 @@
 // Backup faults: corruption of one backup on disk, and deletion of all backups by an attacker with the store's key.
 import { z } from 'zod'
-import type { FaultKind } from '#protocol/faults.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { backupBucket, deletedReply, repositoryOf, undeleteRequest } from '#services/shared/reference/backups.ts'
 import { regionAt } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { settleAllOrThrow } from '#runtime/all-done.ts'
 import { pollFor, waitUntil } from '#runtime/wait.ts'
-import { type FaultHandler, FaultUnproven } from '#chaos/fault.ts'
+import { type Fault, FaultUnproven } from '#chaos/fault.ts'
 import { claimOn } from '#chaos/claims.ts'
 import { runningContainerNames, runningServicesOf } from '#chaos/proof/network-probes.ts'
 import { regionOf, servicesOf } from '#chaos/proof/targets.ts'
 import { targetName } from '#protocol/service.ts'
+import { servicesTarget } from '#protocol/faults.ts'
 import { listBackups, takeBackup } from '../control/backups.ts'
 import { readDamage } from '../control/object-damage.ts'
 import { queryObjectStore, readObjectStoreStatus } from '../control/object-stores.ts'
@@ -30,14 +30,13 @@ export const needsBackups = {
     backups ? null : { expected: 'expected topology.backups: true', found: 'no backups' },
   impossible: ({ topology }) =>
     Promise.resolve(topology.backups ? null : 'this world has no backups. Recreate it with --set backups=true'),
-} satisfies Partial<FaultHandler<FaultKind, ReferenceTopology>>
+} satisfies Partial<Fault<ReferenceTopology>>
 
 const storeFaultDefaults = {
   ...needsBackups,
   movesRole: 'never',
-  touches: (topology, { target }) => servicesOf(topology, target).map(targetName),
   requiredContainers: (topology, { target }) => servicesOf(topology, target).map(targetName),
-} satisfies Partial<FaultHandler<FaultKind, ReferenceTopology>>
+} satisfies Partial<Fault<ReferenceTopology>>
 
 const targetRegions = ({ topology }: ReferenceWorld, target: string): readonly Region[] =>
   servicesOf(topology, target).map(({ site }) => regionOf(topology, site ?? ''))
@@ -87,12 +86,14 @@ async function corruptedStores(world: ReferenceWorld, target: string): Promise<r
   return stores.filter((_, index) => results[index]?.exitCode === 0).map(targetName)
 }
 
-export const badBackup: FaultHandler<'bad-backup', ReferenceTopology> = {
+export const badBackup: Fault<ReferenceTopology> = {
+  kind: 'bad-backup',
+  target: servicesTarget(['objects'], '"objects.b" or "objects.*"'),
+  examples: [{ target: 'objects.b' }],
   ...storeFaultDefaults,
   summary: 'take a backup and corrupt it on the disks of the target object stores',
   expected: (_, spec) => `the damage in ${spec.target} is detected, and repaired if another store has an intact copy`,
   claims: (topology, target) => servicesOf(topology, target).map(claimOn('disk')),
-  detail: () => ({}),
 
   async inject(world, { target }) {
     const stores = await runningTargets(world, target)
@@ -158,7 +159,10 @@ function deletedIn(world: ReferenceWorld, target: string, detail: unknown): Prom
   return queryObjectStore(world, targetRegion(world, target), call, deletedWithinMs)
 }
 
-export const backupsDeleted: FaultHandler<'backups-deleted', ReferenceTopology> = {
+export const backupsDeleted: Fault<ReferenceTopology> = {
+  kind: 'backups-deleted',
+  target: servicesTarget(['objects'], '"objects.a"'),
+  examples: [{ target: 'objects.a' }],
   ...storeFaultDefaults,
   summary: 'delete every object in a store, as ransomware would; healing restores the locked versions',
   expected: (_, spec) =>
@@ -174,7 +178,6 @@ export const backupsDeleted: FaultHandler<'backups-deleted', ReferenceTopology> 
             found: JSON.stringify(target),
           },
         ],
-  detail: () => ({}),
 
   async survey(world, { target }) {
     await runningTargets(world, target)

@@ -4,11 +4,12 @@ import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { hostOfSite } from '#protocol/hosts.ts'
 import { isRegion } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
-import { targetName, uplinkOf, wanTarget } from '#protocol/service.ts'
+import { uplinkOf, wanTarget } from '#protocol/service.ts'
 import { checkContainersRunning, startStoppedContainers } from '#chaos/proof/containers.ts'
-import { type FaultHandler, FaultUnproven } from '#chaos/fault.ts'
+import { type Fault, FaultUnproven } from '#chaos/fault.ts'
 import { claimOn, describeClaims, noClaims, unclaimedTargets } from '#chaos/claims.ts'
 import { regionsOfServices, servicesOf } from '#chaos/proof/targets.ts'
+import { servicesTarget } from '#protocol/faults.ts'
 import { diskFolder } from '../deployment/compose-entries.ts'
 import { checkPostgresRecovered } from './postgres-status.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
@@ -33,12 +34,14 @@ function regionsOf(topology: ReferenceTopology, target: string): readonly Region
   return servicesOf(topology, target).flatMap(({ site }) => (site !== null && isRegion(topology, site) ? [site] : []))
 }
 
-export const diskFull: FaultHandler<'disk-full', ReferenceTopology> = {
+export const diskFull: Fault<ReferenceTopology> = {
+  kind: 'disk-full',
+  target: servicesTarget(['postgres'], '"postgres.a"'),
+  examples: [{ target: 'postgres.b' }],
   summary:
     'fill a Postgres disk (requires `disk: SIZE` in the topology); healing frees the space and restarts Postgres',
   expected: (_, spec) =>
     `${spec.target}: disk writes fail; a primary fails over, and a standby stops confirming commits`,
-  touches: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
 
   affectedRegions: regionsOfServices,
   checkTopology: ({ disk }) =>
@@ -56,8 +59,6 @@ export const diskFull: FaultHandler<'disk-full', ReferenceTopology> = {
       ? 'Postgres has no dedicated disk in this world. Recreate the world with a disk size, such as disk: 512MiB'
       : null
   },
-
-  detail: (_, spec) => ({ target: spec.target }),
 
   inject(world, { target }) {
     return world.wan.time(() =>

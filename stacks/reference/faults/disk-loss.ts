@@ -2,11 +2,12 @@ import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { electorateOf, isElector, majorityOf } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { type Target, targetName } from '#protocol/service.ts'
-import { type FaultHandler, FaultUnproven } from '#chaos/fault.ts'
+import { type Fault, FaultUnproven } from '#chaos/fault.ts'
 import { claimOn, describeRecovery, noClaims, unclaimedTargets } from '#chaos/claims.ts'
 import { containerFaultStatus } from '#chaos/proof/snapshot.ts'
 import { runningContainerNames } from '#chaos/proof/network-probes.ts'
 import { parseOrDefault, regionsOfServices, servicesOf } from '#chaos/proof/targets.ts'
+import { servicesTarget } from '#protocol/faults.ts'
 import { type DataSetView, proveInEachDataSet, type ReferenceWorld } from '../control/data-set-view.ts'
 import { readObjectStoreStatus } from '../control/object-stores.ts'
 import { findPrimary, nodeStatus } from './postgres-status.ts'
@@ -54,11 +55,21 @@ async function isBack(
     : proveInEachDataSet(world, site, (view) => nodeIsBack(view, site))
 }
 
-export const diskLoss: FaultHandler<'disk-loss', ReferenceTopology> = {
+function targetsSeveralEtcdMembers(target: string): boolean {
+  const named = new Set(target.split(/, ?/).filter((name) => name.startsWith('etcd')))
+  return ['etcd', 'etcd.*', 'etcd.others'].some((name) => named.has(name)) || named.size > 1
+}
+
+export const diskLoss: Fault<ReferenceTopology> = {
+  kind: 'disk-loss',
+  target: servicesTarget(['postgres', 'etcd', 'objects'], '"postgres.a", "postgres.*", "etcd.b" or "objects.a"').refine(
+    (text) => !targetsSeveralEtcdMembers(text),
+    'expected at most one etcd member (losing more disks could destroy committed epochs)',
+  ),
+  examples: [{ target: 'postgres.b' }, { target: 'etcd.c' }],
   summary: 'kill a Postgres node, etcd member or object store; healing restarts it with an empty disk',
   expected: (_, spec) =>
     `${spec.target} loses its data, and does not count toward a quorum until it is rebuilt from its peers`,
-  touches: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
   affectedRegions: regionsOfServices,
   destroysDisks: true,
   // etcd can replace a member only if the remaining members form a majority.
@@ -74,8 +85,6 @@ export const diskLoss: FaultHandler<'disk-loss', ReferenceTopology> = {
     ...servicesOf(topology, target).map(claimOn('dead')),
     ...(servicesOf(topology, target).some(({ service }) => service === 'etcd') ? ['member:etcd' as const] : []),
   ],
-
-  detail: (_, spec) => ({ target: spec.target }),
 
   async inject(world, entry) {
     const targets = await runningTargets(world, entry.target)

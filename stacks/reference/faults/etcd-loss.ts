@@ -2,12 +2,13 @@ import { pollFor } from '#runtime/wait.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { electorateOf, isElector, majorityOf } from '#protocol/layout.ts'
 import { ports, type Region } from '#protocol/sites.ts'
-import { type Target, targetName } from '#protocol/service.ts'
-import { type FaultHandler, FaultUnproven } from '#chaos/fault.ts'
+import type { Target } from '#protocol/service.ts'
+import { type Fault, FaultUnproven } from '#chaos/fault.ts'
 import { claimOn, describeRecovery, noClaims, unclaimedTargets } from '#chaos/claims.ts'
 import { containerFaultStatus } from '#chaos/proof/snapshot.ts'
 import { runningContainerNames } from '#chaos/proof/network-probes.ts'
 import { regionsOfServices, servicesOf } from '#chaos/proof/targets.ts'
+import { servicesTarget } from '#protocol/faults.ts'
 import { reachableRegions, runningTargets } from './stores.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
 
@@ -68,7 +69,10 @@ export async function checkMemberRecovered(
     : null
 }
 
-export const etcdLoss: FaultHandler<'etcd-loss', ReferenceTopology> = {
+export const etcdLoss: Fault<ReferenceTopology> = {
+  kind: 'etcd-loss',
+  target: servicesTarget(['etcd'], '"etcd.b"'),
+  examples: [{ target: 'etcd.b' }],
   summary: 'kill etcd members; healing restarts them with their data',
   expected: (topology, spec) => {
     const members = electorateOf(topology).length
@@ -77,11 +81,8 @@ export const etcdLoss: FaultHandler<'etcd-loss', ReferenceTopology> = {
       ? `${spec.target} is down; the other ${left} members form a quorum and elect a leader within 2 s, so failovers and permits still work`
       : `${spec.target} is down and ${left} of ${members} members cannot form a quorum; failovers and permit renewals stop until it recovers`
   },
-  touches: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
   affectedRegions: regionsOfServices,
   claims: (topology, target) => servicesOf(topology, target).map(claimOn('dead')),
-
-  detail: (_, spec) => ({ target: spec.target }),
 
   async inject(world, entry) {
     const targets = await runningTargets(world, entry.target)

@@ -2,8 +2,9 @@ import { z } from 'zod'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { ports } from '#protocol/sites.ts'
 import { fenceBreak as breakOrder, fenceState } from '#protocol/wan.ts'
-import { type FaultHandler, FaultUnproven } from '#chaos/fault.ts'
+import { type Fault, FaultUnproven } from '#chaos/fault.ts'
 import { faultDurationMs } from '#chaos/lease.ts'
+import { namedTarget } from '#protocol/faults.ts'
 import { readFence, repairFenceDevice } from '../control/fence-calls.ts'
 import { deviceFaultStatus, probeDevice } from './wan-device.ts'
 
@@ -11,7 +12,18 @@ const breakDetail = z.object({ mode: breakOrder.shape.mode, expiresInMs: z.numbe
 const device = { secret: 'fence', port: ports.control, path: '/fence' }
 const timeoutMs = 3000
 
-export const fenceBreak: FaultHandler<'fence-break', ReferenceTopology> = {
+const options = {
+  mode: z
+    .enum(['refuse', 'silent'])
+    .default('silent')
+    .meta({ description: '`refuse` rejects fencing requests; `silent` never responds to them.' }),
+}
+
+export const fenceBreak: Fault<ReferenceTopology, typeof options> = {
+  kind: 'fence-break',
+  target: namedTarget('fence device'),
+  options,
+  examples: [{ target: 'fence device' }],
   summary: 'make the fence device refuse requests or stop responding',
   endsBy: 'the WAN',
 
@@ -19,7 +31,6 @@ export const fenceBreak: FaultHandler<'fence-break', ReferenceTopology> = {
     `requests to fence a region ${spec.mode === 'refuse' ? 'are refused (503)' : 'get no response'}: ` +
     'a failover must wait until it is safe without the device',
 
-  touches: () => ['fence device'],
   movesRole: 'never',
   claims: () => ['broken:fence device'],
 

@@ -1,8 +1,9 @@
 // The fault kinds that only the reference stack supports.
-import type { FaultHandlers } from '#chaos/library.ts'
+import { clockSkew } from '#chaos/faults/clock-skew.ts'
+import type { Fault } from '#chaos/fault.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { backupsDeleted, badBackup } from './backup-faults.ts'
 import { badDelete, badDeploy } from './operator-errors.ts'
-import { clockSkew } from '#chaos/faults/clock-skew.ts'
 import { diskFull } from './disk-full.ts'
 import { diskLoss } from './disk-loss.ts'
 import { etcdLoss } from './etcd-loss.ts'
@@ -14,21 +15,21 @@ import { redisEmpty } from './redis-empty.ts'
 import { redisHang } from './redis-hang.ts'
 import { replicationLag } from './replication-lag.ts'
 
-export const referenceFaults: FaultHandlers = {
-  'replication-lag': replicationLag,
-  'postgres-crash': postgresCrash,
-  'disk-full': diskFull,
-  'disk-loss': diskLoss,
-  'clock-skew': clockSkew,
-  'redis-empty': redisEmpty,
-  'redis-hang': redisHang,
-  'kafka-loss': kafkaLoss,
-  'etcd-loss': etcdLoss,
-  'fence-break': fenceBreak,
-  'provisioner-down': provisionerDown,
-  'no-capacity': noCapacity,
-  'bad-delete': badDelete,
-  'bad-deploy': badDeploy,
-  'bad-backup': badBackup,
-  'backups-deleted': backupsDeleted,
-}
+export const referenceFaults: readonly Fault<ReferenceTopology>[] = [
+  replicationLag,
+  postgresCrash,
+  diskFull,
+  diskLoss,
+  clockSkew,
+  redisEmpty,
+  redisHang,
+  kafkaLoss,
+  etcdLoss,
+  fenceBreak,
+  provisionerDown,
+  noCapacity,
+  badDelete,
+  badDeploy,
+  badBackup,
+  backupsDeleted,
+]

@@ -9,11 +9,12 @@ import { topicPrefixOf } from '#services/shared/reference/data-set.ts'
 import { ordersTopic } from '#services/shared/reference/order.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import { type Target, targetName } from '#protocol/service.ts'
-import { type FaultHandler, FaultUnproven } from '#chaos/fault.ts'
+import { type Fault, FaultUnproven } from '#chaos/fault.ts'
 import { claimOn, describeRecovery, noClaims, unclaimedTargets } from '#chaos/claims.ts'
 import { containerFaultStatus } from '#chaos/proof/snapshot.ts'
 import { runningContainerNames } from '#chaos/proof/network-probes.ts'
 import { regionOf, servicesOf } from '#chaos/proof/targets.ts'
+import { servicesTarget } from '#protocol/faults.ts'
 import { runShellScript, startAfterDiskLoss } from './lost-disk.ts'
 import { type DataSetView, proveInEachDataSet, type ReferenceWorld } from '../control/data-set-view.ts'
 import { reachableRegions, readOrdersEndOffsets, runningTargets } from './stores.ts'
@@ -74,16 +75,24 @@ async function isBack(
   return filled === null ? null : `${targetName(target)} responds and ${disk}; ${filled}`
 }
 
-export const kafkaLoss: FaultHandler<'kafka-loss', ReferenceTopology> = {
+const options = {
+  data: z
+    .enum(['kept', 'lost'])
+    .default('lost')
+    .meta({ description: 'Whether the broker restarts with its data (`kept`) or with an empty disk (`lost`).' }),
+}
+
+export const kafkaLoss: Fault<ReferenceTopology, typeof options> = {
+  kind: 'kafka-loss',
+  target: servicesTarget(['kafka'], '"kafka.a"'),
+  options,
+  examples: [{ target: 'kafka.b' }],
   summary: 'kill a Kafka broker; healing restarts it with an empty disk (data: lost) or with its data (data: kept)',
   expected: (_, spec) =>
     spec.data === 'lost'
       ? `${spec.target} loses all events; writes continue, events wait in the outbox, and the broker is refilled from other regions`
       : `${spec.target} is down; writes continue, and events wait in the outbox until it restarts`,
-  touches: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
   claims: (topology, target) => servicesOf(topology, target).map(claimOn('dead')),
-
-  detail: (_, spec) => ({ target: spec.target, data: spec.data }),
 
   async inject(world, { target, detail }) {
     const { data } = lossDetail.parse(detail)

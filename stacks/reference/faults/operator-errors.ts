@@ -1,10 +1,10 @@
 // Operator errors that replication copies to every region. Healing runs a point-in-time restore next to the live database.
 // The damaging transaction records the recovery target, an LSN, in the table's comment.
 import { z } from 'zod'
-import type { FaultKind } from '#protocol/faults.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { lsn } from '#services/shared/reference/epoch.ts'
-import { type FaultHandler, FaultUnproven, NothingToBreak } from '#chaos/fault.ts'
+import { type Fault, FaultUnproven, NothingToBreak } from '#chaos/fault.ts'
+import { namedTarget } from '#protocol/faults.ts'
 import { primaryOf, runSql } from '../control/backups.ts'
 import { readRecoveryWindows } from '../control/recovery-windows.ts'
 import { restoreRows } from '../control/restore.ts'
@@ -39,10 +39,8 @@ interface OperatorError {
 function handlerFor({ damage, effect }: OperatorError) {
   return {
     ...needsBackups,
-    touches: () => ['table orders'],
     movesRole: 'never',
     claims: () => ['broken:table orders'],
-    detail: () => ({}),
 
     async survey(world) {
       const hasBackup = (await readRecoveryWindows(ordersView(world))).some(({ ranges }) => ranges.length > 0)
@@ -97,10 +95,13 @@ function handlerFor({ damage, effect }: OperatorError) {
       if (record === null) return 'the data on the primary is not damaged'
       return 'outcome' in record ? `${record.rows} orders ${effect}; ${record.outcome}` : null
     },
-  } satisfies Partial<FaultHandler<FaultKind, ReferenceTopology>>
+  } satisfies Partial<Fault<ReferenceTopology>>
 }
 
-export const badDelete: FaultHandler<'bad-delete', ReferenceTopology> = {
+export const badDelete: Fault<ReferenceTopology> = {
+  kind: 'bad-delete',
+  target: namedTarget('table orders'),
+  examples: [{ target: 'table orders' }],
   ...handlerFor({
     damage: 'DELETE FROM orders; GET DIAGNOSTICS touched = ROW_COUNT',
     effect: 'were deleted',
@@ -109,7 +110,10 @@ export const badDelete: FaultHandler<'bad-delete', ReferenceTopology> = {
   expected: () => 'reads of earlier orders fail in every region while writes continue; a failover does not help',
 }
 
-export const badDeploy: FaultHandler<'bad-deploy', ReferenceTopology> = {
+export const badDeploy: Fault<ReferenceTopology> = {
+  kind: 'bad-deploy',
+  target: namedTarget('table orders'),
+  examples: [{ target: 'table orders' }],
   ...handlerFor({
     damage: 'ALTER TABLE orders DROP COLUMN item; touched := count(*) FROM orders',
     effect: 'lost their column item',

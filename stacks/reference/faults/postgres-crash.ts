@@ -3,9 +3,10 @@ import { z } from 'zod'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { pollFor } from '#runtime/wait.ts'
 import { regionName } from '#protocol/sites.ts'
-import { type FaultHandler, FaultUnproven, NothingToBreak } from '#chaos/fault.ts'
+import { type Fault, FaultUnproven, NothingToBreak } from '#chaos/fault.ts'
 import { regionOf } from '#chaos/proof/targets.ts'
 import { readClockOffset } from '#world/host-clocks.ts'
+import { regionTarget } from '#protocol/faults.ts'
 import { checkPostgresRecovered } from './postgres-status.ts'
 import { queryAgent } from '../control/query-status.ts'
 import { dataSetViewsAt } from '../control/data-set-view.ts'
@@ -45,7 +46,18 @@ const noPostmasterExitCode = 3
 const verifyTimeoutMs = 5000
 const killed = z.object({ firstNs: z.string(), lastNs: z.string() })
 
-export const postgresCrash: FaultHandler<'postgres-crash', ReferenceTopology> = {
+const options = {
+  optional: z.boolean().default(false).meta({
+    description:
+      'Skip the fault if Postgres is not running, and do not wait for it to restart. Useful in combination with other faults.',
+  }),
+}
+
+export const postgresCrash: Fault<ReferenceTopology, typeof options> = {
+  kind: 'postgres-crash',
+  target: regionTarget,
+  options,
+  examples: [{ target: 'region b' }],
   summary: "kill a region's postmaster; its agent detects the crash and restarts it as a standby",
   expected: (_, spec) =>
     `Postgres in ${spec.target} crashes; if it was the primary, another region takes over (if there is one) and it rejoins as a standby`,
@@ -53,7 +65,6 @@ export const postgresCrash: FaultHandler<'postgres-crash', ReferenceTopology> = 
   affectedRegions: (topology, target) => [regionOf(topology, target)],
   requiredContainers: (topology, spec) => (spec.optional ? [] : [`postgres.${regionOf(topology, spec.target)}`]),
   isOptional: (spec) => spec.optional,
-  claims: () => [],
 
   detail: (topology, spec) => ({
     region: regionOf(topology, spec.target),

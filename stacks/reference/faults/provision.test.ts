@@ -1,7 +1,7 @@
 // The watchdog executes provisioner requests, and faults and heals do not touch dormant containers.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { faultSpec } from '#protocol/faults.ts'
+import { parseFault } from '#chaos/fault-schema.ts'
 import type { PatternName } from '#services/shared/reference/patterns/patterns.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
@@ -21,7 +21,7 @@ async function withStandby(pattern: PatternName): Promise<FakeWorld> {
   return world
 }
 
-const fault = (kind: string, target: string) => faultSpec.parse({ id: 'one', kind, target })
+const fault = (kind: string, target: string) => parseFault({ id: 'one', kind, target })
 const stopped = async (world: FakeWorld): Promise<readonly string[]> =>
   (await world.containers()).flatMap((each) => (each.state === 'running' ? [] : [targetName(each)])).toSorted()
 /** Returns and clears the recorded operations, excluding WAN calls. */

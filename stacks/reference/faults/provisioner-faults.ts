@@ -1,14 +1,15 @@
 // Failures of the cloud's control plane: an outage, or a lack of capacity. They affect only patterns that must start or
 // scale up a region during a failover.
 import { z } from 'zod'
-import type { FaultKind } from '#protocol/faults.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { provisionerFailure, provisionerState } from '#protocol/provisioner.ts'
 import { ports } from '#protocol/sites.ts'
 import { refusalReason } from '#runtime/call-refused.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
-import { type FaultHandler, FaultUnproven } from '#chaos/fault.ts'
+import { type Fault, FaultUnproven } from '#chaos/fault.ts'
 import { faultDurationMs } from '#chaos/lease.ts'
+import { namedTarget } from '#protocol/faults.ts'
+import { faultTimeText } from '#protocol/values.ts'
 import { readProvisioner, repairProvisioner } from '../control/provisioner-calls.ts'
 import { deviceFaultStatus, probeDevice } from './wan-device.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
@@ -25,7 +26,6 @@ async function expectBrokenBy(world: ReferenceWorld, id: string): Promise<void> 
 
 const common = {
   endsBy: 'the WAN',
-  touches: () => ['provisioner'],
   movesRole: 'never',
   claims: () => ['broken:provisioner'],
 
@@ -54,9 +54,12 @@ const common = {
     if (answer === null) return 'the provisioner reports that it works; no site is available to probe it from'
     return answer.status === '400' ? `the provisioner responds to region ${answer.region}` : null
   },
-} satisfies Partial<FaultHandler<FaultKind, ReferenceTopology>>
+} satisfies Partial<Fault<ReferenceTopology>>
 
-export const provisionerDown: FaultHandler<'provisioner-down', ReferenceTopology> = {
+export const provisionerDown: Fault<ReferenceTopology> = {
+  kind: 'provisioner-down',
+  target: namedTarget('provisioner'),
+  examples: [{ target: 'provisioner' }],
   ...common,
   summary: "take the cloud's control plane down, so that nothing can be started, stopped or scaled",
   expected: () =>
@@ -78,7 +81,17 @@ export const provisionerDown: FaultHandler<'provisioner-down', ReferenceTopology
 const describeScaling = (delayMs: number | undefined): string =>
   delayMs === undefined ? 'refuses to scale a region up' : `scales a region up ${formatExactMs(delayMs)} late`
 
-export const noCapacity: FaultHandler<'no-capacity', ReferenceTopology> = {
+const options = {
+  delay: faultTimeText
+    .optional()
+    .meta({ description: 'Delay scale-up requests by this long. By default they are rejected.' }),
+}
+
+export const noCapacity: Fault<ReferenceTopology, typeof options> = {
+  kind: 'no-capacity',
+  target: namedTarget('provisioner'),
+  options,
+  examples: [{ target: 'provisioner' }, { target: 'provisioner', delay: '20s' }],
   ...common,
   summary: "exhaust the cloud's capacity, so that scaling up a region is refused or delayed",
   expected: (_, { delay }) => `running services are unaffected; the provisioner ${describeScaling(delay)}`,

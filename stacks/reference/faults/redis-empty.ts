@@ -3,10 +3,11 @@
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { redisKeys } from '#services/shared/reference/order.ts'
 import { type Target, targetName } from '#protocol/service.ts'
-import { type FaultHandler, FaultUnproven, NothingToBreak } from '#chaos/fault.ts'
+import { type Fault, FaultUnproven, NothingToBreak } from '#chaos/fault.ts'
 import { findProcess, processesOf } from '#chaos/proof/processes.ts'
 import { runningContainerNames, runningServicesOf } from '#chaos/proof/network-probes.ts'
 import { regionOf, servicesOf } from '#chaos/proof/targets.ts'
+import { servicesTarget } from '#protocol/faults.ts'
 import { type DataSetView, ordersView, proveInEachDataSet } from '../control/data-set-view.ts'
 import { readOrdersEndOffsets, runningTargets } from './stores.ts'
 
@@ -57,15 +58,14 @@ async function rebuilt(view: DataSetView, target: Target, running: ReadonlySet<s
   return `the projection in ${targetName(target)} has caught up with kafka.${region} (${events} records)`
 }
 
-export const redisEmpty: FaultHandler<'redis-empty', ReferenceTopology> = {
+export const redisEmpty: Fault<ReferenceTopology> = {
+  kind: 'redis-empty',
+  target: servicesTarget(['redis'], '"redis.a"'),
+  examples: [{ target: 'redis.b' }],
   summary: 'delete all data in a Redis; it is rebuilt from Kafka',
   expected: (_, spec) =>
     `${spec.target}: the cache and projection are lost; reads go to Postgres while the projection is rebuilt from Kafka`,
-  touches: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
   requiredContainers: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
-  claims: () => [],
-
-  detail: (_, spec) => ({ target: spec.target }),
 
   async survey(world, spec) {
     // A hung Redis would queue the command and lose its keys later, when it resumes.

@@ -5,7 +5,7 @@ import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { ports } from '#protocol/sites.ts'
 import { settleAllOrThrow } from '#runtime/all-done.ts'
 import { type ContainerFacts, type Target, targetName } from '#protocol/service.ts'
-import { type FaultHandler, FaultUnproven } from '#chaos/fault.ts'
+import { type Fault, FaultUnproven } from '#chaos/fault.ts'
 import { claimOn, describeRecovery, noClaims, unclaimedTargets } from '#chaos/claims.ts'
 import { inspectContainers } from '#chaos/proof/containers.ts'
 import { runInside } from '#chaos/proof/network-probes.ts'
@@ -18,6 +18,7 @@ import {
 } from '#chaos/proof/processes.ts'
 import { servicesOf } from '#chaos/proof/targets.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
+import { servicesTarget } from '#protocol/faults.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
 
 const hangDetail = z.object({
@@ -77,15 +78,15 @@ async function isBack(world: ReferenceWorld, { target, name, state }: Server): P
   return (await ping(world, target)) === '+PONG' ? `${name} responds again` : null
 }
 
-export const redisHang: FaultHandler<'redis-hang', ReferenceTopology> = {
+export const redisHang: Fault<ReferenceTopology> = {
+  kind: 'redis-hang',
+  target: servicesTarget(['redis'], '"redis.a" or "redis.*"'),
+  examples: [{ target: 'redis.b' }],
   summary: 'make a Redis accept connections but never respond; healing resumes it with its data',
   expected: (_, spec) =>
     `${spec.target}: requests get no response; cache reads time out and fall back to Postgres, and the projection stalls`,
-  touches: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
   requiredContainers: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
   claims: (topology, target) => servicesOf(topology, target).map(claimOn('hung')),
-
-  detail: (_, spec) => ({ target: spec.target }),
 
   async survey(world, spec) {
     const found = servicesOf(world.topology, spec.target).map(

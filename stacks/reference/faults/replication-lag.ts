@@ -7,11 +7,12 @@ import { lsnFromBigInt, lsnToBigInt } from '#services/shared/reference/epoch.ts'
 import { otherRegions } from '#protocol/layout.ts'
 import { type Region, regionName } from '#protocol/sites.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
-import { type FaultHandler, FaultUnproven } from '#chaos/fault.ts'
+import { type Fault, FaultUnproven } from '#chaos/fault.ts'
 import { faultDurationMs } from '#chaos/lease.ts'
 import { linkFaultStatus } from '#chaos/proof/snapshot.ts'
 import { linkName, regionOf } from '#chaos/proof/targets.ts'
 import { pause } from '#runtime/wait.ts'
+import { bitsPerSecond, regionTarget } from '#protocol/faults.ts'
 import { findPrimary, nodeStatus } from './postgres-status.ts'
 import { ordersView, type ReferenceWorld } from '../control/data-set-view.ts'
 
@@ -78,7 +79,26 @@ async function prove(world: ReferenceWorld, entry: LedgerEntry): Promise<string>
   )
 }
 
-export const replicationLag: FaultHandler<'replication-lag', ReferenceTopology> = {
+/**
+ * Postgres sends up to 128 KiB of WAL in one message, which must arrive, with retransmissions, before the walreceiver
+ * times out (5 s). At a lower bandwidth the connection keeps breaking and replication makes no progress.
+ */
+const minReplicationBps = 384e3
+const minReplicationMessage =
+  'expected at least 384kbit (replication stops at a lower bandwidth; use a partition for that)'
+
+const options = {
+  bandwidth: bitsPerSecond
+    .refine((bits) => bits >= minReplicationBps, minReplicationMessage)
+    .prefault('512kbit')
+    .meta({ description: 'Bandwidth available for WAL replication; at least `384kbit`.' }),
+}
+
+export const replicationLag: Fault<ReferenceTopology, typeof options> = {
+  kind: 'replication-lag',
+  target: regionTarget,
+  options,
+  examples: [{ target: 'region b' }],
   summary: 'make a standby lag by limiting the bandwidth of its WAL stream',
   endsBy: 'the WAN',
 
@@ -94,8 +114,6 @@ export const replicationLag: FaultHandler<'replication-lag', ReferenceTopology> 
   requiredContainers: (topology, spec) => [`postgres.${regionOf(topology, spec.target)}`],
   needsFollower: true,
   movesRole: 'never',
-  // Link changes stack, and healing one leaves the others in place.
-  claims: () => [],
 
   async impossible(world, spec) {
     const region = regionOf(world.topology, spec.target)

@@ -30,7 +30,9 @@ for (const [index, pattern] of patternNames.entries())
       assert.equal(new Set(faults.map(({ kind }) => kind)).size, 8, `seed ${seed}`)
       assert.deepEqual(
         new Set(
-          faults.flatMap((each) => (each.kind === 'clock-skew' ? `${each.by[0]}${each.target.split('.')[0]}` : [])),
+          faults.flatMap((each) =>
+            each.kind === 'clock-skew' ? `${String(each['by'])[0]}${each.target.split('.')[0]}` : [],
+          ),
         ),
         new Set(['+postgres', '-postgres', '+objects', '-objects']),
       )

@@ -6,7 +6,6 @@ import { ports } from '#protocol/sites.ts'
 import { asReference, dataSetViews } from '../control/data-set-view.ts'
 
 export const referenceObserver: StackObserver = {
-  faultTargets: ['fence device', 'provisioner', 'table orders'],
   metricSources: (world) =>
     dataSetViews(asReference(world)).flatMap(({ topology, dataSet }) =>
       serviceInstances(topology, ['controller', 'postgres', 'gate', 'objects']).map((target) => ({

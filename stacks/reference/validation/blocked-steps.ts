@@ -1,5 +1,4 @@
 // Rejects steps that the reference stack cannot complete while certain faults are active.
-import { handlerOf } from '#chaos/library.ts'
 import { isCut, isStopped } from '#harness/runbook/fault-times.ts'
 import { allLeaves, type LeafStep, mustSucceed } from '#harness/runbook/method.ts'
 import type { Problem } from '#harness/runbook/problems.ts'
@@ -11,6 +10,7 @@ import type { Area, Region } from '#protocol/sites.ts'
 import { modeOf } from '#protocol/steering/settings.ts'
 import { spellNumber } from '#services/shared/spell-number.ts'
 import { modes } from '#world/steering/modes.ts'
+import { faultOf } from '#chaos/library.ts'
 
 /** Whether a region's app or gate is stopped or paused. */
 function isServiceStopped(topology: ReferenceTopology, region: Region, faults: readonly FaultSpec[]): boolean {
@@ -158,11 +158,13 @@ function describeUnavailable(missing: readonly string[], by: string): string {
 
 /** Whether the active partitions leave the home region with a majority, so that no failover happens. */
 function homeKeepsMajority(lasting: readonly FaultSpec[], topology: ReferenceTopology): boolean {
-  const cuts = lasting.filter(({ kind }) => handlerOf(kind).movesRole === 'without-majority')
-  const isElse = lasting.some(({ kind }) => handlerOf(kind).movesRole === undefined)
+  const cuts = lasting.filter(({ kind }) => faultOf(topology, kind).movesRole === 'without-majority')
+  const isElse = lasting.some(({ kind }) => faultOf(topology, kind).movesRole === undefined)
   const isFit = (service: 'postgres' | 'etcd'): boolean =>
     !unavailableRegions(topology, service, cuts).includes(topology.home)
   // An invalid target is reported separately.
-  const hasInvalidTarget = cuts.some((each) => (handlerOf(each.kind).validate?.(topology, each) ?? []).length > 0)
+  const hasInvalidTarget = cuts.some(
+    (each) => (faultOf(topology, each.kind).validate?.(topology, each) ?? []).length > 0,
+  )
   return cuts.length > 0 && !isElse && !hasInvalidTarget && isFit('etcd') && isFit('postgres')
 }

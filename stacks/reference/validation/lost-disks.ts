@@ -1,5 +1,4 @@
 // Finds the Postgres disks that a runbook destroys. Only disk loss can lose acknowledged writes with `commit: quorum`.
-import { handlerOf } from '#chaos/library.ts'
 import { parseOrDefault, servicesOf } from '#chaos/proof/targets.ts'
 import { targetName } from '#protocol/service.ts'
 import { majorityOf } from '#protocol/layout.ts'
@@ -7,11 +6,12 @@ import type { Runbook } from '#protocol/runbook.ts'
 import { isPair, type ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { methodLeaves } from '#harness/runbook/method.ts'
 import { nominalTarget } from '#harness/runbook/role-targets.ts'
+import { faultOf } from '#chaos/library.ts'
 
 /** Returns host names such as `postgres.a`. */
 export function lostPostgresDisks(runbook: Runbook<ReferenceTopology>): ReadonlySet<string> {
   const taken = methodLeaves(runbook).flatMap(({ step: { fault } }) =>
-    fault !== undefined && handlerOf(fault.kind).destroysDisks === true
+    fault !== undefined && faultOf(runbook.topology, fault.kind).destroysDisks === true
       ? parseOrDefault(
           () => servicesOf(runbook.topology, nominalTarget(runbook.topology, fault).target).map(targetName),
           [],

@@ -1,19 +1,6 @@
 // The simulator's fault kinds and their parameters.
-import type { FaultKind as LibraryKind } from '#protocol/faults.ts'
 import type { LinkClass, LinkImpairment } from '../network.ts'
 import type { WorldPhase } from '../phases.ts'
-
-/** Chaos library faults (optionally with a target), operator commands, and faults that exist only in the simulator. */
-type AnyKind =
-  | LibraryKind
-  | `${LibraryKind} ${string}`
-  | `order ${string}`
-  | 'open-transaction'
-  | 'slow-disk'
-  | 'lost-answers'
-  | 'lost-segment'
-  | 'cancel-waits'
-  | 'terminate-waits'
 
 export const faultKinds = [
   'container-kill controller',
@@ -54,20 +41,11 @@ export const faultKinds = [
   'order switchover',
   'order failover',
   'order failback-twice',
-] as const satisfies readonly AnyKind[]
+] as const
 /** Only for patterns with reduced or stopped standbys. */
-export const sizeFaultKinds = [
-  'provisioner-down',
-  'order scale-up',
-  'order scale-down',
-] as const satisfies readonly AnyKind[]
+export const sizeFaultKinds = ['provisioner-down', 'order scale-up', 'order scale-down'] as const
 /** Only in cold standby. */
-export const archiveFaultKinds = [
-  'container-pause objects',
-  'bad-backup',
-  'disk-loss objects',
-  'lost-segment',
-] as const satisfies readonly AnyKind[]
+export const archiveFaultKinds = ['container-pause objects', 'bad-backup', 'disk-loss objects', 'lost-segment'] as const
 export const allFaultKinds = [...faultKinds, ...sizeFaultKinds, ...archiveFaultKinds] as const
 export type FaultKind = (typeof allFaultKinds)[number]
 

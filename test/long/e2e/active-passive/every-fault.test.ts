@@ -1,13 +1,12 @@
 // Injects every fault kind into a healthy world, except those that neighboring test files cover in all variants.
 import { after, before, beforeEach, describe, test } from 'node:test'
-import { allFaultExamples } from '#protocol/fault-examples.ts'
-import type { FaultKind } from '#protocol/faults.ts'
+import { allFaultExamples } from '#test/fixtures/fault-examples.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
 import { faultVariantName, networkFaultVariants, storeFaultVariants } from '#test/rigs/fault-forms.ts'
-import { releaseSharedWorld, acquireSharedWorld } from '#test/rigs/take-world.ts'
+import { acquireSharedWorld, releaseSharedWorld } from '#test/rigs/take-world.ts'
 import { tryFault, waitUntilHealthy } from '#test/rigs/try-fault.ts'
 
-const elsewhere: ReadonlySet<FaultKind> = new Set([
+const elsewhere: ReadonlySet<string> = new Set([
   ...[...networkFaultVariants.map(([form]) => form), ...storeFaultVariants].map(({ kind }) => kind),
   // It needs a Postgres with a disk of its own: ../standalone/region-loss-lagging.test.ts has one.
   'disk-full',

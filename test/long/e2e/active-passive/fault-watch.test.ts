@@ -5,7 +5,6 @@ import { healFault, injectFault, renewFault } from '#chaos/inject.ts'
 import { c } from '#test/fixtures/layouts.ts'
 import { watchHosts } from '#harness/drill/host-watch.ts'
 import { LiveFaults } from '#harness/drill/live-faults.ts'
-import { faultSpec } from '#protocol/faults.ts'
 import type { FaultRecord } from '#protocol/journal.ts'
 import { ports } from '#protocol/sites.ts'
 import { manualDrill } from '#protocol/wan.ts'
@@ -14,6 +13,7 @@ import type { Target } from '#protocol/service.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { eventually } from '#test/rigs/rig.ts'
 import { acquireSharedWorld, docker, releaseSharedWorld, sharedWorldName } from '#test/rigs/take-world.ts'
+import { parseFault } from '#chaos/fault-schema.ts'
 
 const controller: Target = { site: c, service: 'controller' }
 
@@ -51,7 +51,7 @@ describe('fault monitoring', () => {
   test('a partition that expires in the WAN records its exact end time, and healing reports the expiry', async (t) => {
     const faults = newFaults()
     const notes: string[] = []
-    const spec = faultSpec.parse({ id: 'cut', kind: 'partition', target: 'a -> c', class: 'kafka', for: '6s' })
+    const spec = parseFault({ id: 'cut', kind: 'partition', target: 'a -> c', class: 'kafka', for: '6s' })
     await faults.inject(spec, (text) => notes.push(text))
     const ended = await eventually('the end', async () => firstOf(faults).endedNs ?? false, 15_000)
     const record = firstOf(faults)
@@ -65,7 +65,7 @@ describe('fault monitoring', () => {
 
   test('an outside unpause between two polls is detected with its time', async (t) => {
     const faults = newFaults()
-    await faults.inject(faultSpec.parse({ id: 'still', kind: 'container-pause', target: 'controller.c' }), () => {})
+    await faults.inject(parseFault({ id: 'still', kind: 'container-pause', target: 'controller.c' }), () => {})
     const beforeNs = await world.wan.clockNs()
     await world.unpause([controller])
     const afterNs = await world.wan.clockNs()
@@ -86,8 +86,8 @@ describe('fault monitoring', () => {
       ['big', 'small'],
     ] as const) {
       const faults = newFaults()
-      await faults.inject(faultSpec.parse({ id: 'small', kind: 'container-pause', target: 'controller.c' }), () => {})
-      await faults.inject(faultSpec.parse({ id: 'big', kind: 'region-freeze', target: 'region c' }), () => {})
+      await faults.inject(parseFault({ id: 'small', kind: 'container-pause', target: 'controller.c' }), () => {})
+      await faults.inject(parseFault({ id: 'big', kind: 'region-freeze', target: 'region c' }), () => {})
       await faults.heal(order[0], () => {})
       assert.equal(await stateOf('controller'), 'paused')
       assert.equal(await stateOf('kafka'), order[0] === 'big' ? 'running' : 'paused')
@@ -109,12 +109,9 @@ describe('fault monitoring', () => {
 
   test('killing a paused container is refused, and a renewal extends the expiry', async () => {
     const faults = newFaults()
-    await faults.inject(
-      faultSpec.parse({ id: 'slow', kind: 'link-degrade', target: 'b -> c', delay: '60ms' }),
-      () => {},
-    )
-    await faults.inject(faultSpec.parse({ id: 'still', kind: 'container-pause', target: 'controller.c' }), () => {})
-    const killed = faultSpec.parse({ id: 'kill', kind: 'container-kill', target: 'controller.c' })
+    await faults.inject(parseFault({ id: 'slow', kind: 'link-degrade', target: 'b -> c', delay: '60ms' }), () => {})
+    await faults.inject(parseFault({ id: 'still', kind: 'container-pause', target: 'controller.c' }), () => {})
+    const killed = parseFault({ id: 'kill', kind: 'container-kill', target: 'controller.c' })
     await assert.rejects(injectFault(world, 'other', killed), /one pauses controller\.c, the other kills it/)
     const [before] = await world.wan.readLedger()
     await world.wan.renewLedgerEntry('manual.slow', 60_000)
@@ -126,7 +123,7 @@ describe('fault monitoring', () => {
 
   test('a blind health check survives a renewal', async () => {
     const faults = newFaults()
-    await faults.inject(faultSpec.parse({ id: 'blind', kind: 'health-check-blind', target: 'glb.ap' }), () => {})
+    await faults.inject(parseFault({ id: 'blind', kind: 'health-check-blind', target: 'glb.ap' }), () => {})
     const [entry] = await world.wan.readLedger()
     assert.ok(entry)
     assert.equal(await renewFault(world, entry), true)
@@ -140,7 +137,7 @@ describe('fault monitoring', () => {
     await faults.start()
     const app: Target = { site: c, service: 'app' }
     const redis: Target = { site: c, service: 'redis' }
-    await faults.inject(faultSpec.parse({ id: 'own', kind: 'container-kill', target: 'app.c' }), () => {})
+    await faults.inject(parseFault({ id: 'own', kind: 'container-kill', target: 'app.c' }), () => {})
     await faults.heal('own', () => {})
     await world.pause([app])
     await world.unpause([app])

@@ -2,18 +2,18 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { FaultImpossible } from '#chaos/fault.ts'
-import type { FaultExample } from '#protocol/fault-examples.ts'
 import { healFault, injectFault } from '#chaos/inject.ts'
 import { handshakeTimes } from '#chaos/proof/network-probes.ts'
-import { handlerOf } from '#chaos/library.ts'
 import { b } from '#test/fixtures/layouts.ts'
-import { faultSpec } from '#protocol/faults.ts'
 import { type LedgerEntry, manualDrill } from '#protocol/wan.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
 import { eventually } from '#test/rigs/rig.ts'
 import { faultVariantName, networkFaultVariants } from '#test/rigs/fault-forms.ts'
 import { acquireSharedWorld, releaseSharedWorld } from '#test/rigs/take-world.ts'
 import { tryFault } from '#test/rigs/try-fault.ts'
+import type { FaultExample } from '#test/fixtures/fault-examples.ts'
+import { parseFault } from '#chaos/fault-schema.ts'
+import { faultOf } from '#chaos/library.ts'
 
 /** One example of each kind, plus a flapping link. */
 const expiringFaults: readonly FaultExample[] = [
@@ -40,15 +40,15 @@ describe('network faults in a world', () => {
 
   test('every kind expires automatically if it is not healed', async (context) => {
     const expiries = expiringFaults.map(async ({ kind, options }, index) => {
-      const spec = faultSpec.parse({ ...options, kind, id: 'left', for: '6s' })
-      const handler = handlerOf(kind)
+      const spec = parseFault({ ...options, kind, id: 'left', for: '6s' })
+      const handler = faultOf(world.topology, kind)
       // Bypass the ledger, so that the watchdog cannot heal the fault.
       const entry: LedgerEntry = {
         id: `test.${kind}-${index}`,
         drill: 'test',
         kind,
         target: spec.target,
-        detail: handler.detail(world.topology, spec),
+        detail: handler.detail!(world.topology, spec),
         injectedNs: '0',
         expiresNs: '0',
       }
@@ -64,13 +64,13 @@ describe('network faults in a world', () => {
   })
 
   test('replication lag cannot target the primary', async () => {
-    const spec = faultSpec.parse({ id: 'lag', kind: 'replication-lag', target: 'region a' })
+    const spec = parseFault({ id: 'lag', kind: 'replication-lag', target: 'region a' })
     await assert.rejects(injectFault(world, manualDrill, spec), FaultImpossible)
     assert.deepEqual(await world.wan.readLedger(), [])
   })
 
   test('cutting one class blocks its TCP handshakes but not those of other classes', async () => {
-    const spec = faultSpec.parse({ id: 'cut', kind: 'partition', target: 'b -> c', class: 'replication' })
+    const spec = parseFault({ id: 'cut', kind: 'partition', target: 'b -> c', class: 'replication' })
     const { entry } = await injectFault(world, manualDrill, spec)
     const source = { site: b, service: 'postgres' } as const
     const times = async (host: string, port: number): Promise<number> =>

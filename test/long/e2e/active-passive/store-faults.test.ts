@@ -7,7 +7,7 @@ import { asReference, ordersView } from '#stacks/reference/control/data-set-view
 import { storesForEntity } from '#stacks/reference/final-reads/entity.ts'
 import { orderEntity } from '#stacks/reference/final-reads/orders.ts'
 import { healFault, injectFault, proveFault } from '#chaos/inject.ts'
-import { faultSpec } from '#protocol/faults.ts'
+import { parseFault } from '#chaos/fault-schema.ts'
 import { manualDrill } from '#protocol/wan.ts'
 import { readOrdersEndOffsets } from '#stacks/reference/faults/stores.ts'
 import { targetName } from '#protocol/service.ts'
@@ -99,7 +99,7 @@ describe('store faults', () => {
     })
 
   test('events reach every Kafka while the clocks of the stores are a day behind', async () => {
-    const spec = faultSpec.parse({
+    const spec = parseFault({
       id: 'skew',
       kind: 'clock-skew',
       target: 'kafka.*, redis.a, etcd.a',

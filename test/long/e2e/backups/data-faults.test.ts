@@ -3,8 +3,7 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { asReference, ordersView } from '#stacks/reference/control/data-set-view.ts'
 import { healFault, injectFault, proveFault } from '#chaos/inject.ts'
-import { handlerOf } from '#chaos/library.ts'
-import { faultSpec } from '#protocol/faults.ts'
+import { parseFault } from '#chaos/fault-schema.ts'
 import { manualDrill } from '#protocol/wan.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
 import { openWorld } from '#test/rigs/open-world.ts'
@@ -14,6 +13,7 @@ import { tryFault, waitUntilHealthy } from '#test/rigs/try-fault.ts'
 import { docker, releaseSharedWorld, sharedWorldName as world } from '#test/rigs/take-world.ts'
 import { hasVolumes } from '#world/recreate-containers.ts'
 import { runColdDrill } from '#test/rigs/cold-drill.ts'
+import { faultOf } from '#chaos/library.ts'
 
 before(async () => {
   // These tests need the drill's orders and backups. In a suite, bad-backup.test.ts has already run it.
@@ -32,14 +32,14 @@ void test('deleted backups, deleted orders and a dropped column are all restored
   const original = await allOrders()
   assert.match(original, /^\d{3,}\|/)
   // Like ransomware, delete the backups first and then the orders.
-  const spec = faultSpec.parse({ id: 'backups', kind: 'backups-deleted', target: 'objects.a', for: '10m' })
+  const spec = parseFault({ id: 'backups', kind: 'backups-deleted', target: 'objects.a', for: '10m' })
   const { entry } = await injectFault(opened, manualDrill, spec)
   const proof = await proveFault(opened, entry)
   assert.match(
     proof,
     /^(\d+) objects are deleted, and no earlier backup is listed in region a, b, c; .* versions of \1$/,
   )
-  assert.equal(await handlerOf('backups-deleted').isHealed(opened, entry), null)
+  assert.equal(await faultOf(opened.topology, 'backups-deleted').isHealed(opened, entry), null)
   const options = { target: 'table orders' }
   await tryFault(opened, { kind: 'bad-delete', options }, context, () => healFault(opened, entry, 120_000))
   assert.equal(await allOrders(), original)

@@ -4,8 +4,8 @@ import { randomBytes } from 'node:crypto'
 import { after, before, describe, test } from 'node:test'
 import { healFault, injectFault } from '#chaos/inject.ts'
 import { queryDns } from '#chaos/proof/network-probes.ts'
-import type { FaultExample } from '#protocol/fault-examples.ts'
-import { faultSpec } from '#protocol/faults.ts'
+import type { FaultExample } from '#test/fixtures/fault-examples.ts'
+import { parseFault } from '#chaos/fault-schema.ts'
 import type { Region } from '#protocol/sites.ts'
 import { manualDrill } from '#protocol/wan.ts'
 import { b, c, na } from '#test/fixtures/layouts.ts'
@@ -41,7 +41,7 @@ describe('DNS faults in a world', () => {
     })
 
   test('a resolver fails over to another DNS server', async () => {
-    const spec = faultSpec.parse({ id: 'fails', kind: 'dns-fail', target: 'dns.a' })
+    const spec = parseFault({ id: 'fails', kind: 'dns-fail', target: 'dns.a' })
     const { entry } = await injectFault(world, manualDrill, spec)
     const client = { site: na, service: 'client' } as const
     await eventually('a response for an uncached name', async () => {
@@ -52,7 +52,7 @@ describe('DNS faults in a world', () => {
   })
 
   test('a stale DNS server keeps returning the old write region', async () => {
-    const spec = faultSpec.parse({ id: 'stale', kind: 'dns-fail', target: 'dns.c', mode: 'stale' })
+    const spec = parseFault({ id: 'stale', kind: 'dns-fail', target: 'dns.c', mode: 'stale' })
     const { entry } = await injectFault(world, manualDrill, spec)
     const resolvedOctet = async (region: Region): Promise<string | undefined> => {
       const asker = { site: region, service: 'app' } as const

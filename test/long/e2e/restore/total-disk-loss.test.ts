@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { healFault, injectFault, proveFault } from '#chaos/inject.ts'
-import { faultSpec } from '#protocol/faults.ts'
+import { parseFault } from '#chaos/fault-schema.ts'
 import { journal } from '#protocol/journal.ts'
 import { compareLsns } from '#services/shared/reference/epoch.ts'
 import { manualDrill } from '#protocol/wan.ts'
@@ -42,7 +42,7 @@ async function insertOrders(customer: string): Promise<string> {
 }
 
 async function loseAllDisks(id: string): Promise<void> {
-  const spec = faultSpec.parse({ id, kind: 'disk-loss', target: 'postgres.*', for: '10m' })
+  const spec = parseFault({ id, kind: 'disk-loss', target: 'postgres.*', for: '10m' })
   const { entry } = await injectFault(view.world, manualDrill, spec)
   await proveFault(view.world, entry)
   await healFault(view.world, entry, 120_000)
