@@ -287,7 +287,7 @@ services:
     volumes: [ 'secrets:/run/firedrill:ro', 'postgres-a:/var/lib/firedrill/postgres' ]
   controller-a:
     <<: *container
-    image: 'firedrill-node:latest'
+    image: 'firedrill-services:latest'
     command: [ node, orchestrator/controller/main.ts ]
     environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: a }
     labels: { <<: *labels, firedrill.site: a, firedrill.service: controller, failover_role: arbiter }
@@ -312,7 +312,7 @@ services:
     volumes: [ 'redis-a:/var/lib/firedrill/redis' ]
   app-a:
     <<: *container
-    image: 'firedrill-node:latest'
+    image: 'firedrill-services:latest'
     command: [ node, '--max-semi-space-size=4', services/shop/main.ts ]
     environment:
       <<: [ *settings, *node-tuning, *nets, *clock ]
@@ -332,7 +332,7 @@ services:
       site-a: { ipv4_address: '198.18.0.1' }
   gate-a:
     <<: *container
-    image: 'firedrill-node:latest'
+    image: 'firedrill-services:latest'
     command: [ node, '--max-semi-space-size=4', services/gate/main.ts ]
     environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: a }
     labels: { <<: *labels, firedrill.site: a, firedrill.service: gate, failover_role: primary }
@@ -345,7 +345,7 @@ services:
     volumes: [ 'secrets:/run/firedrill:ro' ]
   bridge-a:
     <<: *container
-    image: 'firedrill-node:latest'
+    image: 'firedrill-services:latest'
     command: [ node, services/bridge/main.ts ]
     environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: a }
     labels: { <<: *labels, firedrill.site: a, firedrill.service: bridge, failover_role: primary }
@@ -406,7 +406,7 @@ services:
     volumes: [ 'secrets:/run/firedrill:ro', 'postgres-b:/var/lib/firedrill/postgres' ]
   controller-b:
     <<: *container
-    image: 'firedrill-node:latest'
+    image: 'firedrill-services:latest'
     command: [ node, orchestrator/controller/main.ts ]
     environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: b }
     labels: { <<: *labels, firedrill.site: b, firedrill.service: controller, failover_role: arbiter }
@@ -431,7 +431,7 @@ services:
     volumes: [ 'redis-b:/var/lib/firedrill/redis' ]
   app-b:
     <<: *container
-    image: 'firedrill-node:latest'
+    image: 'firedrill-services:latest'
     command: [ node, '--max-semi-space-size=4', services/shop/main.ts ]
     environment:
       <<: [ *settings, *node-tuning, *nets, *clock ]
@@ -451,7 +451,7 @@ services:
       site-b: { ipv4_address: '198.18.1.17' }
   gate-b:
     <<: *container
-    image: 'firedrill-node:latest'
+    image: 'firedrill-services:latest'
     command: [ node, '--max-semi-space-size=4', services/gate/main.ts ]
     environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: b }
     labels: { <<: *labels, firedrill.site: b, firedrill.service: gate, failover_role: standby }
@@ -464,7 +464,7 @@ services:
     volumes: [ 'secrets:/run/firedrill:ro' ]
   bridge-b:
     <<: *container
-    image: 'firedrill-node:latest'
+    image: 'firedrill-services:latest'
     command: [ node, services/bridge/main.ts ]
     environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: b }
     labels: { <<: *labels, firedrill.site: b, firedrill.service: bridge, failover_role: standby }
@@ -525,7 +525,7 @@ services:
     volumes: [ 'secrets:/run/firedrill:ro', 'postgres-c:/var/lib/firedrill/postgres' ]
   controller-c:
     <<: *container
-    image: 'firedrill-node:latest'
+    image: 'firedrill-services:latest'
     command: [ node, orchestrator/controller/main.ts ]
     environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: c }
     labels: { <<: *labels, firedrill.site: c, firedrill.service: controller, failover_role: arbiter }
@@ -550,7 +550,7 @@ services:
     volumes: [ 'redis-c:/var/lib/firedrill/redis' ]
   app-c:
     <<: *container
-    image: 'firedrill-node:latest'
+    image: 'firedrill-services:latest'
     command: [ node, '--max-semi-space-size=4', services/shop/main.ts ]
     environment:
       <<: [ *settings, *node-tuning, *nets, *clock ]
@@ -570,7 +570,7 @@ services:
       site-c: { ipv4_address: '198.18.2.33' }
   gate-c:
     <<: *container
-    image: 'firedrill-node:latest'
+    image: 'firedrill-services:latest'
     command: [ node, '--max-semi-space-size=4', services/gate/main.ts ]
     environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: c }
     labels: { <<: *labels, firedrill.site: c, firedrill.service: gate, failover_role: standby }
@@ -583,7 +583,7 @@ services:
     volumes: [ 'secrets:/run/firedrill:ro' ]
   bridge-c:
     <<: *container
-    image: 'firedrill-node:latest'
+    image: 'firedrill-services:latest'
     command: [ node, services/bridge/main.ts ]
     environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: c }
     labels: { <<: *labels, firedrill.site: c, firedrill.service: bridge, failover_role: standby }
@@ -610,45 +610,45 @@ services:
   client-na:
     <<: *container
     mem_limit: '1g'
-    image: 'firedrill-node:latest'
+    image: 'firedrill-services:latest'
     command: [ node, testbed/client/main.ts ]
-    cpu_shares: 4096
-    environment: { <<: [ *settings, *node-tuning, *nets, *origins ], FIREDRILL_SITE: na }
+    environment: { <<: [ *settings, *node-tuning, *nets, *origins ], FIREDRILL_SITE: na, FIREDRILL_MODULE: services/drivers/orders/clients.ts }
     labels: { <<: *labels, firedrill.site: na, firedrill.service: client, failover_role: client }
-    volumes: [ 'secrets:/run/firedrill:ro' ]
+    cpu_shares: 4096
     extra_hosts: *hosts-na
     dns: [ '198.18.3.63' ]
     mac_address: '02:fd:00:00:00:31'
     networks:
       site-na: { ipv4_address: '198.18.3.49' }
+    volumes: [ 'secrets:/run/firedrill:ro' ]
   client-eu:
     <<: *container
     mem_limit: '1g'
-    image: 'firedrill-node:latest'
+    image: 'firedrill-services:latest'
     command: [ node, testbed/client/main.ts ]
-    cpu_shares: 4096
-    environment: { <<: [ *settings, *node-tuning, *nets, *origins ], FIREDRILL_SITE: eu }
+    environment: { <<: [ *settings, *node-tuning, *nets, *origins ], FIREDRILL_SITE: eu, FIREDRILL_MODULE: services/drivers/orders/clients.ts }
     labels: { <<: *labels, firedrill.site: eu, firedrill.service: client, failover_role: client }
-    volumes: [ 'secrets:/run/firedrill:ro' ]
+    cpu_shares: 4096
     extra_hosts: *hosts-eu
     dns: [ '198.18.4.79' ]
     mac_address: '02:fd:00:00:00:41'
     networks:
       site-eu: { ipv4_address: '198.18.4.65' }
+    volumes: [ 'secrets:/run/firedrill:ro' ]
   client-ap:
     <<: *container
     mem_limit: '1g'
-    image: 'firedrill-node:latest'
+    image: 'firedrill-services:latest'
     command: [ node, testbed/client/main.ts ]
-    cpu_shares: 4096
-    environment: { <<: [ *settings, *node-tuning, *nets, *origins ], FIREDRILL_SITE: ap }
+    environment: { <<: [ *settings, *node-tuning, *nets, *origins ], FIREDRILL_SITE: ap, FIREDRILL_MODULE: services/drivers/orders/clients.ts }
     labels: { <<: *labels, firedrill.site: ap, firedrill.service: client, failover_role: client }
-    volumes: [ 'secrets:/run/firedrill:ro' ]
+    cpu_shares: 4096
     extra_hosts: *hosts-ap
     dns: [ '198.18.5.95' ]
     mac_address: '02:fd:00:00:00:51'
     networks:
       site-ap: { ipv4_address: '198.18.5.81' }
+    volumes: [ 'secrets:/run/firedrill:ro' ]
   glb-na:
     <<: *container
     image: 'firedrill-glb:latest'
@@ -693,7 +693,7 @@ services:
     volumes: [ 'secrets:/run/firedrill:ro' ]
   wan:
     <<: *container
-    image: 'firedrill-node:latest'
+    image: 'firedrill-services:latest'
     command: [ node, testbed/wan/main.ts ]
     cpu_shares: 8192
     user: root
@@ -709,6 +709,7 @@ services:
     environment:
       <<: [ *settings, *node-tuning, *nets ]
       FIREDRILL_HOSTS: '{"a":{"app":[1,"app"],"postgres":[2,"replication"],"redis":[3,"kafka"],"kafka":[4,"kafka"],"etcd":[5,"control"],"controller":[6,"control"],"bridge":[7,"kafka"],"gate":[9,"app"]},"b":{"app":[1,"app"],"postgres":[2,"replication"],"redis":[3,"kafka"],"kafka":[4,"kafka"],"etcd":[5,"control"],"controller":[6,"control"],"bridge":[7,"kafka"],"gate":[9,"app"]},"c":{"app":[1,"app"],"postgres":[2,"replication"],"redis":[3,"kafka"],"kafka":[4,"kafka"],"etcd":[5,"control"],"controller":[6,"control"],"bridge":[7,"kafka"],"gate":[9,"app"]},"na":{"client":[1,"app"],"glb":[13,"app"]},"eu":{"client":[1,"app"],"glb":[13,"app"]},"ap":{"client":[1,"app"],"glb":[13,"app"]}}'
+      FIREDRILL_MODULE: services/wan/module.ts
     volumes: [ 'secrets:/run/firedrill', 'wan:/var/lib/firedrill/wan' ]
     networks:
       oob: { priority: 1000 }

@@ -1,5 +1,5 @@
 // Formats faults for `status`, `chaos status` and `list faults`.
-import { type FenceState, type LedgerEntry, type LinkChange, manualDrill } from '#protocol/wan.ts'
+import { type LedgerEntry, type LinkChange, manualDrill } from '#protocol/wan.ts'
 import { alignColumns } from '#harness/report/distribution.ts'
 import type { FaultDescription, FaultParameter } from '#chaos/fault-schema.ts'
 
@@ -35,12 +35,6 @@ export function linkRow(change: LinkChange): readonly string[] {
     settings.join(', '),
     change.expiresInMs === undefined ? 'until it is healed' : `${formatRoundedDuration(change.expiresInMs)} left`,
   ]
-}
-
-export function fenceLine({ broken, dataSets }: FenceState): string {
-  const cut = dataSets.flatMap((each) => each.fenced.map((region) => `region ${region} (${each.dataSet})`))
-  const fenced = cut.length === 0 ? 'no region is fenced' : `fenced: ${cut.join(', ')}`
-  return `fence device: ${broken === null ? 'healthy' : `broken (${broken})`}; ${fenced}`
 }
 
 export function formatFaultDetails(faults: readonly FaultDescription[], lasting: FaultParameter): string {

@@ -1,9 +1,8 @@
-// The API of the WAN container: link settings, the fence device, the clock, the fault ledger and the gateway.
+// The API of the WAN container: link settings, the clock, the fault ledger and the gateway.
 // Every error response (400, 401, 404, 407, 502, 503, 504) has the body {error, reason}.
 import { z } from 'zod'
-import { linkClasses, regionName, siteName } from './sites.ts'
-import { bandwidthBps, delayMs, fraction, flapPhaseMs } from './values.ts'
-import { epochNumber } from './epoch-limits.ts'
+import { linkClasses, siteName } from './sites.ts'
+import { bandwidthBps, delayMs, flapPhaseMs, fraction } from './values.ts'
 
 /** Settings of one directed link, for all traffic or one class. Absent fields stay as they are. */
 export const linkSetting = z.strictObject({
@@ -43,7 +42,7 @@ export const linkRequest = z.strictObject({ changes: z.array(linkChange).min(1) 
 /** Response to POST /links and DELETE /links/:id. `atNs` is taken right after the change took effect. */
 export const linkReply = z.object({ atNs: z.string() })
 
-/** Records when and why a link change or a device failure ended. */
+/** Records when and why a link change, or a fault in the stack's module, ended. */
 export const endedFault = z.object({
   id: z.string(),
   why: z.enum(['expired', 'removed', 'replaced']),
@@ -54,13 +53,13 @@ export type EndedFault = z.infer<typeof endedFault>
 /** GET /links: the active changes, lowest precedence first, and the effective settings of each link and class. */
 export const linksReply = z.object({
   atNs: z.string(),
-  /** Start time of the WAN process. Link changes and fence device failures do not survive a restart. */
+  /** Start time of the WAN process. Faults in its memory, such as link changes, do not survive a restart. */
   sinceNs: z.string(),
   /** Recently ended changes, oldest first. */
   ended: z.array(endedFault),
   /** `expiresInMs` is the remaining time. */
   layers: z.array(linkChange),
-  /** Sites that the fence device has isolated. Fencing overrides the layers. */
+  /** Sites that the stack has isolated. Fencing overrides the layers. */
   fenced: z.array(siteName),
   effective: z.array(linkSetting.required().extend({ from: siteName, to: siteName, class: z.enum(linkClasses) })),
 })
@@ -90,56 +89,6 @@ export const counters = z.object({
   ),
 })
 export type Counters = z.infer<typeof counters>
-
-/** POST /fence on a site's WAN address (bearer token `fence`): cut `site` off, and refuse lower epochs from now on. */
-export const fenceRequest = z.strictObject({
-  site: regionName,
-  epoch: epochNumber,
-  dataSet: z.string(),
-})
-/** `fenced: false` with 409 if the epoch is below one already seen. POST /unfence has the same shape. */
-export const fenceReply = z.object({
-  fenced: z.boolean(),
-  epoch: z.number(),
-  atNs: z.string(),
-  /** Why it was refused. */
-  reason: z.string().optional(),
-})
-export type FenceReply = z.infer<typeof fenceReply>
-
-/** POST /fence/break at the gateway makes the device return 503 or hang. POST /fence/repair undoes this. */
-export const fenceBreak = z.strictObject({
-  /** The fault's ledger ID. Renewing the ledger entry also renews the failure. */
-  id: z.string().min(1).optional(),
-  mode: z.enum(['refuse', 'silent']),
-  /** The WAN repairs the device automatically after this time. */
-  expiresInMs: z.number().positive().optional(),
-})
-export type FenceBreak = z.infer<typeof fenceBreak>
-
-/** The injected-failure status of the fence device or the provisioner. */
-export const deviceFaultState = z.object({
-  atNs: z.string(),
-  /** The ID of the active failure. */
-  brokenBy: z.string().nullable(),
-  /** Recently ended failures that had an ID, oldest first. */
-  ended: z.array(endedFault),
-})
-export type DeviceFaultState = z.infer<typeof deviceFaultState>
-
-/** Response to GET /fence, POST /fence/break, POST /fence/repair and DELETE /fence/:site at the gateway. */
-export const fenceState = deviceFaultState.extend({
-  broken: z.enum(['refuse', 'silent']).nullable(),
-  dataSets: z.array(
-    z.object({
-      dataSet: z.string(),
-      /** The highest epoch seen; lower ones are refused. */
-      epoch: z.number(),
-      fenced: z.array(regionName),
-    }),
-  ),
-})
-export type FenceState = z.infer<typeof fenceState>
 
 /** The drill name recorded for faults from `chaos inject` or the dashboard. No drill renews or heals them. */
 export const manualDrill = 'manual'
@@ -175,7 +124,7 @@ export const ledgerHistory = ledgerReply.extend({ past: z.array(pastEntry).defau
 export type LedgerHistory = z.infer<typeof ledgerHistory>
 
 /**
- * POST /ledger/:id/renew: resets the expiry of the entry and of its link changes and device failures. Flap schedules
+ * POST /ledger/:id/renew: resets the expiry of the entry and of the fault in the WAN's memory. Flap schedules
  * and precedence are unaffected, and expired changes are not revived.
  */
 export const renewRequest = z.strictObject({ expiresInMs: z.number().positive() })

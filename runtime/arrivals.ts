@@ -9,7 +9,7 @@ export interface Arrival {
   /** Nanoseconds after the plan's start. */
   readonly offsetNs: bigint
   readonly kind: 'write' | 'read'
-  /** A random number in [0, 1) that selects the order to read or the item to order. */
+  /** A random number in [0, 1) that selects the key to read or the value to write. */
   readonly pick: number
 }
 

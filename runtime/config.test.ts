@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { cloudLayout, topologyVariable } from '#test/fixtures/layouts.ts'
-import { loadClientConfig, loadRegionConfig, loadWorldConfig } from './config.ts'
+import { loadRegionConfig, loadWorldConfig } from '#services/shared/reference/config.ts'
+import { loadClientConfig } from './config.ts'
 
 const settings = { ...cloudLayout, home: 'us-east-1', 'more-data-sets': { stock: 'us-east-1-2' } }
 

@@ -3,18 +3,15 @@ import { readFileSync } from 'node:fs'
 import { z } from 'zod'
 import { type ClientSettings, clientSettings } from '#protocol/driver.ts'
 import { type TransitNetwork, transitNetwork } from '#protocol/hosts.ts'
-import { areasOf, electorateOf, sitesOf } from '#protocol/layout.ts'
-import type { MultiWriterTopology } from '#services/shared/multi-writer/topology.ts'
+import { areasOf, sitesOf } from '#protocol/layout.ts'
 import { worldName } from '#protocol/names.ts'
-import { type DataSet, dataSetsOf } from '#services/shared/reference/data-set.ts'
-import type { ReferenceLayout } from '#services/shared/reference/hosts.ts'
-import { isReference, type ReferenceTopology, referenceTopology } from '#services/shared/reference/topology.ts'
 import { type SharedNetwork, sharedNetwork } from '#protocol/shared-network.ts'
 import { type AddressPlan, hostTable, type SiteNetworks } from '#protocol/site-networks.ts'
-import type { Area, Region, Site } from '#protocol/sites.ts'
+import type { Area, Site } from '#protocol/sites.ts'
 import { type Origins, origins } from '#protocol/steering/agent.ts'
-import { cacheLifetimeMs, steeringOf, type SteeringSettings } from '#protocol/steering/settings.ts'
+import { steeringOf, type SteeringSettings } from '#protocol/steering/settings.ts'
 import { storedTopology, type Topology } from '#protocol/topology.ts'
+import { pause } from './wait.ts'
 
 export const jsonText = z.string().transform((text, context): unknown => {
   try {
@@ -27,31 +24,20 @@ export const jsonText = z.string().transform((text, context): unknown => {
 
 const environment = z.object({
   FIREDRILL_WORLD: worldName.default('default'),
-  FIREDRILL_TOPOLOGY: jsonText.pipe(storedTopology).default(() => referenceTopology.parse({})),
+  FIREDRILL_TOPOLOGY: jsonText.pipe(storedTopology),
   FIREDRILL_SHARED_NETWORK: jsonText.pipe(sharedNetwork).optional(),
   FIREDRILL_TRANSIT: jsonText.pipe(transitNetwork).optional(),
   FIREDRILL_HOSTS: jsonText.pipe(hostTable).default({}),
   FIREDRILL_ORIGINS: jsonText.pipe(origins).optional(),
   FIREDRILL_CLIENT: jsonText.pipe(clientSettings).optional(),
-  /** How long a failover waits for a standby to read a pushed timeline history file. Postgres otherwise fetches it itself. */
-  FIREDRILL_TIMELINE_LOOK_MS: z.string().regex(/^\d+$/, 'expected a whole number').transform(Number).default(150),
   /** The world's address prefixes by site, `198.18.0,198.18.1,…`: the regions', then the areas'. */
   FIREDRILL_NETS: z.string().default('198.18.0,198.18.1,198.18.2,198.18.3,198.18.4,198.18.5'),
+  FIREDRILL_MODULE: z.string().optional(),
   FIREDRILL_SECRETS: z.string().default('/run/firedrill/secrets.json'),
   FIREDRILL_LOG_LEVEL: z.enum(['trace', 'debug', 'info', 'warn', 'error']).default('info'),
 })
 
-/** The libfaketime settings that allow a process's wall clock to be skewed; see docker-compose.yml. */
-const clockVariables = [
-  'LD_PRELOAD',
-  'FAKETIME_TIMESTAMP_FILE',
-  'FAKETIME_CACHE_DURATION',
-  'FAKETIME_DONT_FAKE_MONOTONIC',
-  'FAKETIME_DISABLE_SHM',
-  'NO_FAKE_STAT',
-] as const
-
-type Source = Readonly<Record<string, string | undefined>>
+export type Variables = Readonly<Record<string, string | undefined>>
 
 /** The configuration of a container that every stack has. */
 export type TestbedConfig = Readonly<{
@@ -63,34 +49,14 @@ export type TestbedConfig = Readonly<{
   siteNetworks: SiteNetworks
   /** Only for the WAN and the uplinks of a world with remote hosts. */
   transit: TransitNetwork | null
+  /** For the WAN and the load clients: the path of the stack's own code. */
+  module: string | null
   secretsFile: string
   logLevel: string
 }>
 
-/** The configuration shared by all processes of the reference stack. */
-export type WorldConfig = AddressPlan &
-  ReferenceLayout &
-  Pick<TestbedConfig, 'world' | 'secretsFile' | 'logLevel'> &
-  Pick<ReferenceTopology, 'home' | 'replicas' | 'app' | 'commit' | 'pattern' | 'backups' | 'attachments'> &
-  Readonly<{
-    /** The first one is at `home`. */
-    dataSets: readonly DataSet[]
-    failoverRegion: ReferenceTopology['failover-region']
-    maxLossMs: number
-    acceptDataLoss: boolean
-    fencePath: ReferenceTopology['fence-path']
-    streamAhead: boolean
-    cacheLifetimeMs: number
-    diskBytes: number | null
-    timelineWaitMs: number
-    /** The libfaketime variables, to pass to child processes that do not inherit the environment. */
-    clock: Readonly<Record<string, string>>
-  }>
-
-export type SiteConfig<Own extends Site> = WorldConfig & Readonly<{ site: Own }>
-
 /** @throws Error naming the first invalid variable */
-function parse<Shape extends z.ZodType>(shape: Shape, source: Source): z.infer<Shape> {
+export function readVariables<Shape extends z.ZodType>(shape: Shape, source: Variables = process.env): z.infer<Shape> {
   const parsed = shape.safeParse(source)
   if (parsed.success) return parsed.data
   const issue = parsed.error.issues[0]
@@ -100,16 +66,17 @@ function parse<Shape extends z.ZodType>(shape: Shape, source: Source): z.infer<S
   throw new Error(`environment variable ${issue?.path.join('.')}: ${issue?.message}${found}`)
 }
 
-function ownSite<Known extends Site>(source: Source, known: readonly Known[]): Known {
+/** @throws Error if the process is not in one of these sites */
+export function ownSite<Known extends Site>(known: readonly Known[], source: Variables = process.env): Known {
   const value = source['FIREDRILL_SITE'] ?? ''
-  const found = known.find((each) => each === value)
+  const found = known.find((site) => site === value)
   if (found !== undefined) return found
   throw new Error(`environment variable FIREDRILL_SITE: expected one of ${known.join(', ')}, found "${value}"`)
 }
 
 /** @throws Error if a variable is invalid */
-export function loadTestbedConfig(source: Source = process.env): TestbedConfig {
-  const value = parse(environment, source)
+export function loadTestbedConfig(source: Variables = process.env): TestbedConfig {
+  const value = readVariables(environment, source)
   return Object.freeze({
     world: value.FIREDRILL_WORLD,
     topology: value.FIREDRILL_TOPOLOGY,
@@ -120,18 +87,19 @@ export function loadTestbedConfig(source: Source = process.env): TestbedConfig {
       hostTable: value.FIREDRILL_HOSTS,
     },
     transit: value.FIREDRILL_TRANSIT ?? null,
+    module: value.FIREDRILL_MODULE ?? null,
     secretsFile: value.FIREDRILL_SECRETS,
     logLevel: value.FIREDRILL_LOG_LEVEL,
   })
 }
 
-/** Loads the configuration of a load client. `client` is null in the reference stack. @throws Error if a variable is invalid */
+/** Loads the configuration of a load client. `client` is null if the stack names a module. @throws Error if a variable is invalid */
 export function loadClientConfig(
-  source: Source = process.env,
+  source: Variables = process.env,
 ): TestbedConfig & Readonly<{ site: Area; client: ClientSettings | null }> {
   const config = loadTestbedConfig(source)
-  const client = parse(environment, source).FIREDRILL_CLIENT ?? null
-  return Object.freeze({ ...config, site: ownSite(source, areasOf(config.topology)), client })
+  const client = readVariables(environment, source).FIREDRILL_CLIENT ?? null
+  return Object.freeze({ ...config, site: ownSite(areasOf(config.topology), source), client })
 }
 
 export type SteeringConfig = Pick<TestbedConfig, 'topology' | 'secretsFile' | 'logLevel'> &
@@ -144,68 +112,18 @@ export type SteeringConfig = Pick<TestbedConfig, 'topology' | 'secretsFile' | 'l
   }>
 
 /** Returns null in a container that takes no part in steering. @throws Error if a variable is invalid */
-export function loadSteeringConfig(source: Source = process.env): SteeringConfig | null {
+export function loadSteeringConfig(source: Variables = process.env): SteeringConfig | null {
   const { siteNetworks, ...config } = loadTestbedConfig(source)
-  const [settings, stated] = [steeringOf(config.topology), parse(environment, source).FIREDRILL_ORIGINS]
+  const [settings, stated] = [steeringOf(config.topology), readVariables(environment, source).FIREDRILL_ORIGINS]
   if (settings === null || stated === undefined) return null
   const addressPlan = 'FIREDRILL_NETS' in source ? siteNetworks : null
-  return { ...config, site: ownSite(source, sitesOf(config.topology)), settings, origins: stated, addressPlan }
+  return { ...config, site: ownSite(sitesOf(config.topology), source), settings, origins: stated, addressPlan }
 }
 
-/** Loads the configuration of a process in a region of the multi-writer stack. @throws Error if a variable is invalid */
-export function loadMultiWriterConfig(): TestbedConfig & Readonly<{ topology: MultiWriterTopology; site: Region }> {
-  const { topology, ...config } = loadTestbedConfig()
-  return { ...config, topology: topology as MultiWriterTopology, site: ownSite(process.env, topology.regions) }
-}
-
-/** Loads the configuration of a process in a region. @throws Error if a variable is invalid */
-export function loadRegionConfig(source: Source = process.env): SiteConfig<Region> {
-  const config = loadWorldConfig(source)
-  return Object.freeze({ ...config, site: ownSite(source, config.regions) })
-}
-
-/** Loads the configuration of a controller, whose site may be the witness. @throws Error if a variable is invalid */
-export function loadElectorConfig(source: Source = process.env): SiteConfig<Region> {
-  const config = loadWorldConfig(source)
-  return Object.freeze({ ...config, site: ownSite(source, electorateOf(config)) })
-}
-
-/** @throws Error if a variable is invalid, or if the world runs another stack */
-export function loadWorldConfig(source: Source = process.env): WorldConfig {
-  const value = parse(environment, source)
-  const topology: Topology = value.FIREDRILL_TOPOLOGY
-  if (!isReference(topology))
-    throw new Error(`environment variable FIREDRILL_TOPOLOGY: expected the reference stack, found ${topology.stack}`)
-  return Object.freeze({
-    ...topology,
-    world: value.FIREDRILL_WORLD,
-    dataSets: Object.freeze(dataSetsOf(topology)),
-    failoverRegion: topology['failover-region'],
-    maxLossMs: topology['max-loss'],
-    acceptDataLoss: topology['accept-data-loss'],
-    fencePath: topology['fence-path'],
-    streamAhead: topology['stream-ahead'],
-    cacheLifetimeMs: cacheLifetimeMs(topology),
-    diskBytes: topology.disk,
-    timelineWaitMs: value.FIREDRILL_TIMELINE_LOOK_MS,
-    nets: Object.freeze(value.FIREDRILL_NETS.split(',')),
-    secretsFile: value.FIREDRILL_SECRETS,
-    clock: Object.freeze(
-      Object.fromEntries(clockVariables.flatMap((name) => (source[name] === undefined ? [] : [[name, source[name]]]))),
-    ),
-    logLevel: value.FIREDRILL_LOG_LEVEL,
-  })
-}
-
-export const secretsShape = z.object({
-  /** Bearer token of every control listener, and key of the heartbeats' MAC. */
+/** The stack's WAN module may add secrets. */
+export const secretsShape = z.looseObject({
+  /** Bearer token of every control listener, and key of signed datagrams. */
   control: z.string().min(16),
-  /** Bearer token of the fence device. */
-  fence: z.string().min(16),
-  /** Bearer token of the provisioner. */
-  provisioner: z.string().min(16),
-  /** Password of Postgres role `firedrill` (the app) and `agent` (superuser, replication). */
-  postgres: z.string().min(16),
 })
 export type Secrets = z.infer<typeof secretsShape>
 
@@ -216,7 +134,7 @@ export async function loadSecrets(config: Pick<TestbedConfig, 'secretsFile'>): P
       return secretsShape.parse(JSON.parse(readFileSync(config.secretsFile, 'utf8')))
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
-      await new Promise((resolve) => setTimeout(resolve, 50))
+      await pause(50)
     }
   }
 }
@@ -269,7 +187,7 @@ export type HostConfig = Readonly<{
 /** @throws Error if a variable is invalid */
 export function loadHostConfig(source: Readonly<Record<string, string | undefined>> = process.env): HostConfig {
   const present = Object.fromEntries(Object.entries(source).filter(([, value]) => value !== ''))
-  const value = parse(hostEnvironment, present)
+  const value = readVariables(hostEnvironment, present)
   return Object.freeze({
     dockerHost: value.DOCKER_HOST ?? null,
     dockerContext: value.DOCKER_CONTEXT ?? null,

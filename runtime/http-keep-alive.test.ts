@@ -3,8 +3,9 @@ import { existsSync, readFileSync } from 'node:fs'
 import type { AddressInfo } from 'node:net'
 import { test } from 'node:test'
 import { z } from 'zod'
+import { WarmConnections } from '#services/shared/clients/warm-connections.ts'
 import { createControlListener } from './control-listener.ts'
-import { call, WarmConnections } from './http.ts'
+import { call } from './http.ts'
 
 test('sequential calls share a connection, and a hung call blocks no other', async () => {
   const token = 't'.repeat(32)

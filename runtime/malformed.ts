@@ -24,12 +24,6 @@ export function expectShape<Shape extends z.ZodType>(shape: Shape, body: unknown
   throw new MalformedRequest(`${field}: ${issue?.message ?? 'invalid'}, found ${found.slice(0, 200)}`)
 }
 
-/** @throws MalformedRequest if a request is for a different data set than the one this listener serves */
-export function expectDataSet(own: string, requested: string): void {
-  if (requested !== own)
-    throw new MalformedRequest(`field dataSet: expected ${JSON.stringify(own)}, found ${JSON.stringify(requested)}`)
-}
-
 /** Schemas check only the syntax of site names. @throws MalformedRequest if the site does not exist */
 export function expectSite<Name extends Site>(known: readonly Name[], field: string, name: Name): void {
   if (!known.includes(name))

@@ -6,9 +6,6 @@ import type { UnsupportedFault } from './docker/fault-support.ts'
 import type { WanClient } from './wan-client.ts'
 import type { Gateway } from './gateway.ts'
 
-/** The harness reaches the provisioner through the gateway. */
-export type KnownSecrets = Omit<Secrets, 'provisioner'>
-
 /** The Docker that a world runs on, for reports. */
 export interface EngineFacts {
   readonly version: string
@@ -72,7 +69,7 @@ export type Job = (input: unknown, limits: Readonly<{ memoryBytes: number; limit
 export interface RunningWorld<T extends Topology = Topology> extends AsyncDisposable {
   readonly name: string
   readonly topology: T
-  readonly secrets: KnownSecrets
+  readonly secrets: Secrets
   readonly gateway: Gateway
   readonly wan: WanClient
   containers(): Promise<readonly ContainerFacts[]>

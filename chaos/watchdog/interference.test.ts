@@ -9,6 +9,7 @@ import { defaultTopology } from '#protocol/runbook.ts'
 import { faultRecord } from '#protocol/journal.ts'
 import type { LedgerEntry, LedgerHistory } from '#protocol/wan.ts'
 import { b } from '#test/fixtures/layouts.ts'
+import { provisionerState } from '#services/shared/reference/provisioner.ts'
 import { InterferenceDetector } from './interference.ts'
 import type { ContainerEvent, FaultSnapshot } from '../proof/snapshot.ts'
 import '#cli/stacks.ts'
@@ -471,7 +472,7 @@ void test('a scale-down explains an exit, and a scale-up does not', async () => 
     const snapshot = snapshotOf(20, { events: [['app.b', 'die', 6]] })
     world.detector.observe({
       ...snapshot,
-      wan: { ...wan, provisioner: { ...wan.provisioner, hosts: ['app'], orders } },
+      wan: { ...wan, provisioner: { ...provisionerState.parse(wan['provisioner']), hosts: ['app'], orders } },
     })
     assert.deepEqual([world.reported(), world.died], [[], died])
   }

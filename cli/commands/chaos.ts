@@ -1,6 +1,4 @@
 import { type Command, Option } from 'commander'
-import { isReference } from '#services/shared/reference/topology.ts'
-import { readFence } from '#stacks/reference/control/fence-calls.ts'
 import { faultDurationParameter, injectManualFault, parseFaultArguments } from '#harness/runbook/manual-fault.ts'
 import { pause } from '#runtime/wait.ts'
 import { worldLockedError } from '#world/locks/world-lock.ts'
@@ -11,7 +9,7 @@ import { inspectWorldLock, readLocks, watchdogActivity } from '#world/locks/lock
 import type { RunningWorld } from '#world/running-world.ts'
 import { faultOf } from '#chaos/library.ts'
 import { checkFaultKind } from '../fault-kind.ts'
-import { faultRow, fenceLine, formatRoundedDuration, indentedColumns, linkRow } from '../fault-screen.ts'
+import { faultRow, formatRoundedDuration, indentedColumns, linkRow } from '../fault-screen.ts'
 import { worldTopology } from '../target.ts'
 import { ensureWatchdog } from '../watchdog.ts'
 import { formatWorldFlag, hostConfig, print, printNotice, worldOption } from '../shared.ts'
@@ -100,10 +98,10 @@ async function status(options: { readonly world: string; readonly json?: true })
   const engine = await requireEngine(hostConfig())
   await ensureWatchdog(engine, options.world)
   await using world = await openWorldOn(engine.docker, options.world)
-  const [faults, links, fence, nowNs, { watchdog }] = await Promise.all([
+  const [faults, links, { fenced }, nowNs, { watchdog }] = await Promise.all([
     world.wan.readLedger(),
     world.wan.linkChanges(),
-    readFence(world),
+    world.wan.readLinksState(),
     world.wan.clockNs(),
     readLocks(world),
   ])
@@ -111,7 +109,7 @@ async function status(options: { readonly world: string; readonly json?: true })
   if (options.json === true) {
     print(
       JSON.stringify(
-        { world: world.name, nowNs: nowNs.toString(), faults, links, fence, watchdog: watchdogOwner },
+        { world: world.name, nowNs: nowNs.toString(), faults, links, fenced, watchdog: watchdogOwner },
         null,
         2,
       ),
@@ -129,7 +127,7 @@ async function status(options: { readonly world: string; readonly json?: true })
         faults.map((each) => faultRow(each, now)),
       ),
       ...block('link changes:', 'no link changes', links.map(linkRow)),
-      ...(isReference(world.topology) ? [fenceLine(fence)] : []),
+      ...fenced.map((site) => `region ${site} is fenced`),
       watchdogOwner === null
         ? 'watchdog: none'
         : `watchdog: process ${watchdogOwner.pid} of user ${watchdogOwner.user} on host ${watchdogOwner.host} since ${watchdogOwner.since}`,

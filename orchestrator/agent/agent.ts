@@ -1,17 +1,17 @@
 // The agent for one data set in one region. Runs Postgres, executes controller commands and reports the node's status.
 import { execFileSync } from 'node:child_process'
-import { effectiveHistory } from './core/history.ts'
-import { followerRegion } from './core/decisions.ts'
-import { chooseIntervals } from './core/pacing.ts'
 import type { AgentStatus } from '#services/shared/reference/agent.ts'
 import { type DataSet, portsOf } from '#services/shared/reference/data-set.ts'
 import { otherRegions } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { onBeat } from '#services/shared/clients/beat.ts'
-import type { Secrets, SiteConfig } from '#runtime/config.ts'
 import { EventLog } from '#runtime/event-log.ts'
 import type { HeartbeatSender } from '#services/shared/clients/heartbeat.ts'
 import type { Log } from '#runtime/log.ts'
+import type { ReferenceSecrets, SiteConfig } from '#services/shared/reference/config.ts'
+import { effectiveHistory } from './core/history.ts'
+import { followerRegion } from './core/decisions.ts'
+import { chooseIntervals } from './core/pacing.ts'
 import type { PrimaryTerm } from './archive.ts'
 import { Backups } from './backups.ts'
 import { Heartbeats } from './heartbeats.ts'
@@ -23,7 +23,7 @@ import { postgresAccount } from './postgres-server.ts'
 import { openProbeSession, Probe } from './probe.ts'
 import { killPostgres } from './processes.ts'
 import { ReplicationLink } from './replication-link.ts'
-import { readDiskSpace, type DiskSpaceMonitor } from './disk-space.ts'
+import { type DiskSpaceMonitor, readDiskSpace } from './disk-space.ts'
 import { createRoutes } from './routes.ts'
 import { writeClusterConfig, writeHostRules } from './settings.ts'
 import { prepareVolume } from './volume.ts'
@@ -35,7 +35,7 @@ const freshSampleMs = 50
 export type AgentOptions = {
   config: SiteConfig<Region>
   dataSet: DataSet
-  secrets: Secrets
+  secrets: ReferenceSecrets
   /** Identifies this run of the process. */
   incarnation: string
   /** Free space on the disk that all data sets share. */

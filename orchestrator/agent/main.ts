@@ -3,9 +3,10 @@ import { randomUUID } from 'node:crypto'
 import { type DataSet, dataSetsInRegion } from '#services/shared/reference/data-set.ts'
 import { electorateOf } from '#protocol/layout.ts'
 import { ports } from '#protocol/sites.ts'
-import { loadRegionConfig, loadSecrets } from '#runtime/config.ts'
+import { loadSecrets } from '#runtime/config.ts'
 import { HeartbeatSender } from '#services/shared/clients/heartbeat.ts'
 import { createLog } from '#runtime/log.ts'
+import { loadRegionConfig, referenceSecrets } from '#services/shared/reference/config.ts'
 import { type Agent, startAgent } from './agent.ts'
 import { findControllers } from './heartbeats.ts'
 import { raiseInitialTcpWindow } from './network.ts'
@@ -15,7 +16,7 @@ import { DiskSpaceMonitor } from './disk-space.ts'
 async function main(): Promise<void> {
   const config = loadRegionConfig()
   const log = createLog('agent', config.logLevel, { site: config.site })
-  const secrets = await loadSecrets(config)
+  const secrets = referenceSecrets.parse(await loadSecrets(config))
   const incarnation = randomUUID()
   await raiseInitialTcpWindow(log)
   const sender = new HeartbeatSender({

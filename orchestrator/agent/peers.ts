@@ -1,10 +1,11 @@
 // Announces the new timeline to the other regions' agents after a promotion.
-import { agentStatus, agentCommandBody, timelineReply, type TimelineNotice } from '#services/shared/reference/agent.ts'
+import { agentCommandBody, agentStatus, type TimelineNotice, timelineReply } from '#services/shared/reference/agent.ts'
 import { type DataSet, portsOf } from '#services/shared/reference/data-set.ts'
 import type { Region } from '#protocol/sites.ts'
 import { onBeat } from '#services/shared/clients/beat.ts'
-import { call, WarmConnections } from '#runtime/http.ts'
+import { call } from '#runtime/http.ts'
 import type { Log } from '#runtime/log.ts'
+import { WarmConnections } from '#services/shared/clients/warm-connections.ts'
 
 const timeoutMs = 1000
 

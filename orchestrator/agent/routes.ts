@@ -2,23 +2,24 @@
 import type { FastifyInstance } from 'fastify'
 import type { z } from 'zod'
 import {
+  type AgentStatus,
   anyAgentCommand,
+  awaitLsnRequest,
   confirmRequest,
   followRequest,
   markOriginalRequest,
   promiseRequest,
   promoteRequest,
-  awaitLsnRequest,
-  timelineNotice,
-  type AgentStatus,
   restoreRequest,
+  timelineNotice,
 } from '#services/shared/reference/agent.ts'
 import type { Region } from '#protocol/sites.ts'
 import { createControlListener } from '#runtime/control-listener.ts'
 import { addEventsRoute, type EventLog } from '#runtime/event-log.ts'
 import type { Log } from '#runtime/log.ts'
-import { expectDataSet, expectShape, expectSite } from '#runtime/malformed.ts'
+import { expectShape, expectSite } from '#runtime/malformed.ts'
 import { addMetricsRoute } from '#runtime/metrics.ts'
+import { expectDataSet } from '#services/shared/reference/expect-data-set.ts'
 import { listTails, readTail } from './lost-tail.ts'
 import type { AgentMetrics } from './metrics.ts'
 import type { Node } from './node.ts'

@@ -1,20 +1,21 @@
 // Calls to agents, to the drained app, to the fence device and to the provisioner; failures become plain values for the core.
+import { z } from 'zod'
 import {
-  type ConfirmRequest,
+  agentCommandBody,
+  awaitLsnReply,
   confirmReply,
-  type FollowRequest,
+  type ConfirmRequest,
   followReply,
   type FollowReply,
-  agentCommandBody,
+  type FollowRequest,
   markOriginalReply,
   promiseReply,
   type PromiseReply,
   promoteReply,
-  awaitLsnReply,
   refusal,
-  type RestoreRequest,
   restoreReply,
   type RestoreReply,
+  type RestoreRequest,
 } from '#services/shared/reference/agent.ts'
 import { type DataSet, portsOf } from '#services/shared/reference/data-set.ts'
 import type { History } from '#services/shared/reference/epoch.ts'
@@ -26,14 +27,14 @@ import {
   permitRequest,
   type PermitRequest,
 } from '#services/shared/reference/permit.ts'
-import { provisionJob } from '#protocol/provisioner.ts'
+import { provisionJob } from '#services/shared/reference/provisioner.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#services/shared/reference/topology.ts'
-import { fenceReply } from '#protocol/wan.ts'
+import { fenceReply } from '#services/shared/reference/fence.ts'
 import { CallRefused, refusalReason } from '#runtime/call-refused.ts'
-import { type Call, call, type WarmConnections } from '#runtime/http.ts'
+import { type Call, call } from '#runtime/http.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { z } from 'zod'
+import type { WarmConnections } from '#services/shared/clients/warm-connections.ts'
 import type { Failure, ProvisionOutcome } from './core/inputs.ts'
 import { callTimeouts, timings } from './core/settings.ts'
 

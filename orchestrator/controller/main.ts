@@ -7,13 +7,14 @@ import { regionHosts } from '#services/shared/reference/hosts.ts'
 import { addressOf } from '#protocol/site-networks.ts'
 import { ports } from '#protocol/sites.ts'
 import { onBeat } from '#services/shared/clients/beat.ts'
-import { loadElectorConfig, loadSecrets } from '#runtime/config.ts'
+import { loadSecrets } from '#runtime/config.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { Etcd } from '#services/shared/clients/etcd.ts'
 import { HeartbeatSender } from '#services/shared/clients/heartbeat.ts'
-import { WarmConnections } from '#runtime/http.ts'
 import { EventLog } from '#runtime/event-log.ts'
 import { createLog } from '#runtime/log.ts'
+import { loadElectorConfig, referenceSecrets } from '#services/shared/reference/config.ts'
+import { WarmConnections } from '#services/shared/clients/warm-connections.ts'
 import { dataSetSettings, type Settings } from './core/settings.ts'
 import { receiveHeartbeats } from './heartbeats.ts'
 import { createLocalProbes, noopProbes, watchStores } from './probes.ts'
@@ -25,7 +26,7 @@ import { createServer } from './server.ts'
 
 const config = loadElectorConfig()
 const { site: region } = config
-const secrets = await loadSecrets(config)
+const secrets = referenceSecrets.parse(await loadSecrets(config))
 const incarnation = randomUUID()
 // Try the local etcd member first.
 const members = new Map([region, ...otherElectors(config, region)].map((each) => [each, `etcd.${each}:${ports.etcd}`]))

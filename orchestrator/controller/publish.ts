@@ -1,11 +1,12 @@
 // Publishes the write region to gates and bridges concurrently, so that a hung one does not delay the rest.
+import { z } from 'zod'
 import { type DataSet, portsOf } from '#services/shared/reference/data-set.ts'
 import { otherRegions } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
-import { type RegionHost } from '#services/shared/reference/hosts.ts'
-import { call, type WarmConnections } from '#runtime/http.ts'
+import type { RegionHost } from '#services/shared/reference/hosts.ts'
+import { call } from '#runtime/http.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { z } from 'zod'
+import type { WarmConnections } from '#services/shared/clients/warm-connections.ts'
 import { callTimeouts } from './core/settings.ts'
 
 export interface PublishOptions {

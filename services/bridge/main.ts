@@ -3,12 +3,14 @@ import { type DataSet, dataSetsInRegion, portsOf, topicPrefixOf } from '#service
 import { ordersTopic } from '#services/shared/reference/order.ts'
 import { writeRegion } from '#services/shared/reference/permit.ts'
 import { otherRegions } from '#protocol/layout.ts'
-import { loadRegionConfig, loadSecrets } from '#runtime/config.ts'
+import { loadSecrets } from '#runtime/config.ts'
 import { createControlListener } from '#runtime/control-listener.ts'
 import { withTopicPrefix } from '#services/shared/clients/kafka.ts'
 import { openKafka } from '#services/shared/clients/kafkajs-session.ts'
 import { createLog } from '#runtime/log.ts'
-import { expectDataSet, expectShape } from '#runtime/malformed.ts'
+import { expectShape } from '#runtime/malformed.ts'
+import { loadRegionConfig } from '#services/shared/reference/config.ts'
+import { expectDataSet } from '#services/shared/reference/expect-data-set.ts'
 import { Bridge } from './bridge.ts'
 
 const config = loadRegionConfig()

@@ -1,7 +1,7 @@
 // The in-memory stage of the cache. test/integration/gate.test.ts covers the Redis stage.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { RedisPort } from '#runtime/redis.ts'
+import type { RedisPort } from '#services/shared/clients/redis.ts'
 import { Cache } from './cache.ts'
 
 const page = { status: 200, type: 'text/plain', body: Buffer.from([0xff, 0, 0x80]), maxAgeS: 60 }

@@ -1,7 +1,7 @@
 // Caches the app's read responses in the region's Redis. An entry is valid for its max-age and only within one epoch.
 import { z } from 'zod'
 import { redisKeys } from '#services/shared/reference/order.ts'
-import type { RedisPort } from '#runtime/redis.ts'
+import type { RedisPort } from '#services/shared/clients/redis.ts'
 import type { ReadResponse } from './region-app.ts'
 
 // Rejects entries from an epoch lower than the highest one that has written to the cache.

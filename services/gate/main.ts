@@ -3,17 +3,18 @@ import { type DataSet, dataSetsInRegion, portsOf, topicPrefixOf } from '#service
 import { otherRegions } from '#protocol/layout.ts'
 import { regionsWith } from '#services/shared/reference/hosts.ts'
 import { ports } from '#protocol/sites.ts'
-import { loadRegionConfig, loadSecrets } from '#runtime/config.ts'
+import { loadSecrets } from '#runtime/config.ts'
 import { withTopicPrefix } from '#services/shared/clients/kafka.ts'
 import { openKafka } from '#services/shared/clients/kafkajs-session.ts'
 import { createLog } from '#runtime/log.ts'
 import { Session } from '#services/shared/clients/postgres.ts'
+import { loadRegionConfig, referenceSecrets } from '#services/shared/reference/config.ts'
 import { Gate } from './gate.ts'
 import { ReadinessFeed } from './readiness-feed.ts'
 
 const config = loadRegionConfig()
 const { site } = config
-const secrets = await loadSecrets(config)
+const secrets = referenceSecrets.parse(await loadSecrets(config))
 const gates: (readonly [dataSet: string, gate: Gate])[] = []
 const feed = new ReadinessFeed(
   () =>

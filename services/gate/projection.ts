@@ -1,7 +1,7 @@
 // The region's consumer: applies each event of the region's Kafka exactly once to the projection in the region's Redis.
 // Effect, event id and position change in one Lua call; a Redis without our position has lost its data and is rebuilt.
 import { type BusReply } from '#services/shared/reference/bus.ts'
-import { maxEpoch } from '#protocol/epoch-limits.ts'
+import { maxEpoch } from '#services/shared/reference/epoch-limits.ts'
 import { bridgeHeaders, longPollMs, bridgedPartitions, eventHeaders } from '#services/shared/bridge.ts'
 import { orderEvent, ordersTopic, redisKeys } from '#services/shared/reference/order.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -12,7 +12,7 @@ import {
   type OpenKafka,
 } from '#services/shared/clients/kafka.ts'
 import type { Log } from '#runtime/log.ts'
-import type { RedisPort } from '#runtime/redis.ts'
+import type { RedisPort } from '#services/shared/clients/redis.ts'
 
 const retryMs = 500
 /** Records per partition in one Lua call. */

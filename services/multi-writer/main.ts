@@ -3,13 +3,14 @@ import { z } from 'zod'
 import { otherRegions, roundTripMs } from '#protocol/layout.ts'
 import { readReply } from '#services/shared/multi-writer/api.ts'
 import { ports } from '#protocol/sites.ts'
-import { loadMultiWriterConfig, loadSecrets } from '#runtime/config.ts'
+import { loadSecrets } from '#runtime/config.ts'
 import { createControlListener } from '#runtime/control-listener.ts'
 import { call } from '#runtime/http.ts'
 import { createLog } from '#runtime/log.ts'
-import { connectRedis } from '#runtime/redis.ts'
+import { connectRedis } from '#services/shared/clients/redis.ts'
 import { createApp } from './app.ts'
 import { openChangeLog } from './change-log.ts'
+import { loadMultiWriterConfig } from './config.ts'
 
 const cacheTimeoutMs = 200
 const config = loadMultiWriterConfig()

@@ -8,7 +8,7 @@ import {
   maxRequestBodyBytes,
 } from '#services/shared/reference/attachments.ts'
 import { ConditionVariable } from '#runtime/condition-variable.ts'
-import { supersedingEpoch } from '#protocol/epoch-limits.ts'
+import { supersedingEpoch } from '#services/shared/reference/epoch-limits.ts'
 import { expectShape, MalformedRequest } from '#runtime/malformed.ts'
 import type { ObjectStore } from './store.ts'
 

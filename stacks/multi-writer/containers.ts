@@ -10,7 +10,7 @@ import { busyNode, clock, type SiteContainer, walSysctls, withSteering } from '#
 import { clientProcess } from '#world/docker/testbed.ts'
 import { maxCommitWaitMs } from './settings.ts'
 
-/** By service, in start order. By default, a container runs the `node` image and has a control listener. */
+/** By service, in start order. By default, a container runs the `services` image and has a control listener. */
 type Hosts = Readonly<Record<string, Partial<SiteContainer>>>
 
 const busProcess = (name: string) => ({ command: ['node', `services/multi-writer/bus/${name}-main.ts`] })
@@ -42,14 +42,15 @@ function regionHosts(topology: MultiWriterTopology, region: Region): Hosts {
 }
 
 function areaHosts(topology: MultiWriterTopology, area: Area): Hosts {
+  const settings = { ...clientProcess, environment: { FIREDRILL_MODULE: 'services/drivers/multi-writer.ts' } }
   return {
-    client: { kind: 'client', role: 'client', cpuShares: cpuShares.client, settings: clientProcess },
+    client: { kind: 'client', role: 'client', cpuShares: cpuShares.client, settings },
     ...(topology.consumers && sinkHost(topology) === `sink.${area}` && { sink: { settings: busProcess('sink') } }),
   }
 }
 
 export function containersOf(topology: MultiWriterTopology): readonly SiteContainer[] {
-  const defaults = { kind: 'stack', role: 'service', linkClass: 'app', image: 'node', port: ports.control } as const
+  const defaults = { kind: 'stack', role: 'service', linkClass: 'app', image: 'services', port: ports.control } as const
   const containers = sitesOf(topology).flatMap((site) => {
     const hosts = isRegion(topology, site) ? regionHosts(topology, site) : areaHosts(topology, site)
     return Object.entries(hosts).map(([service, own], index) => {

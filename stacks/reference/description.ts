@@ -11,7 +11,6 @@ import type { RunbookDefaults } from '#protocol/runbook.ts'
 import { cacheLifetimeMs, steeringOf } from '#protocol/steering/settings.ts'
 import { workloadNames } from '#protocol/workload.ts'
 import { memoize } from '#runtime/memoize.ts'
-import { defaultAllocation } from '#world/docker/testbed.ts'
 import { capacityBySite, fullSizeReservation } from '#world/reserved-capacity.ts'
 import { formatSettingValue } from '#world/topology-difference.ts'
 import { containersOf } from './deployment/compose-entries.ts'
@@ -57,7 +56,7 @@ function formatSetting([name, value]: readonly [string, unknown]): string {
 
 const capacityOf = memoize((topology: ReferenceTopology): Capacity => {
   const { standby } = patterns[topology.pattern]
-  const reservations = containersOf(topology, defaultAllocation(0)).flatMap((container) => {
+  const reservations = containersOf(topology).flatMap((container) => {
     const full = fullSizeReservation(container)
     if (standby === null || container.site === topology.home) return [full]
     const host = container.service as RegionHost

@@ -9,7 +9,7 @@ import type { Region } from '#protocol/sites.ts'
 import type { ReadType, ReadValue } from '#protocol/workload.ts'
 import { createConnectionPool } from '#runtime/attempt.ts'
 import { createLog } from '#runtime/log.ts'
-import { connectRedis } from '#runtime/redis.ts'
+import { connectRedis } from '#services/shared/clients/redis.ts'
 import { repeat } from '#runtime/repeat.ts'
 import { createApp } from '#services/multi-writer/app.ts'
 import type { ChangeLog } from '#services/multi-writer/change-log.ts'
@@ -17,7 +17,7 @@ import { statements } from '#services/multi-writer/statements.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { multiWriterTopology } from '#test/fixtures/multi-writer.ts'
 import { eventually, Rig, type StartedRigContainer } from '#test/rigs/rig.ts'
-import { invokeAt } from '#testbed/client/drivers/multi-writer.ts'
+import { invokeAt } from '#services/drivers/multi-writer.ts'
 
 const timeoutMs = 20_000
 const clockErrorMs = 50

@@ -76,7 +76,7 @@ describe('the watchdog of a world', () => {
     const { exitCode, stdout, stderr } = await firedrill('chaos', 'status', ...at())
     assert.equal(exitCode, 0, stderr)
     assert.match(stderr, /had no watchdog; started one/)
-    assert.match(stdout, /no active faults\nno link changes\nfence device: healthy/)
+    assert.match(stdout, /no active faults\nno link changes/)
     assert.match(stdout, new RegExp(`watchdog: process ${await watchdogPid()} of user .* since`))
     assert.equal((await firedrill('chaos', 'status', ...at())).stderr, '')
   })

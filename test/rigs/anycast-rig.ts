@@ -47,7 +47,7 @@ export class AnycastRig implements AsyncDisposable {
   async startClientAndApps(): Promise<void> {
     const start = (service: string, site: Site, script: string): Promise<void> => {
       const file = { source: fileURLToPath(new URL(script, import.meta.url)), target: `/firedrill/${script}` }
-      const recipe = this.#host('node', service, site).withCopyFilesToContainer([file])
+      const recipe = this.#host('services', service, site).withCopyFilesToContainer([file])
       return this.#run(`${service}.${site}`, recipe.withCommand(['node', script, site]))
     }
     await start('client', eu, 'anycast-client.ts')
@@ -126,7 +126,7 @@ export class AnycastRig implements AsyncDisposable {
     await this.#world[Symbol.asyncDispose]()
   }
 
-  #host(image: 'node' | 'anycast', service: string, site: Site): RigContainer {
+  #host(image: 'services' | 'anycast', service: string, site: Site): RigContainer {
     const names = ['client.eu', ...regions.flatMap((region) => [`gate.${region}`, `router.${region}`])]
     const hosts = names.map((name) => [name, this.#world.address(name.replace('router', 'steering'), site)])
     const recipe = this.#world.container(image, `${service}.${site}`)

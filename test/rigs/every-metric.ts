@@ -2,9 +2,7 @@
 import type { Registry } from 'prom-client'
 import { createDrillMetrics } from '#lab/metrics/drills.ts'
 import { createScrapeMetrics } from '#lab/metrics/world-metrics.ts'
-import { goodRecord } from '../fixtures/histories.ts'
 import { measure } from '#harness/measure/measure.ts'
-import { threeIncidents } from '../fixtures/planted-journals.ts'
 import { createAgentMetrics } from '#orchestrator/agent/metrics.ts'
 import { ControllerMetrics } from '#orchestrator/controller/metrics.ts'
 import type { AgentStatus } from '#services/shared/reference/agent.ts'
@@ -19,6 +17,9 @@ import { createOperationLog } from '#testbed/client/operation-log.ts'
 import { createWanMetrics } from '#testbed/wan/metrics.ts'
 import { settingsOf } from '#test/fixtures/core-states.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
+import { addFenceMetrics } from '#services/wan/routes.ts'
+import { goodRecord } from '../fixtures/histories.ts'
+import { threeIncidents } from '../fixtures/planted-journals.ts'
 
 export interface MetricDescription {
   readonly type: string
@@ -121,20 +122,23 @@ function objects(): Registry {
 function wan(): Registry {
   const link = { from: a, to: b, class: 'replication' } as const
   const setting = { up: true, delayMs: 40, jitter: 0, loss: 0.1, reorder: 0, bandwidthBps: 0 }
-  return createWanMetrics(standardLayout.regions, {
+  const registry = createWanMetrics({
     counters: () => ({ atNs: '0', links: [{ ...link, packets: 3, bytes: 300, dropped: 1, reordered: 1 }] }),
     links: () => ({ atNs: '0', sinceNs: '0', ended: [], layers: [], fenced: [], effective: [{ ...link, ...setting }] }),
-    fence: () => ({
+    ledger: () => [
+      { id: 'x', drill: 'd', kind: 'container-pause', target: 'app.a', detail: {}, injectedNs: '0', expiresNs: '1' },
+    ],
+  })
+  addFenceMetrics(registry, standardLayout, {
+    state: () => ({
       atNs: '0',
       broken: 'silent',
       brokenBy: null,
       ended: [],
       dataSets: [{ dataSet: 'orders', epoch: 2, fenced: [a] }],
     }),
-    ledger: () => [
-      { id: 'x', drill: 'd', kind: 'container-pause', target: 'app.a', detail: {}, injectedNs: '0', expiresNs: '1' },
-    ],
   })
+  return registry
 }
 
 function client(): Registry {

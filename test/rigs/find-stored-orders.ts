@@ -1,5 +1,6 @@
 import { Client } from 'pg'
 import { ports } from '#protocol/sites.ts'
+import { referenceSecrets } from '#services/shared/reference/config.ts'
 import { openWorld } from './open-world.ts'
 
 /** Returns the subset of `ids` stored in a region's Postgres. Independent of the drill's own final reads. */
@@ -14,7 +15,7 @@ export async function findStoredOrders(
     host: '127.0.0.1',
     port: forward.port,
     user: 'firedrill',
-    password: opened.secrets.postgres,
+    password: referenceSecrets.parse(opened.secrets).postgres,
     database: 'firedrill',
   })
   try {

@@ -24,7 +24,17 @@ import { testWorldName } from './world-name.ts'
 // Cleanup uses the label. The reaper's image cannot be pulled in every environment.
 process.env['TESTCONTAINERS_RYUK_DISABLED'] = 'true'
 
-export type ImageName = 'node' | 'postgres' | 'redis' | 'kafka' | 'etcd' | 'glb' | 'resolver' | 'anycast' | 'objects'
+export type ImageName =
+  | 'node'
+  | 'services'
+  | 'postgres'
+  | 'redis'
+  | 'kafka'
+  | 'etcd'
+  | 'glb'
+  | 'resolver'
+  | 'anycast'
+  | 'objects'
 export type PublishedPort = number | `${number}/udp`
 
 /** Polls until the result is not null, undefined or false. @throws AssertionError on timeout */

@@ -114,10 +114,10 @@ export class SteeringRig implements AsyncDisposable {
   /** Starts an area's load client, without waiting for its API. */
   startClient(options: SteeringOptions): Promise<StartedRigContainer> {
     return this.start({
-      image: 'node',
+      image: 'services',
       octet: lastOctet(standardLayout, options.site, 1),
       command: ['node', 'testbed/client/main.ts'],
-      environment: steeringVariables(options),
+      environment: { ...steeringVariables(options), FIREDRILL_MODULE: 'services/drivers/orders/clients.ts' },
       ports: [sitePorts.control],
     })
   }
@@ -179,7 +179,7 @@ export class SteeringRig implements AsyncDisposable {
   async startFake(region: Region): Promise<FakeApp> {
     const source = fileURLToPath(new URL('steering-fake-app.ts', import.meta.url))
     const container = await this.#container({
-      image: 'node',
+      image: 'services',
       octet: lastOctet(standardLayout, region, regionHosts.gate),
       command: ['node', fakePath, region],
       ports: [fakeControlPort],

@@ -131,12 +131,13 @@ export class WanWorld implements AsyncDisposable {
 
   async #createWan(hostTable: typeof standardPlan.hostTable): Promise<void> {
     const recipe = this.#rig
-      .container('node')
+      .container('services')
       .withName(`${this.#rig.name}-wan`)
       .withLabels({ 'firedrill.service': 'wan' })
       .withCommand(['node', 'testbed/wan/main.ts'])
       .withEnvironment({
         ...topologyVariable({}),
+        FIREDRILL_MODULE: 'services/wan/module.ts',
         FIREDRILL_HOSTS: JSON.stringify(hostTable),
         FIREDRILL_NETS: sites.map((site) => this.#network(site).net).join(','),
       })

@@ -22,6 +22,12 @@ export interface ClientSetup {
   addRoutes?(control: FastifyInstance): void
 }
 
+/** The exports of the module that a stack with its own driver names in FIREDRILL_MODULE. */
+export interface ClientModule {
+  /** Returns one client per data set. */
+  createClients(area: Area): readonly ClientSetup[]
+}
+
 const maxMessageLength = 500
 
 export async function configuredClient(

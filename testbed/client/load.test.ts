@@ -7,7 +7,7 @@ import { arrivals, countArrivalsBefore } from '#runtime/arrivals.ts'
 import { monotonicNs } from '#runtime/clock.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import type { AttemptOutcome } from '#runtime/attempt.ts'
-import { createOrdersDriver } from './drivers/orders/orders.ts'
+import { createOrdersDriver } from '#services/drivers/orders/orders.ts'
 import { startLoad, type Load } from './load.ts'
 import { createOperationLog } from './operation-log.ts'
 

@@ -10,9 +10,10 @@ import { createControlListener } from '#runtime/control-listener.ts'
 import { createLog } from '#runtime/log.ts'
 import { expectShape, MalformedRequest } from '#runtime/malformed.ts'
 import { addMetricsRoute } from '#runtime/metrics.ts'
-import type { ClientSetup } from './client-setup.ts'
+import { importStackModule } from '#testbed/stack-module.ts'
+import type { ClientModule, ClientSetup } from './client-setup.ts'
 import { readReplicas } from './final-values.ts'
-import { startLoad, type Load } from './load.ts'
+import { type Load, startLoad } from './load.ts'
 import { createClientMetrics } from './metrics.ts'
 import { createOperationLog, maxOperations } from './operation-log.ts'
 import { loadSteering } from './steering/steer.ts'
@@ -34,9 +35,8 @@ const maxRetained = Math.floor(maxOperations / clients.length)
 const processSinceNs = monotonicNs().toString()
 
 async function loadClients(): Promise<readonly ClientSetup[]> {
-  if (topology.stack === 'multi-writer')
-    return [(await import('./drivers/multi-writer.ts')).multiWriterClient(topology.regions)]
-  if (settings === null) return (await import('./drivers/orders/clients.ts')).ordersClients(site)
+  if (config.module !== null) return ((await importStackModule(config.module)) as ClientModule).createClients(site)
+  if (settings === null) throw new Error('the load client has no driver; set FIREDRILL_CLIENT or FIREDRILL_MODULE')
   const { configuredClient } = await import('./client-setup.ts')
   return [await configuredClient(settings, site, areasOf(topology).length, processLog)]
 }

@@ -7,8 +7,6 @@ import { sitesOf } from '#protocol/layout.ts'
 import { wanSnapshot } from '#protocol/wan-snapshot.ts'
 import { createLog } from '#runtime/log.ts'
 import { a, b, c, standardPlan } from '#test/fixtures/layouts.ts'
-import { FenceDevice } from './fence-device.ts'
-import { Provisioner } from './provisioner.ts'
 import { createGateway } from './gateway.ts'
 import { Ledger } from './ledger.ts'
 import { Links } from './links.ts'
@@ -27,11 +25,9 @@ function createRig(context: TestContext) {
     layout: standardPlan,
     hosts: new Map(),
     links,
-    provisioner: new Provisioner({ ...standardPlan, pattern: 'active-passive' }, join(folder, 'orders.json'), log),
-    device: new FenceDevice(standardPlan, join(folder, 'fence.json'), links, log),
+    extension: undefined,
     ledger: new Ledger(join(folder, 'ledger.json')),
     locksFile: join(folder, 'locks.json'),
-    intentsFile: join(folder, 'intents.json'),
     log,
   })
   return { gateway, links }
@@ -55,21 +51,15 @@ void test('the snapshot lists a pair as cut only while no class of packets passe
 
 void test('a request for an unknown site is rejected and changes nothing', async (context) => {
   const { gateway, links } = createRig(context)
-  const sendRequest = async (
-    method: 'POST' | 'DELETE',
-    url: string,
-    payload?: object,
-  ): Promise<readonly [number, string]> => {
-    const reply = await gateway.inject({ method, url, headers, ...(payload === undefined ? {} : { payload }) })
+  const sendRequest = async (payload: object): Promise<readonly [number, string]> => {
+    const reply = await gateway.inject({ method: 'POST', url: '/links', headers, payload })
     return [reply.statusCode, reply.json<{ reason?: string }>().reason ?? '']
   }
   const cut = (to: string): object => ({ changes: [{ id: 'x', from: ['a'], to: ['b', to], set: { up: false } }] })
-  assert.deepEqual(await sendRequest('POST', '/links', cut('mars')), [
+  assert.deepEqual(await sendRequest(cut('mars')), [
     400,
     'field changes.0.to.1: expected one of a, b, c, na, eu, ap, found "mars"',
   ])
   assert.deepEqual(links.state().layers, [])
-  assert.deepEqual(await sendRequest('DELETE', '/fence/na'), [400, 'field site: expected one of a, b, c, found "na"'])
-  assert.equal((await sendRequest('POST', '/links', cut('c')))[0], 200)
-  assert.equal((await sendRequest('DELETE', '/fence/b'))[0], 200)
+  assert.equal((await sendRequest(cut('c')))[0], 200)
 })

@@ -1,11 +1,9 @@
-// The gateway is the harness's out-of-band API: links, counters, ledger, locks, fence device, provisioner and tunnels.
+// The gateway is the harness's out-of-band API: links, counters, ledger, locks and tunnels.
 import { timingSafeEqual } from 'node:crypto'
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
 import { type Layout, sitesOf } from '#protocol/layout.ts'
-import { provisionerBreak } from '#protocol/provisioner.ts'
-import { regionName } from '#protocol/sites.ts'
-import { fenceBreak, ledgerEntry, type LinkChange, linkRequest, renewRequest } from '#protocol/wan.ts'
+import { ledgerEntry, type LinkChange, linkRequest, renewRequest } from '#protocol/wan.ts'
 import type { WanSnapshot } from '#protocol/wan-snapshot.ts'
 import { monotonicNs } from '#runtime/clock.ts'
 import { createControlListener } from '#runtime/control-listener.ts'
@@ -13,19 +11,14 @@ import type { Log } from '#runtime/log.ts'
 import { expectShape, expectSite, MalformedRequest } from '#runtime/malformed.ts'
 import { addMetricsRoute } from '#runtime/metrics.ts'
 import { handleConnect } from './connect.ts'
-import type { FenceDevice } from './fence-device.ts'
-import { addIntentRoutes } from './intents.ts'
 import type { Ledger } from './ledger.ts'
 import type { Links } from './links.ts'
 import { addLockRoutes } from './locks.ts'
 import { createWanMetrics } from './metrics.ts'
 import { readCpuTimes } from './cpu-times.ts'
-import type { Provisioner } from './provisioner.ts'
+import type { WanExtension } from './extension.ts'
 
 const byId = z.object({ id: z.string().min(1) })
-const byNumber = z.object({ id: z.coerce.number().int() })
-const nextJobQuery = z.object({ skip: z.string().default('') })
-const bySite = z.object({ site: regionName })
 
 export interface GatewayDependencies {
   readonly token: string
@@ -34,11 +27,9 @@ export interface GatewayDependencies {
   /** Addresses by host name, for CONNECT. */
   readonly hosts: ReadonlyMap<string, string>
   readonly links: Links
-  readonly device: FenceDevice
-  readonly provisioner: Provisioner
+  readonly extension: WanExtension | undefined
   readonly ledger: Ledger
   readonly locksFile: string
-  readonly intentsFile: string
   readonly log: Log
 }
 
@@ -67,7 +58,7 @@ function addLinkRoutes(server: FastifyInstance, { links, layout }: GatewayDepend
   }))
 }
 
-function addLedgerRoutes(server: FastifyInstance, { ledger, links, device, provisioner }: GatewayDependencies): void {
+function addLedgerRoutes(server: FastifyInstance, { ledger, links, extension }: GatewayDependencies): void {
   server.get('/ledger', () => ledger.history())
   server.put('/ledger/:id', (request) => {
     const { id } = expectShape(byId, request.params)
@@ -86,7 +77,7 @@ function addLedgerRoutes(server: FastifyInstance, { ledger, links, device, provi
     const renewed = ledger.renew(id, monotonicNs() + BigInt(Math.round(expiresInMs * 1e6)))
     if (!renewed) return { renewed }
     links.renew(id, expiresInMs)
-    for (const { breakage } of [device, provisioner]) breakage.renew(id, expiresInMs)
+    extension?.renewFault(id, expiresInMs)
     return { renewed }
   })
   server.delete('/ledger/:id', (request) => {
@@ -95,58 +86,13 @@ function addLedgerRoutes(server: FastifyInstance, { ledger, links, device, provi
   })
 }
 
-function addFenceRoutes(server: FastifyInstance, { device, layout }: GatewayDependencies): void {
-  server.get('/fence', () => device.state())
-  server.post('/fence/break', (request) => {
-    const { mode, id, expiresInMs } = expectShape(fenceBreak, request.body)
-    device.breakage.break(mode, id, expiresInMs)
-    return device.state()
-  })
-  server.post('/fence/repair', () => {
-    device.breakage.heal()
-    return device.state()
-  })
-  server.delete('/fence/:site', (request) => {
-    const { site } = expectShape(bySite, request.params)
-    expectSite(layout.regions, 'site', site)
-    device.clear(site)
-    return device.state()
-  })
-}
-
-function addProvisionerRoutes(server: FastifyInstance, { provisioner }: GatewayDependencies): void {
-  server.get('/provisioner', () => provisioner.state())
-  server.post('/provisioner/orders', (request, reply) => {
-    const { status, body } = provisioner.submit('operator', request.body)
-    return reply.code(status).send(body)
-  })
-  server.get('/provisioner/next', async (request, reply) => {
-    const skipped = expectShape(nextJobQuery, request.query).skip.split(',').map(Number)
-    return reply.send({ order: await provisioner.next(skipped) })
-  })
-  server.post('/provisioner/done/:id', (request) => {
-    provisioner.done(expectShape(byNumber, request.params).id)
-    return provisioner.state()
-  })
-  server.post('/provisioner/break', (request) => {
-    const { failure, id, expiresInMs } = expectShape(provisionerBreak, request.body)
-    provisioner.breakage.break(failure, id, expiresInMs)
-    return provisioner.state()
-  })
-  server.post('/provisioner/repair', () => {
-    provisioner.breakage.heal()
-    return provisioner.state()
-  })
-}
-
-function snapshotOf({ links, device, ledger, provisioner }: GatewayDependencies): WanSnapshot {
+function snapshotOf({ links, ledger, extension }: GatewayDependencies): WanSnapshot {
   return {
+    ...extension?.snapshot(),
     wallMs: Date.now(),
     links: links.summary(),
     cut: links.cut(),
-    fence: device.state(),
     ledger: ledger.history(),
-    provisioner: provisioner.state(),
   }
 }
 
@@ -165,18 +111,15 @@ export function createGateway(parts: GatewayDependencies): FastifyInstance {
   addLinkRoutes(server, parts)
   server.get('/cpu-times', () => readCpuTimes())
   addLedgerRoutes(server, parts)
-  addFenceRoutes(server, parts)
-  addProvisionerRoutes(server, parts)
   addLockRoutes(server, parts.locksFile)
-  addIntentRoutes(server, parts.intentsFile)
   server.get('/snapshot', () => snapshotOf(parts))
-  const { links, device, ledger } = parts
-  const metrics = createWanMetrics(parts.layout.regions, {
+  const { links, ledger, extension } = parts
+  const metrics = createWanMetrics({
     counters: () => links.counters(),
     links: () => links.state(),
-    fence: () => device.state(),
     ledger: () => ledger.entries(),
   })
+  extension?.addRoutes(server, metrics)
   addMetricsRoute(server, metrics)
   server.server.on('connect', (request, client, head: Buffer) => {
     const authorized = sameText(request.headers['proxy-authorization'] ?? '', `Bearer ${parts.token}`)

@@ -1,19 +1,17 @@
 // Prometheus metrics of the WAN, served at the gateway. Packet counters come from the data plane's shared memory.
 import { Registry } from 'prom-client'
-import type { Region } from '#protocol/sites.ts'
-import type { Counters, FenceState, LedgerEntry, LinksReply } from '#protocol/wan.ts'
-import { registerCounters, registerGauge, registerGauges } from '#runtime/metrics.ts'
+import type { Counters, LedgerEntry, LinksReply } from '#protocol/wan.ts'
+import { registerCounters, registerGauges } from '#runtime/metrics.ts'
 
 export interface WanMetricSources {
   readonly counters: () => Counters
   readonly links: () => LinksReply
-  readonly fence: () => FenceState
   readonly ledger: () => readonly LedgerEntry[]
 }
 
 const flow = ['from', 'to', 'class'] as const
 
-export function createWanMetrics(regions: readonly Region[], facts: WanMetricSources): Registry {
+export function createWanMetrics(facts: WanMetricSources): Registry {
   const registry = new Registry()
   const counted = (name: string, help: string, field: 'packets' | 'bytes' | 'dropped' | 'reordered'): void =>
     registerCounters(registry, {
@@ -42,21 +40,6 @@ export function createWanMetrics(regions: readonly Region[], facts: WanMetricSou
   effective('firedrill_wan_link_up', '1 if the link is up and not fenced.', (each) => Number(each.up))
   effective('firedrill_wan_link_delay_seconds', 'One-way delay.', (each) => each.delayMs / 1000)
   effective('firedrill_wan_link_loss_ratio', 'Configured fraction of packets to drop.', (each) => each.loss)
-  registerGauges(registry, {
-    name: 'firedrill_wan_region_fenced',
-    help: '1 if the fence device has cut the region off.',
-    labels: ['region'],
-    values: () => {
-      const fenced = facts.fence().dataSets.flatMap((each) => each.fenced)
-      return regions.map((region) => [{ region }, Number(fenced.includes(region))])
-    },
-  })
-  registerGauge(
-    registry,
-    'firedrill_wan_fence_device_broken',
-    '1 while a fault is injected into the fence device.',
-    () => Number(facts.fence().broken !== null),
-  )
   registerGauges(registry, {
     name: 'firedrill_wan_faults',
     help: 'Faults in the ledger: injected and not yet verified as healed.',

@@ -6,10 +6,8 @@ import { test } from 'node:test'
 import { LineCounter, parse, parseDocument } from 'yaml'
 import { layoutSchema, sitesOf, standardLayout } from '#protocol/layout.ts'
 import { hostsOf } from '#services/shared/reference/hosts.ts'
-import { addressOf } from '#protocol/site-networks.ts'
+import { addressOf, siteHosts } from '#protocol/site-networks.ts'
 import { ports, type Site } from '#protocol/sites.ts'
-import { siteHosts } from '#protocol/site-networks.ts'
-import { loadWorldConfig } from '#runtime/config.ts'
 import {
   cloudLayout,
   loadSiteConfig,
@@ -18,14 +16,15 @@ import {
   wideLayout,
   witnessedLayout,
 } from '#test/fixtures/layouts.ts'
-import { checkout } from '../host/checkout.ts'
-import { topologyOf } from '../topology-environment.ts'
-import { readComposeRoles } from './compose-roles.ts'
-import { targetsOf } from './world-containers.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { composeText } from '#cli/compose-text.ts'
 import { referenceDeployment } from '#stacks/reference/deployment/deployment.ts'
 import { environmentOf, referenceComposeFile } from '#test/fixtures/compose-files.ts'
+import { loadWorldConfig } from '#services/shared/reference/config.ts'
+import { checkout } from '../host/checkout.ts'
+import { topologyOf } from '../topology-environment.ts'
+import { readComposeRoles } from './compose-roles.ts'
+import { targetsOf } from './world-containers.ts'
 import { checkRoleLabel } from '../failover-roles.ts'
 import { composeYaml } from './compose-yaml.ts'
 
@@ -172,7 +171,8 @@ test('every container has minimal privileges and resource limits', () => {
     assert.equal(service.user, name === 'wan' ? 'root' : undefined, name)
   }
   for (const image of worldImages({ backups: true }).filter((each) => each !== 'postgres')) {
-    const folder = { glb: 'testbed/steering', node: 'testbed/images', clock: 'testbed/images' }[image] ?? 'services'
+    const folder =
+      { glb: 'testbed/steering', node: 'testbed/images', services: '.', clock: 'testbed/images' }[image] ?? 'services'
     const users = readFileSync(join(checkout, folder, image, 'Dockerfile'), 'utf8').match(/^USER \w+$/gm)
     assert.notEqual(users?.at(-1) ?? 'USER root', 'USER root', image)
   }
@@ -284,5 +284,13 @@ test('the WAN is the only DNS server of every container in a site', async () => 
   for (const [name, each] of Object.entries(others)) {
     const address = wan?.networks[`site-${each.labels['firedrill.site']}`]?.ipv4_address
     assert.deepEqual(each.dns, 'network_mode' in each ? undefined : [address], name)
+  }
+})
+
+void test("the WAN and the clients load the stack's modules, from the image that has them", () => {
+  const modules = { wan: 'services/wan/module.ts', 'client-na': 'services/drivers/orders/clients.ts' }
+  for (const [name, path] of Object.entries(modules)) {
+    assert.equal(file.services[name]?.environment['FIREDRILL_MODULE'], path)
+    assert.equal(file.services[name]?.image, 'firedrill-services:latest')
   }
 })

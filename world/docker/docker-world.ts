@@ -5,7 +5,7 @@ import { remoteHostsOf } from '#protocol/hosts.ts'
 import { ports } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { settleAllOrThrow } from '#runtime/all-done.ts'
-import { loadHostConfig, secretsShape } from '#runtime/config.ts'
+import { loadHostConfig, type Secrets, secretsShape } from '#runtime/config.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import {
   type ContainerFacts,
@@ -35,7 +35,6 @@ import type {
   EngineFacts,
   EventStream,
   Job,
-  KnownSecrets,
   RunningWorld,
   StartPriority,
 } from '../running-world.ts'
@@ -67,14 +66,13 @@ export const listenTimeoutMs = 15_000
 /** Timeout for `exec`. In a CPU-starved container, even a trivial program can take almost a minute. */
 const execTimeoutMs = 180_000
 const listenPauseMs = 200
-const knownSecrets = secretsShape.omit({ provisioner: true })
 
 /** A RunningWorld with the Docker-specific members that only `world/` and `cli/` need. */
 export class DockerWorld implements RunningWorld {
   readonly name: string
   readonly topology: Topology
   readonly redact: Redact
-  readonly secrets: KnownSecrets
+  readonly secrets: Secrets
   readonly gateway: DockerGateway
   readonly wan: WanClient
   readonly docker: Dockerode
@@ -399,11 +397,11 @@ function publishedGateway(facts: Dockerode.ContainerInspectInfo): number | null 
 }
 
 /** Waits up to 20 s for the secrets that the WAN writes on its first start. */
-async function readSecrets(container: Dockerode.Container): Promise<{ secrets: KnownSecrets; gatewayToken: string }> {
+async function readSecrets(container: Dockerode.Container): Promise<{ secrets: Secrets; gatewayToken: string }> {
   const found = await pollFor(async () => {
     const secretsText = await readContainerFile(container, secretsFile)
     const gatewayToken = (await readContainerFile(container, gatewayTokenFile))?.trim()
-    return secretsText && gatewayToken ? { secrets: knownSecrets.parse(JSON.parse(secretsText)), gatewayToken } : null
+    return secretsText && gatewayToken ? { secrets: secretsShape.parse(JSON.parse(secretsText)), gatewayToken } : null
   }, 20_000)
   if (found !== null) return found
   throw new EnvironmentError('the WAN has not written the secrets within 20 s; see: ./firedrill logs wan')

@@ -96,7 +96,7 @@ export function siteComposeFile(
     containers: readonly SiteContainer[]
     origins: Origins
     siteRole(site: Site): string
-    wan?: ComposeEntry
+    wan?: SiteContainer['settings']
   }>,
 ): ComposeFile {
   const { containers } = stack
@@ -146,8 +146,8 @@ export function siteComposeFile(
     services: {
       ...Object.fromEntries(containers.map((each) => [testbed.composeKey(each), entryOf(each)])),
       wan: {
-        environment: { ...nets, FIREDRILL_HOSTS: JSON.stringify(hostTableOf(containers)) },
         ...stack.wan,
+        environment: { ...nets, FIREDRILL_HOSTS: JSON.stringify(hostTableOf(containers)), ...stack.wan?.environment },
         networks: bySite('site', (site) => ({ ipv4_address: addressOf(plan, site, site, siteHosts.wan) })),
       },
     },

@@ -1,27 +1,26 @@
 // Builds a world's images through the Docker API. Builds independent images in parallel and skips unchanged ones.
 import { globSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import type Dockerode from 'dockerode'
 import type { HostConfig } from '#runtime/config.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { artifactsFolder, checkout, machineFolder } from '../host/checkout.ts'
 import { lastLines } from '#runtime/child-process.ts'
 import { followProgress } from '../docker/docker-client.ts'
 import { dockerFolder } from '../docker/docker-endpoint.ts'
 import type { Engine } from '../docker/docker-engine.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
 import { type FileLockOwner, waitForLock } from '../host/process-lock.ts'
 import { showSteps } from '../host/progress.ts'
 import { ensureArtifact } from './artifacts.ts'
 import { ensureBaseImage, imageId } from './base.ts'
 import { findBuildProxies } from './build-proxies.ts'
-import { artifactsOf, type BuildContext, hashContext, packContext, readContext } from './context.ts'
+import { artifactPattern, artifactsOf, type BuildContext, hashContext, packContext, readContext } from './context.ts'
+import type Dockerode from 'dockerode'
 
 /** The folder NAME that contains a Dockerfile becomes the image firedrill-NAME. */
 const dockerfiles = new Map(
-  globSync('{services,testbed,testbed/images,testbed/steering}/*/Dockerfile', { cwd: checkout }).map((path) => [
-    basename(dirname(path)),
-    path,
-  ]),
+  globSync(['services/Dockerfile', '{services,testbed,testbed/images,testbed/steering}/*/Dockerfile'], {
+    cwd: checkout,
+  }).map((path) => [basename(dirname(path)), path]),
 )
 
 function contextOf(name: string): BuildContext {
@@ -30,7 +29,7 @@ function contextOf(name: string): BuildContext {
   return readContext(checkout, dockerfile)
 }
 
-/** Adds `node`, which runs the WAN, and all parent images. Parents come before their children. */
+/** Adds `node`, which has the testbed, and all parent images. Parents come before their children. */
 export function requiredImages(names: readonly string[]): readonly string[] {
   const lineage = (name: string): readonly string[] => [
     ...contextOf(name).bases.flatMap((parent) => (parent === 'BASE' ? [] : lineage(parent.toLowerCase()))),
@@ -40,6 +39,13 @@ export function requiredImages(names: readonly string[]): readonly string[] {
 }
 
 export const imageNames = requiredImages([...dockerfiles.keys()].toSorted())
+
+/** Covers the sources of all images, whether or not they are built, because the tag must not depend on the topology. */
+function sourceTag(nodeContent: string): string {
+  const copied = imageNames.flatMap((name) => contextOf(name).sources)
+  const sources = [...new Set(copied)].filter((source) => !artifactPattern.test(source))
+  return hashContext(checkout, artifactsFolder, { ...contextOf('node'), sources }, [nodeContent]).slice(0, 12)
+}
 
 const contentLabel = 'firedrill.content'
 
@@ -98,8 +104,7 @@ class ImageBuild {
       { concurrent: true },
     )
     const results = await Promise.all(names.map(async (name) => ({ name, ...(await this.image(name, () => {})) })))
-    // The tag must not depend on the topology. The node image copies services/ and testbed/, so it covers all sources.
-    const tag = (await this.image('node', () => {})).content.slice(0, 12)
+    const tag = sourceTag((await this.image('node', () => {})).content)
     for (const { name, id } of results) {
       const image = this.engine.docker.getImage(id)
       for (const each of ['latest', tag]) await image.tag({ repo: `firedrill-${name}`, tag: each })

@@ -17,7 +17,7 @@ export interface BuildContext {
 export const artifactStamp = '.content'
 /** Part of every content hash. Change it when the tar format changes, to force a rebuild. */
 const packing = 'modes 755 and 644'
-const artifactPattern = /^\.firedrill\/artifacts\/([^/]+)/
+export const artifactPattern = /^\.firedrill\/artifacts\/([^/]+)/
 
 /**
  * Reads the names of ARG and the sources of COPY (not those from other stages).

@@ -124,7 +124,7 @@ test('keeps the images of a world without containers, because heal needs them', 
   const worlds = await mkdtemp(join(tmpdir(), 'firedrill-worlds-'))
   context.after(() => rm(worlds, { recursive: true }))
   await mkdir(join(worlds, 'x'))
-  await writeFile(join(worlds, 'x', 'docker-compose.yml'), "image: 'firedrill-node:000000000006'\n")
+  await writeFile(join(worlds, 'x', 'docker-compose.yml'), "image: 'firedrill-services:000000000006'\n")
   const images = states(2, 3, 4, 5, 6)
   assert.equal(await removeOldImages(fakeDocker(images, []), new Set(), nowMs, worlds), 1)
   const left = images.flatMap(({ tags }) => tags)

@@ -96,7 +96,7 @@ async function statesOfWorlds(folder: string): Promise<ReadonlySet<string>> {
   const files = await Promise.all(
     worlds.map((world) => readFile(join(folder, world, 'docker-compose.yml'), 'utf8').catch(() => '')),
   )
-  return new Set(files.flatMap((text) => /firedrill-node:([\da-f]{12})/.exec(text)?.[1] ?? []))
+  return new Set(files.flatMap((text) => /firedrill-[a-z]+:([\da-f]{12})/.exec(text)?.[1] ?? []))
 }
 
 async function lastUsedMs(docker: Dockerode, id: string): Promise<number> {

@@ -4,7 +4,7 @@
 // The other regions still do, so a new Kafka is backfilled from their logs. "History" means the records that a source
 // log contains when the backfill starts; these are copied regardless of origin and epoch.
 import { bridgeHeaders, type BridgeCheckpoint, copiesPartition, eventHeaders } from '#services/shared/bridge.ts'
-import { maxEpoch } from '#protocol/epoch-limits.ts'
+import { maxEpoch } from '#services/shared/reference/epoch-limits.ts'
 import type { Region } from '#protocol/sites.ts'
 
 /** `held`: already in the local Kafka. `foreign`: not produced by the source region. `refused`: stale or invalid epoch. */

@@ -2,13 +2,14 @@
 import { copiesPartition } from '#services/shared/bridge.ts'
 import { otherRegions } from '#protocol/layout.ts'
 import { ports } from '#protocol/sites.ts'
-import { loadMultiWriterConfig, loadSecrets } from '#runtime/config.ts'
+import { loadSecrets } from '#runtime/config.ts'
 import { createControlListener } from '#runtime/control-listener.ts'
 import { openKafka } from '#services/shared/clients/kafkajs-session.ts'
 import { createLog } from '#runtime/log.ts'
 import { Bridge } from '../../bridge/bridge.ts'
 import { eagerSource } from '../../bridge/eager-source.ts'
 import { changesTopic, ownPartition } from '../change-log.ts'
+import { loadMultiWriterConfig } from '../config.ts'
 
 const config = loadMultiWriterConfig()
 const bridge = new Bridge({

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { z } from 'zod'
 import { eventId, groupName, groupNames, offsets, sinkHost, syncReply } from '#services/shared/multi-writer/delivery.ts'
 import { ports } from '#protocol/sites.ts'
-import { loadMultiWriterConfig, loadSecrets } from '#runtime/config.ts'
+import { loadSecrets } from '#runtime/config.ts'
 import { createControlListener } from '#runtime/control-listener.ts'
 import { call } from '#runtime/http.ts'
 import { createLog } from '#runtime/log.ts'
@@ -11,6 +11,7 @@ import { messageOf } from '#runtime/message-of.ts'
 import { repeat } from '#runtime/repeat.ts'
 import { type ChangeLog, openChangeLog } from '../change-log.ts'
 import { Consumer } from './consumer.ts'
+import { loadMultiWriterConfig } from '../config.ts'
 
 const pollEveryMs = 200
 const config = loadMultiWriterConfig()

@@ -4,7 +4,7 @@ import { history, lsn, position } from './epoch.ts'
 import { recoveryTarget } from './recovery.ts'
 import { commitModes } from './topology.ts'
 import { regionName } from '#protocol/sites.ts'
-import { epochNumber } from '#protocol/epoch-limits.ts'
+import { epochNumber } from './epoch-limits.ts'
 
 /** States of a Postgres node. `rewinding` covers pg_rewind and base backups, when the node counts towards no quorum. */
 export const nodeStates = ['stopped', 'starting', 'standby', 'promoting', 'primary', 'rewinding', 'crashed'] as const

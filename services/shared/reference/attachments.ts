@@ -1,6 +1,6 @@
 // The HTTP API for order attachments, and their location in the object stores (docs/decisions/016).
 import { z } from 'zod'
-import { epochNumber } from '#protocol/epoch-limits.ts'
+import { epochNumber } from './epoch-limits.ts'
 
 export const attachmentBucket = 'attachments'
 

@@ -6,7 +6,7 @@ import { position } from './epoch.ts'
 import { hybridStamp } from '#protocol/hybrid-stamp.ts'
 import { regionName } from '#protocol/sites.ts'
 import { mapStores, storeNames } from './stores.ts'
-import { maxEpoch } from '#protocol/epoch-limits.ts'
+import { maxEpoch } from './epoch-limits.ts'
 
 export const heartbeatIntervalMs = 100
 /** The interval of a healthy standby's agent and controller, on which no failure detection depends. */

@@ -2,7 +2,7 @@
 import { z } from 'zod'
 import { lsn } from './epoch.ts'
 import { regionName } from '#protocol/sites.ts'
-import { epochNumber } from '#protocol/epoch-limits.ts'
+import { epochNumber } from './epoch-limits.ts'
 
 /**
  * Identifies when a gate requested a permit, by its process run and its own monotonic clock. The controller echoes the

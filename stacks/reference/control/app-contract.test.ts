@@ -30,5 +30,5 @@ void test("no request to a user's app carries a secret", async (context) => {
   const fake = createFakeWorld()
   const world = { ...fake, gateway: { ...fake.gateway, tunnels } }
   await assert.rejects(checkAppContract(world, context.signal), /rule 6 .* 418/)
-  for (const secret of Object.values(world.secrets)) assert.ok(!received.join().includes(secret))
+  for (const secret of Object.values(world.secrets)) assert.ok(!received.join().includes(String(secret)))
 })

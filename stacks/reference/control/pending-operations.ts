@@ -1,9 +1,9 @@
 // Lists the multi-step operations that have begun and not ended, each from the component that keeps its state.
-import { latestJobPerRegion } from '#protocol/provisioner.ts'
+import { latestJobPerRegion } from '#services/shared/reference/provisioner.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import { type DataSetView, dataSetViews, type ReferenceWorld } from './data-set-view.ts'
 import { describeIntent, readIntents } from './intents.ts'
-import { readProvisioner } from './provisioner-calls.ts'
+import { readProvisioner } from './device-calls.ts'
 import { pendingRestores } from './restore.ts'
 import { readControllersView } from './view-world.ts'
 

@@ -2,6 +2,7 @@
 import { portsOf } from '#services/shared/reference/data-set.ts'
 import type { Region } from '#protocol/sites.ts'
 import { Session } from '#services/shared/clients/postgres.ts'
+import { referenceSecrets } from '#services/shared/reference/config.ts'
 import type { DataSetView } from './data-set-view.ts'
 
 export interface RegionSession extends AsyncDisposable {
@@ -23,7 +24,7 @@ export async function openRegionSession(
     host: '127.0.0.1',
     port: forward.port,
     user: 'firedrill',
-    password: secrets.postgres,
+    password: referenceSecrets.parse(secrets).postgres,
     database: 'firedrill',
     applicationName: `firedrill-${purpose}`,
     connectTimeoutMs,

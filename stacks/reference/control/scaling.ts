@@ -1,7 +1,7 @@
 // Provisioning requests for a planned move: scale the destination up first, and the other regions down afterwards.
 import { otherRegions, valueForSite } from '#protocol/layout.ts'
 import { isCold } from '#services/shared/reference/patterns/patterns.ts'
-import { latestJobPerRegion, provisionJob, type ProvisionRequest } from '#protocol/provisioner.ts'
+import { latestJobPerRegion, provisionJob, type ProvisionRequest } from '#services/shared/reference/provisioner.ts'
 import type { Scaling } from '#services/shared/reference/intents.ts'
 import type { Region } from '#protocol/sites.ts'
 import { cacheLifetimeMs, steeringOf } from '#protocol/steering/settings.ts'
@@ -13,7 +13,7 @@ import { acceptsWrites, currentEpoch, type WorldView } from './conditions.ts'
 import { readIntents, withIntent } from './intents.ts'
 import { hasStandbySize, readStandbyRegions } from './sizes.ts'
 import { readWorldView } from './view-world.ts'
-import { readProvisioner } from './provisioner-calls.ts'
+import { readProvisioner } from './device-calls.ts'
 
 const readyWithinMs = 60_000
 /** Allows for copying the whole data set over the WAN. */

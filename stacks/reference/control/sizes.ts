@@ -2,13 +2,13 @@
 import { includesTarget, type Target } from '#protocol/service.ts'
 import { hostsOf, type RegionHost, regionsWith } from '#services/shared/reference/hosts.ts'
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
-import { regionsAtStandbySize } from '#protocol/provisioner.ts'
+import { regionsAtStandbySize } from '#services/shared/reference/provisioner.ts'
 import type { Region } from '#protocol/sites.ts'
 import { mapStores, storeNames } from '#services/shared/reference/stores.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { fullMemoryMiB } from '../deployment/full-memory.ts'
 import type { ReferenceWorld } from './data-set-view.ts'
-import { readProvisioner } from './provisioner-calls.ts'
+import { readProvisioner } from './device-calls.ts'
 
 export function hasStandbySize({ pattern }: Pick<ReferenceTopology, 'pattern'>): boolean {
   return patterns[pattern].standby !== null

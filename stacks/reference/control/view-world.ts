@@ -5,16 +5,16 @@ import { busReply } from '#services/shared/reference/bus.ts'
 import { portsOf } from '#services/shared/reference/data-set.ts'
 import { electorateOf, otherRegions, siteEntries } from '#protocol/layout.ts'
 import { type RegionHost, regionsWith } from '#services/shared/reference/hosts.ts'
-import { latestJobPerRegion, regionsAtStandbySize } from '#protocol/provisioner.ts'
 import type { Region } from '#protocol/sites.ts'
 import { type DerivedStore, derivedStores, stores } from '#services/shared/reference/stores.ts'
 import { includesTarget } from '#protocol/service.ts'
+import { latestJobPerRegion, regionsAtStandbySize } from '#services/shared/reference/provisioner.ts'
 import type { DataSetView } from './data-set-view.ts'
 import { queryAgent, queryController } from './query-status.ts'
 import { objectReplicationLagMs, readObjectStoreStatus } from './object-stores.ts'
 import type { ControllersView, RegionSizes, WorldView } from './conditions.ts'
 import { dormantTargets, hasStandbySize, withoutDormant } from './sizes.ts'
-import { readProvisioner } from './provisioner-calls.ts'
+import { readProvisioner } from './device-calls.ts'
 
 const timeoutMs = 1500
 

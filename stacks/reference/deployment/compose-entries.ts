@@ -14,7 +14,7 @@ import {
   walSysctls,
   withSteering,
 } from '#world/docker/site-containers.ts'
-import { clientContainer, defaultMemoryMiB } from '#world/docker/testbed.ts'
+import { clientProcess, defaultMemoryMiB } from '#world/docker/testbed.ts'
 import { fullMemoryMiB } from './full-memory.ts'
 import { siteRole } from './roles.ts'
 import { type Host, type ReferenceService, referenceServices } from './services.ts'
@@ -25,7 +25,7 @@ const withDisk: readonly Host[] = ['postgres', 'redis', 'kafka', 'objects', 'etc
 const withSecrets: readonly Host[] = ['postgres', 'objects', 'controller', 'gate', 'bridge', 'client']
 
 export function imageOf(host: Host): string {
-  return withDisk.includes(host) ? host : 'node'
+  return withDisk.includes(host) ? host : 'services'
 }
 
 /** Redis, Kafka and etcd cannot have libfaketime preloaded (docs/decisions/013). */
@@ -56,13 +56,10 @@ function appSettings(topology: ReferenceTopology, region: Region): Settings {
   }
 }
 
-function hostSettings(
-  topology: ReferenceTopology,
-  allocation: WorldAllocation,
-  { service, site }: ReferenceService,
-): Settings {
+function hostSettings(topology: ReferenceTopology, { service, site }: ReferenceService): Settings {
   if (service === 'app') return appSettings(topology, site as Region)
-  if (service === 'client') return clientContainer(topology, allocation, site)
+  if (service === 'client')
+    return { ...clientProcess, environment: { FIREDRILL_MODULE: 'services/drivers/orders/clients.ts' } }
   const members = { FIREDRILL_REGIONS: topology.regions.join(','), FIREDRILL_WITNESS: topology.witness ?? '' }
   return {
     gate: { command: [...busyNode, 'services/gate/main.ts'], environment: clock },
@@ -85,20 +82,20 @@ function hostSettings(
   }[service]
 }
 
-function container(topology: ReferenceTopology, allocation: WorldAllocation, each: ReferenceService): SiteContainer {
+function container(topology: ReferenceTopology, each: ReferenceService): SiteContainer {
   const { service } = each
   const tmpfs = { driver_opts: { type: 'tmpfs', device: 'tmpfs', o: `size=${topology.disk},mode=0755` } }
   return {
     ...each,
     image: imageOf(service),
-    settings: hostSettings(topology, allocation, each),
+    settings: hostSettings(topology, each),
     hasSecrets: withSecrets.includes(service),
     ...(withDisk.includes(service) && { disk: service === 'postgres' && topology.disk !== null ? tmpfs : {} }),
   }
 }
 
-export function containersOf(topology: ReferenceTopology, allocation: WorldAllocation): readonly SiteContainer[] {
-  const containers = referenceServices(topology).map((service) => container(topology, allocation, service))
+export function containersOf(topology: ReferenceTopology): readonly SiteContainer[] {
+  const containers = referenceServices(topology).map((service) => container(topology, service))
   return withSteering(topology, containers)
 }
 
@@ -117,10 +114,12 @@ export function originsOf(topology: ReferenceTopology): Origins {
 export function referenceEntries(topology: ReferenceTopology, allocation: WorldAllocation): ComposeFile {
   const disks = topology.disk === null ? [] : topology.regions
   return siteComposeFile(topology, allocation, {
-    containers: containersOf(topology, allocation),
+    containers: containersOf(topology),
     origins: originsOf(topology),
     siteRole: (site) => siteRole(topology, site),
     wan: {
+      image: `firedrill-services:${allocation.tag}`,
+      environment: { FIREDRILL_MODULE: 'services/wan/module.ts' },
       ...(disks.length > 0 && memoryLimit(topology, defaultMemoryMiB, disks.length)),
       volumes: disks.map((region) => `postgres-${region}:${diskFolder(region)}`),
     },

@@ -1,12 +1,12 @@
 import { z } from 'zod'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { ports } from '#protocol/sites.ts'
-import { fenceBreak as breakOrder, fenceState } from '#protocol/wan.ts'
 import { type Fault, FaultUnproven } from '#chaos/fault.ts'
 import { faultDurationMs } from '#chaos/lease.ts'
 import { namedTarget } from '#protocol/faults.ts'
-import { readFence, repairFenceDevice } from '../control/fence-calls.ts'
+import { fenceBreak as breakOrder, fenceState } from '#services/shared/reference/fence.ts'
 import { deviceFaultStatus, probeDevice } from './wan-device.ts'
+import { readFence, repairFenceDevice } from '../control/device-calls.ts'
 
 const breakDetail = z.object({ mode: breakOrder.shape.mode, expiresInMs: z.number() })
 const device = { secret: 'fence', port: ports.control, path: '/fence' }

@@ -2,12 +2,13 @@
 import type { FaultHooks } from '#chaos/fault-hooks.ts'
 import { regionOf, servicesOf } from '#chaos/proof/targets.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
-import { repairFenceDevice } from '../control/fence-calls.ts'
+import { provisionerState } from '#services/shared/reference/provisioner.ts'
 import { recoverIntents } from '../control/recover-intents.ts'
 import { readStandbyRegions } from '../control/sizes.ts'
 import { checkPostgresRecovered } from './postgres-status.ts'
 import { serveProvisioner } from './provision.ts'
 import { provisionerClaims, standbyConflict } from './standby-claims.ts'
+import { repairFenceDevice } from '../control/device-calls.ts'
 
 export const referenceFaultHooks: FaultHooks<ReferenceTopology> = {
   vitalServices: ['postgres', 'app', 'gate', 'controller', 'etcd'],
@@ -25,12 +26,14 @@ export const referenceFaultHooks: FaultHooks<ReferenceTopology> = {
       ? (await checkPostgresRecovered(world, regionOf(world.topology, site ?? ''))) !== null
       : null,
   repair: async (world) => ((await repairFenceDevice(world)) ? 'fence device repaired' : null),
-  plannedActivities: ({ provisioner: { hosts, orders } }) =>
-    orders.map(({ region, size, orderedNs, doneNs }) => ({
+  plannedActivities: (wan) => {
+    const { hosts, orders } = provisionerState.parse(wan['provisioner'])
+    return orders.map(({ region, size, orderedNs, doneNs }) => ({
       containers: hosts.map((host) => `${host}.${region}`),
       actions: size === 'standby' ? ['update', 'kill', 'die'] : ['update'],
       fromNs: BigInt(orderedNs),
       toNs: doneNs === null ? null : BigInt(doneNs),
-    })),
+    }))
+  },
   watchdogTasks: [{ run: serveProvisioner }, { run: recoverIntents }],
 }

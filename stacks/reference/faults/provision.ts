@@ -2,12 +2,12 @@
 import { z } from 'zod'
 import { pollFor } from '#runtime/wait.ts'
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
-import { nextJobReply, type ProvisionJob } from '#protocol/provisioner.ts'
 import { type Target, targetName } from '#protocol/service.ts'
 import { HostUnreachable } from '#world/swarm/host-client.ts'
 import { claimOn, type ClaimType } from '#chaos/claims.ts'
 import { claimsOfOtherFaults } from '#chaos/conflicts.ts'
 import { inspectContainers } from '#chaos/proof/containers.ts'
+import { nextJobReply, type ProvisionJob } from '#services/shared/reference/provisioner.ts'
 import { cpuLimitedTargets, dormantTargets, hasStandbySize, memoryLimitedTargets } from '../control/sizes.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
 

@@ -5,6 +5,7 @@ import { electorateOf, otherElectors } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { runInside, runningContainerNames } from '#chaos/proof/network-probes.ts'
 import { effectiveLinkSetting } from '#chaos/proof/traffic.ts'
+import { deviceFaultState } from '#services/shared/reference/device-fault.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
 
 export interface WanDevice {
@@ -55,9 +56,8 @@ export function deviceFaultStatus(
   snapshot: FaultSnapshot,
 ): FaultStatus {
   const what = `${device === 'fence' ? 'fence device' : device} failure`
-  return wanFaultStatus(entry, snapshot, ({ [device]: { brokenBy, ended } }) => ({
-    isThere: brokenBy === entry.id,
-    ended,
-    what,
-  }))
+  return wanFaultStatus(entry, snapshot, (wan) => {
+    const { brokenBy, ended } = deviceFaultState.parse(wan[device])
+    return { isThere: brokenBy === entry.id, ended, what }
+  })
 }

@@ -31,7 +31,10 @@ const settings = [
 before(async () => {
   // In the full suite, the previous file leaves a world with other settings.
   await removeWorld(docker, world)
-  const container = await docker.createContainer({ Image: 'firedrill-node', Cmd: ['node', 'services/shop/main.ts'] })
+  const container = await docker.createContainer({
+    Image: 'firedrill-services',
+    Cmd: ['node', 'services/shop/main.ts'],
+  })
   await container.commit({ repo: app })
   await container.remove()
 })

@@ -5,7 +5,7 @@ import type { SharedInvocation } from '#protocol/workload.ts'
 import { openPools } from '#services/shop/pools.ts'
 import { createShop, warmUpSql } from '#services/shop/shop.ts'
 import { PostgresContainer } from '#test/rigs/bus-rig.ts'
-import { classifyShared, sharedRequest } from '#testbed/client/drivers/orders/shared.ts'
+import { classifyShared, sharedRequest } from '#services/drivers/orders/shared.ts'
 
 void test('every shared write takes effect once, even if a gate sends it twice', async () => {
   await using postgres = await PostgresContainer.run()

@@ -15,10 +15,12 @@ function evaluate(statements: readonly string[], cwd: string): void {
 // A module graph is compiled completely before any of it runs. The first import exits, so no service starts.
 const exit = "data:text/javascript,import{flushCompileCache}from'node:module';flushCompileCache();process.exit(0)"
 const entries = globSync(
-  '/firedrill/{testbed,testbed/steering,services,orchestrator}/*/{main,data-plane,router,edge}.ts',
+  '/firedrill/{testbed,testbed/steering,services,orchestrator}/*/{main,module,data-plane,router,edge}.ts',
 )
 // The load client imports its drivers on demand.
-const drivers = globSync('/firedrill/testbed/client/**/*.ts').filter((file) => !file.endsWith('.test.ts'))
+const drivers = globSync('/firedrill/{testbed/client,services/drivers}/**/*.ts').filter(
+  (file) => !file.endsWith('.test.ts'),
+)
 evaluate(
   [exit, ...entries, ...drivers].map((module) => `import ${JSON.stringify(module)}`),
   '/firedrill',

@@ -9,6 +9,5 @@ RUN unpack-packages --without 'systemd.*|libsystemd-shared' bird2 haproxy tcpdum
 COPY package.json /firedrill/
 COPY protocol /firedrill/protocol
 COPY runtime /firedrill/runtime
-COPY services/shared /firedrill/services/shared
 COPY testbed/steering /firedrill/testbed/steering
 RUN node /firedrill/build/fill-compile-cache.ts

@@ -5,7 +5,6 @@ RUN unpack-packages haproxy
 COPY package.json /firedrill/
 COPY protocol /firedrill/protocol
 COPY runtime /firedrill/runtime
-COPY services/shared /firedrill/services/shared
 COPY testbed/steering/agent.ts testbed/steering/health.ts testbed/steering/hysteresis.ts /firedrill/testbed/steering/
 COPY testbed/steering/glb /firedrill/testbed/steering/glb
 RUN node /firedrill/build/fill-compile-cache.ts

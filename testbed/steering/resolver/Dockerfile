@@ -8,7 +8,6 @@ RUN unpack-packages --without 'libpython.*-(stdlib|minimal)' unbound bind9-dnsut
 COPY package.json /firedrill/
 COPY protocol /firedrill/protocol
 COPY runtime /firedrill/runtime
-COPY services/shared /firedrill/services/shared
 COPY testbed/steering /firedrill/testbed/steering
 RUN node /firedrill/build/fill-compile-cache.ts
 USER nobody

@@ -1,8 +1,8 @@
 // Model of the provisioner and the watchdog that executes its requests. Rejects lower epochs, and starts or stops a
-// region's containers one at a time (testbed/wan/provisioner.ts, stacks/reference/faults/provision.ts).
+// region's containers one at a time (services/wan/provisioner.ts, stacks/reference/faults/provision.ts).
 import type { ProvisionOutcome } from '#orchestrator/controller/core/inputs.ts'
 import type { StandbySize } from '#services/shared/reference/patterns/pattern.ts'
-import type { ProvisionRequest } from '#protocol/provisioner.ts'
+import type { ProvisionRequest } from '#services/shared/reference/provisioner.ts'
 import type { RegionHost } from '#services/shared/reference/hosts.ts'
 import type { Process } from '../process.ts'
 import type { Container, World } from '../world.ts'

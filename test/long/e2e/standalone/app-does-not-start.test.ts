@@ -16,7 +16,7 @@ const start = `if [ $PGHOST = postgres.b ] && [ -e /tmp/server.pid ]; then echo 
 touch /tmp/server.pid; exec node services/shop/main.ts`
 
 before(async () => {
-  const container = await docker.createContainer({ Image: 'firedrill-node', Cmd: ['sh', '-c', start] })
+  const container = await docker.createContainer({ Image: 'firedrill-services', Cmd: ['sh', '-c', start] })
   await container.commit({ repo: app })
   await container.remove()
 })

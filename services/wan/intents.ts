@@ -4,7 +4,7 @@ import { z } from 'zod'
 import { abandonRequest, type Intent, intentsReply, scaling } from '#services/shared/reference/intents.ts'
 import { ConditionVariable } from '#runtime/condition-variable.ts'
 import { expectShape } from '#runtime/malformed.ts'
-import { readJson, writeDurably } from './durable.ts'
+import { readJson, writeDurably } from '#testbed/wan/durable.ts'
 
 /** Generous, because a region that stays at full size harms no client. */
 const leaseS = 10

@@ -2,7 +2,7 @@
 import { errorReply, order, orderReply } from '#services/shared/reference/order.ts'
 import type { AttemptOutcome } from '#runtime/attempt.ts'
 import { parseJson } from '#runtime/parse-json.ts'
-import type { Result } from '../driver.ts'
+import type { Result } from '#testbed/client/drivers/driver.ts'
 
 const nothing = { id: null, node: null, epoch: null }
 

@@ -1,13 +1,14 @@
 // The driver of the multi-writer stack. It stores each key of the `set` workload as a register.
 import type { Dispatcher } from 'undici'
 import { errorReply, readReply, type Write, writeReply } from '#services/shared/multi-writer/api.ts'
-import { ports, type Region } from '#protocol/sites.ts'
+import { ports } from '#protocol/sites.ts'
 import { dnsZone } from '#protocol/steering/dns.ts'
 import { createConnectionPool } from '#runtime/attempt.ts'
 import { parseJson } from '#runtime/parse-json.ts'
-import type { ClientSetup } from '../client-setup.ts'
-import { type Attempt, connectTimeoutMs, invokeWith } from './attempt.ts'
-import { type Driver, DriverError, type Invocation } from './driver.ts'
+import type { ClientSetup } from '#testbed/client/client-setup.ts'
+import { type Attempt, connectTimeoutMs, invokeWith } from '#testbed/client/drivers/attempt.ts'
+import { type Driver, DriverError, type Invocation } from '#testbed/client/drivers/driver.ts'
+import { loadTestbedConfig } from '#runtime/config.ts'
 
 /** @param origin `http://host:port` of an app. With steering, it only supplies the Host header. */
 export function invokeAt(pool: Dispatcher, origin: string): Driver['invoke'] {
@@ -39,9 +40,10 @@ export function invokeAt(pool: Dispatcher, origin: string): Driver['invoke'] {
   })
 }
 
-export function multiWriterClient(regions: readonly Region[]): ClientSetup {
+export function createClients(): readonly ClientSetup[] {
+  const { regions } = loadTestbedConfig().topology
   const pool = createConnectionPool(connectTimeoutMs)
   const replicas = new Map(regions.map((region) => [region, invokeAt(pool, `http://app.${region}:${ports.app}`)]))
   const driver = { invoke: invokeAt(pool, `http://${dnsZone}`), replicas: async () => replicas }
-  return { port: ports.control, prepare: async () => driver }
+  return [{ port: ports.control, prepare: async () => driver }]
 }

@@ -1,8 +1,9 @@
 // The fault currently injected into a WAN device (the fence device or the provisioner). It expires automatically.
-import type { DeviceFaultState, EndedFault } from '#protocol/wan.ts'
+import type { EndedFault } from '#protocol/wan.ts'
 import { monotonicNs } from '#runtime/clock.ts'
 import type { Log } from '#runtime/log.ts'
-import { EndedFaults } from './ended-faults.ts'
+import { EndedFaults } from '#testbed/wan/ended-faults.ts'
+import type { DeviceFaultState } from '#services/shared/reference/device-fault.ts'
 
 export class DeviceFault<Mode> {
   readonly #device: string

@@ -1,7 +1,7 @@
 // Pure state and rules of the fence device: the fenced regions and the highest epoch of each data set.
 import { z } from 'zod'
 import { type Region, regionName } from '#protocol/sites.ts'
-import type { fenceRequest } from '#protocol/wan.ts'
+import type { fenceRequest } from '#services/shared/reference/fence.ts'
 
 /** Persisted state. `epoch` is the highest epoch received for the data set. */
 export const fenceRecords = z.array(

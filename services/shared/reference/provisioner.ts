@@ -1,8 +1,8 @@
 // The API of the provisioner, which simulates a cloud control plane that scales regions (docs/decisions/014).
 import { z } from 'zod'
-import { type Region, regionName } from './sites.ts'
-import { deviceFaultState } from './wan.ts'
+import { type Region, regionName } from '#protocol/sites.ts'
 import { epochNumber } from './epoch-limits.ts'
+import { deviceFaultState } from './device-fault.ts'
 
 /** Each pattern in services/shared/reference/patterns/ defines its standby size. A region is `full` until it is first resized. */
 const sizes = ['full', 'standby'] as const

@@ -3,7 +3,7 @@
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
 import type { Layout } from '#protocol/layout.ts'
-import { supersedingEpoch } from '#protocol/epoch-limits.ts'
+import { supersedingEpoch } from '#services/shared/reference/epoch-limits.ts'
 import { type PatternName, provisionedHosts } from '#services/shared/reference/patterns/patterns.ts'
 import {
   regionsAtStandbySize,
@@ -14,14 +14,14 @@ import {
   type ProvisionJob,
   provisionRequest,
   type ProvisionRequest,
-} from '#protocol/provisioner.ts'
+} from '#services/shared/reference/provisioner.ts'
 import { monotonicNs } from '#runtime/clock.ts'
 import { createControlListener } from '#runtime/control-listener.ts'
 import type { Log } from '#runtime/log.ts'
 import { expectShape, expectSite, MalformedRequest } from '#runtime/malformed.ts'
 import { ConditionVariable } from '#runtime/condition-variable.ts'
 import { DeviceFault } from './device-fault.ts'
-import { readJson, writeDurably } from './durable.ts'
+import { readJson, writeDurably } from '#testbed/wan/durable.ts'
 
 /** Number of past requests to keep, ample for a drill that polls once a second. */
 const maxRecentRequests = 50

@@ -4,12 +4,12 @@ import { forwardedHeader } from '#services/shared/reference/order.ts'
 import type { Area, Region } from '#protocol/sites.ts'
 import { dnsNamesOf } from '#protocol/steering/dns.ts'
 import { attemptRequest, createConnectionPool } from '#runtime/attempt.ts'
-import { loadWorldConfig } from '#runtime/config.ts'
-import type { ClientSetup } from '../../client-setup.ts'
-import type { Driver } from '../driver.ts'
+import type { ClientSetup } from '#testbed/client/client-setup.ts'
+import type { Driver } from '#testbed/client/drivers/driver.ts'
+import { loadWorldConfig } from '#services/shared/reference/config.ts'
 import { createOrdersDriver } from './orders.ts'
 
-export function ordersClients(area: Area): readonly ClientSetup[] {
+export function createClients(area: Area): readonly ClientSetup[] {
   const { dataSets, attachments } = loadWorldConfig()
   const attempt = attemptRequest.bind(null, createConnectionPool())
   const readerOf = (region: Region, port: number): Driver['invoke'] => {

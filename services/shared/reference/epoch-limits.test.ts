@@ -1,10 +1,10 @@
 // Every message that can raise a component's epoch has an upper limit.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { promiseRequest, restoreRequest } from '#services/shared/reference/agent.ts'
-import { controllerHeartbeat } from '#services/shared/reference/heartbeat.ts'
-import { drainRequest, permit, writeRegion } from '#services/shared/reference/permit.ts'
-import { fenceRequest } from './wan.ts'
+import { promiseRequest, restoreRequest } from './agent.ts'
+import { controllerHeartbeat } from './heartbeat.ts'
+import { drainRequest, permit, writeRegion } from './permit.ts'
+import { fenceRequest } from './fence.ts'
 
 const messages = {
   promiseRequest,

@@ -1,0 +1,107 @@
+// The configuration and the secrets of the reference stack's processes.
+import { z } from 'zod'
+import type { Region, Site } from '#protocol/sites.ts'
+import type { Topology } from '#protocol/topology.ts'
+import {
+  loadTestbedConfig,
+  ownSite,
+  readVariables,
+  secretsShape,
+  type TestbedConfig,
+  type Variables,
+} from '#runtime/config.ts'
+import type { AddressPlan } from '#protocol/site-networks.ts'
+import { electorateOf } from '#protocol/layout.ts'
+import { cacheLifetimeMs } from '#protocol/steering/settings.ts'
+import { type DataSet, dataSetsOf } from './data-set.ts'
+import type { ReferenceLayout } from './hosts.ts'
+import { isReference, type ReferenceTopology } from './topology.ts'
+
+const environment = z.object({
+  /** How long a failover waits for a standby to read a pushed timeline history file. Postgres otherwise fetches it itself. */
+  FIREDRILL_TIMELINE_LOOK_MS: z.string().regex(/^\d+$/, 'expected a whole number').transform(Number).default(150),
+})
+
+/** The libfaketime settings that allow a process's wall clock to be skewed; see docker-compose.yml. */
+const clockVariables = [
+  'LD_PRELOAD',
+  'FAKETIME_TIMESTAMP_FILE',
+  'FAKETIME_CACHE_DURATION',
+  'FAKETIME_DONT_FAKE_MONOTONIC',
+  'FAKETIME_DISABLE_SHM',
+  'NO_FAKE_STAT',
+]
+const clockEnvironment = z.object(Object.fromEntries(clockVariables.map((name) => [name, z.string().exactOptional()])))
+
+/** The configuration shared by all processes of the reference stack. */
+export type WorldConfig = AddressPlan &
+  ReferenceLayout &
+  Pick<TestbedConfig, 'world' | 'secretsFile' | 'logLevel'> &
+  Pick<ReferenceTopology, 'home' | 'replicas' | 'app' | 'commit' | 'pattern' | 'backups' | 'attachments'> &
+  Readonly<{
+    /** The first one is at `home`. */
+    dataSets: readonly DataSet[]
+    failoverRegion: ReferenceTopology['failover-region']
+    maxLossMs: number
+    acceptDataLoss: boolean
+    fencePath: ReferenceTopology['fence-path']
+    streamAhead: boolean
+    cacheLifetimeMs: number
+    diskBytes: number | null
+    timelineWaitMs: number
+    /** The libfaketime variables, to pass to child processes that do not inherit the environment. */
+    clock: Readonly<Record<string, string>>
+  }>
+
+export type SiteConfig<Own extends Site> = WorldConfig & Readonly<{ site: Own }>
+
+/** Loads the configuration of a process in a region. @throws Error if a variable is invalid */
+export function loadRegionConfig(source?: Variables): SiteConfig<Region> {
+  const config = loadWorldConfig(source)
+  return Object.freeze({ ...config, site: ownSite(config.regions, source) })
+}
+
+/** Loads the configuration of a controller, whose site may be the witness. @throws Error if a variable is invalid */
+export function loadElectorConfig(source?: Variables): SiteConfig<Region> {
+  const config = loadWorldConfig(source)
+  return Object.freeze({ ...config, site: ownSite(electorateOf(config), source) })
+}
+
+/** @throws Error if a variable is invalid, or if the world runs another stack */
+export function loadWorldConfig(source?: Variables): WorldConfig {
+  const config = loadTestbedConfig(source)
+  const topology = requireReference(config.topology)
+  return Object.freeze({
+    ...topology,
+    world: config.world,
+    dataSets: Object.freeze(dataSetsOf(topology)),
+    failoverRegion: topology['failover-region'],
+    maxLossMs: topology['max-loss'],
+    acceptDataLoss: topology['accept-data-loss'],
+    fencePath: topology['fence-path'],
+    streamAhead: topology['stream-ahead'],
+    cacheLifetimeMs: cacheLifetimeMs(topology),
+    diskBytes: topology.disk,
+    timelineWaitMs: readVariables(environment, source).FIREDRILL_TIMELINE_LOOK_MS,
+    nets: config.siteNetworks.nets,
+    secretsFile: config.secretsFile,
+    clock: readVariables(clockEnvironment, source),
+    logLevel: config.logLevel,
+  })
+}
+
+/** @throws Error if the world runs another stack */
+export function requireReference(topology: Topology): ReferenceTopology {
+  if (isReference(topology)) return topology
+  throw new Error(`environment variable FIREDRILL_TOPOLOGY: expected the reference stack, found ${topology.stack}`)
+}
+
+export const referenceSecrets = secretsShape.extend({
+  /** Bearer token of the fence device. */
+  fence: z.string().min(16),
+  /** Bearer token of the provisioner. */
+  provisioner: z.string().min(16),
+  /** Password of Postgres role `firedrill` (the app) and `agent` (superuser, replication). */
+  postgres: z.string().min(16),
+})
+export type ReferenceSecrets = z.infer<typeof referenceSecrets>

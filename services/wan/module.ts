@@ -1,0 +1,42 @@
+// The reference stack's WAN module (testbed/wan/extension.ts): the fence device, the provisioner and the intents.
+import { electorateOf, sitesOf } from '#protocol/layout.ts'
+import { ports } from '#protocol/sites.ts'
+import { referenceSecrets, requireReference } from '#services/shared/reference/config.ts'
+import { wanAddress } from '#testbed/wan/addressing.ts'
+import type { WanContext, WanExtension } from '#testbed/wan/extension.ts'
+import { createFenceListener, FenceDevice } from './fence-device.ts'
+import { addIntentRoutes } from './intents.ts'
+import { createProvisionerListener, Provisioner } from './provisioner.ts'
+import { addFenceMetrics, addFenceRoutes, addProvisionerRoutes } from './routes.ts'
+
+export const secretNames = Object.keys(referenceSecrets.shape)
+
+export function createExtension({ config, links, stateFolder, log }: WanContext): WanExtension {
+  const layout = requireReference(config.topology)
+  const device = new FenceDevice(layout, `${stateFolder}/fence.json`, links, log)
+  const provisioner = new Provisioner(layout, `${stateFolder}/provisioner.json`, log)
+  return {
+    async listen(secrets) {
+      const tokens = referenceSecrets.parse(secrets)
+      const fencePath = layout['fence-path']
+      for (const site of sitesOf(layout)) {
+        const listener = createFenceListener({ layout, device, links, token: tokens.fence, fencePath })
+        await listener.listen({ host: wanAddress(config.siteNetworks, site), port: ports.control })
+      }
+      for (const site of electorateOf(layout)) {
+        const listener = createProvisionerListener(provisioner, tokens.provisioner, () => links.isControlCut(site))
+        await listener.listen({ host: wanAddress(config.siteNetworks, site), port: ports.provisioner })
+      }
+    },
+    addRoutes(gateway, metrics) {
+      addFenceRoutes(gateway, device, layout)
+      addFenceMetrics(metrics, layout, device)
+      addProvisionerRoutes(gateway, provisioner)
+      addIntentRoutes(gateway, `${stateFolder}/intents.json`)
+    },
+    snapshot: () => ({ fence: device.state(), provisioner: provisioner.state() }),
+    renewFault(id, expiresInMs) {
+      for (const { breakage } of [device, provisioner]) breakage.renew(id, expiresInMs)
+    },
+  }
+}
