@@ -54,7 +54,7 @@ async function forget(world: RunningWorld, id: string): Promise<void> {
     await retryUntilSuccess(() => world.wan.deleteLedgerEntry(id), eraseWithinMs, new AbortController().signal)
   } catch (error) {
     throw new Error(
-      `${messageOf(error)}. Fault ${id} was not injected but may still be in the ledger. Remove it with ./firedrill heal ${id} --world ${world.name}`,
+      `${messageOf(error)}. Fault ${id} was not injected but may still be in the ledger. Remove it with ./firedrill fault heal ${id} --world ${world.name}`,
       { cause: error },
     )
   }
@@ -105,7 +105,7 @@ export async function injectFault(world: RunningWorld, drill: string, spec: Faul
     }
     const left = await rollBack(world, entry, error)
     const lastNs = await world.wan.clockNs().catch(() => nowNs)
-    const help = `the rollback also failed (${left}). Run ./firedrill heal --world ${world.name}`
+    const help = `the rollback also failed (${left}). Run ./firedrill fault heal --world ${world.name}`
     const message = left === null ? messageOf(error) : `${messageOf(error)}; ${help}`
     const isUndone = left === null
     throw new InjectionFailed(message, { effect: { firstNs: nowNs, lastNs }, isUndone, entry }, error)

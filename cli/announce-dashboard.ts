@@ -10,7 +10,7 @@ export async function announceDashboard(world: string, wanted: boolean): Promise
   try {
     const address = await ensureDashboard(world, hostConfig().environment)
     printNotice(
-      `dashboard: ${process.stderr.isTTY ? address : `to get its URL, run ./firedrill dashboard --world ${world}`}`,
+      `dashboard: ${process.stderr.isTTY ? address : `to get its URL, run ./firedrill status --dashboard --world ${world}`}`,
     )
   } catch (error) {
     printNotice(`could not start the dashboard: ${(error as Error).message}`)

@@ -1,7 +1,7 @@
 import { isReference } from '#services/shared/reference/topology.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { preparedReference } from '#stacks/reference/deployment/deployment.ts'
-import type { ComposeFile, PreparedStack } from '#world/deployment.ts'
+import { type ComposeFile, deploymentOf, type PreparedStack } from '#world/deployment.ts'
 import { composeYaml } from '#world/docker/compose-yaml.ts'
 import { ensureCompose } from '#world/docker/compose.ts'
 import { requireEngine } from '#world/docker/docker-engine.ts'
@@ -15,6 +15,8 @@ import { hostConfig, printNotice } from './shared.ts'
 export async function composeText(topology: Topology): Promise<string> {
   if (topology.hosts !== undefined)
     throw new EnvironmentError('one compose file cannot span several hosts; remove "hosts", or use ./firedrill up')
+  if (deploymentOf(topology).tmpfsBytes?.(topology))
+    throw new EnvironmentError('a Compose file cannot limit disk sizes; remove the disk setting, or use ./firedrill up')
   const stack = isReference(topology) ? preparedReference(topology) : await prepare(topology)
   const file = worldComposeFile(topology, { ...stack, secrets: [] }, defaultAllocation(stack.networkCount))
   const redact = redactor(stack.secrets.flatMap((secret) => [secret, escapeDollars(secret)]))

@@ -44,7 +44,7 @@ function parseVary(text: string, earlier: Definition['vary'] = {}): Definition['
   }
   if (values.some((value) => value.trim() === '') || Object.hasOwn(earlier, key))
     throw new EnvironmentError(
-      '--vary must name each key once, with its values, such as topology.commit=quorum,async or target=each',
+      '--vary must name each key once, with its values, such as topology.links=10ms,80ms or target=each',
     )
   return { ...earlier, [key]: values.map((value) => value.trim()) }
 }

@@ -86,7 +86,7 @@ test('variants alternate with their own seeds, and a resumed experiment repeats 
   const resumed = await plan('region-loss', { ...options, runs: 3 })
   adoptRuns(resumed, first.result)
   assert.deepEqual([resumed.id, resumed.trials.map(remainingRuns)], [first.id, [1, 3, 1]])
-  assert.notEqual((await plan('region-loss', { ...options, commit: 'async' })).id, first.id)
+  assert.notEqual((await plan('region-loss', { ...options, set: ['topology.commit=async'] })).id, first.id)
 })
 
 test('a gate with another margin or metric is another experiment', async () => {
@@ -100,9 +100,9 @@ test('a stored experiment can be shown, and is a baseline only for its own runbo
   const { result } = await plan('region-loss', { runs: 2 })
   result.series[0]!.runs.push(runWith('pass'))
   await writeResult(folder.path, result)
-  const { exitCode, stdout } = await command(`compare ${folder.path}`)
+  const { exitCode, stdout } = await command(`report ${folder.path}`)
   assert.deepEqual([exitCode, stdout.includes('1 pass, 1 not run')], [2, true])
-  assert.equal((await plan('region-loss', { baseline: folder.path, commit: 'async' })).trials.length, 1)
+  assert.equal((await plan('region-loss', { baseline: folder.path, set: ['topology.commit=async'] })).trials.length, 1)
   await assert.rejects(plan('region-loss', { baseline: folder.path, rate: 30 }), /another runbook/)
   const summary = `${folder.path}/summary.md`
   await writeFile(summary, 'PASS')

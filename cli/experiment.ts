@@ -3,19 +3,17 @@ import { hash, randomInt } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { runDrill } from '#harness/drill/run-drill.ts'
-import { verdictOfExperiment } from '#lab/experiment/conclusions.ts'
 import { renderPage } from '#lab/experiment/page.ts'
 import type { Plan, Trial } from '#lab/experiment/plan.ts'
-import { renderJunit, renderMarkdown, renderText } from '#lab/experiment/render.ts'
+import { renderJunit, renderMarkdown } from '#lab/experiment/render.ts'
 import { findResult, readResult, type Result, type Run, runOf, writeResult } from '#lab/experiment/result.ts'
 import { adoptRuns, nextTrial, randomizeRun, remainingMs, remainingRuns } from '#lab/experiment/schedule.ts'
 import { formatFileTimestamp } from '#harness/record/drill-folder.ts'
 import { sum } from '#harness/report/distribution.ts'
 import { formatCount } from '#harness/report/format.ts'
-import { exitCodes } from '#protocol/journal.ts'
 import { slugOf } from '#protocol/names.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { environmentExitCode, EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
 import { ensureCompose } from '#world/docker/compose.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'
 import { prepareInputs } from '#world/up.ts'
@@ -27,6 +25,7 @@ import { canPrompt, promptYesNo } from './prompt.ts'
 import { commandOf } from './run-settings.ts'
 import { createInterruptSignal, hostConfig, print, printNotice } from './shared.ts'
 import { withTemporaryWorld } from './temporary-world.ts'
+import { printExperiment } from './print-experiment.ts'
 
 const confirmAboveMs = 3_600_000
 
@@ -51,14 +50,6 @@ async function openFolder(plan: Plan, { out, resume }: ExperimentOptions): Promi
 async function writeSummaries(result: Result, { junit, markdown }: ExperimentOptions): Promise<void> {
   if (junit !== undefined) await writeOutput('--junit', junit, renderJunit(result))
   if (markdown !== undefined) await writeOutput('--markdown', markdown, renderMarkdown(result))
-}
-
-/** Writes the requested files, prints the result and sets the exit code. */
-export async function reportExperiment(result: Result, options: ExperimentOptions): Promise<void> {
-  const verdict = verdictOfExperiment(result)
-  print(options.json === true ? JSON.stringify({ verdict, ...result }, null, 2) : renderText(result))
-  await writeSummaries(result, options)
-  process.exitCode = verdict === 'error' ? environmentExitCode : exitCodes[verdict]
 }
 
 interface Execution {
@@ -154,7 +145,8 @@ export async function runExperiment(plan: Plan, options: ExperimentOptions): Pro
       await runTrial(trial, execution)
     }
   } finally {
-    await reportExperiment(result, options)
+    printExperiment(result, options.json === true ? 'json' : 'text')
+    await writeSummaries(result, options)
     printNotice(`report: ${join(folder, 'report.html')}`)
     if (trials.some(({ series }) => series.runs.length < series.planned))
       printNotice('to continue, repeat the command with --resume')

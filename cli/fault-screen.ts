@@ -1,4 +1,4 @@
-// Formats faults for `status`, `chaos status` and `list faults`.
+// Formats faults for `status` and `list faults`.
 import { type LedgerEntry, type LinkChange, manualDrill } from '#protocol/wan.ts'
 import { alignColumns } from '#harness/report/distribution.ts'
 import type { FaultDescription, FaultParameter } from '#chaos/fault-schema.ts'

@@ -1,5 +1,6 @@
 // Any option value must be accepted or rejected with a user error. Options are discovered from the program, so new ones
 // are covered automatically. Commands that need no Docker and write no files are also executed.
+import './stacks.ts'
 import assert from 'node:assert/strict'
 import { mock, test } from 'node:test'
 import { type Command, CommanderError, type Option } from 'commander'
@@ -117,7 +118,7 @@ const harmless = fc.oneof(
   anyText.map((name) => ['run', '--dry-run', '--', name]),
   anyText.map((name) => ['validate', '--', name]),
   anyText.map((name) => ['report', '--', name]),
-  anyText.map((name) => ['history', '--', name]),
+  anyText.map((name) => ['report', '--history', '--', name]),
   fc.tuple(anyText, anyText).map((names) => ['compare', '--', ...names]),
 )
 

@@ -21,9 +21,9 @@ async function parseOptions(line: string): Promise<Record<string, unknown>> {
 }
 
 for (const [line, expected] of [
-  ['--help', /^Drills:\n {2}run [^]*^Maintainers:\n( {2}\w.*\n)+\nExamples:/m],
+  ['--help', /^Drills:\n {2}run [^]*^Commands of the reference stack:\n( {2}\w.*\n)+\nExamples:/m],
   ['help run', /^Usage: firedrill run [^]*Examples:/],
-  ['help chaos inject', /^Usage: firedrill chaos inject /],
+  ['help fault inject', /^Usage: firedrill fault inject /],
   ['list', /^region-loss +Lose the primary region \[any-stack\]$/m],
   ['list topologies', /^([a-z-]+ +[A-Z].+\n)+$/],
   ['list topologies --json', /"name": "one-region",\s+"title": "One region/],
@@ -31,7 +31,7 @@ for (const [line, expected] of [
   ['list faults partition', /^partition: .*\n {2}target /],
   ['run region-loss --topology standard --dry-run --rate 123', /\b123\b/],
   ['completion zsh', /bashcompinit[^]*-F _firedrill/],
-  ['completion fish', /"firedrill run"' -l commit -r -a 'quorum async'/],
+  ['completion fish', /"firedrill run"' -l steering -r -a '.*dns/],
 ] as const)
   void test(`runs "${line}"`, async () => {
     const { exitCode, stdout, stderr } = await firedrillInProcess(...line.split(' '))
@@ -43,14 +43,24 @@ for (const [line, expected] of [
   ['help reprot', /unknown command 'reprot' \(did you mean "report"\?\)/],
   ['list faults partiton', /did you mean "partition"/],
   ['list runbooks extra', /takes no argument/],
-  ['chaos inject powerloss region a', /did you mean "power-loss"/],
+  ['fault inject powerloss region a', /did you mean "power-loss"/],
+  ['report --soak no-such-soak', /no drill with a journal\.json/],
+  ['report --history --compare', /cannot be used with/],
+  ['report --slo 99%', /specify --soak/],
+  ['report one two', /--compare/],
+  ['report --compare', /specify the drills to compare/],
+  ['compare result.json', /use \.\/firedrill report/],
+  ['fuzz --mtbf 1m', /--mtbf applies only to a soak test/],
+  ['up --build-only --recreate', /cannot be used with/],
+  ['up --print-compose --set disk=1GiB', /cannot limit disk sizes/],
+  ['status --metrics --json', /cannot be used with/],
   ['switchover', /required option '--to <region>'/],
   ['run region-loss --dry-run --rate 60 --set load.rate=70/s', /--rate conflicts with --set load\.rate=70\/s/],
-  ['history --out /no/such/folder', /\/no\/such\/folder/],
+  ['report --history --out /no/such/folder', /\/no\/such\/folder/],
   ['compare stacks standard standard', /standard is listed twice/],
   ['compare stacks no-one.yaml standard no-two.yaml', /no-one\.yaml/],
-  ['history --out=', /Specify a folder/],
-  ...['run region-loss', 'soak', 'fuzz', 'compare patterns', 'compare stacks standard five-regions'].map(
+  ['report --history --out=', /Specify a folder/],
+  ...['run region-loss', 'fuzz --soak 5m', 'fuzz', 'compare patterns', 'compare stacks standard five-regions'].map(
     (line) => [`${line} --out /dev/null/results`, /cannot write results to .*--out/] as const,
   ),
 ] as const)
@@ -64,22 +74,18 @@ void test('each command takes one line of the help at 80 columns', async () => {
   assert.doesNotMatch((await firedrillInProcess('--help')).stdout, /^ {3}|.{81}/m)
 })
 
+void test('the help lists at most 16 commands before those of the stacks', async () => {
+  const { stdout } = await firedrillInProcess('--help')
+  const commands = stdout.slice(0, stdout.indexOf('Commands of the')).match(/^ {2}\w+/gm)
+  assert.ok(commands !== null && commands.length <= 16, stdout)
+})
+
 void test('every example in the help parses', async () => {
   for (const line of Object.values(helpExamples).flat()) await parseOptions(line)
 })
 
 void test('commands that use drill results accept --out, which defaults to ./drills', async () => {
-  for (const line of [
-    'run',
-    'report',
-    'history',
-    'compare a b',
-    'compare patterns',
-    'metrics',
-    'soak',
-    'soak --recompute x',
-    'fuzz',
-  ]) {
+  for (const line of ['run', 'report', 'compare a b', 'compare patterns', 'status --metrics', 'fuzz']) {
     assert.equal((await parseOptions(line))['out'], resolve('drills'), line)
     assert.equal((await parseOptions(`${line} --out results`))['out'], resolve('results'), line)
   }
@@ -109,10 +115,10 @@ void test('bash completes commands, options and values', async () => {
   for (const [line, expected] of Object.entries({
     swi: 'switchover',
     'run --dry': '--dry-run',
-    'run --commit a': 'async',
+    'run --steering d': 'dns',
     'run --yes kafka': 'kafka-loss',
     'up --topology f': 'five-regions',
-    'chaos inject pow': 'power-loss',
+    'fault inject pow': 'power-loss',
   })) {
     const input = `${script}COMP_WORDS=(firedrill ${line}); COMP_CWORD=${line.split(' ').length}; _firedrill; echo "\${COMPREPLY[*]}"`
     assert.equal(execFileSync('bash', { input, encoding: 'utf8' }).trim(), expected)

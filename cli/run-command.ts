@@ -18,12 +18,13 @@ export async function runCommand(argv: readonly string[]): Promise<void> {
     const message = error instanceof CommanderError ? error.message : formatError(error)
     // Commander prints its own errors.
     if (!(error instanceof CommanderError)) process.stderr.write(`firedrill: ${message}\n`)
-    if (argv[0] !== 'run' && argv[0] !== 'compare') return
+    if (!['run', 'compare', 'report'].includes(argv[0] ?? '')) return
     // Commander stops at the first invalid option, which may precede these.
     const options = { junit: { type: 'string' }, markdown: { type: 'string' } } as const
     const { junit, markdown } = parseArgs({ args: argv, strict: false, options }).values
     if (typeof junit === 'string') await writeJunitError(junit, message).catch(() => {})
-    if (typeof markdown === 'string')
+    // The --markdown of `report` names no file.
+    if (typeof markdown === 'string' && argv[0] !== 'report')
       await writeOutput('--markdown', markdown, '### ERROR firedrill did not finish\n').catch(() => {})
   }
 }

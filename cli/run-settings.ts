@@ -8,13 +8,11 @@ import { shellQuote } from '#world/topology-environment.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
 import { isReference } from '#services/shared/reference/topology.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { expandShorthandOptions } from './topology-options.ts'
+import { steeringSettings } from './topology-options.ts'
 
 export interface RunSettings {
   readonly topology?: string | undefined
   readonly set: readonly string[]
-  readonly pattern?: string
-  readonly commit?: string
   readonly steering?: string
   readonly rate?: number
   readonly allowExec?: true | undefined
@@ -23,20 +21,13 @@ export interface RunSettings {
 export const setsSites = ({ set }: RunSettings): boolean =>
   set.some((each) => /^topology\.(stack|regions|areas|witness)=/.test(each))
 
-export function settingsOf({ pattern, commit, steering, rate, set }: RunSettings): readonly string[] {
+export function settingsOf({ steering, rate, set }: RunSettings): readonly string[] {
   const rateSettings = rate === undefined ? [] : [`load.rate=${rate}/s`]
   const conflict = set.find((each) => each.startsWith('load.rate='))
   if (rate !== undefined && conflict !== undefined)
     throw new EnvironmentError(`--rate conflicts with --set ${conflict}; remove one of them`)
   // Without `topology.` a setting names a parameter.
-  const short = expandShorthandOptions(
-    { pattern, commit, steering },
-    set.filter((each) => each.startsWith('topology.')),
-  )
-  const expanded = short.map(([key, value]) => `topology.${key}=${value}`)
-  // The mode comes before its settings, since selecting it discards those of other modes.
-  const mode = steering === undefined ? [] : expanded.splice(-1)
-  return [...mode, ...set, ...rateSettings, ...expanded]
+  return [...steeringSettings(steering, set.filter(setsTopology)), ...set, ...rateSettings]
 }
 
 /** Returns the command line that reproduces the drill. */

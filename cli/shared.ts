@@ -5,6 +5,7 @@ import { load } from '#protocol/runbook-load.ts'
 import { parseDuration } from '#protocol/values.ts'
 import { type HostConfig, loadHostConfig } from '#runtime/config.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
+import { hypothesis } from '#protocol/runbook.ts'
 
 /** Prints a message on standard error, with control characters neutralized. Standard output is reserved for results. */
 export function printNotice(line: string): void {
@@ -73,4 +74,13 @@ export function rateParser(min: number): (text: string) => number {
 /** Returns an option parser that converts a duration such as `1m30s` to milliseconds, or throws EnvironmentError. */
 export function durationParser(name: string): (text: string) => number {
   return (text) => readInput(`${name}: `, () => parseDuration(text))
+}
+
+/** Parses a percentage into a ratio. Rejects 100%, which leaves no error budget. @throws EnvironmentError */
+export function parseSlo(text: string): number {
+  const { data: ratio = 1 } = hypothesis.shape['success-rate'].safeParse(`>=${text}`)
+  if (ratio < 1) return ratio
+  throw new EnvironmentError(
+    `--slo must be a percentage above 0% and below 100%, such as 99.9%, not ${JSON.stringify(text)}`,
+  )
 }

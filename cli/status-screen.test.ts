@@ -51,7 +51,7 @@ test('the status shows routes, overrides and agents that lack them', async () =>
   const text = formatStatus({ ...rest, world: 'w', topology, steering: await readAgents(world) })
   assert.match(text, /glb\.na +orders: writes → a, reads → a 90% \+ b 10% \(backend gate\.a\)\n/)
   assert.match(text, /glb\.eu +OUTDATED overrides: none\n +glb\.ap +not responding\n/)
-  assert.match(text, /OVERRIDES +10% of a is shifted away \(to remove: \.\/firedrill heal --world w\)/)
+  assert.match(text, /OVERRIDES +10% of a is shifted away \(to remove: \.\/firedrill fault heal --world w\)/)
 })
 
 test('each kind of problem is enough for exit code 1', async () => {

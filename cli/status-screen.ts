@@ -60,7 +60,8 @@ function steeringLines({ world, steering }: WorldStatus): string[] {
   const rows = steering.flatMap((agent) =>
     (agent.status === null ? ['not responding'] : describe(agent.status)).map((text) => [targetName(agent), text]),
   )
-  if (overrides !== '') rows.push(['OVERRIDES', `${overrides} (to remove: ./firedrill heal${formatWorldFlag(world)})`])
+  if (overrides !== '')
+    rows.push(['OVERRIDES', `${overrides} (to remove: ./firedrill fault heal${formatWorldFlag(world)})`])
   return rows.length === 0 ? [] : ['steering', ...indentedColumns(rows), '']
 }
 
@@ -123,7 +124,7 @@ function problemLines({ world, topology, containers, dataSets }: Status): string
   const problems = dataSets.flatMap((dataSet) => dataSet.problems.map((problem) => `PROBLEM: ${problem}`))
   const missing = missingContainers(topology, containers).join(', ')
   if (missing === '') return problems
-  return [`missing containers: ${missing}; to recreate them, run ./firedrill heal --world ${world}`, ...problems]
+  return [`missing containers: ${missing}; to recreate them, run ./firedrill fault heal --world ${world}`, ...problems]
 }
 
 function referenceWarnings(status: ReferenceStatus): string[] {
@@ -277,7 +278,7 @@ function faultLines(status: WorldStatus): string[] {
   if (status.faults.length === 0) return ['no active faults']
   const where = formatWorldFlag(status.world)
   return [
-    `active faults (to heal: ./firedrill heal${where}; details: ./firedrill chaos status${where}):`,
+    `active faults (to heal: ./firedrill fault heal${where}):`,
     ...indentedColumns(status.faults.map((fault) => faultRow(fault, status.nowNs))),
   ]
 }

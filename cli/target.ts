@@ -1,18 +1,16 @@
-import { isRegion } from '#protocol/layout.ts'
-import { referenceTopology } from '#services/shared/reference/topology.ts'
-import type { Region } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import type { Engine } from '#world/docker/docker-engine.ts'
 import { type Target, targetName } from '#protocol/service.ts'
 import { readInventory, targetsOf } from '#world/docker/world-containers.ts'
+import { topologyFromOptions } from './topology-options.ts'
 
 /** Returns the default topology if the world does not exist, so that arguments are still validated. */
 export async function worldTopology({ docker }: Engine, world: string): Promise<Topology> {
-  return (await readInventory(docker, world)).topology ?? referenceTopology.parse({})
+  return (await readInventory(docker, world)).topology ?? topologyFromOptions({ set: [] })
 }
 
-/** Resolves a name such as `postgres.a`. The site may be omitted if it is unique. @throws EnvironmentError that lists the valid names */
+/** Resolves a name such as `db1.us-east-1`. The site may be omitted if it is unique. @throws EnvironmentError that lists the valid names */
 export function resolveContainerTarget(topology: Topology, name: string): Target {
   const targets = targetsOf(topology)
   const matches = targets.filter((each) => targetName(each) === name || each.service === name)
@@ -21,11 +19,4 @@ export function resolveContainerTarget(topology: Topology, name: string): Target
   throw new EnvironmentError(
     `${problem} target ${JSON.stringify(name)}; use one of ${choices.map(targetName).join(', ')}`,
   )
-}
-
-/** Validates a region argument. @throws EnvironmentError that lists the valid regions */
-export async function resolveRegion(engine: Engine, world: string, name: string, label = '--to'): Promise<Region> {
-  const layout = await worldTopology(engine, world)
-  if (isRegion(layout, name)) return name
-  throw new EnvironmentError(`${label} must be one of ${layout.regions.join(', ')}, not ${JSON.stringify(name)}`)
 }

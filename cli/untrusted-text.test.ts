@@ -16,8 +16,8 @@ import { journal as journalShape } from '#protocol/journal.ts'
 import { toPrintable } from '#protocol/names.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
-import { firedrillInProcess } from '#test/rigs/in-process.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
+import { lintRoles } from '#test/rigs/firedrill.ts'
 import { formatError } from './format-error.ts'
 import { formatStatus } from './status-screen.ts'
 
@@ -82,11 +82,11 @@ test('a problem cannot forge lines in the status', () => {
   assertHarmless(formatStatus({ ...rest, world: 'w', topology: plainTopology, dataSets }))
 })
 
-test('a compose file cannot forge lines in the output of lint', async () => {
+test('a compose file cannot forge lines in the output of lint-roles', async () => {
   await using folder = await mkdtempDisposable(join(tmpdir(), 'firedrill-text-'))
   const file = join(folder.path, 'compose.yaml')
   await writeFile(file, JSON.stringify({ services: { [forged]: { labels: { failover_role: forged } } } }))
-  assertHarmless((await firedrillInProcess('lint', file)).stdout)
+  assertHarmless((await lintRoles(file)).stdout)
 })
 
 test('every report gives the exit code and the escaped log of a container that exited', () => {

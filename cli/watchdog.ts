@@ -73,7 +73,7 @@ async function startOrReplaceWatchdog(
   if (lives && holder.doing === identity && (intent?.injects === null || ownerProcessState(holder) === 'lives')) return
   if (lives) {
     if (intent?.injects === null) checkNoDrillRunning(world, locks)
-    await stopWatchdogIn(opened, intent?.injects?.self ?? createLockOwner('chaos inject'))
+    await stopWatchdogIn(opened, intent?.injects?.self ?? createLockOwner('fault inject'))
   }
   if (!(await startWatchdog(opened, identity))) {
     const message = `the watchdog of world ${world} failed to start; see ${watchdogLogFile(world)}`

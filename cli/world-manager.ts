@@ -110,7 +110,7 @@ export class WorldManager implements AsyncDisposable {
     this.#mayDelete ||= await this.isDueForRecreation()
     if (!this.#mayDelete)
       throw new EnvironmentError(
-        `the existing world ${name} cannot be used (${why}); try ./firedrill heal --world ${name}, or recreate it: ${recreateCommand(name, topology)}`,
+        `the existing world ${name} cannot be used (${why}); try ./firedrill fault heal --world ${name}, or recreate it: ${recreateCommand(name, topology)}`,
       )
     printNotice(`recreating world ${name}: ${why}`)
     await this.disconnect()

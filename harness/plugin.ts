@@ -17,3 +17,4 @@ export type { Stack } from './stack.ts'
 export type { StatusContext } from './stack.ts'
 
 // Commands.
+export type { CommandContext } from './stack.ts'

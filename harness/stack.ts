@@ -1,4 +1,5 @@
 // Everything that the harness knows about a system under test. `cli/stacks.ts` registers the implementations.
+import type { Command, Option } from 'commander'
 import type { FaultHooks } from '#chaos/fault-hooks.ts'
 import type { MemberRole, Replication } from '#protocol/driver.ts'
 import type { Capacity } from '#protocol/journal.ts'
@@ -114,6 +115,22 @@ export interface StatusContext {
   probe<Result>(name: string, read: (timeoutMs: number) => Promise<Result>): Promise<Result | null>
 }
 
+/** The CLI's services for a stack's own commands. */
+export interface CommandContext {
+  /** Creates the option `--world`. */
+  readonly worldOption: () => Option
+  /**
+   * Connects to a running world, which may be of any stack, until `work` ends.
+   * @param lockAs the command name under which the world is locked; null if the command needs no lock
+   * @throws EnvironmentError if the world is not running, or is already locked
+   */
+  readonly inWorld: (name: string, lockAs: string | null, work: (world: RunningWorld) => Promise<void>) => Promise<void>
+  /** Prints a result on standard output. */
+  readonly print: (text: string) => void
+  /** Prints a message on standard error. */
+  readonly printNotice: (text: string) => void
+}
+
 export interface Stack<T extends Topology = Topology> {
   readonly deployment: Deployment<T>
   /** Pure. */
@@ -140,6 +157,8 @@ export interface Stack<T extends Topology = Topology> {
   readonly lab?: StackLab<T>
   /** Additional content for report.html. */
   report?(input: ReportInput): Promise<ReportAdditions>
+  /** Adds the stack's own commands, which `--help` lists under its name. */
+  commands?(program: Command, context: CommandContext): Promise<void>
   /** The state that the dashboard shows. Default: the containers, the members' roles and the health. */
   status?(world: RunningWorld<T>, context: StatusContext): Promise<StackState>
   /** Loads the stack's additions to the dashboard, the Prometheus metrics and the traces. */

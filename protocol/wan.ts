@@ -90,7 +90,7 @@ export const counters = z.object({
 })
 export type Counters = z.infer<typeof counters>
 
-/** The drill name recorded for faults from `chaos inject` or the dashboard. No drill renews or heals them. */
+/** The drill name recorded for faults from `fault inject` or the dashboard. No drill renews or heals them. */
 export const manualDrill = 'manual'
 
 /** One entry of the ledger of faults: written before the fault is injected, removed after it is proven healed. */

@@ -99,6 +99,29 @@ void test('the parser accepts every documented command', async () => {
   assert.deepEqual(problems, [])
 })
 
+void test('every command that a message or a comment suggests exists', async () => {
+  const program = await createProgram()
+  const exists = (name: string, next = ''): boolean => {
+    const command = program.commands.find((known) => known.name() === name)
+    if (command === undefined) return false
+    if (next.startsWith('--')) return next === '--help' || command.options.some(({ long }) => long === next)
+    return command.commands.length === 0 || command.commands.some((known) => known.name() === next)
+  }
+  const exclude = ['node_modules', 'drills', 'dist', '**/*.test.ts']
+  const hints = globSync('**/{*.ts,*.yaml,*.yml,Dockerfile}', { cwd: checkout, exclude }).flatMap((file) =>
+    [...read(file).matchAll(/\.\/firedrill ([a-z][\w-]+)(?: ([\w-]+))?/g)].map(([, name = '', next]) => ({
+      file,
+      name,
+      next,
+    })),
+  )
+  assert.ok(hints.length > 50)
+  assert.deepEqual(
+    hints.filter(({ name, next }) => !exists(name, next)),
+    [],
+  )
+})
+
 void test('every link leads to an existing file and heading', () => {
   assert.deepEqual(
     pages.flatMap((page) => brokenLinks(page, read(page)).map((link) => `${page}: ${link}`)),
@@ -108,7 +131,7 @@ void test('every link leads to an existing file and heading', () => {
 
 void test('planted errors in commands and links are found', async () => {
   const commands =
-    '`./firedrill failover --planned`, `firedrill explode`\n```sh\nfiredrill run x --commit maybe\nfiredrill down\n```'
+    '`./firedrill failover --planned`, `firedrill explode`\n```sh\nfiredrill run x --steering maybe\nfiredrill down\n```'
   assert.equal((await commandProblems(commands)).length, 3)
   assert.deepEqual(brokenLinks('README.md', '[a](none.md) [b](HACKING.md#none) [c](#firedrill)'), [
     'none.md',

@@ -97,7 +97,7 @@ async function takeDataSets(browser: Browser): Promise<void> {
 
 /** The dashboard at rest, and the report of a short region loss. */
 async function takePattern(browser: Browser, pattern: PatternName): Promise<void> {
-  const page = await openDashboard(browser, '--pattern', pattern)
+  const page = await openDashboard(browser, '--set', `topology.pattern=${pattern}`)
   // Wait until every dashboard poll has returned.
   if (patterns[pattern].usersHaveHomes === true) await page.locator('[data-set]').first().waitFor({ timeout: slowMs })
   const loaded = { hasText: /bit\/s/, hasNotText: /→ \?|does not answer/ }

@@ -54,12 +54,12 @@ test('suggests heal for missing containers, and also reports different settings'
   }
   assert.match(
     message({ absent: ['postgres.b'] }),
-    /it is missing postgres\.b; repair it: \.\/firedrill heal --world x; or/,
+    /it is missing postgres\.b; repair it: \.\/firedrill fault heal --world x; or/,
   )
   const otherwise = message({ absent: ['postgres.b'], difference: 'home a -> b' })
   assert.match(
     otherwise,
-    /^it was created with different settings \(home a -> b\), and it is missing postgres\.b; repair it: \.\/firedrill heal /,
+    /^it was created with different settings \(home a -> b\), and it is missing postgres\.b; repair it: \.\/firedrill fault heal /,
   )
 })
 
@@ -76,7 +76,7 @@ test('refuses a world with an active fault, and suggests both heal and recreate'
   assert.equal(plan.does, 'refuse')
   assert.match(
     plan.does === 'refuse' ? plan.why : '',
-    /^it has region-freeze of region c \(id manual\.f1\); heal it: \.\/firedrill heal --world x; or recreate it, which deletes 2003 orders and ends region-freeze/,
+    /^it has region-freeze of region c \(id manual\.f1\); heal it: \.\/firedrill fault heal --world x; or recreate it, which deletes 2003 orders and ends region-freeze/,
   )
 })
 

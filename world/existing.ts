@@ -42,13 +42,13 @@ export function planStartup(world: ExistingWorld, mayDelete: boolean): StartupPl
   if (beyond !== null) {
     if (world.records === 0 && world.faults?.length === 0)
       return { does: 'create', instead: `${beyond}, and it contains no data` }
-    const heal = world.absent.length > 0 ? `repair it: ./firedrill heal --world ${world.name}; or ` : ''
+    const heal = world.absent.length > 0 ? `repair it: ./firedrill fault heal --world ${world.name}; or ` : ''
     return { does: 'refuse', why: `${beyond}; ${heal}${recreateHint(world)}` }
   }
   if (world.faults !== null && world.faults.length > 0)
     return {
       does: 'refuse',
-      why: `it has ${world.faults.join(', ')}; heal it: ./firedrill heal --world ${world.name}; or ${recreateHint(world)}`,
+      why: `it has ${world.faults.join(', ')}; heal it: ./firedrill fault heal --world ${world.name}; or ${recreateHint(world)}`,
     }
   if (world.ended.length + world.paused.length > 0) return { does: 'repair', start: world.ended, thaw: world.paused }
   return { does: 'use' }
@@ -56,7 +56,7 @@ export function planStartup(world: ExistingWorld, mayDelete: boolean): StartupPl
 
 /** Error message for an existing world that did not become ready. */
 export function describeNotReady(world: ExistingWorld, reason: string): string {
-  return `${reason}; try ./firedrill heal --world ${world.name}; or ${recreateHint(world)}`
+  return `${reason}; try ./firedrill fault heal --world ${world.name}; or ${recreateHint(world)}`
 }
 
 /** Describes what removing the world would discard, e.g. "deletes 3 records". */

@@ -23,7 +23,7 @@ export function remoteHostOf({ topology }: World, container: string): string | u
 function requireRecent(host: string, estimate: HostEstimate | undefined): HostEstimate {
   if (estimate !== undefined && estimate.silentMs <= maxSilentMs) return estimate
   throw new EnvironmentError(
-    `the clock offset of host ${host} is unknown, because its uplink does not answer the WAN. Check the host, then run ./firedrill heal`,
+    `the clock offset of host ${host} is unknown, because its uplink does not answer the WAN. Check the host, then run ./firedrill fault heal`,
   )
 }
 

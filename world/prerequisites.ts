@@ -12,6 +12,7 @@ import { requiredImages } from './images/build-images.ts'
 import { imageId } from './images/base.ts'
 import { listWorlds } from './docker/world-containers.ts'
 import { deploymentOf } from './deployment.ts'
+import { topologyOptions } from './topology-environment.ts'
 
 /** The keys are part of the output of `doctor --json`. */
 export interface Finding {
@@ -43,7 +44,7 @@ export async function checkPrerequisites(config: HostConfig, topology: Topology)
     findings.push(
       ...checkHostResources(engine, topology, missing.length === 0),
       ...faultFindings(engine),
-      imageFinding(missing),
+      imageFinding(topology, missing),
     )
     const noRange = await checkAddressRange(engine.docker, config.networkBase, sitesOf(topology).length)
     if (noRange !== null) findings.push(finding('problem', noRange, freeRangeHint))
@@ -156,9 +157,13 @@ export async function missingImages(engine: Engine, topology: Topology): Promise
   return names.filter((_, index) => present[index] === null)
 }
 
-function imageFinding(missing: readonly string[]): Finding {
+function imageFinding(topology: Topology, missing: readonly string[]): Finding {
   if (missing.length === 0) return finding('ok', 'all required images are built')
-  return finding('warning', `images not built yet: ${missing.join(', ')}`, './firedrill build')
+  return finding(
+    'warning',
+    `images not built yet: ${missing.join(', ')}`,
+    `./firedrill up --build-only${topologyOptions(topology)}`,
+  )
 }
 
 async function composeFinding(config: HostConfig): Promise<Finding> {

@@ -23,7 +23,7 @@ const standbySizes = {
 }
 
 async function siteSizes(pattern: string, ...set: string[]) {
-  return Object.values(describeStack(await topologyFromOptions({ pattern, set })).capacity!)
+  return Object.values(describeStack(await topologyFromOptions({ set: [`pattern=${pattern}`, ...set] })).capacity!)
 }
 
 void test('a standby declares only its running services, at their reduced size', async () => {

@@ -40,7 +40,7 @@ export async function readWorldStatus<Details>(
   const { containers, topology } = await requireInventory(docker, name)
   const wan = containers.find(({ service }) => service === 'wan')
   const wanState = wan === undefined ? 'the WAN container is missing' : `the WAN is ${wan.state}`
-  const wanReason = `${wanState}; start it: ./firedrill heal --world ${name}`
+  const wanReason = `${wanState}; start it: ./firedrill fault heal --world ${name}`
   await using world = wan?.state === 'running' ? await openWorldOn(docker, name) : null
   const [details, ledger, steering, estimates] = await Promise.all([
     readDetails(topology, world, wanState),

@@ -1,12 +1,11 @@
 import type { Command } from 'commander'
-import { defaultColumns, type Definition, loadDefinition } from '#lab/experiment/definition.ts'
-import { isStoredResult, readResult, type Result, runOf } from '#lab/experiment/result.ts'
-import { allDrills, findDuplicateGroups, findGroup } from '#harness/report/find-drills.ts'
+import { type Definition, loadDefinition } from '#lab/experiment/definition.ts'
+import { isStoredResult } from '#lab/experiment/result.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { addExperimentOptions, type ExperimentOptions, planWithOptions } from '../experiment-options.ts'
-import { reportExperiment, runExperiment } from '../experiment.ts'
+import { runExperiment } from '../experiment.ts'
 import { outOption } from '../out-option.ts'
-import { integerParser, printNotice, rateParser, worldOption } from '../shared.ts'
+import { integerParser, rateParser, worldOption } from '../shared.ts'
 import { runbookSettingOption } from '../topology-options.ts'
 
 interface Options extends ExperimentOptions {
@@ -17,15 +16,9 @@ interface Options extends ExperimentOptions {
 export function registerCompare(program: Command): void {
   const command = program
     .command('compare')
-    .description('run an experiment file, or show stored results')
-    .argument(
-      '<experiment>',
-      'patterns, strategies, steering, caches, stacks, a YAML file, a stored experiment, or "drills"',
-    )
-    .argument(
-      '[variants...]',
-      'topologies that replace the variants; after "drills", a drill, runbook, glob or NAME=drill,drill each',
-    )
+    .description('compare designs or settings by running an experiment file')
+    .argument('<experiment>', 'a YAML file, or the name of a built-in experiment, such as stacks')
+    .argument('[variants...]', 'topologies that replace the variants')
   addExperimentOptions(command)
     .option('--only <variants>', 'comma-separated variants to run')
     .option('--runbook <name>', 'runbook for all tables')
@@ -47,18 +40,12 @@ export function registerCompare(program: Command): void {
 }
 
 async function compare(experiment: string, variants: readonly string[], options: Options): Promise<void> {
-  if (experiment !== 'drills' && !isStoredResult(experiment)) {
-    const definition = select(await loadDefinition(experiment), variants, options)
-    return runExperiment(await planWithOptions(definition, options), options)
-  }
-  if ((options.runs ?? options.vary ?? options.resume ?? options.only) !== undefined)
+  if (isStoredResult(experiment))
     throw new EnvironmentError(
-      'stored results can only be shown; to add runs, repeat the original command with --resume',
+      `${experiment} is a stored result, not an experiment file; to show it, use ./firedrill report`,
     )
-  if (experiment === 'drills') return reportExperiment(await groupDrills(variants, options.out), options)
-  if (variants.length > 0)
-    throw new EnvironmentError('specify one stored experiment; to test against it, use run --baseline')
-  return reportExperiment(await readResult(experiment), options)
+  const definition = select(await loadDefinition(experiment), variants, options)
+  await runExperiment(await planWithOptions(definition, options), options)
 }
 
 function select(definition: Definition, topologies: readonly string[], { only, runbook }: Options): Definition {
@@ -71,24 +58,4 @@ function select(definition: Definition, topologies: readonly string[], { only, r
     throw new EnvironmentError(`unknown variant ${JSON.stringify(wrong)} in --only; choose from ${known.join(', ')}`)
   const tables = definition.tables.map((table) => ({ ...table, runbook: runbook ?? table.runbook }))
   return { ...definition, tables, variants: all.filter(({ name }) => wanted.includes(name)) }
-}
-
-/** Treats each group of stored drills as a variant. Drills of different stacks are not one distribution. */
-async function groupDrills(selectors: readonly string[], drillsFolder: string): Promise<Result> {
-  if (selectors.length === 0)
-    throw new EnvironmentError('specify the drills to compare; ./firedrill history lists them')
-  const all = await allDrills(drillsFolder, printNotice)
-  const groups = await Promise.all(selectors.map((selector) => findGroup(selector, drillsFolder, all, printNotice)))
-  const same = findDuplicateGroups(groups)
-  if (same !== null) throw new EnvironmentError(`${same.join(' and ')} select the same drills; specify different ones`)
-  const runbook = 'drills'
-  const series = groups.flatMap(({ name, drills, changed }) =>
-    [...Map.groupBy(drills, ({ stack }) => stack.label)].map(([label, own]) => {
-      const runs = own.map((journal) => runOf(journal))
-      return { variant: `${name} (${label})`, runbook, notes: [...changed], planned: runs.length, runs }
-    }),
-  )
-  const notes = ['These drills did not alternate, and their settings may differ']
-  const tables = [{ runbook, columns: defaultColumns }]
-  return { title: 'Stored drills', startedAt: new Date().toISOString(), tables, notes, series }
 }

@@ -6,7 +6,7 @@ import { faultKinds } from '#chaos/library.ts'
 import { print } from '../shared.ts'
 
 interface CommandCompletion {
-  /** Such as `firedrill chaos inject`. */
+  /** Such as `firedrill fault inject`. */
   readonly path: string
   /** Subcommands and known argument values. */
   readonly candidates: readonly string[]
@@ -34,9 +34,8 @@ To enable completion, add one of these lines to your shell's startup file:
       const knownValues = {
         'firedrill run': runbooks,
         'firedrill validate': runbooks,
-        'firedrill history': runbooks,
-        'firedrill chaos inject': faultKinds(),
-        'firedrill help': visibleSubcommands(program).map((each) => each.name()),
+        'firedrill report': runbooks,
+        'firedrill fault inject': faultKinds(),
         '--topology': await shippedTopologies(),
       }
       print(generators[shell](collectCompletions(program, program.name(), knownValues)))

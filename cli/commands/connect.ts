@@ -22,7 +22,12 @@ export function registerConnect(program: Command): void {
   program
     .command('connect')
     .description('open a client or shell in a container, or forward a port')
-    .addArgument(new Argument('<target>', 'container, such as postgres.a; with :PORT, forward a local port to it'))
+    .addArgument(
+      new Argument(
+        '<target>',
+        'container, as SERVICE.SITE or as a unique SERVICE; with :PORT, forward a local port to it',
+      ),
+    )
     .argument('[command...]', 'command to run instead; put -- before it if it has options')
     .addOption(worldOption())
     .action(async (name: string, command: readonly string[], options: { readonly world: string }) => {
@@ -38,7 +43,7 @@ export function registerConnect(program: Command): void {
       const docker = dockerAt(engine.docker, host)
       if (state !== 'running')
         throw new EnvironmentError(
-          `${name} of world ${options.world} is not running (${state}); run ./firedrill heal --world ${options.world}`,
+          `${name} of world ${options.world} is not running (${state}); run ./firedrill fault heal --world ${options.world}`,
         )
       const wan = (await listContainers(engine.docker, options.world)).find(({ service }) => service === 'wan')
       if (wan !== undefined) await writeContainerFile(engine.docker.getContainer(wan.id), keepFile, '')

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { requireEngine } from '#world/docker/docker-engine.ts'
 import { hostConfig, createInterruptSignal, printNotice, worldOption } from '../shared.ts'
-import { beforeManualFault } from './chaos.ts'
+import { beforeManualFault } from './fault.ts'
 
 export function registerDashboardServer(program: Command): void {
   program

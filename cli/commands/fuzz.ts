@@ -15,7 +15,7 @@ import { describeStuckNetworks, removeWorld } from '#world/down.ts'
 import { removeWatchdogLog, stopWatchdog } from '#world/stop-watchdog.ts'
 import { listContainers } from '#world/docker/world-containers.ts'
 import { drillProgress } from '../drill-progress.ts'
-import { outOption, type OutOptions, requireWritableOut } from '../out-option.ts'
+import { outOption, requireWritableOut } from '../out-option.ts'
 import {
   createInterruptSignal,
   hostConfig,
@@ -25,23 +25,15 @@ import {
   rateParser,
   worldOption,
 } from '../shared.ts'
-import {
-  addTopologyOptions,
-  mergeTopologyOptions,
-  topologyFromOptions,
-  type TopologyOptions,
-} from '../topology-options.ts'
-import { addRecreateOption, type RecreateOptions, WorldManager } from '../world-manager.ts'
+import { addTopologyOptions, mergeTopologyOptions, topologyFromOptions } from '../topology-options.ts'
+import { addRecreateOption, WorldManager } from '../world-manager.ts'
+import { addSoakOptions, soak, soakOnlyOptions, type SoakOptions } from './fuzz-soak.ts'
 
-interface FuzzCommandOptions extends OutOptions, RecreateOptions, TopologyOptions {
-  readonly world: string
+interface FuzzCommandOptions extends SoakOptions {
   readonly runs: number
-  readonly seed?: number
   readonly only?: number
-  readonly rate: number
   readonly keep?: true
   readonly steps?: true
-  readonly dryRun?: true
 }
 
 const maxRuns = 10_000
@@ -50,7 +42,7 @@ const quiet: Progress = { step: (_title, work) => work(() => {}) }
 export function registerFuzz(program: Command): void {
   const command = program
     .command('fuzz')
-    .description('run random faults and failovers against a real world')
+    .description('run random faults to find bugs, or to measure availability')
     .addOption(worldOption())
     .option('--runs <number>', 'number of runs', integerParser('--runs', 1, maxRuns), 10)
     .option('--seed <number>', 'random seed (default: generated and printed)', integerParser('--seed', 0, 2 ** 31 - 1))
@@ -61,15 +53,19 @@ export function registerFuzz(program: Command): void {
     .option('--steps', "show each drill's steps")
     .option('--dry-run', 'print the runbooks that would be run')
     .addHelpText('after', '\nExit codes: 0 no violation, 1 violation, 2 unknown, 3 usage or environment error.')
-  addRecreateOption(addTopologyOptions(command)).action(fuzz)
+  addSoakOptions(addRecreateOption(addTopologyOptions(command))).action(fuzz)
 }
 
-async function fuzz(options: FuzzCommandOptions): Promise<void> {
+async function fuzz(options: FuzzCommandOptions, command: Command): Promise<void> {
+  if (options.soak !== undefined) return soak(options.soak, options)
+  const misplaced = soakOnlyOptions.find((name) => command.getOptionValueSource(name) === 'cli')
+  if (misplaced !== undefined)
+    throw new EnvironmentError(`--${misplaced} applies only to a soak test; specify --soak with a duration`)
   const config = hostConfig()
   const seed = options.seed ?? Math.floor(Math.random() * 2 ** 31)
   const topology = await topologyFromOptions(options)
   if (topology.regions.length < 2)
-    throw new EnvironmentError('fuzz needs at least two regions; choose another --topology, or use soak')
+    throw new EnvironmentError('fuzz needs at least two regions; choose another --topology, or use --soak')
   const stated = await mergeTopologyOptions(options)
   const { maxRunMs } = fuzzProfileOf(topology)
   const runs =

@@ -4,9 +4,9 @@ import { didYouMean } from '#runtime/did-you-mean.ts'
 /** Replaces Commander's help command, which supports neither nested commands nor suggestions. */
 export function registerHelp(program: Command): void {
   program
-    .command('help')
+    .command('help', { hidden: true })
     .description('show the options and examples of a command')
-    .argument('[command...]', 'command name, such as run or chaos inject')
+    .argument('[command...]', 'command name, such as run or fault inject')
     .action((names: readonly string[]) => names.reduce(findSubcommand, program).outputHelp())
 }
 

@@ -14,7 +14,7 @@ export function registerLogs(program: Command): void {
   program
     .command('logs')
     .description("print a container's log")
-    .addArgument(new Argument('<target>', 'container, such as app.a, controller.b, glb.na or wan'))
+    .addArgument(new Argument('<target>', 'container, as SERVICE.SITE or as a unique SERVICE, such as wan'))
     .addOption(worldOption())
     .option('-f, --follow', 'stream new output until Ctrl-C')
     .action(async (name: string, options: { readonly world: string; readonly follow?: true }) => {

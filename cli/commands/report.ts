@@ -1,38 +1,134 @@
 import { join } from 'node:path'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { renderMarkdown } from '#harness/report/markdown.ts'
-import { recomputeDrill, reportDrill } from '#harness/report/past-drill.ts'
+import { findDrill, recomputeDrill, reportDrill } from '#harness/report/past-drill.ts'
 import { exitCodes } from '#protocol/journal.ts'
 import { UserError } from '#runtime/user-error.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
+import { renderJunit } from '#lab/experiment/render.ts'
+import { isStoredResult, readResult, type Result, runOf } from '#lab/experiment/result.ts'
+import { allDrills, findDuplicateGroups, findGroup, integrityWarnings } from '#harness/report/find-drills.ts'
+import { defaultColumns } from '#lab/experiment/definition.ts'
+import { historiesOf, renderHistoryText } from '#harness/report/history.ts'
+import { recomputeSoak, soakText } from '#lab/soak/soak-folder.ts'
+import { renderSoak } from '#lab/soak/format.ts'
 import { outOption, type OutOptions } from '../out-option.ts'
-import { print, printNotice } from '../shared.ts'
+import { parseSlo, print, printNotice } from '../shared.ts'
+import { printExperiment } from '../print-experiment.ts'
+import { writeOutput } from '../output-file.ts'
 
 interface ReportOptions extends OutOptions {
   readonly verbose?: true
   readonly json?: true
   readonly markdown?: true
   readonly recompute?: true
+  readonly history?: true
+  readonly compare?: true
+  readonly soak?: true
+  /** 0..1. */
+  readonly slo?: number
+  readonly junit?: string
 }
 
 export function registerReport(program: Command): void {
   program
     .command('report')
-    .description("show a drill's results and regenerate its HTML report")
-    .argument('[drill]', 'drill folder or name (default: the latest)')
+    .description('show the results of past drills and experiments')
+    .argument(
+      '[results...]',
+      'a drill, whose HTML report is also regenerated, or a stored experiment (default: the latest drill)',
+    )
     .option('-v, --verbose', 'print all results instead of the summary')
     .addOption(outOption())
-    .option('--json', 'print the journal as JSON; with --recompute, the recomputed journal')
-    .option('--markdown', 'print the results as Markdown')
+    .option('--json', 'print the results as JSON; with --recompute, the recomputed journal')
+    .addOption(new Option('--markdown', 'print the results as Markdown').conflicts(['json', 'history', 'soak']))
     .option('--recompute', 'recompute the results from the raw files and compare them with journal.json')
+    .addOption(modeOption('history', 'show MTTR, RTO and RPO across all drills, or those of the named runbook'))
+    .addOption(modeOption('compare', 'compare groups of drills; each is a drill, runbook, glob or NAME=drill,drill'))
+    .addOption(modeOption('soak', "recompute a soak test's availability from its files"))
+    .option('--slo <percent>', 'with --soak: use another availability objective', parseSlo)
+    .option('--junit <file>', 'with an experiment or --compare: write a JUnit file')
     .addHelpText(
       'after',
-      '\nExit codes: 0 success, 1 a file was modified or a recomputed result differs, 3 usage or environment error.',
+      '\nExit codes: 0 success, 1 a file was modified or a recomputed result differs, 3 usage or environment error.\nFor an experiment, --compare and --soak, the verdict determines the exit code: 0 pass, 1 fail, 2 unknown.',
     )
     .action(report)
 }
 
-async function report(drill: string | undefined, options: ReportOptions): Promise<void> {
+/** Creates an option that selects another kind of report than that of one drill. */
+function modeOption(name: string, description: string): Option {
+  const exclusive = ['history', 'compare', 'soak', 'recompute', 'verbose']
+  return new Option(`--${name}`, description).conflicts(exclusive.filter((other) => other !== name))
+}
+
+async function report(names: readonly string[], options: ReportOptions): Promise<void> {
+  if (options.slo !== undefined && options.soak !== true)
+    throw new EnvironmentError('--slo applies only to a soak test; specify --soak too')
+  if (options.compare === true) return showExperiment(await groupDrills(names, options.out), options)
+  if (names.length > 1) throw new EnvironmentError('specify one result, or compare several drills with --compare')
+  const [name] = names
+  if (name !== undefined && isStoredResult(name)) return showExperiment(await readResult(name), options)
+  if (options.junit !== undefined)
+    throw new EnvironmentError('--junit applies only to an experiment or --compare; for a drill, specify it with run')
+  if (options.history === true) return showHistory(name, options)
+  if (options.soak === true) return showSoak(name, options)
+  return showDrill(name, options)
+}
+
+async function showExperiment(result: Result, options: ReportOptions): Promise<void> {
+  if (options.history ?? options.soak ?? options.recompute)
+    throw new EnvironmentError(
+      '--history, --soak and --recompute do not apply to an experiment; specify one of its drills',
+    )
+  if (options.json === true) printExperiment(result, 'json')
+  else printExperiment(result, options.markdown === true ? 'markdown' : 'text')
+  if (options.junit !== undefined) await writeOutput('--junit', options.junit, renderJunit(result))
+}
+
+/** Treats each group of stored drills as a variant. Drills of different stacks are not one distribution. */
+async function groupDrills(selectors: readonly string[], drillsFolder: string): Promise<Result> {
+  if (selectors.length === 0)
+    throw new EnvironmentError('specify the drills to compare; ./firedrill report --history lists them')
+  const all = await allDrills(drillsFolder, printNotice)
+  const groups = await Promise.all(selectors.map((selector) => findGroup(selector, drillsFolder, all, printNotice)))
+  const same = findDuplicateGroups(groups)
+  if (same !== null) throw new EnvironmentError(`${same.join(' and ')} select the same drills; specify different ones`)
+  const runbook = 'drills'
+  const series = groups.flatMap(({ name, drills, changed }) =>
+    [...Map.groupBy(drills, ({ stack }) => stack.label)].map(([label, own]) => {
+      const runs = own.map((journal) => runOf(journal))
+      return { variant: `${name} (${label})`, runbook, notes: [...changed], planned: runs.length, runs }
+    }),
+  )
+  const notes = ['These drills did not alternate, and their settings may differ']
+  const tables = [{ runbook, columns: defaultColumns }]
+  return { title: 'Stored drills', startedAt: new Date().toISOString(), tables, notes, series }
+}
+
+async function showHistory(runbook: string | undefined, options: ReportOptions): Promise<void> {
+  const drillsFolder = options.out
+  const all = [...(await allDrills(drillsFolder, printNotice))]
+  const selected = runbook === undefined ? all : all.filter(([, journal]) => journal.runbook === runbook)
+  const found = selected.map(([, journal]) => journal)
+  if (found.length === 0)
+    throw new EnvironmentError(
+      `no finished drills${runbook === undefined ? '' : ` of ${runbook}`} in ${drillsFolder}; run a drill first, or choose another folder with --out`,
+    )
+  const changed = (await Promise.all(selected.map(([name]) => integrityWarnings(join(drillsFolder, name))))).flat()
+  const histories = historiesOf(found)
+  if (options.json !== true) return print(renderHistoryText(histories, changed))
+  print(JSON.stringify(histories, null, 2))
+  for (const warning of changed) printNotice(warning)
+}
+
+async function showSoak(drill: string | undefined, { out, slo, json }: ReportOptions): Promise<void> {
+  const { soak, changed } = await recomputeSoak(await findDrill(out, drill), slo)
+  print(json === true ? soakText(soak) : renderSoak(soak))
+  process.exitCode = exitCodes[soak.verdict]
+  reportProblems(changed)
+}
+
+async function showDrill(drill: string | undefined, options: ReportOptions): Promise<void> {
   const drillsFolder = options.out
   if (options.recompute === true) return recompute(drillsFolder, drill, options)
   const { journal, folder, screen, summary, integrity } = await explainDamagedFiles(() =>

@@ -1,5 +1,5 @@
 import { writeFile } from 'node:fs/promises'
-import { type Command, Option } from 'commander'
+import type { Command } from 'commander'
 import {
   groupByTopology,
   renderGameDayJunit,
@@ -17,8 +17,6 @@ import { loadTopology, selectedStack } from '#harness/runbook/topology-file.ts'
 import { stackOf } from '#harness/registry.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { standardLayout } from '#protocol/layout.ts'
-import { patternNames } from '#services/shared/reference/patterns/patterns.ts'
-import { commitModes } from '#services/shared/reference/topology.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
@@ -64,8 +62,6 @@ export function registerRun(program: Command): void {
     .addOption(worldOption())
     .option('--all', 'run all built-in runbooks')
     .addOption(runbookSettingOption())
-    .addOption(new Option('--pattern <name>', 'short for --set topology.pattern=<name>').choices(patternNames))
-    .addOption(new Option('--commit <mode>', 'short for --set topology.commit=<mode>').choices([...commitModes]))
     .addOption(steeringModeOption())
     .option('--rate <number>', 'operations per second; short for --set load.rate=<number>/s', rateParser(1))
     .option('--seed <number>', 'random seed for the load (default: generated)', integerParser('--seed', 0, 2 ** 31 - 1))
@@ -251,8 +247,8 @@ function cleanupHints({ world, faults, epochs, topology, dataSets }: Journal): r
       .filter((fault) => fault.healedNs === null)
       .map(({ kind, target, outside }) =>
         outside
-          ? `${kind} of ${target} came from outside this drill and is still active; run ./firedrill heal${where}`
-          : `${kind} of ${target} is not healed; run ./firedrill heal${where}`,
+          ? `${kind} of ${target} came from outside this drill and is still active; run ./firedrill fault heal${where}`
+          : `${kind} of ${target} is not healed; run ./firedrill fault heal${where}`,
       ),
     ...(away.length === 0
       ? []

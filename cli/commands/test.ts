@@ -3,7 +3,7 @@ import { requireClone } from '#world/host/checkout.ts'
 
 export function registerTest(program: Command): void {
   program
-    .command('test')
+    .command('test', { hidden: true })
     .description('run the tests; same as npm test')
     .argument(
       '[tests...]',

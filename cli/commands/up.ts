@@ -1,4 +1,4 @@
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { keepWorld } from '#harness/drill/leftover-state.ts'
 import { topologyNotes } from '#harness/runbook/topology-file.ts'
 import { describeTopology } from '#harness/runbook/describe-topology.ts'
@@ -6,7 +6,11 @@ import { isReference } from '#services/shared/reference/topology.ts'
 import { connectEngine, requireEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { planUp } from '#world/up.ts'
-import { hostConfig, createInterruptSignal, print, printNotice, worldOption, formatWorldFlag } from '../shared.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { buildImages } from '#world/images/build-images.ts'
+import { deploymentOf } from '#world/deployment.ts'
+import { removeOldImages } from '#world/images/old-images.ts'
+import { createInterruptSignal, formatWorldFlag, hostConfig, print, printNotice, worldOption } from '../shared.ts'
 import { readExistingTopology } from '../existing-topology.ts'
 import {
   addTopologyOptions,
@@ -15,24 +19,41 @@ import {
   type TopologyOptions,
 } from '../topology-options.ts'
 import { addRecreateOption, type RecreateOptions, WorldManager } from '../world-manager.ts'
+import { composeText } from '../compose-text.ts'
 
 interface UpOptions extends TopologyOptions, RecreateOptions {
   readonly world: string
   readonly dashboard: boolean
   readonly dryRun?: true
+  readonly buildOnly?: true
+  readonly printCompose?: true
 }
 
 export function registerUp(program: Command): void {
+  const worldOptions = ['world', 'dryRun', 'recreate']
   const command = program
     .command('up')
     .description('create or repair a world and wait until it is ready')
     .addOption(worldOption())
     .option('--no-dashboard', 'do not start the dashboard')
     .option('--dry-run', 'print the planned changes; needs Docker')
+    .addOption(
+      new Option('--build-only', "only build the topology's missing images, and remove outdated ones").conflicts(
+        worldOptions,
+      ),
+    )
+    .addOption(
+      new Option('--print-compose', "only print the topology's Docker Compose file").conflicts([
+        ...worldOptions,
+        'buildOnly',
+      ]),
+    )
   addRecreateOption(addTopologyOptions(command)).action(up)
 }
 
 async function up(options: UpOptions): Promise<void> {
+  if (options.buildOnly === true) return build(await topologyFromOptions(options))
+  if (options.printCompose === true) return print(await composeText(await topologyFromOptions(options)))
   const config = hostConfig()
   // Plain `up` must not replace a world of another stack with the default one.
   const isPlain = options.topology === undefined && Object.keys(await mergeTopologyOptions(options)).length === 0
@@ -54,4 +75,14 @@ async function up(options: UpOptions): Promise<void> {
   const where = formatWorldFlag(world.name)
   const first = topology.regions.length === 1 ? 'region-restart' : 'region-loss'
   print(`world ${world.name} is ready; next: ./firedrill status${where}, ./firedrill run ${first}${where}`)
+}
+
+async function build(topology: Topology): Promise<void> {
+  const config = hostConfig()
+  const engine = await connectEngine(config, printNotice)
+  const { tag, images } = await buildImages(engine, config, deploymentOf(topology).images(topology))
+  const built = images.filter((image) => image.built).length
+  print(`${images.length} images, ${built} built now, tag ${tag}`)
+  const removed = await removeOldImages(engine.docker, new Set(images.map(({ id }) => id)), Date.now())
+  if (removed > 0) print(`removed ${removed} outdated images`)
 }

@@ -1,4 +1,4 @@
-# The notes app. `firedrill build` creates the base image.
+# The notes app. `firedrill up --build-only` creates the base image.
 ARG BASE=firedrill-debian
 FROM ${BASE}
 RUN unpack-packages python3 python3-psycopg2

@@ -1,4 +1,4 @@
-# Debian's etcd in an image without a shell, like the official one. `firedrill build` creates the base image.
+# Debian's etcd in an image without a shell, like the official one. `firedrill up --build-only` creates the base image.
 ARG BASE=firedrill-debian
 FROM ${BASE} AS packages
 RUN unpack-packages etcd-server \

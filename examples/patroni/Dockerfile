@@ -1,4 +1,4 @@
-# Patroni, Postgres and etcd from Debian's packages. `firedrill build` creates the base image.
+# Patroni, Postgres and etcd from Debian's packages. `firedrill up --build-only` creates the base image.
 ARG BASE=firedrill-debian
 FROM ${BASE}
 RUN unpack-packages --without '.*perl.*|postgresql.*-common.*|libllvm.*|libz3.*|locales|libc-l10n|ucf' \

@@ -1,4 +1,4 @@
-# Debian's Redis, which includes Sentinel. `firedrill build` creates the base image.
+# Debian's Redis, which includes Sentinel. `firedrill up --build-only` creates the base image.
 ARG BASE=firedrill-debian
 FROM ${BASE}
 RUN unpack-packages redis-server

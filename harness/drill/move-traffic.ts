@@ -27,7 +27,7 @@ export async function moveTraffic(
   const missed = await writeOverrides(world, agents, overrides)
   const silent = `${missed.map(targetName).join(', ')} did not respond`
   if (missed.length === agents.length)
-    throw new EnvironmentError(`cannot move traffic: ${silent}. Run ./firedrill heal --world ${world.name}`)
+    throw new EnvironmentError(`cannot move traffic: ${silent}. Run ./firedrill fault heal --world ${world.name}`)
   const parts = [commands.describeOverrides(overrides) || 'no traffic overrides remain']
   if (describeStack(world.topology).routesWrites === true)
     parts.push('only reads move, because writes follow the primary')

@@ -66,7 +66,7 @@ export async function runPreflight(
   const ledger = await world.wan.readLedger()
   if (ledger.length > 0)
     throw new DrillRefused(
-      `world ${world.name} still has faults (${ledger.map((entry) => `${entry.kind} of ${entry.target}`).join(', ')}): run ./firedrill heal --world ${world.name}`,
+      `world ${world.name} still has faults (${ledger.map((entry) => `${entry.kind} of ${entry.target}`).join(', ')}): run ./firedrill fault heal --world ${world.name}`,
     )
   const dataSets = dataSetsIn(world)
   const busy = new Set(
@@ -74,7 +74,7 @@ export async function runPreflight(
   )
   if (busy.size > 0)
     throw new DrillRefused(
-      `another drill is generating load in world ${world.name} (from ${[...busy].join(', ')}). Wait for it to finish or, if it was killed, run ./firedrill heal --world ${world.name}`,
+      `another drill is generating load in world ${world.name} (from ${[...busy].join(', ')}). Wait for it to finish or, if it was killed, run ./firedrill fault heal --world ${world.name}`,
     )
   const readers = new Map<DataSetAdapter, DataSetBaseline['readFinalState']>()
   const check = async (dataSet: DataSetAdapter): Promise<readonly string[]> => {

@@ -189,7 +189,7 @@ async function getReady({ world, loaded, progress, signal }: DrillOptions) {
 function describeRemainingFaults({ steps, options: { world } }: Run): string {
   const left = steps.faults.filter(({ healedNs }) => healedNs === null)
   if (left.length === 0) return 'All faults were healed and the load was stopped'
-  return `Not healed: ${left.map(({ kind, target }) => `${kind} of ${target}`).join(', ')}. First run ./firedrill heal --world ${world.name}`
+  return `Not healed: ${left.map(({ kind, target }) => `${kind} of ${target}`).join(', ')}. First run ./firedrill fault heal --world ${world.name}`
 }
 
 interface PrepareOptions extends Pick<Run, 'options' | 'drill' | 'live'> {

@@ -107,7 +107,7 @@ export class DashboardActions {
     return proof
   }
 
-  /** Heals all faults and stops leftover load, like `./firedrill heal`. Refused while a drill is running. */
+  /** Heals all faults and stops leftover load, like `./firedrill fault heal`. Refused while a drill is running. */
   async healAll(): Promise<string> {
     await using lock = await this.#lock('heal from the dashboard')
     if (!lock.isHeld) await lock.claim()

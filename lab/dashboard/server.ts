@@ -78,7 +78,7 @@ function addAccessCheck(server: FastifyInstance, policy: () => AccessPolicy): vo
     reply.raw.setHeader('cache-control', 'no-store')
     const access = checkAccess({ method: incoming.method, url: incoming.url, headers: incoming.headers }, policy())
     if (access.allowed) return
-    const hint = 'paste the URL that ./firedrill dashboard prints into the address bar'
+    const hint = 'paste the URL that ./firedrill status --dashboard prints into the address bar'
     await reply.code(403).type('text/plain; charset=utf-8').send(`403: ${access.reason}; ${hint}\n`)
   })
 }

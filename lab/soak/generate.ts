@@ -73,7 +73,7 @@ function validatePlan({ forMs, mtbfMs, mttrMs, topology }: SoakPlan): void {
   const faults = forMs / (mtbfMs + mttrMs)
   if (faults > maxFaults)
     throw new EnvironmentError(
-      `this soak would inject about ${Math.ceil(faults)} faults, but the limit is ${maxFaults}. Shorten --for or increase --mtbf`,
+      `this soak would inject about ${Math.ceil(faults)} faults, but the limit is ${maxFaults}. Shorten --soak or increase --mtbf`,
     )
 }
 
@@ -108,7 +108,7 @@ function generateMethod({ seed, forMs, mtbfMs, mttrMs, topology }: SoakPlan): re
   // Check here, because runbook validation would report a line in a generated file.
   if (scheduledMs + lastHoldMs > maxDrillMs)
     throw new EnvironmentError(
-      `with seed ${seed} this soak would last ${formatExactMs(scheduledMs + lastHoldMs)}, but the limit is ${formatExactMs(maxDrillMs)}. Shorten --for or --mttr`,
+      `with seed ${seed} this soak would last ${formatExactMs(scheduledMs + lastHoldMs)}, but the limit is ${formatExactMs(maxDrillMs)}. Shorten --soak or --mttr`,
     )
   // Wait for recovery, or the duration of the last outage would be unknown.
   return [

@@ -22,6 +22,12 @@ export const referenceStack: Stack<ReferenceTopology> = {
   faultHooks: referenceFaultHooks,
   lab: { fuzzProfile: referenceFuzzProfile },
   report: async (input) => (await import('./report/additions.ts')).reportAdditions(input),
+  async commands(program, context) {
+    const { registerMoves } = await import('./cli/move-primary.ts')
+    const { registerBackup } = await import('./cli/backup.ts')
+    registerMoves(program, context)
+    registerBackup(program, context)
+  },
   status: async (world, context) => (await import('./observe/monitor.ts')).readReferenceState(world, context),
   observer: async () => (await import('./observe/observer.ts')).referenceObserver,
   analysis: referenceAnalysis,

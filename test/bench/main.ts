@@ -1,15 +1,16 @@
 // Benchmarks for developers of firedrill: npm run bench -- KIND
 import '#cli/stacks.ts'
-import { Argument, Command } from 'commander'
+import { Argument, Command, Option } from 'commander'
 import { checkFaultKind } from '#cli/fault-kind.ts'
 import { outOption } from '#cli/out-option.ts'
-import { durationParser, integerParser, printNotice, rateParser, worldOption } from '#cli/shared.ts'
-import { addTopologyFile, collectRepeatedOption, patternOption, topologyFromOptions } from '#cli/topology-options.ts'
+import { durationParser, integerParser, rateParser, worldOption } from '#cli/shared.ts'
+import { addTopologyFile, collectRepeatedOption, topologyFromOptions } from '#cli/topology-options.ts'
 import { addRecreateOption } from '#cli/world-manager.ts'
 import { isReference } from '#services/shared/reference/topology.ts'
 import { UserError } from '#runtime/user-error.ts'
 import { asReference, type ReferenceWorld } from '#stacks/reference/control/data-set-view.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import { patternNames } from '#services/shared/reference/patterns/patterns.ts'
 import { benchCheckers } from './checkers.ts'
 import { benchFootprint } from './footprint.ts'
 import { benchGate } from './gate.ts'
@@ -20,6 +21,7 @@ import { benchSteady } from './steady.ts'
 import { benchWan } from './wan.ts'
 import { benchWatchdog, watchdogTopology } from './watchdog.ts'
 import { benchBridge, type BenchCommandOptions, benchScale, runBenchmark } from './worlds.ts'
+import { runScript } from '#test/run-script.ts'
 
 /** The benchmarks that run in one world of the reference stack. */
 const benches = {
@@ -59,8 +61,9 @@ async function bench(name: keyof typeof listed, options: Options): Promise<void>
   if (name === 'checkers') return benchCheckers(options.json === true)
   if (name === 'scale') return benchScale({ ...options, rate })
   if (name === 'bridge') return benchBridge({ ...options, rate })
+  const set = options.pattern === undefined ? [] : [`pattern=${options.pattern}`]
   if (name === 'footprint')
-    return runBenchmark(name, await topologyFromOptions(options), options, (common) =>
+    return runBenchmark(name, await topologyFromOptions({ ...options, set }), options, (common) =>
       benchFootprint({ ...common, rate }),
     )
 
@@ -68,7 +71,7 @@ async function bench(name: keyof typeof listed, options: Options): Promise<void>
   const sizes = options.megabytes.map((megabytes) => megabytes * 1e6)
   const topology = await topologyFromOptions({
     ...options,
-    set: Object.entries(settings).map((each) => each.join('=')),
+    set: [...set, ...Object.entries(settings).map((setting) => setting.join('='))],
   })
   if (!isReference(topology) || topology.regions.length < 2)
     throw new UserError(`${name} needs the reference stack with at least two regions; choose another --topology`)
@@ -85,10 +88,9 @@ async function bench(name: keyof typeof listed, options: Options): Promise<void>
 
 const help = Object.entries(listed).map(([name, { summary }]) => `  ${name.padEnd(10)} ${summary}`)
 const command = new Command('npm run bench --')
-  .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 3))
   .addArgument(new Argument('<kind>', 'benchmark to run').choices(Object.keys(listed)))
   .addOption(worldOption())
-  .addOption(patternOption())
+  .addOption(new Option('--pattern <name>', 'disaster recovery pattern').choices(patternNames))
   .option('--duration <time>', 'growth, objects, steady: duration of the load', durationParser('--duration'), 600_000)
   .option(
     '--rate <number>',
@@ -108,12 +110,4 @@ const command = new Command('npm run bench --')
   .option('--json', 'print the results as JSON')
   .addHelpText('after', `\nBenchmarks:\n${help.join('\n')}`)
 
-try {
-  await addRecreateOption(addTopologyFile(command)).action(bench).parseAsync()
-} catch (error) {
-  if (!(error instanceof UserError)) throw error
-  printNotice(error.message)
-  process.exitCode = 3
-}
-// Flush the output and exit explicitly, because keep-alive connections would keep the process running.
-process.stdout.write('', () => process.exit())
+await runScript(addRecreateOption(addTopologyFile(command)).action(bench))

@@ -163,7 +163,7 @@ describe('a broken world', () => {
     ['failover'],
     ['failback'],
     ['status'],
-    ['heal'],
+    ['fault', 'heal'],
     ['logs', 'postgres.b'],
     ['connect', 'postgres.b'],
   ] as const
@@ -176,21 +176,21 @@ describe('a broken world', () => {
       broken.containers = [postgres('running')]
       return oneLine(
         argv,
-        /world test-broken has no container wan.*repair it: \.\/firedrill heal --world test-broken, or recreate it: \.\/firedrill up --recreate --world test-broken/,
+        /world test-broken has no container wan.*repair it: \.\/firedrill fault heal --world test-broken, or recreate it: \.\/firedrill up --recreate --world test-broken/,
       )
     })
 
   for (const argv of [['failover'], ['failback']] as const)
     test(`${argv.join(' ')} through a dead WAN says how to start it`, () => {
       broken.containers = [wan('exited'), postgres('running')]
-      return oneLine(argv, /the WAN of world test-broken is exited.*\.\/firedrill heal --world test-broken/)
+      return oneLine(argv, /the WAN of world test-broken is exited.*\.\/firedrill fault heal --world test-broken/)
     })
 
   test('status without a WAN shows the container states and how to restore the WAN', async () => {
     broken.containers = [postgres('running')]
     const { exitCode, stdout, stderr } = await firedrill('status')
     assert.equal(exitCode, 1, stderr)
-    assert.match(stdout, /the WAN container is missing; start it: \.\/firedrill heal --world test-broken/)
+    assert.match(stdout, /the WAN container is missing; start it: \.\/firedrill fault heal --world test-broken/)
   })
 
   test('status with a stopped WAN shows the container states and how to start the WAN', async () => {
@@ -200,15 +200,15 @@ describe('a broken world', () => {
     assert.match(stdout, /1 of 31 containers run/)
     assert.match(
       stdout,
-      /missing containers: .*postgres\.b.*; to recreate them, run \.\/firedrill heal --world test-broken/,
+      /missing containers: .*postgres\.b.*; to recreate them, run \.\/firedrill fault heal --world test-broken/,
     )
     assert.match(stdout, /wan \(EXITED\)/)
-    assert.match(stdout, /the WAN is exited.*\.\/firedrill heal --world test-broken/)
+    assert.match(stdout, /the WAN is exited.*\.\/firedrill fault heal --world test-broken/)
   })
 
   test('heal says why Docker does not start a dead WAN', () => {
     broken.containers = [wan('exited')]
-    return oneLine(['heal'], /the WAN of world test-broken is exited and does not start: .*start is refused/)
+    return oneLine(['fault', 'heal'], /the WAN of world test-broken is exited and does not start: .*start is refused/)
   })
 
   test('logs need no WAN', async () => {

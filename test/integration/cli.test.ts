@@ -7,35 +7,12 @@ import { test } from 'node:test'
 import { shippedTopologies } from '#harness/runbook/topology-file.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { runProcess } from '#runtime/child-process.ts'
+import { createProgram } from '#cli/program.ts'
+import { lintRoles } from '#test/rigs/firedrill.ts'
 import { firedrillInProcess as firedrill } from '../rigs/in-process.ts'
 
-const commands = [
-  'doctor',
-  'build',
-  'up',
-  'status',
-  'logs',
-  'connect',
-  'init',
-  'validate',
-  'lint',
-  'run',
-  'chaos',
-  'dashboard',
-  'heal',
-  'failover',
-  'failback',
-  'backup',
-  'down',
-  'report',
-  'metrics',
-  'fuzz',
-  'soak',
-  'test',
-]
-
 test('every command has its own help', async () => {
-  for (const command of commands) {
+  for (const command of (await createProgram()).commands.map((known) => known.name())) {
     const { exitCode, stdout } = await firedrill(command, '--help')
     assert.equal(exitCode, 0, command)
     assert.match(stdout, new RegExp(`^Usage: firedrill ${command}`), command)
@@ -46,18 +23,18 @@ const badInputs: readonly (readonly [readonly string[], RegExp])[] = [
   [['validate', '--pattern'], /unknown option '--pattern'.*see: \.\/firedrill validate --help/],
   [['bild'], /unknown command 'bild'.*see: \.\/firedrill --help/],
   [['up', '--wrld', 'x'], /unknown option '--wrld'/],
-  [['up', '--commit', 'maybe'], /--commit <mode>.*quorum, async/],
-  [['up', '--home', 'd'], /home: expected one of a, b, c, found "d"/],
+  [['up', '--set', 'topology.commit=maybe'], /commit: expected .*quorum/],
+  [['up', '--set', 'topology.home=d'], /home: expected one of a, b, c, found "d"/],
   [['up', '--set', 'max-loss=soon'], /max-loss/],
   [['up', '--set', 'colour=red'], /colour/],
   [['up', '--world', '../other'], /--world: invalid world name "\.\.\/other"/],
   [['down', '--world', ''], /--world: invalid world name ""/],
   // An empty value, as from an unset shell variable, must not select the default.
-  [['compose', '--topology', ''], /--topology: "" was not found\. Use one of .*standard/],
-  [['compose', '--set', 'app='], /app: expected the name of an image.* found ""/],
+  [['up', '--print-compose', '--topology', ''], /--topology: "" was not found\. Use one of .*standard/],
+  [['up', '--print-compose', '--set', 'app='], /app: expected the name of an image.* found ""/],
   [['validate', 'region-loss', '--set', 'topology.app='], /app: expected the name of an image.* found ""/],
-  [['compose', '--set', 'app=x@'], /app: expected the name of an image/],
-  [['compose', '--set', 'regions[1]=d'], /--set must be key=value with a topology key/],
+  [['up', '--print-compose', '--set', 'app=x@'], /app: expected the name of an image/],
+  [['up', '--print-compose', '--set', 'regions[1]=d'], /--set must be key=value with a topology key/],
   [['validate', '--topology', 'standard', '--set', 'commit=maybe'], /commit: expected .*quorum/],
   [
     ['up', '--world', 'nobody-has-this-one', '--dry-run', '--set', 'app=never-built'],
@@ -72,43 +49,40 @@ const badInputs: readonly (readonly [readonly string[], RegExp])[] = [
   [['run', 'region-loss', '--dry-run', '--json'], /--dry-run cannot be combined with --json/],
   [['init', ''], /the folder name is empty/],
   [['validate', '/nonexistent.yaml'], /nonexistent/],
-  [['lint', '/nonexistent.yml'], /nonexistent\.yml: cannot read the file/],
-  [['lint', '--world', 'nobody-has-this-one'], /world nobody-has-this-one is not up/],
   [['fuzz', '--runs', '0'], /--runs must be an integer from 1 to 10000, not "0"/],
   [['fuzz', '--seed', 'luck'], /--seed must be an integer from 0 to 2147483647, not "luck"/],
   [['fuzz', '--seed', ''], /--seed must be an integer from 0 to 2147483647, not ""/],
   [['\u001b]0;title\u0007'], /unknown command '\\u001b\]0;title\\u0007'/],
   [['fuzz', '--only', '1.5'], /--only must be an integer from 1 to 10000, not "1\.5"/],
-  [['fuzz', '--commit', 'maybe'], /--commit <mode>.*quorum, async/],
+  [['fuzz', '--set', 'topology.commit=maybe'], /commit: expected .*quorum/],
   [['fuzz', '--world', '...'], /--world: invalid world name "\.\.\."/],
   [['status', '--world', 'nobody-has-this-one'], /world nobody-has-this-one is not up.*\.\/firedrill up/],
-  [['dashboard', '--world', 'nobody-has-this-one'], /world nobody-has-this-one is not up/],
+  [['status', '--dashboard', '--world', 'nobody-has-this-one'], /world nobody-has-this-one is not up/],
   [['report', 'no-such-drill'], /no-such-drill/],
   [['list', 'faults', 'luck'], /unknown fault kind "luck".*list faults/],
-  [['chaos', 'inject', 'luck', 'region', 'a'], /unknown fault kind "luck".*list faults/],
-  [['chaos', 'inject', 'disk-slow', 'postgres.a'], /disk-slow is not supported: .*privileged container/],
+  [['fault', 'inject', 'luck', 'region', 'a'], /unknown fault kind "luck".*list faults/],
+  [['fault', 'inject', 'disk-slow', 'postgres.a'], /disk-slow is not supported: .*privileged container/],
   [['list', 'faults', 'disk-read-only'], /disk-read-only is not supported: .*privileged/],
   [
-    ['chaos', 'inject', 'region-freeze', 'region', 'd'],
+    ['fault', 'inject', 'region-freeze', 'region', 'd'],
     /target: expected "region X" where X is one of a, b, c, found "region d"/,
   ],
-  [['chaos', 'inject', 'region-freeze', 'region', 'a', '--for', '2h'], /for: expected at most 1h/],
+  [['fault', 'inject', 'region-freeze', 'region', 'a', '--for', '2h'], /for: expected at most 1h/],
   [
-    ['chaos', 'inject', 'link-degrade', 'all', '--set', 'loss=much'],
+    ['fault', 'inject', 'link-degrade', 'all', '--set', 'loss=much'],
     /loss: expected a fraction from 0 to 1, such as 0.05, found "much"/,
   ],
-  [['chaos', 'inject', 'partition', 'a,b|b,c'], /target: expected .*found .*b/],
+  [['fault', 'inject', 'partition', 'a,b|b,c'], /target: expected .*found .*b/],
   [
-    ['chaos', 'inject', 'link-degrade', 'a -> b'],
+    ['fault', 'inject', 'link-degrade', 'a -> b'],
     /expected at least one of delay, jitter, loss, reorder, bandwidth, found none/,
   ],
   [
-    ['chaos', 'inject', 'link-degrade', 'all', '--set', 'lost=1'],
+    ['fault', 'inject', 'link-degrade', 'all', '--set', 'lost=1'],
     /lost: expected one of the keys .* found the key "lost"/,
   ],
-  [['chaos', 'inject', 'link-degrade', 'all', '--set', 'id=x'], /invalid --set "id=x"; use key=value/],
-  [['chaos', 'status', '--world', 'nobody-has-this-one'], /world nobody-has-this-one is not up.*\.\/firedrill up/],
-  [['heal', 'cut-1', '--all'], /specify either the fault cut-1 or --all, not both/],
+  [['fault', 'inject', 'link-degrade', 'all', '--set', 'id=x'], /invalid --set "id=x"; use key=value/],
+  [['fault', 'heal', 'cut-1', '--all'], /specify either the fault cut-1 or --all, not both/],
 ]
 
 for (const [argv, expected] of badInputs) {
@@ -122,7 +96,14 @@ for (const [argv, expected] of badInputs) {
 }
 
 test('up --dry-run prints the requested topology', async () => {
-  const { stdout } = await firedrill('up', '--world', 'nobody-has-this-one', '--dry-run', '--pattern', 'cold-standby')
+  const { stdout } = await firedrill(
+    'up',
+    '--world',
+    'nobody-has-this-one',
+    '--dry-run',
+    '--set',
+    'topology.pattern=cold-standby',
+  )
   assert.match(stdout, /does not exist and would be created\nrequested: .*pattern cold-standby.*commit async/)
 })
 
@@ -134,7 +115,18 @@ test('run --all accepts every built-in topology and lists the runbooks that it s
   }
 })
 
-test('lint rejects, in one line, a compose file that would exhaust memory or time', async (context) => {
+test('lint-roles rejects a missing file or world', async () => {
+  for (const [argv, expected] of [
+    [['/nonexistent.yml'], /nonexistent\.yml: cannot read the file/],
+    [['--world', 'nobody-has-this-one'], /world nobody-has-this-one is not up/],
+  ] as const) {
+    const { exitCode, stderr } = await lintRoles(...argv)
+    assert.equal(exitCode, 3)
+    assert.match(stderr, expected)
+  }
+})
+
+test('lint-roles rejects, in one line, a compose file that would exhaust memory or time', async (context) => {
   const folder = await mkdtemp(join(tmpdir(), 'firedrill-lint-'))
   context.after(() => rm(folder, { recursive: true }))
   const doubled = Array.from({ length: 30 }, (_, at) => `x${at + 1}: &x${at + 1} { <<: [*x${at}, *x${at}] }`)
@@ -150,15 +142,12 @@ test('lint rejects, in one line, a compose file that would exhaust memory or tim
   const file = join(folder, 'nasty.yml')
   for (const [text, expected] of nasty) {
     await writeFile(file, text)
-    const { exitCode, stderr } = await firedrill('lint', file)
+    const { exitCode, stderr } = await lintRoles(file)
     assert.equal(exitCode, 3, stderr)
     assert.match(stderr, expected)
     assert.equal(stderr.trim().split('\n').length, 1, stderr)
   }
-  assert.match(
-    (await firedrill('lint', '/dev/zero')).stderr,
-    /the file is too large; the limit for a compose file is 256 KiB/,
-  )
+  assert.match((await lintRoles('/dev/zero')).stderr, /the file is too large; the limit for a compose file is 256 KiB/)
 })
 
 test('an unreachable Docker daemon is reported with a fix', async () => {

@@ -86,7 +86,7 @@ describe('invalid drill input', () => {
 
   for (const [argv, expected] of [
     [['run', 'region-los'], /unknown runbook "region-los" \(did you mean "region-loss"\?\).*firedrill list.* the path/],
-    [['run', 'region-loss', '--comit', 'async'], /unknown option '--comit'.*--commit/],
+    [['run', 'region-loss', '--stering', 'dns'], /unknown option '--stering'.*--steering/],
     [
       ['run', 'region-loss', '--set', 'topology.home=d'],
       /--set topology\.home=d: .*expected one of a, b, c, found "d"/,
@@ -106,7 +106,6 @@ describe('invalid drill input', () => {
       ['run', 'region-loss', '--junit', '/dev/null/junit.xml'],
       /cannot write the --junit file \/dev\/null\/junit\.xml \(/,
     ],
-    [['failover', '--to', 'd'], /--to must be one of a, b, c, not "d"/],
   ] as const)
     test(`firedrill ${argv.join(' ')}: one clear line`, async () => {
       assertRefused(await firedrillInProcess(...argv), expected)
@@ -120,8 +119,8 @@ describe('invalid drill input', () => {
       `world test-busy is locked by "a test" of user .*, process ${process.pid} on host .* in ${checkout} \\(since [\\d:]{8}\\)\\. Wait for it, stop it, or use --world NAME`,
     )
     assertRefused(await firedrill(['run', 'region-loss', '--world', 'test-busy']), busy)
-    for (const command of ['up', 'heal', 'down', 'failover', 'failback'])
-      assertRefused(await firedrill([command, '--world', 'test-busy']), busy)
+    for (const command of ['up', 'fault heal', 'down', 'failover', 'failback'])
+      assertRefused(await firedrill([...command.split(' '), '--world', 'test-busy']), busy)
   })
 })
 

@@ -73,12 +73,12 @@ describe('the watchdog of a world', () => {
   after(() => small[Symbol.asyncDispose]())
 
   test('is started in the background by the first command', async () => {
-    const { exitCode, stdout, stderr } = await firedrill('chaos', 'status', ...at())
-    assert.equal(exitCode, 0, stderr)
+    const { exitCode, stdout, stderr } = await firedrill('status', ...at())
+    assert.equal(exitCode, 1, `this world lacks most of its containers: ${stderr}`)
     assert.match(stderr, /had no watchdog; started one/)
-    assert.match(stdout, /no active faults\nno link changes/)
+    assert.match(stdout, /no active faults\nwatchdog/)
     assert.match(stdout, new RegExp(`watchdog: process ${await watchdogPid()} of user .* since`))
-    assert.equal((await firedrill('chaos', 'status', ...at())).stderr, '')
+    assert.equal((await firedrill('status', ...at())).stderr, '')
   })
 
   test('is restarted by the next command after being killed', async () => {
@@ -86,23 +86,23 @@ describe('the watchdog of a world', () => {
     assert.ok(killed)
     process.kill(killed, 'SIGKILL')
     await eventually('the watchdog to exit', async () => (await watchdogPid()) === null)
-    const { stderr } = await firedrill('chaos', 'status', ...at())
+    const { stderr } = await firedrill('status', ...at())
     assert.match(stderr, new RegExp(`watchdog of world ${name} \\(process ${killed}\\) was not running`))
     assert.notEqual(await watchdogPid(), null)
-    assert.equal((await firedrill('chaos', 'status', ...at())).stderr, '')
+    assert.equal((await firedrill('status', ...at())).stderr, '')
   })
 
   test('survives SIGHUP', async () => {
     const pid = await watchdogPid()
     assert.ok(pid)
     process.kill(pid, 'SIGHUP')
-    await firedrill('chaos', 'status', ...at())
+    await firedrill('status', ...at())
     assert.equal(await watchdogPid(), pid)
   })
 
   test('heals a manual fault when it expires, and the next command reports that once', async () => {
     const argv = ['container-kill', 'app.b', '--for', '4s']
-    const { exitCode, stdout, stderr } = await firedrill('chaos', 'inject', ...argv, ...at())
+    const { exitCode, stdout, stderr } = await firedrill('fault', 'inject', ...argv, ...at())
     assert.equal(exitCode, 0, stderr)
     assert.match(
       stdout,
@@ -113,34 +113,31 @@ describe('the watchdog of a world', () => {
     const notice = new RegExp(
       `the watchdog of world ${name} has healed: container-kill of app\\.b \\(manual\\).*it expired`,
     )
-    await eventually('the notice', async () => notice.test((await firedrill('chaos', 'status', ...at())).stderr))
-    assert.equal((await firedrill('chaos', 'status', ...at())).stderr, '')
+    await eventually('the notice', async () => notice.test((await firedrill('status', ...at())).stderr))
+    assert.equal((await firedrill('status', ...at())).stderr, '')
   })
 
   test('leaves an unexpired manual fault active when a drill dies, and `heal` removes it by ID', async () => {
     await using other = await openWorldOn(docker, name)
     const drill = await startDrill(name, { kind: 'link-degrade', target: 'a -> b', delay: '90ms' })
-    const { stderr, stdout } = await firedrill('chaos', 'inject', 'container-kill', 'controller.b', ...at())
+    const { stderr, stdout } = await firedrill('fault', 'inject', 'container-kill', 'controller.b', ...at())
     assert.match(
       stderr,
       /is locked by "run a-drill" of user .*; that drill will report this fault and can no longer pass/,
     )
     const id = /^(manual\.[\w-]+):/.exec(stdout)?.[1] ?? ''
-    const { stdout: shown } = await firedrill('chaos', 'status', ...at())
+    const { stdout: shown } = await firedrill('status', ...at())
     assert.match(shown, new RegExp(`${id} +container-kill of controller\\.b +active for \\d+ s +\\d+ min left +manual`))
     assert.match(shown, /a-drill\.struck +link-degrade of a -> b +active for \d+ s +until it is healed +drill a-drill/)
-    assert.match(
-      (await firedrill('status', ...at())).stdout,
-      new RegExp(`${id} +container-kill of controller\\.b +active for`),
-    )
+    assert.match(shown, /link changes:\n.* a -> b/)
     drill.kill('SIGKILL')
     await eventually('only the fault of the drill to be healed', async () => (await ledger()).join() === id)
     assert.deepEqual(await other.wan.linkChanges(), [])
     assert.equal(await stateOf('controller'), 'exited')
-    const healed = await firedrill('heal', id, ...at())
+    const healed = await firedrill('fault', 'heal', id, ...at())
     assert.match(healed.stdout, /healed: container-kill of controller\.b/)
     assert.deepEqual(await ledger(), [])
-    assert.match((await firedrill('heal', id, ...at())).stderr, /has no fault .*; active faults: none/)
+    assert.match((await firedrill('fault', 'heal', id, ...at())).stderr, /has no fault .*; active faults: none/)
   })
 
   test('heals everything that a killed drill left, without waiting for expiry', async () => {
@@ -184,7 +181,7 @@ describe('the watchdog of a world', () => {
     await small[Symbol.asyncDispose]()
     small = await WanWorld.start([])
     name = small.name
-    await firedrill('chaos', 'status', ...at())
+    await firedrill('status', ...at())
     const orphan = await watchdogPid()
     assert.ok(orphan)
     await small[Symbol.asyncDispose]()

@@ -40,3 +40,7 @@ export async function firedrillWith(
     clearTimeout(timer)
   }
 }
+
+export function lintRoles(...argv: readonly string[]): Promise<ProcessResult> {
+  return runProcess([process.execPath, 'test/lint-roles.ts', ...argv], { cwd: checkout })
+}

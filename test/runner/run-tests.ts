@@ -10,7 +10,7 @@ import { listWorlds } from '#world/docker/world-containers.ts'
 import { hostConfig, createInterruptSignal, printNotice } from '#cli/shared.ts'
 import { runTestGroups, type TestGroup } from './test-runner.ts'
 import { planTests, type TestPlan, suiteNames } from './test-plan.ts'
-import { shippedImages } from '#cli/shipped-images.ts'
+import { shippedImages } from './shipped-images.ts'
 
 /** Runs test files, folders or suites. Returns whether every test passed. */
 export function runTests(names: readonly string[]): Promise<boolean> {

@@ -74,7 +74,7 @@ test('docker-compose.yml matches the default topology', async () => {
   const expected = await composeText(referenceTopology.parse({}))
   assert.ok(
     readFileSync(join(checkout, 'docker-compose.yml'), 'utf8') === expected,
-    './firedrill compose > docker-compose.yml',
+    './firedrill up --print-compose > docker-compose.yml',
   )
 })
 

@@ -72,7 +72,7 @@ export function readComposeRoles({ file, document, lineCounter }: ComposeText): 
   const topology = readTopology([`${topologyVariable}=${interpolate(stated.value)}`])
   if (topology !== null) return { resources, topology }
   throw new EnvironmentError(
-    `${placeOf(stated.offset)}: ${topologyVariable} is not a valid topology; generate the file with ./firedrill compose`,
+    `${placeOf(stated.offset)}: ${topologyVariable} is not a valid topology; generate the file with ./firedrill up --print-compose`,
   )
 }
 

@@ -359,7 +359,7 @@ export async function openWorldOn(docker: Dockerode, name: string): Promise<Dock
   const wan = await findContainer(docker, name, wanTarget)
   if (wan.state !== 'running')
     throw new EnvironmentError(
-      `the WAN of world ${name} is ${wan.state}, so nothing can be reached; start it: ./firedrill heal --world ${name}`,
+      `the WAN of world ${name} is ${wan.state}, so nothing can be reached; start it: ./firedrill fault heal --world ${name}`,
     )
   const container = docker.getContainer(wan.id)
   const facts = await container.inspect()

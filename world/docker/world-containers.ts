@@ -210,12 +210,12 @@ export async function findContainer(docker: Dockerode, world: string, target: Ta
   const upCommand = `./firedrill up --world ${world}`
   if (containers.length > 0)
     throw new EnvironmentError(
-      `world ${world} has no container ${name} (found ${containers.length}${topology === null ? '' : ` of ${targetsOf(topology).length}`}); repair it: ./firedrill heal --world ${world}, or recreate it: ${recreateCommand(world, topology)}`,
+      `world ${world} has no container ${name} (found ${containers.length}${topology === null ? '' : ` of ${targetsOf(topology).length}`}); repair it: ./firedrill fault heal --world ${world}, or recreate it: ${recreateCommand(world, topology)}`,
     )
   const { Volumes } = await docker.listVolumes({ filters: { label: [`${worldLabel}=${world}`] } })
   if ((Volumes ?? []).length > 0)
     throw new EnvironmentError(
-      `world ${world} has no containers, but its data remains in ${Volumes.length} volumes; repair it: ./firedrill heal --world ${world}`,
+      `world ${world} has no containers, but its data remains in ${Volumes.length} volumes; repair it: ./firedrill fault heal --world ${world}`,
     )
   const existingWorlds = await listWorlds(docker)
   if (existingWorlds.includes(world))

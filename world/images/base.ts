@@ -19,7 +19,7 @@ const asDebiansImage = [
 const firstResponseTimeoutMs = 15_000
 /** Without root, mmdebstrap needs newuidmap to map subordinate user IDs; see user_namespaces(7). */
 const withoutRoot =
-  'install the tools for a rootless build (sudo apt-get install mmdebstrap uidmap), run ./firedrill build once with sudo'
+  'install the tools for a rootless build (sudo apt-get install mmdebstrap uidmap), run ./firedrill up --build-only once with sudo'
 const orNamed = 'or set FIREDRILL_BASE to a Debian trixie image'
 
 interface BaseRequest {

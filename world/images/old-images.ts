@@ -1,4 +1,4 @@
-// Removes unused images of earlier source versions. Every `build`, `up`, `run` and `test` retags the images that it
+// Removes unused images of earlier source versions. Every `up`, `run` and `test` retags the images that it
 // needs, so an image's last tag time is the time of its last use.
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -11,7 +11,7 @@ import { imageNames } from './build-images.ts'
 export const sentImageName = 'sent'
 const managedNames = [...imageNames, sentImageName]
 const retainedVersions = 3
-/** Tags that `build` creates. An image with any other tag was tagged by the user and is kept. */
+/** Tags that a build creates. An image with any other tag was tagged by the user and is kept. */
 const ownTag = /:(latest|content-[\da-f]+|[\da-f]{12})$/
 /** Protects images between their build and the start of their containers, which takes minutes at most. */
 const justUsedMs = 3_600_000
@@ -67,7 +67,7 @@ export async function removeOldImages(
   // Remove child images before their parents.
   for (const { tags } of old.toReversed()) {
     let isGone = true
-    // Docker refuses to remove the last tag of an image in use. Leave the content tag, which `build` needs, until last.
+    // Docker refuses to remove the last tag of an image in use. Leave the content tag, which a build needs, until last.
     for (const tag of tags.toSorted((left) => (left.includes(':content-') ? 1 : -1)))
       isGone &&= await untag(docker, tag)
     if (isGone) count += 1

@@ -14,7 +14,7 @@ export function hostStatuses(
   { world, topology, containers }: { world: string; topology: Topology; containers: readonly ContainerFacts[] },
   estimates: Readonly<Record<string, HostEstimate>> | undefined,
 ): readonly HostStatus[] {
-  const heal = `then run: ./firedrill heal --world ${world}`
+  const heal = `then run: ./firedrill fault heal --world ${world}`
   return remoteHostsOf(topology).map((host) => {
     const status = { ...host, estimate: estimates?.[host.name] ?? null, problem: null }
     if (containers.some((each) => each.host === host.name && each.state === 'unreachable'))

@@ -52,7 +52,7 @@ function connectionLabel(connection: Connection, reason: string, world: string):
     connecting: 'connecting…',
     live: 'live',
     lost: 'connection lost, trying again',
-    refused: `this page's token is no longer valid. Get a new URL with ./firedrill dashboard --world ${world}`,
+    refused: `this page's token is no longer valid. Get a new URL with ./firedrill status --dashboard --world ${world}`,
     ended: reason,
   }
   return labels[connection]

@@ -39,7 +39,7 @@ export async function restoreDataSet(view: DataSetView, target: RecoveryTarget):
   const disks = await readDisks(view)
   for (const region of disks.unreachable)
     refuse(
-      `postgres.${region} may have newer data but is not responding; run ./firedrill heal --world ${view.world.name}`,
+      `postgres.${region} may have newer data but is not responding; run ./firedrill fault heal --world ${view.world.name}`,
     )
   if (target.kind !== 'latest' && (survives(disks, point) || isCold(view.topology.pattern)))
     refuse(

@@ -40,7 +40,7 @@ export async function requiredRestore(view: DataSetView): Promise<RecoveryTarget
   const silent = regions.find((each) => !windows.some(({ region }) => region === each))
   if (silent === undefined || disks.surviving.length > 0) return undefined
   throw new EnvironmentError(
-    `objects.${silent} is not responding and may have the only backups of data set ${view.dataSet.name}; start it and retry: ./firedrill heal --world ${view.world.name}`,
+    `objects.${silent} is not responding and may have the only backups of data set ${view.dataSet.name}; start it and retry: ./firedrill fault heal --world ${view.world.name}`,
   )
 }
 

@@ -27,7 +27,7 @@ async function requestSize(view: DataSetView, body: ProvisionRequest): Promise<v
     .wan({ method: 'POST', path: '/provisioner/orders', body, reply: provisionJob, timeoutMs: 3000 })
     .catch((error: unknown) => {
       const problem = `region ${body.region} can't be scaled ${body.size === 'full' ? 'up' : 'down'}`
-      const statusCommand = `./firedrill chaos status --world ${view.world.name}`
+      const statusCommand = `./firedrill status --world ${view.world.name}`
       throw new EnvironmentError(`${problem}: ${refusalReason(error)}; see: ${statusCommand}`, { cause: error })
     })
 }

@@ -11,7 +11,7 @@ const settings = [...shortDrill, partitionAt(1), 'load.rate=15/s', 'method[8].ho
   each,
 ])
 
-before(() => acquireSharedWorld('--pattern', 'active-active'))
+before(() => acquireSharedWorld('--set', 'topology.pattern=active-active'))
 after(releaseSharedWorld)
 
 void test('losing region a fails over and fails back only the orders data set, and no acknowledged write is lost', async () => {

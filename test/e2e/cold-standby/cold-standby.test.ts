@@ -45,7 +45,17 @@ after(async () => {
 })
 
 void test('a standby is restored from its backups, and the writes reported as lost are missing there', async () => {
-  const argv = ['run', 'region-loss', '--pattern', 'cold-standby', '--world', world, '--seed', '1', '--json']
+  const argv = [
+    'run',
+    'region-loss',
+    '--set',
+    'topology.pattern=cold-standby',
+    '--world',
+    world,
+    '--seed',
+    '1',
+    '--json',
+  ]
   const { stdout, stderr } = await firedrill(...argv, '--no-dashboard', ...settings)
   assert.notEqual(stdout, '', stderr)
   const { rto, rpo, lost, splitBrain, epochs, interruption, drill } = journal.parse(JSON.parse(stdout))

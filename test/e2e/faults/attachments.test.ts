@@ -12,7 +12,7 @@ import { releaseSharedWorld, acquireSharedWorld } from '#test/rigs/take-world.ts
 let world: DockerWorld
 
 before(async () => {
-  world = await acquireSharedWorld('--pattern', 'warm-standby', '--set', 'attachments=true')
+  world = await acquireSharedWorld('--set', 'topology.pattern=warm-standby', '--set', 'attachments=true')
 })
 after(releaseSharedWorld)
 

@@ -17,7 +17,17 @@ const settings = [...holds, partitionAt(2), 'load.rate=20/s', 'steady-state-hypo
 after(() => removeWorld(docker, world))
 
 void test('writes resume only after the provisioner recovers, no data is lost, and the standbys become dormant again', async () => {
-  const argv = ['run', 'provisioner-down', '--pattern', 'pilot-light', '--world', world, '--seed', '1', '--json']
+  const argv = [
+    'run',
+    'provisioner-down',
+    '--set',
+    'topology.pattern=pilot-light',
+    '--world',
+    world,
+    '--seed',
+    '1',
+    '--json',
+  ]
   const { stdout, stderr } = await firedrill(...argv, ...settings)
   assert.notEqual(stdout, '', stderr)
   const { rto, rpo, splitBrain, faults, checks, interruption, drill } = journalShape.parse(JSON.parse(stdout))
@@ -34,9 +44,9 @@ void test('writes resume only after the provisioner recovers, no data is lost, a
 })
 
 void test('heal and up do not start dormant containers', async () => {
-  const healed = await firedrill('heal', '--world', world)
+  const healed = await firedrill('fault', 'heal', '--world', world)
   assert.match(healed.stdout, /has no active faults or load/, healed.stderr)
-  const up = await firedrill('up', '--pattern', 'pilot-light', '--world', world)
+  const up = await firedrill('up', '--set', 'topology.pattern=pilot-light', '--world', world)
   assert.match(up.stderr, /is already running/)
   const { exitCode, stdout } = await firedrill('status', '--world', world)
   assert.equal(exitCode, 0, stdout)

@@ -144,11 +144,11 @@ describe('a world with a WAN', () => {
     const second = spawnCli(localOrigin, ['cli/watchdog-process.ts', small.name, 'watchdog with other code'])
     assert.deepEqual(await once(second, 'exit'), [0, null])
     const at = ['--world', small.name]
-    assert.equal((await runCli(localOrigin, 'chaos', 'status', ...at)).exitCode, 0)
+    assert.match((await runCli(localOrigin, 'status', ...at)).words, new RegExp(`watchdog: process ${former.pid} `))
     assert.equal((await currentLocks()).watchdog.holder?.pid, former.pid)
     const { exitCode, words: injectOutput } = await runCli(
       localOrigin,
-      'chaos',
+      'fault',
       'inject',
       'container-kill',
       'app.b',
@@ -158,7 +158,7 @@ describe('a world with a WAN', () => {
     )
     assert.equal(exitCode, 0, injectOutput)
     assert.deepEqual(await ended, [0, null])
-    assert.match(output, /ended: stop requested by "chaos inject" of user/)
+    assert.match(output, /ended: stop requested by "fault inject" of user/)
     const { watchdog } = await currentLocks()
     assert.match(watchdog.holder?.doing ?? '', /^watchdog at .*, code [0-9a-f]{12}$/)
     assert.equal((await runCli(localOrigin, 'down', ...at)).exitCode, 0)

@@ -22,7 +22,7 @@ const socket = '/var/run/docker.sock'
 const isRoot = process.getuid?.() === 0
 const refused = [['run', 'region-loss'], ['down']] as const
 /** Tested for only one pair, because these commands take the lock in the same way. */
-const refusedToo = [['up'], ['heal'], ['failover'], ['failback'], ['fuzz']] as const
+const refusedToo = [['up'], ['fault', 'heal'], ['failover'], ['failback'], ['fuzz']] as const
 
 /** Copies the checkout and makes `uid` its owner. */
 function copyCheckout(to: string, uid: number | null): void {
@@ -104,8 +104,9 @@ describe('two drivers', () => {
         assert.match(words, name)
       }
       // A read-only command is allowed. The watchdog that it starts must not heal the drill's fault.
-      const { exitCode, words } = await runCli(coming, 'chaos', 'status', ...at)
-      assert.equal(exitCode, 0, words)
+      const { exitCode, words } = await runCli(coming, 'status', ...at)
+      assert.equal(exitCode, 1, words)
+      assert.match(words, /a-drill\.struck/)
       for (const until = performance.now() + twoPollsMs; performance.now() < until; await sleep(200))
         assert.deepEqual(await ledger(), ['a-drill.struck'])
       await driver.kill()

@@ -7,7 +7,7 @@ import { firedrill } from '#test/rigs/firedrill.ts'
 import { releaseSharedWorld, sharedWorldName as world } from '#test/rigs/take-world.ts'
 
 before(async () => {
-  const { exitCode, stderr } = await firedrill('up', '--pattern', 'active-active', '--world', world)
+  const { exitCode, stderr } = await firedrill('up', '--set', 'topology.pattern=active-active', '--world', world)
   assert.equal(exitCode, 0, stderr)
 })
 after(releaseSharedWorld)

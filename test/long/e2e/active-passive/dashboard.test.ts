@@ -37,7 +37,7 @@ before(async () => {
   // This call would hang if the dashboard kept any of the command's pipes open.
   const { exitCode, stderr } = await firedrill('up', '--world', world)
   assert.equal(exitCode, 0, stderr)
-  assert.match(stderr, /dashboard: to get its URL, run \.\/firedrill dashboard --world test-/)
+  assert.match(stderr, /dashboard: to get its URL, run \.\/firedrill status --dashboard --world test-/)
   assert.doesNotMatch(stderr, /token=/)
   address = dashboardAddress.parse(JSON.parse(readFileSync(dashboardFile(world), 'utf8')))
   page = await (await opened.newContext({ viewport: { width: 1280, height: 900 } })).newPage()

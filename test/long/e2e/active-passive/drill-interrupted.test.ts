@@ -116,13 +116,13 @@ describe('a drill that ends early', () => {
   ] as const)
     test(`by kill -9 during ${phase} is fully healed by the heal command`, async () => {
       await runAndInterrupt(run('scratch.yaml'), { at, by: 'SIGKILL' })
-      const { exitCode, stderr } = await firedrill('heal', '--world', sharedWorldName)
+      const { exitCode, stderr } = await firedrill('fault', 'heal', '--world', sharedWorldName)
       assert.equal(exitCode, 0, stderr)
       // The watchdog may heal first. A drill killed during its final reads leaves nothing to report.
       const notice = /took over world .* which has died|the watchdog of world .* has healed/
       if (phase !== 'the final reads') assert.match(stderr, notice)
       assert.deepEqual(await left(), [])
-      assert.match((await firedrill('heal', '--world', sharedWorldName)).stdout, /no active faults or load/)
+      assert.match((await firedrill('fault', 'heal', '--world', sharedWorldName)).stdout, /no active faults or load/)
     })
 
   test('by Ctrl-C heals its faults, reports that the world is still up, and has an unknown verdict', async () => {

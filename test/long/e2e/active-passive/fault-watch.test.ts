@@ -145,7 +145,7 @@ describe('fault monitoring', () => {
     await world.start([redis], 'normal')
     await world.limit(app, { cpus: 1 })
     const injected = await firedrill(
-      'chaos',
+      'fault',
       'inject',
       'container-pause',
       'bridge.c',
@@ -166,7 +166,7 @@ describe('fault monitoring', () => {
       15_000,
     )
     const { status, reason } = await faults.stop()
-    const healed = await firedrill('heal', '--world', sharedWorldName)
+    const healed = await firedrill('fault', 'heal', '--world', sharedWorldName)
     assert.match(healed.stdout, /^healed: reconnected bridge\.c to its network$/m, healed.stderr)
     const stream = await world.gateway.connect('bridge.c', ports.control)
     stream.destroy()

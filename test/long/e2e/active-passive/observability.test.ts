@@ -8,7 +8,7 @@ import { type Journal, journal as journalShape } from '#protocol/journal.ts'
 import { timelineEvent } from '#protocol/timeline.ts'
 import { findContainer, worldLabel } from '#world/docker/world-containers.ts'
 import { checkout } from '#world/host/checkout.ts'
-import { firedrill } from '#test/rigs/firedrill.ts'
+import { firedrill, lintRoles } from '#test/rigs/firedrill.ts'
 import { describeAllMetrics } from '#test/rigs/every-metric.ts'
 import { acquireSharedWorld, docker, releaseSharedWorld, sharedWorldName as world } from '#test/rigs/take-world.ts'
 
@@ -49,7 +49,7 @@ suite('a monitored world', () => {
   })
 
   test('passes lint', async () => {
-    const { exitCode, stdout } = await firedrill('lint', '--world', world)
+    const { exitCode, stdout } = await lintRoles('--world', world)
     assert.equal(exitCode, 0, stdout)
     assert.match(
       stdout,
@@ -60,7 +60,7 @@ suite('a monitored world', () => {
   test('fails lint with a missing and a wrong role label', async (context) => {
     await plant(context, 'missing', { 'firedrill.site': 'na', 'firedrill.service': 'cache' })
     await plant(context, 'wrong', { 'firedrill.site': 'b', 'firedrill.service': 'redis', failover_role: 'arbiter' })
-    const { exitCode, stdout } = await firedrill('lint', '--world', world)
+    const { exitCode, stdout } = await lintRoles('--world', world)
     assert.equal(exitCode, 1)
     const findings = stdout.split('\n').filter((line) => line.startsWith('container '))
     assert.equal(findings.length, 2, stdout)
@@ -72,7 +72,7 @@ suite('a monitored world', () => {
   })
 
   test('exports metrics for all services, and only documented ones', async () => {
-    const { exitCode, stdout: page } = await firedrill('metrics', '--world', world)
+    const { exitCode, stdout: page } = await firedrill('status', '--metrics', '--world', world)
     assert.equal(exitCode, 0)
     assert.deepEqual(
       samplesOf(page, 'firedrill_scrape_up').filter((sample) => !sample.endsWith(' 1')),
@@ -133,7 +133,7 @@ method:
   })
 
   test('reports roles that a failover changed as moved, without failing lint', async () => {
-    const { exitCode, stdout } = await firedrill('lint', '--world', world)
+    const { exitCode, stdout } = await lintRoles('--world', world)
     assert.equal(exitCode, 0, stdout)
     const { epoch, region } = journal.epochs.at(-1) ?? { epoch: 0, region: null }
     assert.notEqual(region, 'a')
@@ -147,7 +147,7 @@ method:
   })
 
   test('reflects the failover in its metrics', async () => {
-    const { stdout: page } = await firedrill('metrics', '--world', world)
+    const { stdout: page } = await firedrill('status', '--metrics', '--world', world)
     const { epoch } = journal.epochs.at(-1) ?? { epoch: 0 }
     assert.ok(samplesOf(page, 'firedrill_controller_epoch_held').some((each) => each.endsWith(` ${epoch}`)))
     const phases = samplesOf(page, 'firedrill_controller_failover_phase_seconds')

@@ -120,8 +120,8 @@ describe('store faults', () => {
     await place(20)
     await removeWithVolumes(['app.b', 'postgres.c', 'etcd.c'])
     const refused = await firedrill('up', '--world', sharedWorldName)
-    assert.match(refused.stderr, /it is missing app\.b, etcd\.c, postgres\.c; repair it: \.\/firedrill heal/)
-    const { exitCode, stdout, stderr } = await firedrill('heal', '--world', sharedWorldName)
+    assert.match(refused.stderr, /it is missing app\.b, etcd\.c, postgres\.c; repair it: \.\/firedrill fault heal/)
+    const { exitCode, stdout, stderr } = await firedrill('fault', 'heal', '--world', sharedWorldName)
     assert.equal(exitCode, 0, stderr)
     for (const line of [
       'app.b recreated$',
@@ -150,7 +150,7 @@ describe('store faults', () => {
   test('after all Postgres disks are lost, heal and up suggest accepting data loss, which makes the world usable', async () => {
     await removeWithVolumes(regions.map((region) => `postgres.${region}`))
     const command = `./firedrill failover --accept-data-loss --world ${sharedWorldName}`
-    const healed = await firedrill('heal', '--world', sharedWorldName)
+    const healed = await firedrill('fault', 'heal', '--world', sharedWorldName)
     assert.equal(healed.exitCode, 3, healed.stderr)
     assert.ok(healed.stdout.includes(command), healed.stdout)
     const refused = await firedrill('up', '--world', sharedWorldName)

@@ -39,9 +39,9 @@ void test('a region is restored from the last intact backup once the provisioner
 })
 
 void test('heal and up do not start dormant containers', async () => {
-  const healed = await firedrill('heal', '--world', world)
+  const healed = await firedrill('fault', 'heal', '--world', world)
   assert.match(healed.stdout, /has no active faults or load/, healed.stderr)
-  const up = await firedrill('up', '--pattern', 'cold-standby', '--set', 'max-loss=60s', '--world', world)
+  const up = await firedrill('up', '--set', 'topology.pattern=cold-standby', '--set', 'max-loss=60s', '--world', world)
   assert.match(up.stderr, /is already running/)
   const { stdout } = await firedrill('status', '--world', world)
   assert.equal(stdout.match(/\(dormant\)/g)?.length, 12, stdout)

@@ -62,7 +62,7 @@ void test('an object store that lost its disk is replicated again, and all its b
   const store = { site: b, service: 'objects' } as const
   await opened.exec(store, ['sh', '-c', 'kill -STOP -1; rm -rf /var/lib/firedrill/objects/*; kill -KILL -1'])
   await opened.kill([store])
-  const healed = await firedrill('heal', '--world', world)
+  const healed = await firedrill('fault', 'heal', '--world', world)
   assert.equal(healed.exitCode, 0, healed.stdout + healed.stderr)
   const { exitCode, stdout } = await firedrill('backup', 'verify', '--world', world)
   assert.equal(exitCode, 0, stdout)

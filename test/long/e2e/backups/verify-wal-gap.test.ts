@@ -11,7 +11,7 @@ import { eventually } from '#test/rigs/rig.ts'
 import { acquireSharedWorld, releaseSharedWorld, sharedWorldName } from '#test/rigs/take-world.ts'
 
 after(releaseSharedWorld)
-const world = await acquireSharedWorld('--pattern', 'cold-standby', '--set', 'max-loss=60s')
+const world = await acquireSharedWorld('--set', 'topology.pattern=cold-standby', '--set', 'max-loss=60s')
 const view = ordersView(asReference(world))
 const run = (...argv: string[]) => firedrill(...argv, '--world', sharedWorldName)
 
@@ -39,7 +39,7 @@ void test('a segment lost in one store is repaired, counted and mentioned', asyn
   const { stdout } = await run('backup', 'list')
   assert.match(stdout, new RegExp(`${name} .* missing in objects.b .* repaired since, from objects`))
   assert.equal(stdout.match(/^objects\.\w: restorable from /gm)?.length, 3, stdout)
-  assert.match((await run('metrics')).stdout, /^firedrill_objects_repaired_total\{.*site="b".*\} [1-9]/m)
+  assert.match((await run('status', '--metrics')).stdout, /^firedrill_objects_repaired_total\{.*site="b".*\} [1-9]/m)
 })
 
 void test('a segment lost in every store fails verification and appears in the status', async () => {

@@ -15,7 +15,7 @@ import type { DockerWorld } from '#world/docker/docker-world.ts'
 import { targetName } from '#protocol/service.ts'
 
 let world: DockerWorld
-before(async () => void (world = await acquireSharedWorld('--pattern', 'pilot-light')))
+before(async () => void (world = await acquireSharedWorld('--set', 'topology.pattern=pilot-light')))
 after(releaseSharedWorld)
 
 async function run(...argv: readonly string[]): Promise<string> {
@@ -32,7 +32,7 @@ async function assertDormant(...regions: readonly string[]): Promise<void> {
 
 void test('healing a removed container starts no dormant one', async () => {
   await docker.getContainer(await world.id({ site: b, service: 'app' })).remove()
-  assert.equal(await run('heal'), 'healed: app.b recreated\n')
+  assert.equal(await run('fault', 'heal'), 'healed: app.b recreated\n')
   await assertDormant(b, c)
 })
 
@@ -50,7 +50,7 @@ void test('a scale-down outlasts a provisioner outage and a frozen container, an
     { kind: 'switchover', to: b, acceptDataLoss: false },
     {
       report: () => {},
-      ended: async () => void (await run('chaos', 'inject', 'provisioner-down', 'provisioner', '--for', '5m')),
+      ended: async () => void (await run('fault', 'inject', 'provisioner-down', 'provisioner', '--for', '5m')),
     },
   )
   assert.match(
@@ -67,6 +67,6 @@ void test('a scale-down outlasts a provisioner outage and a frozen container, an
     pending.map(({ description }) => description),
     ['scaling of region a to standby size'],
   )
-  await run('heal')
+  await run('fault', 'heal')
   await assertDormant(a, c)
 })

@@ -136,7 +136,7 @@ void test('a restore whose primary is lost leaves no instance and can be repeate
   const { exitCode, stderr } = await interrupted
   assert.equal(exitCode, 3)
   assert.match(stderr, /repeat the restore/)
-  await succeed('heal')
+  await succeed('fault', 'heal')
   await assertNoInstance()
   assert.equal((await restore(xid)).restored, 50)
 })

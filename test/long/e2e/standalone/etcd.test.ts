@@ -6,7 +6,7 @@ import { loadHostConfig } from '#runtime/config.ts'
 import { requireEngine } from '#world/docker/docker-engine.ts'
 import { openWorld } from '#test/rigs/open-world.ts'
 import { assertPassed } from '#test/rigs/assert-passed.ts'
-import { firedrill } from '#test/rigs/firedrill.ts'
+import { firedrill, lintRoles } from '#test/rigs/firedrill.ts'
 import { countLeftoverResources, countStuckNetworks } from '#test/rigs/left-on-machine.ts'
 import { assertRto } from '#test/rigs/short-drill.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
@@ -57,7 +57,7 @@ test('a register stays linearizable while a follower is partitioned', async () =
 })
 
 test('every container, network and volume has its failover role', async () => {
-  const { exitCode, stdout, stderr } = await firedrill('lint', '--world', name)
+  const { exitCode, stdout, stderr } = await lintRoles('--world', name)
   assert.equal(exitCode, 0, stdout + stderr)
 })
 

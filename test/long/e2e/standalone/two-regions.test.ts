@@ -52,7 +52,7 @@ void test('a world with a custom app can be healed and reused without its state 
   const { id } = await findContainer(docker, world, { site: null, service: 'wan' })
   await docker.getContainer(id).remove({ force: true })
   await rm(join(stateFolder, 'worlds', world), { recursive: true })
-  const healed = await firedrill('heal', '--world', world)
+  const healed = await firedrill('fault', 'heal', '--world', world)
   assert.equal(healed.exitCode, 0, healed.stderr)
   const { exitCode, stderr } = await firedrill('up', ...topology, '--set', `app=${app}`, '--world', world)
   assert.equal(exitCode, 0, stderr)

@@ -102,10 +102,10 @@ describe('a world', () => {
 
     test('does not change topology without --recreate', async () => {
       await untouched(
-        ['up', '--commit', 'async'],
+        ['up', '--set', 'topology.commit=async'],
         /left unchanged: it was created with different settings \(commit quorum -> async\); recreate it, which deletes 1 order: \.\/firedrill up --recreate/,
       )
-      await untouched(['run', 'region-loss', '--commit', 'async'], /commit quorum -> async/)
+      await untouched(['run', 'region-loss', '--set', 'topology.commit=async'], /commit quorum -> async/)
       const dryRun = await firedrill('up', '--world', name, '--recreate', '--dry-run')
       assert.match(dryRun.stdout, /would be recreated: this deletes 1 order; removed: 31 containers, 14 volumes/)
     })
@@ -135,14 +135,14 @@ describe('a world', () => {
     })
 
     test('with a frozen region is neither used nor removed, and the error suggests heal and --recreate', async () => {
-      const injected = await firedrill('chaos', 'inject', 'region-freeze', 'region c', '--for', '30m', '--world', name)
+      const injected = await firedrill('fault', 'inject', 'region-freeze', 'region c', '--for', '30m', '--world', name)
       assert.equal(injected.exitCode, 0, injected.stderr)
       for (const command of [['up'], ['run', 'planned-switchover']])
         await untouched(
           command,
-          /left unchanged: it has region-freeze of region c \(id manual\..*\); heal it: \.\/firedrill heal .*\.\/firedrill up --recreate/,
+          /left unchanged: it has region-freeze of region c \(id manual\..*\); heal it: \.\/firedrill fault heal .*\.\/firedrill up --recreate/,
         )
-      const healed = await firedrill('heal', '--world', name)
+      const healed = await firedrill('fault', 'heal', '--world', name)
       assert.equal(healed.exitCode, 0, healed.stderr)
     })
 
@@ -168,8 +168,8 @@ describe('a world', () => {
       for (const { site, id } of await world.containers())
         if (site !== a) await docker.getContainer(id).remove({ force: true })
       const refused = await firedrill('up', '--world', name)
-      assert.match(refused.stderr, /repair it: \.\/firedrill heal/)
-      const { exitCode, stdout, stderr } = await firedrill('heal', '--world', name)
+      assert.match(refused.stderr, /repair it: \.\/firedrill fault heal/)
+      const { exitCode, stdout, stderr } = await firedrill('fault', 'heal', '--world', name)
       assert.equal(exitCode, 0, stdout + stderr)
       world = await openWorldOn(docker, name)
       const started = (await world.containers()).map(async ({ id, service }) => {
@@ -201,10 +201,10 @@ describe('a world', () => {
     process.kill(watchdog.holder.pid)
     assert.equal(exitCode, 2, stderr)
     assert.match(stdout, /UNKNOWN .*\n.*Ended early +.*could not heal/)
-    assert.match(stderr, /container-kill of app\.c, redis\.c is not healed; run \.\/firedrill heal --world/)
+    assert.match(stderr, /container-kill of app\.c, redis\.c is not healed; run \.\/firedrill fault heal --world/)
     const [images = ''] = globSync('drills/*-without-docker/images.json', { cwd: checkout }).toSorted().toReversed()
     assert.match(await readFile(join(checkout, images), 'utf8'), /"unread": ".*docker\.sock/)
-    const healed = await firedrill('heal', '--world', name)
+    const healed = await firedrill('fault', 'heal', '--world', name)
     assert.equal(healed.exitCode, 0, healed.stderr)
     assert.deepEqual(await findWorldLeftovers(world), [])
   })
@@ -250,7 +250,7 @@ describe('a world', () => {
 
   test('whose WAN was killed is restored by heal', async () => {
     await world.kill([{ site: null, service: 'wan' }])
-    const { exitCode, stdout, stderr } = await firedrill('heal', '--world', name)
+    const { exitCode, stdout, stderr } = await firedrill('fault', 'heal', '--world', name)
     assert.equal(exitCode, 0, stderr)
     assert.match(stdout, /wan \(exited\) resumed/)
     await using again = await openWorldOn(docker, name)
@@ -301,7 +301,7 @@ test('a locked world is refused with its owner; after the owner is killed, heal 
   owner.kill('SIGKILL')
   await once(owner, 'close')
   // Healing completes the creation, even though etcd had not formed a cluster yet.
-  const healed = await firedrill('heal', '--world', world)
+  const healed = await firedrill('fault', 'heal', '--world', world)
   assert.equal(healed.exitCode, 0, healed.stdout + healed.stderr)
   assert.match(healed.stderr, /took over world .* which has died/)
   const removed = await firedrill('down', '--world', world)
@@ -313,7 +313,7 @@ test('a world that has only networks is reported as incomplete, with the command
   const world = `${name}-begun`
   const network = await docker.createNetwork({ Name: `${world}-net`, Labels: { [worldLabel]: world } })
   context.after(() => network.remove())
-  const { exitCode, stderr } = await firedrill('heal', '--world', world)
+  const { exitCode, stderr } = await firedrill('fault', 'heal', '--world', world)
   assert.equal(exitCode, 3)
   assert.match(
     stderr,

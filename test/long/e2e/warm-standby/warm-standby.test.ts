@@ -6,7 +6,7 @@ import { firedrill } from '#test/rigs/firedrill.ts'
 import { assertRto, partitionAt, shortDrill } from '#test/rigs/short-drill.ts'
 import { releaseSharedWorld, sharedWorldName, acquireSharedWorld } from '#test/rigs/take-world.ts'
 
-before(() => acquireSharedWorld('--pattern', 'warm-standby', '--set', 'attachments=true'))
+before(() => acquireSharedWorld('--set', 'topology.pattern=warm-standby', '--set', 'attachments=true'))
 after(releaseSharedWorld)
 
 void test('a standby takes over without data loss, and is scaled down again after the failback', async () => {

@@ -4,13 +4,8 @@ import { exitCodes } from '#protocol/journal.ts'
 import type { BackupsReply } from '#services/shared/reference/backups.ts'
 import type { RecoveryWindow } from '#services/shared/reference/recovery.ts'
 import type { Region } from '#protocol/sites.ts'
-import {
-  type DamageSummary,
-  describeDamage,
-  type StoreDamage,
-  summarizeDamage,
-} from '#stacks/reference/control/object-damage.ts'
-import { describeGap, describePoint, describeWindow } from '#stacks/reference/control/recovery-windows.ts'
+import { type DamageSummary, describeDamage, type StoreDamage, summarizeDamage } from '../control/object-damage.ts'
+import { describeGap, describePoint, describeWindow } from '../control/recovery-windows.ts'
 
 export interface StoreContents extends BackupsReply {
   readonly region: Region

@@ -1,5 +1,7 @@
+// Checks the failover_role labels (docs/reference/failover-roles.md).
+import '#cli/stacks.ts'
 import { join } from 'node:path'
-import type { Command } from 'commander'
+import { Command } from 'commander'
 import { LineCounter } from 'yaml'
 import { readText, readYaml, type YamlKind } from '#harness/runbook/read-yaml.ts'
 import { checkActualRole, observedRoles } from '#stacks/reference/deployment/roles.ts'
@@ -10,10 +12,11 @@ import { EnvironmentError } from '#runtime/environment-error.ts'
 import { checkRoleLabel, type LocatedResource, type Resource, type RoleFinding } from '#world/failover-roles.ts'
 import { liveResources } from '#world/live-roles.ts'
 import { listWorlds } from '#world/docker/world-containers.ts'
-import { hostConfig, printEntry, printNotice, worldOption, formatWorldFlag } from '../shared.ts'
-import { composeText } from '../compose-text.ts'
-import { readStatus } from '../read-status.ts'
-import { addTopologyFile, topologyFromOptions } from '../topology-options.ts'
+import { hostConfig, printEntry, printNotice, worldOption, formatWorldFlag } from '#cli/shared.ts'
+import { composeText } from '#cli/compose-text.ts'
+import { readStatus } from '#cli/read-status.ts'
+import { addTopologyFile, topologyFromOptions } from '#cli/topology-options.ts'
+import { runScript } from '#test/run-script.ts'
 
 interface LintOptions {
   readonly world: string
@@ -34,28 +37,28 @@ interface Finding extends RoleFinding {
 const composeKind: YamlKind = { label: 'a compose file', maxAliases: 10_000, allowsCustomTags: true }
 const shippedFile = 'docker-compose.yml'
 
-export function registerLint(program: Command): void {
-  addTopologyFile(program.command('lint'))
-    .description('check the failover_role labels of Docker resources')
-    .argument('[file]', 'Compose file to check (default: the built-in file and the running world)')
-    .addOption(worldOption())
-    .addHelpText(
-      'after',
-      '\nExit codes: 0 clean, 1 findings, 3 usage or environment error. See docs/reference/failover-roles.md.',
-    )
-    .action(async (file: string | undefined, options: LintOptions, command: Command) => {
-      const isWorldExplicit = command.getOptionValueSource('world') === 'cli'
-      const reports = [await lintFile(file, options)]
-      if ((file ?? options.topology) === undefined || isWorldExplicit)
-        reports.push(await lintWorld(options.world, isWorldExplicit))
-      const found = reports.flatMap((each) => each.findings)
-      for (const { findings, clean } of reports) {
-        for (const each of findings) printEntry(formatFinding(each))
-        if (findings.length === 0 && clean !== null) printEntry(clean)
-      }
-      process.exitCode = found.some((each) => each.verdict !== 'moved') ? 1 : 0
-    })
-}
+const script = addTopologyFile(new Command('npm run lint-roles --'))
+  .description('check the failover_role labels of Docker resources')
+  .argument('[file]', 'Compose file to check (default: the built-in file and the running world)')
+  .addOption(worldOption())
+  .addHelpText(
+    'after',
+    '\nExit codes: 0 clean, 1 findings, 3 usage or environment error. See docs/reference/failover-roles.md.',
+  )
+  .action(async (file: string | undefined, options: LintOptions, command: Command) => {
+    const isWorldExplicit = command.getOptionValueSource('world') === 'cli'
+    const reports = [await lintFile(file, options)]
+    if ((file ?? options.topology) === undefined || isWorldExplicit)
+      reports.push(await lintWorld(options.world, isWorldExplicit))
+    const found = reports.flatMap((each) => each.findings)
+    for (const { findings, clean } of reports) {
+      for (const each of findings) printEntry(formatFinding(each))
+      if (findings.length === 0 && clean !== null) printEntry(clean)
+    }
+    process.exitCode = found.some((each) => each.verdict !== 'moved') ? 1 : 0
+  })
+
+await runScript(script)
 
 function formatFinding({ resource, verdict, expected, seen, remedy }: Finding): string {
   return `${resource.where}: ${resource.name}: failover_role ${verdict}: expected ${expected}, found ${seen}; ${remedy}`

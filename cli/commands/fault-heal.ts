@@ -31,11 +31,11 @@ interface HealOptions {
   readonly all?: true
 }
 
-export function registerHeal(program: Command): void {
-  program
+export function registerHeal(parent: Command): void {
+  parent
     .command('heal')
     .description('heal faults, restart containers, stop load and reset traffic')
-    .addArgument(new Argument('[fault]', 'heal only this fault, even during a drill; "chaos status" lists the IDs'))
+    .addArgument(new Argument('[fault]', 'heal only this fault, even during a drill; "status" lists the IDs'))
     .addOption(worldOption())
     .option('--all', 'heal all faults (the default)')
     .action(heal)
@@ -51,12 +51,12 @@ async function heal(fault: string | undefined, options: HealOptions): Promise<vo
     return
   }
   process.once('SIGINT', () => {
-    printNotice(`interrupted; to heal the remaining faults, run ./firedrill heal --world ${options.world}`)
+    printNotice(`interrupted; to heal the remaining faults, run ./firedrill fault heal --world ${options.world}`)
     process.exit(130)
   })
   const engine = await requireEngine(hostConfig())
   const { docker } = engine
-  await using lock = await lockWorld({ docker, world: options.world, doing: 'heal', say: printNotice })
+  await using lock = await lockWorld({ docker, world: options.world, doing: 'fault heal', say: printNotice })
   const containers = await listContainers(docker, options.world)
   if (containers.length === 0 && !(await hasVolumes(docker, options.world)))
     await findContainer(docker, options.world, { site: null, service: 'wan' })

@@ -4,7 +4,8 @@ import { Command } from 'commander'
 import { dataSetsOf, portsOf } from '#services/shared/reference/data-set.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { b } from '#test/fixtures/layouts.ts'
-import { defineRestore } from './commands/backup-restore.ts'
+import { commandContext } from '#cli/command-context.ts'
+import { defineRestore } from './backup-restore.ts'
 import { selectDataSetViews } from './data-set-option.ts'
 
 const topology = referenceTopology.parse({ 'more-data-sets': { stock: b } })
@@ -19,7 +20,9 @@ async function restore(lost: readonly string[], ...argv: string[]): Promise<void
   }
   const world = { topology, gateway: { control } } as never
   const command = new Command().option('--data-set <name>', '', 'orders')
-  defineRestore(command, ({ dataSet }, work) => work(selectDataSetViews(world, dataSet)[0] ?? assert.fail()))
+  defineRestore(command, commandContext, ({ dataSet }, work) =>
+    work(selectDataSetViews(world, dataSet)[0] ?? assert.fail()),
+  )
   await command.parseAsync(argv, { from: 'user' })
 }
 

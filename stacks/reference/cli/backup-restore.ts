@@ -6,12 +6,12 @@ import type { RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import { renderTable } from '#harness/report/distribution.ts'
 import { formatCount } from '#harness/report/format.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { type DataSetView, dataSetViews } from '#stacks/reference/control/data-set-view.ts'
-import { needsFullRestore, restoreDataSet } from '#stacks/reference/control/disaster-recovery.ts'
-import { describePoint } from '#stacks/reference/control/recovery-windows.ts'
-import { restoreRows } from '#stacks/reference/control/restore.ts'
-import { parseRecoveryTarget } from '../recovery-target.ts'
-import { print, printNotice } from '../shared.ts'
+import { type DataSetView, dataSetViews } from '../control/data-set-view.ts'
+import { needsFullRestore, restoreDataSet } from '../control/disaster-recovery.ts'
+import { describePoint } from '../control/recovery-windows.ts'
+import { restoreRows } from '../control/restore.ts'
+import { parseRecoveryTarget } from './recovery-target.ts'
+import type { CommandContext } from '#harness/plugin.ts'
 
 interface Options {
   readonly world: string
@@ -27,6 +27,7 @@ const namesOf = (views: readonly DataSetView[]): string => views.map(({ dataSet 
 /** @param inLockedWorld runs `work` on the selected data set */
 export function defineRestore(
   command: Command,
+  context: CommandContext,
   inLockedWorld: (options: Options, work: (view: DataSetView) => Promise<void>) => Promise<void>,
 ): void {
   command
@@ -37,7 +38,8 @@ export function defineRestore(
     .addHelpText(
       'after',
       '\nIf all disks are lost, the whole database is restored and --before defaults to latest.' +
-        '\nExit codes: 0 restored, 1 restored except for the listed rows, columns or tables, 3 the restore failed.',
+        '\nExit codes: 0 restored, 1 restored except for the listed rows, columns or tables, 3 the restore failed.' +
+        '\n\nExample:\n  ./firedrill backup restore --before 2026-12-25T14:03:10Z',
     )
     .action((options: Options) =>
       inLockedWorld(options, async (view) => {
@@ -48,12 +50,16 @@ export function defineRestore(
           throw new EnvironmentError(
             `only the disks of ${namesOf(lost)} are lost, so --before could rewind the wrong data set; add --data-set with one of ${namesOf(views)}`,
           )
-        await (lost.length > 0 ? restoreDatabases(lost, options) : restoreLostRows(view, options))
+        await (lost.length > 0 ? restoreDatabases(context, lost, options) : restoreLostRows(context, view, options))
       }),
     )
 }
 
-async function restoreDatabases(views: readonly DataSetView[], options: Options): Promise<void> {
+async function restoreDatabases(
+  { print }: CommandContext,
+  views: readonly DataSetView[],
+  options: Options,
+): Promise<void> {
   const { before = { kind: 'latest' }, table, droppedColumns, json } = options
   const names = namesOf(views)
   if (table !== undefined || droppedColumns === true)
@@ -69,7 +75,11 @@ async function restoreDatabases(views: readonly DataSetView[], options: Options)
   if (json === true) print(JSON.stringify({ dataSets }, null, 2))
 }
 
-async function restoreLostRows(view: DataSetView, { before, table, droppedColumns, json }: Options): Promise<void> {
+async function restoreLostRows(
+  { print, printNotice }: CommandContext,
+  view: DataSetView,
+  { before, table, droppedColumns, json }: Options,
+): Promise<void> {
   // The latest point includes the mistake, so as a default it would report success and restore nothing.
   if (before === undefined)
     throw new EnvironmentError(

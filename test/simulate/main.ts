@@ -1,4 +1,5 @@
-import { Option, type Command } from 'commander'
+// The command line of the reference stack's simulator (docs/explanation/simulator.md).
+import { Command, Option } from 'commander'
 import { maxAdditionalDataSets } from '#services/shared/reference/data-set.ts'
 import { type PatternName, patternNames } from '#services/shared/reference/patterns/patterns.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
@@ -9,9 +10,10 @@ import { runSchedule } from '#stacks/reference/simulation/run.ts'
 import { search, type SearchResult } from '#stacks/reference/simulation/search.ts'
 import { shrink } from '#stacks/reference/simulation/shrink.ts'
 import { invariants, type Violation } from '#stacks/reference/simulation/violation.ts'
-import { print, printNotice, integerParser } from '../shared.ts'
-import { simulateMutations } from './simulate-mutations.ts'
-import { printScheduleOutcome, printSchedule } from './simulate-transcript.ts'
+import { print, printNotice, integerParser } from '#cli/shared.ts'
+import { simulateMutations } from './mutations.ts'
+import { printScheduleOutcome, printSchedule } from './transcript.ts'
+import { runScript } from '#test/run-script.ts'
 
 interface Options {
   readonly schedules?: number
@@ -30,48 +32,47 @@ interface Options {
 const defaultSchedules = 2000
 const maxViolations = 20
 
-export function registerSimulate(program: Command): void {
-  program
-    .command('simulate')
-    .description('search for control plane bugs in a deterministic simulator')
-    .option(
-      '--schedules <n>',
-      'number of fault schedules (default: 2000; with --mutations, up to 50,000 each)',
-      integerParser('--schedules', 1, 100_000_000),
-    )
-    .option('--first-seed <n>', 'seed of the first schedule', integerParser('--first-seed', 0, 2 ** 52), 1)
-    .option('--seed <n>', 'replay one schedule and print its transcript', integerParser('--seed', 0, 2 ** 52))
-    .option('--shrink', 'with --seed: replay the smallest schedule that breaks the same invariant')
-    .option('--regions <n>', 'number of regions; 2 adds a witness (default: random)', integerParser('--regions', 1, 7))
-    .option(
-      '--data-sets <n>',
-      'number of data sets, 1 to 4; several imply --commit quorum (default: random; with --regions: 1)',
-      integerParser('--data-sets', 1, 1 + maxAdditionalDataSets),
-    )
-    .addOption(new Option('--commit <mode>', 'commit mode (default: random)').choices(['quorum', 'async']))
-    .addOption(
-      new Option(
-        '--pattern <name>',
-        'disaster recovery pattern (default: random; with --regions: active-passive)',
-      ).choices(patternNames),
-    )
-    .option('--mutations', 'remove one safety rule at a time and check that the simulator detects it')
-    .option('--only <name>', 'with --mutations: test only this mutation; add --seed to replay it')
-    .option('--json', 'with --mutations: print the results as JSON')
-    .action(async (options: Options) => {
-      if (options.mutations === true) {
-        process.exitCode = await simulateMutations(options)
-        return
-      }
-      if (options.only !== undefined || options.json === true)
-        throw new EnvironmentError('--only and --json require --mutations')
-      const scheduleOptions = toScheduleOptions(options)
-      process.exitCode =
-        options.seed === undefined
-          ? await searchAll(options, scheduleOptions)
-          : replay(options.seed, scheduleOptions, options.shrink === true)
-    })
-}
+const script = new Command('npm run simulate --')
+  .description('search for control plane bugs in a deterministic simulator')
+  .option(
+    '--schedules <n>',
+    'number of fault schedules (default: 2000; with --mutations, up to 50,000 each)',
+    integerParser('--schedules', 1, 100_000_000),
+  )
+  .option('--first-seed <n>', 'seed of the first schedule', integerParser('--first-seed', 0, 2 ** 52), 1)
+  .option('--seed <n>', 'replay one schedule and print its transcript', integerParser('--seed', 0, 2 ** 52))
+  .option('--shrink', 'with --seed: replay the smallest schedule that breaks the same invariant')
+  .option('--regions <n>', 'number of regions; 2 adds a witness (default: random)', integerParser('--regions', 1, 7))
+  .option(
+    '--data-sets <n>',
+    'number of data sets, 1 to 4; several imply --commit quorum (default: random; with --regions: 1)',
+    integerParser('--data-sets', 1, 1 + maxAdditionalDataSets),
+  )
+  .addOption(new Option('--commit <mode>', 'commit mode (default: random)').choices(['quorum', 'async']))
+  .addOption(
+    new Option(
+      '--pattern <name>',
+      'disaster recovery pattern (default: random; with --regions: active-passive)',
+    ).choices(patternNames),
+  )
+  .option('--mutations', 'remove one safety rule at a time and check that the simulator detects it')
+  .option('--only <name>', 'with --mutations: test only this mutation; add --seed to replay it')
+  .option('--json', 'with --mutations: print the results as JSON')
+  .action(async (options: Options) => {
+    if (options.mutations === true) {
+      process.exitCode = await simulateMutations(options)
+      return
+    }
+    if (options.only !== undefined || options.json === true)
+      throw new EnvironmentError('--only and --json require --mutations')
+    const scheduleOptions = toScheduleOptions(options)
+    process.exitCode =
+      options.seed === undefined
+        ? await searchAll(options, scheduleOptions)
+        : replay(options.seed, scheduleOptions, options.shrink === true)
+  })
+
+await runScript(script)
 
 function toScheduleOptions({ regions, commit, dataSets, pattern }: Options): ScheduleOptions {
   if (regions === 1 && commit === 'quorum')
@@ -152,7 +153,7 @@ async function searchAll(options: Options, scheduleOptions: ScheduleOptions): Pr
     .map(([name, value]) => (value === undefined ? '' : ` --${name} ${value}`))
     .join('')
   print(
-    `the first violation follows, shrunk; to replay it: ./firedrill simulate --seed ${first.seed}${flags} [--shrink]`,
+    `the first violation follows, shrunk; to replay it: npm run simulate -- --seed ${first.seed}${flags} [--shrink]`,
   )
   return replay(first.seed, scheduleOptions, true)
 }

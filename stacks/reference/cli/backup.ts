@@ -4,18 +4,15 @@ import { firstDataSet } from '#services/shared/reference/data-set.ts'
 import { exitCodes } from '#protocol/journal.ts'
 import type { Region } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { requireEngine } from '#world/docker/docker-engine.ts'
-import { openWorldOn } from '#world/docker/docker-world.ts'
-import { lockWorld } from '#world/locks/world-lock.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { asReference, type DataSetView } from '#stacks/reference/control/data-set-view.ts'
 import { recreateCommand } from '#world/topology-environment.ts'
-import { listBackups, takeBackup, verifyBackups } from '#stacks/reference/control/backups.ts'
-import { acknowledgeDamage, readDamage } from '#stacks/reference/control/object-damage.ts'
-import { readRecoveryWindows } from '#stacks/reference/control/recovery-windows.ts'
-import { formatBackups, judgeVerification, type StoreContents } from '../backup-screen.ts'
-import { selectDataSetViews } from '../data-set-option.ts'
-import { hostConfig, print, printNotice, worldOption } from '../shared.ts'
+import type { CommandContext } from '#harness/plugin.ts'
+import { asReference, type DataSetView } from '../control/data-set-view.ts'
+import { listBackups, takeBackup, verifyBackups } from '../control/backups.ts'
+import { acknowledgeDamage, readDamage } from '../control/object-damage.ts'
+import { readRecoveryWindows } from '../control/recovery-windows.ts'
+import { formatBackups, judgeVerification, type StoreContents } from './backup-screen.ts'
+import { selectDataSetViews } from './data-set-option.ts'
 import { defineRestore } from './backup-restore.ts'
 
 interface Options {
@@ -24,56 +21,60 @@ interface Options {
   readonly json?: true
 }
 
-export function registerBackup(program: Command): void {
+export function registerBackup(program: Command, context: CommandContext): void {
   const backup = program.command('backup').description('list, take, verify and restore backups').helpCommand(false)
   const command = (name: string, description: string): Command =>
     backup
       .command(name)
       .description(description)
-      .addOption(worldOption())
+      .addOption(context.worldOption())
       .addOption(new Option('--data-set <name>', 'data set name').default(firstDataSet))
   command('list', 'list the backups, restorable ranges and WAL gaps in each region')
     .option('--json', 'print the result as JSON')
-    .action((options: Options) => inWorld(options, null, (view) => show(view, options, listBackups)))
+    .action((options: Options) =>
+      inDataSet(context, options, null, (view) => show(context, view, options, listBackups)),
+    )
   command('verify', 'verify the checksums of the backups and the continuity of their WAL')
     .option('--json', 'print the result as JSON')
     .addHelpText(
       'after',
       '\nExit codes: 0 all intact, 1 damaged or missing files, 2 an object store could not be read.\nA file that was damaged in every store fails the next verification even if it has been repaired.',
     )
-    .action((options: Options) => inWorld(options, null, (view) => verify(view, options)))
+    .action((options: Options) => inDataSet(context, options, null, (view) => verify(context, view, options)))
   command('take', 'take a backup of the primary now')
     .option('--full', 'take a full backup instead of an incremental one')
     .action((options: Options & { readonly full?: true }) =>
-      inWorld(options, null, async (view) => {
+      inDataSet(context, options, null, async (view) => {
         const { label, epoch } = await takeBackup(view, options.full === true ? 'full' : 'incr')
-        print(`created backup ${label} in epoch ${epoch}; it is being replicated to the other regions`)
+        context.print(`created backup ${label} in epoch ${epoch}; it is being replicated to the other regions`)
       }),
     )
-  defineRestore(command('restore', 'restore lost rows, or the whole database if all disks are lost'), (options, work) =>
-    inWorld(options, 'backup restore', work),
+  defineRestore(
+    command('restore', 'restore lost rows, or the whole database if all disks are lost'),
+    context,
+    (options, work) => inDataSet(context, options, 'backup restore', work),
   )
 }
 
-/** @param doing command name to record in the world lock; null if the command needs no lock */
-async function inWorld(
+async function inDataSet(
+  context: CommandContext,
   options: Options,
-  doing: string | null,
+  lockAs: string | null,
   work: (view: DataSetView) => Promise<unknown>,
 ): Promise<void> {
-  const { docker } = await requireEngine(hostConfig())
-  await using world = await openWorldOn(docker, options.world)
-  const { topology } = asReference(world)
-  const withBackups = { ...topology, backups: true }
-  if (!topology.backups)
-    throw new EnvironmentError(
-      `world ${world.name} has backups disabled; to enable them, run ${recreateCommand(world.name, withBackups)}`,
-    )
-  await using _lock = doing === null ? null : await lockWorld({ docker, world: world.name, doing, say: printNotice })
-  for (const view of selectDataSetViews(world, options.dataSet)) await work(view)
+  await context.inWorld(options.world, lockAs, async (world) => {
+    const { topology } = asReference(world)
+    const withBackups = { ...topology, backups: true }
+    if (!topology.backups)
+      throw new EnvironmentError(
+        `world ${world.name} has backups disabled; to enable them, run ${recreateCommand(world.name, withBackups)}`,
+      )
+    for (const view of selectDataSetViews(world, options.dataSet)) await work(view)
+  })
 }
 
 async function show(
+  context: CommandContext,
   view: DataSetView,
   { json }: Options,
   read: (view: DataSetView, region: Region) => Promise<BackupsReply>,
@@ -93,14 +94,14 @@ async function show(
     window: windows.find(({ region }) => region === store.region) ?? null,
     damage: damage.filter(({ region }) => region === store.region),
   }))
-  print(json === true ? JSON.stringify(stores, null, 2) : formatBackups(stores, read === verifyBackups))
+  context.print(json === true ? JSON.stringify(stores, null, 2) : formatBackups(stores, read === verifyBackups))
   return stores
 }
 
-async function verify(view: DataSetView, options: Options): Promise<void> {
-  const stores = await show(view, options, verifyBackups)
+async function verify(context: CommandContext, view: DataSetView, options: Options): Promise<void> {
+  const stores = await show(context, view, options, verifyBackups)
   const { exitCode, advice } = judgeVerification(stores, view.world.name)
-  if (advice !== null) printNotice(advice)
+  if (advice !== null) context.printNotice(advice)
   if (exitCode !== exitCodes.pass) process.exitCode = exitCode
   await acknowledgeDamage(
     view,

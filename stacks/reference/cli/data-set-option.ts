@@ -1,23 +1,14 @@
-import { Option } from 'commander'
 import { toPrintable } from '#protocol/names.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { asReference, type DataSetView, dataSetViews } from '#stacks/reference/control/data-set-view.ts'
-
-export function dataSetOption(): Option {
-  return new Option('--data-set <name>', 'move only this data set (default: all that need to move)')
-}
+import { asReference, type DataSetView, dataSetViews } from '../control/data-set-view.ts'
 
 /** Returns a view of the named data set, or of each if `name` is undefined. @throws EnvironmentError if it is unknown */
-export function selectDataSetViews(
-  world: RunningWorld,
-  name: string | undefined,
-  option = '--data-set',
-): readonly DataSetView[] {
+export function selectDataSetViews(world: RunningWorld, name: string | undefined): readonly DataSetView[] {
   const views = dataSetViews(asReference(world))
   if (name === undefined) return views
   const named = views.filter(({ dataSet }) => dataSet.name === name)
   if (named.length > 0) return named
   const known = views.map(({ dataSet }) => dataSet.name).join(', ')
-  throw new EnvironmentError(`${option} must be one of ${known}, not ${toPrintable(JSON.stringify(name))}`)
+  throw new EnvironmentError(`--data-set must be one of ${known}, not ${toPrintable(JSON.stringify(name))}`)
 }

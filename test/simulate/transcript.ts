@@ -1,7 +1,7 @@
 import type { Schedule } from '#stacks/reference/simulation/schedule.ts'
 import type { ScheduleOutcome } from '#stacks/reference/simulation/run.ts'
 import { invariants } from '#stacks/reference/simulation/violation.ts'
-import { print } from '../shared.ts'
+import { print } from '#cli/shared.ts'
 
 export function printSchedule({ faults, ...settings }: Schedule): void {
   print(`schedule ${JSON.stringify(settings)}`)

@@ -1,16 +1,15 @@
 // Mutation testing: removes one safety rule at a time from a copy of the code, and searches for an invariant violation.
-import { requireClone } from '#world/host/checkout.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import {
-  searchMutation,
   type MutationSearchResult,
   replayMutated,
+  searchMutation,
 } from '#stacks/reference/simulation/mutations/hunt.ts'
 import { mutations } from '#stacks/reference/simulation/mutations/list.ts'
 import { filesOf, type Mutation } from '#stacks/reference/simulation/mutations/mutation.ts'
 import { invariants } from '#stacks/reference/simulation/violation.ts'
-import { createInterruptSignal, print, printNotice } from '../shared.ts'
-import { printScheduleOutcome, printSchedule } from './simulate-transcript.ts'
+import { createInterruptSignal, print, printNotice } from '#cli/shared.ts'
+import { printSchedule, printScheduleOutcome } from './transcript.ts'
 
 const maxSchedules = 50_000
 const interrupted = 130
@@ -27,7 +26,6 @@ export interface MutationOptions {
 
 /** @returns the exit code: 1 if a mutation went undetected or violated only an unexpected invariant */
 export async function simulateMutations(options: MutationOptions): Promise<number> {
-  requireClone('simulate --mutations')
   const { only, seed, schedules, json, regions, dataSets, commit } = options
   if (regions !== undefined || dataSets !== undefined || commit !== undefined)
     throw new EnvironmentError(

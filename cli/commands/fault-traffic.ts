@@ -2,15 +2,15 @@ import { type Command, InvalidArgumentError } from 'commander'
 import { moveTraffic } from '#harness/drill/move-traffic.ts'
 import { unsupportedBySteering } from '#harness/runbook/capabilities.ts'
 import type { TrafficCommand } from '#protocol/steering/commands.ts'
-import { requireEngine } from '#world/docker/docker-engine.ts'
-import { openWorldOn } from '#world/docker/docker-world.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { lockWorld } from '#world/locks/world-lock.ts'
-import { hostConfig, print, printNotice, worldOption } from '../shared.ts'
-import { resolveRegion } from '../target.ts'
+import type { Topology } from '#protocol/topology.ts'
+import type { Region } from '#protocol/sites.ts'
+import { isRegion } from '#protocol/layout.ts'
+import { print, worldOption } from '../shared.ts'
+import { commandContext } from '../command-context.ts'
 
-export function registerShiftTraffic(program: Command): void {
-  program
+export function registerShiftTraffic(parent: Command): void {
+  parent
     .command('shift-traffic')
     .description("move a percentage of a region's traffic to other regions")
     .argument('<region>', 'region to move traffic from')
@@ -22,8 +22,8 @@ export function registerShiftTraffic(program: Command): void {
     )
 }
 
-export function registerDrain(program: Command): void {
-  program
+export function registerDrain(parent: Command): void {
+  parent
     .command('drain')
     .description('steer clients away from a region before maintenance')
     .argument('<region>', 'region to drain')
@@ -39,15 +39,18 @@ function parsePercent(text: string): number {
   throw new InvalidArgumentError('expected a whole percentage from 0 to 100, such as 50 or 50%')
 }
 
-async function send(name: string, command: TrafficCommand<string>): Promise<void> {
-  const engine = await requireEngine(hostConfig())
-  const from = await resolveRegion(engine, name, command.from, 'the region')
-  const to = command.to === undefined ? undefined : await resolveRegion(engine, name, command.to)
-  await using lock = await lockWorld({ docker: engine.docker, world: name, doing: command.kind, say: printNotice })
-  await using world = await openWorldOn(engine.docker, name)
-  const unsupported = unsupportedBySteering(world.topology, command.kind)
-  if (unsupported !== null)
-    throw new EnvironmentError(`${unsupported}. See ./firedrill help up to recreate world ${name}`)
-  if (!lock.isHeld) await lock.claim()
-  print((await moveTraffic(world, { ...command, from, to })).summary)
+function send(name: string, command: TrafficCommand<string>): Promise<void> {
+  return commandContext.inWorld(name, `fault ${command.kind}`, async (world) => {
+    const from = resolveRegion(world.topology, command.from, 'the region')
+    const to = command.to === undefined ? undefined : resolveRegion(world.topology, command.to, '--to')
+    const unsupported = unsupportedBySteering(world.topology, command.kind)
+    if (unsupported !== null)
+      throw new EnvironmentError(`${unsupported}. See ./firedrill help up to recreate world ${name}`)
+    print((await moveTraffic(world, { ...command, from, to })).summary)
+  })
+}
+
+function resolveRegion(topology: Topology, name: string, label: string): Region {
+  if (isRegion(topology, name)) return name
+  throw new EnvironmentError(`${label} must be one of ${topology.regions.join(', ')}, not ${JSON.stringify(name)}`)
 }

@@ -1,0 +1,14 @@
+import { verdictOfExperiment } from '#lab/experiment/conclusions.ts'
+import { renderMarkdown, renderText } from '#lab/experiment/render.ts'
+import type { Result } from '#lab/experiment/result.ts'
+import { exitCodes } from '#protocol/journal.ts'
+import { environmentExitCode } from '#runtime/environment-error.ts'
+import { print } from './shared.ts'
+
+/** Also sets the exit code. */
+export function printExperiment(result: Result, format: 'text' | 'json' | 'markdown'): void {
+  const verdict = verdictOfExperiment(result)
+  if (format === 'json') print(JSON.stringify({ verdict, ...result }, null, 2))
+  else print(format === 'markdown' ? renderMarkdown(result) : renderText(result))
+  process.exitCode = verdict === 'error' ? environmentExitCode : exitCodes[verdict]
+}
