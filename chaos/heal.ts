@@ -1,5 +1,5 @@
 // Heals a world using only its ledger, links and containers, so any process can do it. Idempotent and safe to run concurrently.
-import { pause } from '#runtime/wait.ts'
+import { pause, retryUntilSuccess } from '#runtime/wait.ts'
 import { dormantTargets } from '#world/deployment.ts'
 import { type ContainerFacts, includesTarget, targetName } from '#protocol/service.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
@@ -88,15 +88,10 @@ export async function undoFaultWithRetry(world: RunningWorld, entry: LedgerEntry
   // Fail immediately on an unknown fault kind, since retrying cannot help.
   faultOf(world.topology, entry.kind)
   const deadline = performance.now() + healWithinMs
-  for (;;) {
-    try {
-      return await undoFault(world, entry, Math.max(0, deadline - performance.now()))
-    } catch (error) {
-      // The entry stays in the ledger, so the watchdog heals it when the host returns.
-      if (performance.now() > deadline || (error as Error).cause instanceof HostUnreachable) throw error
-    }
-    await pause(250)
-  }
+  const undo = (): Promise<HealedFault> => undoFault(world, entry, Math.max(0, deadline - performance.now()))
+  // The entry of an unreachable host stays in the ledger, so the watchdog heals it when the host returns.
+  const isTransient = (error: unknown): boolean => !((error as Error).cause instanceof HostUnreachable)
+  return retryUntilSuccess(undo, healWithinMs, { isTransient })
 }
 
 /** Removes all remaining link changes, including those without a ledger entry. */

@@ -51,7 +51,7 @@ async function conflictNow(world: RunningWorld, wanted: Claimant): Promise<strin
 /** Erases the entry of a fault that was never injected. @throws Error if that fails, since the entry would look like a fault */
 async function forget(world: RunningWorld, id: string): Promise<void> {
   try {
-    await retryUntilSuccess(() => world.wan.deleteLedgerEntry(id), eraseWithinMs, new AbortController().signal)
+    await retryUntilSuccess(() => world.wan.deleteLedgerEntry(id), eraseWithinMs)
   } catch (error) {
     throw new Error(
       `${messageOf(error)}. Fault ${id} was not injected but may still be in the ledger. Remove it with ./firedrill fault heal ${id} --world ${world.name}`,

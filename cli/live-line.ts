@@ -1,4 +1,5 @@
 import type { StepStatus } from '#harness/drill/step-status.ts'
+import { repeat } from '#runtime/repeat.ts'
 
 const refreshMs = 500
 
@@ -9,10 +10,10 @@ export function showLiveLine(
   setTitle: (title: string) => void,
 ): Disposable | null {
   if (readStatus === undefined) return null
-  const timer = setInterval(() => setTitle(formatLiveLine(title, readStatus())), refreshMs)
+  const timer = repeat({ everyMs: refreshMs }, () => setTitle(formatLiveLine(title, readStatus())))
   return {
     [Symbol.dispose]: () => {
-      clearInterval(timer)
+      timer.stop()
       setTitle(title)
     },
   }

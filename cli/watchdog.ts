@@ -2,7 +2,6 @@
 import { rmSync, statSync } from 'node:fs'
 import type { LocksReply } from '#protocol/locks.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { pause } from '#runtime/wait.ts'
 import type { WorldLock } from '#world/locks/world-lock.ts'
 import { startDetached } from '#world/host/detached.ts'
 import type { Engine } from '#world/docker/docker-engine.ts'
@@ -10,9 +9,10 @@ import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { stopWatchdogIn } from '#world/stop-watchdog.ts'
 import { createLockOwner, describeLockOwner, ownerProcessState } from '#world/locks/lock-owner.ts'
-import { watchdogActivity, readLocks, takeHealNotices } from '#world/locks/lock-state.ts'
+import { readLocks, takeHealNotices, watchdogActivity } from '#world/locks/lock-state.ts'
 import { watchdogLogFile } from '#world/host/world-files.ts'
 import { listContainers } from '#world/docker/world-containers.ts'
+import { pollUntil } from '#runtime/wait.ts'
 import { watchdogIdentity } from './watchdog-identity.ts'
 import { hostConfig, printNotice } from './shared.ts'
 
@@ -112,11 +112,7 @@ async function startWatchdog(world: DockerWorld, identity: string): Promise<bool
   })
   let exited = false
   void ended.then(() => (exited = true))
-  const deadline = performance.now() + startsWithinMs
-  for (;;) {
-    // A watchdog that another command started concurrently also counts.
-    if ((await readLocks(world)).watchdog.state === 'held') return true
-    if (exited || performance.now() > deadline) return false
-    await pause(20)
-  }
+  // A watchdog that another command started concurrently also counts.
+  const checkRunning = async (): Promise<boolean> => (await readLocks(world)).watchdog.state === 'held'
+  return pollUntil(checkRunning, (isRunning) => isRunning || exited, startsWithinMs, 20)
 }

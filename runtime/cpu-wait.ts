@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import type { CpuWaitInterval } from '#protocol/cpu-wait.ts'
 import { monotonicNs } from './clock.ts'
+import { repeat, type Repetition } from './repeat.ts'
 
 const intervalMs = 1000
 const maxIntervals = 60
@@ -11,7 +12,7 @@ export class CpuWaitRecorder {
   readonly #readSchedstat: () => string
   #intervals: readonly CpuWaitInterval[] = []
   #last: { readonly atNs: string; readonly totalNs: number } | null = null
-  #timer: NodeJS.Timeout | undefined
+  #timer: Repetition | undefined
   #ticksLeft = 0
 
   constructor(readSchedstat = (): string => readFileSync('/proc/self/schedstat', 'utf8')) {
@@ -21,7 +22,7 @@ export class CpuWaitRecorder {
   /** Returns the intervals from `afterNs` (monotonic) until now; none on a kernel without schedstat. */
   since(afterNs: bigint): readonly CpuWaitInterval[] {
     this.#ticksLeft = maxIntervals
-    this.#timer ??= setInterval(() => this.#tick(), intervalMs).unref()
+    this.#timer ??= repeat({ everyMs: intervalMs, unref: true }, () => this.#tick())
     this.#record()
     return this.#intervals.filter(({ fromNs }) => BigInt(fromNs) >= afterNs)
   }
@@ -30,7 +31,7 @@ export class CpuWaitRecorder {
     this.#record()
     this.#ticksLeft -= 1
     if (this.#ticksLeft > 0) return
-    clearInterval(this.#timer)
+    this.#timer?.stop()
     this.#timer = undefined
     this.#last = null
   }

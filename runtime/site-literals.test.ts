@@ -5,7 +5,7 @@ import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { areasOf, sitesOf, standardLayout } from '#protocol/layout.ts'
-import { areaHosts, regionHosts } from '#services/shared/reference/hosts.ts'
+import { areaHosts, regionHosts } from '#services/shared/reference/host-numbers.ts'
 
 const checkout = join(import.meta.dirname, '..')
 const folders = 'chaos,cli,harness,lab,orchestrator,protocol,runtime,services,stacks,testbed,world'

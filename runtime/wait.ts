@@ -55,25 +55,33 @@ export async function waitUntil(
   }
 }
 
+export interface RetryOptions {
+  readonly signal?: AbortSignal
+  /** Receives the message of each error that is retried. */
+  readonly note?: (text: string) => void
+  readonly intervalMs?: number
+  /** Other errors are thrown at once. */
+  readonly isTransient?: (error: unknown) => boolean
+}
+
 /**
- * Retries `request` every 250 ms until it succeeds.
+ * Retries `request` until it succeeds.
  * @throws the last error once `withinMs` has passed; Interrupted
  */
 export async function retryUntilSuccess<Result>(
   request: () => Promise<Result>,
   withinMs: number,
-  signal: AbortSignal,
-  note: (text: string) => void = () => {},
+  { signal, note, intervalMs = 250, isTransient = () => true }: RetryOptions = {},
 ): Promise<Result> {
   const deadline = performance.now() + withinMs
   for (;;) {
     try {
       return await request()
     } catch (error) {
-      if (error instanceof Interrupted || performance.now() > deadline) throw error
-      note(messageOf(error))
+      if (error instanceof Interrupted || !isTransient(error) || performance.now() > deadline) throw error
+      note?.(messageOf(error))
     }
-    await pause(250, signal)
+    await pause(intervalMs, signal)
   }
 }
 
@@ -88,19 +96,29 @@ export async function labelledConditions<Subject extends { readonly name: string
   return (await Promise.all(labelled)).flat()
 }
 
+/** Polls until `isDone` accepts the result of `probe`, or `withinMs` has passed. Returns the last result. */
+export async function pollUntil<Value>(
+  probe: () => Value | Promise<Value>,
+  isDone: (value: Value) => boolean,
+  withinMs: number,
+  intervalMs: number,
+): Promise<Value> {
+  const deadline = performance.now() + withinMs
+  for (;;) {
+    const value = await probe()
+    if (isDone(value) || performance.now() > deadline) return value
+    await pause(intervalMs)
+  }
+}
+
 /** Polls until `probe` returns a value other than null or false. Returns that value, or null once `withinMs` has passed. */
 export async function pollFor<Value>(
   probe: () => Promise<Value | null | false>,
   withinMs: number,
   intervalMs = 100,
 ): Promise<Value | null> {
-  const deadline = performance.now() + withinMs
-  for (;;) {
-    const value = await probe()
-    if (value !== null && value !== false) return value
-    if (performance.now() > deadline) return null
-    await pause(intervalMs)
-  }
+  const last = await pollUntil(probe, (value) => value !== null && value !== false, withinMs, intervalMs)
+  return last === false ? null : last
 }
 
 /** Does not cancel `work`. @throws Error that begins with `problem` once `withinMs` has passed */

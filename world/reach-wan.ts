@@ -1,7 +1,7 @@
 // Verifies that a newly started WAN is reachable. If it listens but is unreachable, the Docker host address is wrong.
 import { ports } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { pause, retryUntilSuccess } from '#runtime/wait.ts'
+import { pollFor, retryUntilSuccess } from '#runtime/wait.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { wanTarget } from '#protocol/service.ts'
 import type { DockerWorld } from './docker/docker-world.ts'
@@ -17,19 +17,18 @@ const listener = `:${ports.gateway.toString(16).toUpperCase().padStart(4, '0')} 
  * @throws EnvironmentError if it does not listen in time or is unreachable, or the abort reason
  */
 export async function waitForWan(world: DockerWorld, signal: AbortSignal, withinMs = listensWithinMs): Promise<void> {
-  const deadline = performance.now() + withinMs
-  for (;;) {
-    if ((await world.containers()).find(({ service }) => service === 'wan')?.state !== 'running') return
-    if (await listens(world)) break
+  const readState = async (): Promise<'exited' | 'listening' | null> => {
+    if ((await world.containers()).find(({ service }) => service === 'wan')?.state !== 'running') return 'exited'
+    if (await listens(world)) return 'listening'
     signal.throwIfAborted()
-    if (performance.now() > deadline)
-      throw new EnvironmentError(
-        `the WAN of world ${world.name} is running but not listening after ${withinMs / 1000} s`,
-      )
-    await pause(pollIntervalMs)
+    return null
   }
+  const state = await pollFor(readState, withinMs, pollIntervalMs)
+  if (state === 'exited') return
+  if (state === null)
+    throw new EnvironmentError(`the WAN of world ${world.name} is running but not listening after ${withinMs / 1000} s`)
   try {
-    await retryUntilSuccess(() => world.wan.clockNs(), answersWithinMs, signal)
+    await retryUntilSuccess(() => world.wan.clockNs(), answersWithinMs, { signal })
   } catch (error) {
     signal.throwIfAborted()
     const { host, port } = world.gateway.address

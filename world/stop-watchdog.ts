@@ -1,13 +1,13 @@
 // Stops a world's watchdog. The request goes through the WAN, because the process may belong to another user.
 import { rmSync } from 'node:fs'
-import { setTimeout as sleep } from 'node:timers/promises'
-import type Dockerode from 'dockerode'
 import type { LockOwner } from '#protocol/locks.ts'
+import { pollFor } from '#runtime/wait.ts'
 import { openWorldOn } from './docker/docker-world.ts'
 import { describeLockOwner, ownerProcessState } from './locks/lock-owner.ts'
-import { requestWatchdogStop, readLocks } from './locks/lock-state.ts'
+import { readLocks, requestWatchdogStop } from './locks/lock-state.ts'
 import type { RunningWorld } from './running-world.ts'
 import { watchdogLogFile } from './host/world-files.ts'
+import type Dockerode from 'dockerode'
 
 const endsWithinMs = 3000
 const pollIntervalMs = 20
@@ -31,8 +31,7 @@ export async function stopWatchdogIn(world: RunningWorld, by: LockOwner): Promis
   const { watchdog } = await readLocks(world)
   if (watchdog.state !== 'held') return false
   await requestWatchdogStop(world, watchdog.holder.id, `stop requested by ${describeLockOwner(by)}`)
-  const deadline = performance.now() + endsWithinMs
-  while (ownerProcessState(watchdog.holder) === 'lives' && performance.now() < deadline) await sleep(pollIntervalMs)
+  await pollFor(async () => ownerProcessState(watchdog.holder) !== 'lives', endsWithinMs, pollIntervalMs)
   return true
 }
 

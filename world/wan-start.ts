@@ -19,7 +19,7 @@ export async function startWan(docker: Dockerode, world: string): Promise<string
     if (state === 'paused') await container.unpause()
     else if (state !== 'running') await container.start()
     await using opened = await openWorldOn(docker, world)
-    await retryUntilSuccess(() => opened.wan.clockNs(), answersWithinMs, new AbortController().signal)
+    await retryUntilSuccess(() => opened.wan.clockNs(), answersWithinMs)
   } catch (error) {
     const problem = state === 'running' ? 'is running but not responding' : `is ${state} and does not start`
     throw new EnvironmentError(

@@ -23,6 +23,7 @@ import { requireHosts } from '#world/swarm/host-status.ts'
 import { startWan } from '#world/wan-start.ts'
 import { ensureWatchdog } from '../watchdog.ts'
 import { hostConfig, printEntry, printNotice, worldOption } from '../shared.ts'
+import { repeat } from '#runtime/repeat.ts'
 
 const waitNoticeIntervalMs = 10_000
 
@@ -91,9 +92,8 @@ async function heal(fault: string | undefined, options: HealOptions): Promise<vo
 async function findReadinessProblems(world: DockerWorld): Promise<readonly string[]> {
   let reason = ''
   const note = (text: string): void => void (reason = `: ${text}`)
-  const noticeTimer = setInterval(
-    () => printNotice(`waiting for world ${world.name} to become ready${reason}`),
-    waitNoticeIntervalMs,
+  const noticeTimer = repeat({ everyMs: waitNoticeIntervalMs }, () =>
+    printNotice(`waiting for world ${world.name} to become ready${reason}`),
   )
   try {
     const signal = AbortSignal.any([])
@@ -105,7 +105,7 @@ async function findReadinessProblems(world: DockerWorld): Promise<readonly strin
     if (error instanceof DecisionNeeded) return [error.message]
     return [`world ${world.name}: ${messageOf(error)}; see ./firedrill status --world ${world.name}`]
   } finally {
-    clearInterval(noticeTimer)
+    noticeTimer.stop()
   }
 }
 

@@ -179,7 +179,7 @@ void test('the check is unknown after a gap in polling or in client data', async
 })
 
 void test('aborts when all clients stay silent, even without conditions; a response resets the count', async (context) => {
-  context.mock.timers.enable({ apis: ['setTimeout'] })
+  context.mock.timers.enable({ apis: ['setTimeout', 'setInterval'] })
   let polls = 0
   const abortWatch = new AbortWatch({
     conditions: undefined,

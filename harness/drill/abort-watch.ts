@@ -2,7 +2,6 @@
 import timers from 'node:timers/promises'
 import type { ProbeSpec } from '#protocol/custom-steps.ts'
 import { checkFromFailures, type Failure } from '#runtime/failure.ts'
-import { pollEvery } from '#runtime/poll.ts'
 import type { Check } from '#protocol/journal.ts'
 import type { AbortConditions } from '#protocol/runbook.ts'
 import { formatMs } from '#protocol/values.ts'
@@ -13,6 +12,7 @@ import {
   describeProbe,
   findAbortTrigger,
 } from './abort-conditions.ts'
+import { repeat } from '#runtime/repeat.ts'
 
 const pollIntervalMs = 500
 const probeIntervalMs = 1000
@@ -96,7 +96,7 @@ export class AbortWatch {
       if (performance.now() - failingSinceMs >= probe.for)
         await this.#abort({ ...failure, condition: 'probes', reason })
     }
-    return pollEvery(probeIntervalMs, poll, this.#stopping.signal)
+    return repeat({ everyMs: probeIntervalMs, immediate: true, signal: this.#stopping.signal }, poll).ended
   }
 
   async #watch(): Promise<void> {

@@ -12,7 +12,6 @@ import { countArrivalsBefore } from '#runtime/arrivals.ts'
 import type { DrillLines } from '#harness/record/drill-folder.ts'
 import { sortByTime } from '#harness/measure/history/operations.ts'
 import type { AreaLoad } from '#harness/measure/record.ts'
-import { pollEvery } from '#runtime/poll.ts'
 import { CpuWaitReader } from './cpu-wait-reader.ts'
 import { EventReader } from './event-reader.ts'
 import { clientOf } from './load.ts'
@@ -20,6 +19,7 @@ import { MachineLoad } from './machine-load.ts'
 import { OperationReader } from './operation-reader.ts'
 import { takeSample } from './sampler.ts'
 import { WorldClock } from './world-clock.ts'
+import { repeat } from '#runtime/repeat.ts'
 
 /** Minimum interval between polls of one host, so that a failover's events arrive in a few batches. */
 const pollMs = 500
@@ -84,13 +84,17 @@ export class Collector {
     this.#machine.start()
     const { signal } = this.#stopping
     // Not awaited: `finish` reads the remaining events itself instead of waiting for the long polls.
-    for (const reader of this.#eventReaders.values()) void pollEvery(pollMs, () => reader.poll(), signal)
+    for (const reader of this.#eventReaders.values())
+      repeat({ everyMs: pollMs, immediate: true, signal }, () => reader.poll())
     this.#running = Promise.all([
-      ...[...this.#readers.values()].map(({ read }) => pollEvery(hasAbortConditions ? pollMs : recordMs, read, signal)),
-      pollEvery(clockMs, () => this.clock.query(), signal),
-      pollEvery(sampleMs, () => this.#sample(), signal),
-      this.#world.topology.swarm && pollEvery(sampleMs, () => this.hostClocks.update(this.#world), signal),
-      pollEvery(cpuWaitMs, () => this.#cpuWait.fetch(sinceNs), signal),
+      ...[...this.#readers.values()].map(
+        ({ read }) => repeat({ everyMs: hasAbortConditions ? pollMs : recordMs, immediate: true, signal }, read).ended,
+      ),
+      repeat({ everyMs: clockMs, immediate: true, signal }, () => this.clock.query()).ended,
+      repeat({ everyMs: sampleMs, immediate: true, signal }, () => this.#sample()).ended,
+      this.#world.topology.swarm &&
+        repeat({ everyMs: sampleMs, immediate: true, signal }, () => this.hostClocks.update(this.#world)).ended,
+      repeat({ everyMs: cpuWaitMs, immediate: true, signal }, () => this.#cpuWait.fetch(sinceNs)).ended,
     ])
   }
 

@@ -41,7 +41,7 @@ export class EventReader {
   async finish(giveUpAtMs: number): Promise<string | null> {
     const { host } = this.#options
     this.#isFinishing = true
-    return retryUntilSuccess(this.read, giveUpAtMs - performance.now(), new AbortController().signal).then(
+    return retryUntilSuccess(this.read, giveUpAtMs - performance.now()).then(
       () => (this.#dropped ? `${host} had dropped events before they could be fetched` : null),
       (error: unknown) => `${host} is not responding (${messageOf(error)})`,
     )

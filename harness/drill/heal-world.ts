@@ -27,7 +27,7 @@ export async function endLoad(world: RunningWorld, withinMs = 0): Promise<HealRe
     try {
       const queryLoadedAreas = async (): Promise<readonly Area[]> =>
         (await runsClient(world, area)) ? loadedAreas(world, [area], port) : []
-      const loaded = await retryUntilSuccess(queryLoadedAreas, withinMs, new AbortController().signal)
+      const loaded = await retryUntilSuccess(queryLoadedAreas, withinMs)
       if (loaded.length === 0) return
       await stopLoad(world, [area], port)
       healed.push(`load from ${area} ended`)

@@ -6,13 +6,13 @@ import { clockRequestIntervalMs, findShortLinks, maxSilenceMs, remoteHostsOf } f
 import { type Check, faultRecord, type FaultRecord } from '#protocol/journal.ts'
 import { areasOf } from '#protocol/layout.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { pollEvery } from '#runtime/poll.ts'
 import { retryUntilSuccess, withTimeout } from '#runtime/wait.ts'
 import { dormantTargets, hostOfTarget, listServices } from '#world/deployment.ts'
 import { includesTarget, targetName } from '#protocol/service.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import type { Collector } from './collector.ts'
 import type { Note } from './progress.ts'
+import { repeat } from '#runtime/repeat.ts'
 
 const timesMs = { poll: 2000, verify: 30_000, boot: 300_000 }
 const toNs = (ms: number): bigint => BigInt(Math.round(ms * 1e6))
@@ -94,7 +94,7 @@ export function watchHosts(world: RunningWorld, collector: Pick<Collector, 'note
     /** Polls during `work` and once more, because a step can fail before the loss that caused it is detected. */
     async during<Result>(work: () => Promise<Result>): Promise<[Result, ...Check[]]> {
       if (topology.swarm === undefined) return [await work()]
-      void pollEvery(timesMs.poll, poll, stopping.signal)
+      repeat({ everyMs: timesMs.poll, immediate: true, signal: stopping.signal }, poll)
       const finished = work().then((result) => poll().then(() => result))
       return [await finished.finally(() => stopping.abort()), links]
     },
@@ -117,7 +117,7 @@ export function watchHosts(world: RunningWorld, collector: Pick<Collector, 'note
         Object.assign(fault, { proof: 'its Docker and uplink do not respond', lastNs, endedNs: null, endedBy: null })
         return BigInt(lastNs)
       }
-      return (signal: AbortSignal, note: Note) => retryUntilSuccess(verify, timesMs.verify, signal, note)
+      return (signal: AbortSignal, note: Note) => retryUntilSuccess(verify, timesMs.verify, { signal, note })
     },
     /** Waits for a host that was lost on purpose, and starts its containers. A failure aborts `signal`. */
     async heal(host: string, note: Note): Promise<void> {
@@ -135,7 +135,10 @@ export function watchHosts(world: RunningWorld, collector: Pick<Collector, 'note
         lastListedNs.set(host, BigInt(fault.healedNs))
       }
       const giveUp = (error: unknown) => lost.abort(new Error(`host ${host} did not return: ${messageOf(error)}`))
-      await retryUntilSuccess(attempt, timesMs.boot, AbortSignal.any([...interrupts, lost.signal]), note).catch(giveUp)
+      await retryUntilSuccess(attempt, timesMs.boot, {
+        signal: AbortSignal.any([...interrupts, lost.signal]),
+        note,
+      }).catch(giveUp)
     },
   }
 }

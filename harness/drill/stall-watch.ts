@@ -3,6 +3,7 @@ import { uptime } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Stall } from '#protocol/journal.ts'
 import { monotonicNs } from '#runtime/clock.ts'
+import { repeat, type Repetition } from '#runtime/repeat.ts'
 import { StallTracker } from './stalls.ts'
 import type { WorldClock } from './world-clock.ts'
 
@@ -15,7 +16,7 @@ export class StallWatch {
   readonly #clock: WorldClock
   readonly #stalls = new StallTracker(bootResolutionMs)
   readonly #stopping = new AbortController()
-  #ticker: NodeJS.Timeout | undefined
+  #ticker: Repetition | undefined
   #polling: Promise<void> = Promise.resolve()
 
   constructor(clock: WorldClock) {
@@ -24,13 +25,13 @@ export class StallWatch {
 
   start(): void {
     this.#read()
-    this.#ticker = setInterval(() => this.#read(), readEveryMs)
+    this.#ticker = repeat({ everyMs: readEveryMs }, () => this.#read())
     this.#polling = this.#pollWan()
   }
 
   /** Idempotent. @returns the stalls in WAN time, or none if the WAN never responded */
   async stop(): Promise<readonly Stall[]> {
-    clearInterval(this.#ticker)
+    this.#ticker?.stop()
     this.#stopping.abort()
     await this.#polling
     return this.#stalls.spans()

@@ -1,5 +1,6 @@
 // Broadcasts server-sent events. Each client receives a full snapshot and then the same sequence of changes.
 import type { ServerResponse } from 'node:http'
+import { repeat, type Repetition } from '#runtime/repeat.ts'
 import { diffJson, type Json } from './model/patch.ts'
 import type { DashboardState } from './model/state.ts'
 
@@ -11,13 +12,12 @@ type Plain = Readonly<Record<string, Json>>
 
 export class StateBroadcaster {
   readonly #pages = new Set<ServerResponse>()
-  readonly #ping: NodeJS.Timeout
+  readonly #ping: Repetition
   #last: Plain | null = null
   #number = 0
 
   constructor() {
-    this.#ping = setInterval(() => this.#send(': still here\n\n'), pingMs)
-    this.#ping.unref()
+    this.#ping = repeat({ everyMs: pingMs, unref: true }, () => this.#send(': still here\n\n'))
   }
 
   /** Subscribes a client. The caller must already have set the response headers. */
@@ -46,7 +46,7 @@ export class StateBroadcaster {
 
   /** Closes all connections, when the world is removed or the server stops. */
   end(reason: string): void {
-    clearInterval(this.#ping)
+    this.#ping.stop()
     this.#send(message('end', { reason }))
     for (const page of this.#pages) page.end()
   }

@@ -8,7 +8,7 @@ import { ConditionVariable } from '#runtime/condition-variable.ts'
 import type { EventLog } from '#runtime/event-log.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { preparedStatement, Session } from '#services/shared/clients/postgres.ts'
-import { repeat } from '#runtime/repeat.ts'
+import { repeat, type Repetition } from '#runtime/repeat.ts'
 import type { BackupStore } from './backup-store.ts'
 import { ArchivePolicy, type BackupType } from './core/archiving.ts'
 import { Refused } from './core/refused.ts'
@@ -68,7 +68,7 @@ export class Archive {
   #storeStatus: StoreStatus | null = null
   #roundError: string | null = null
   #isAlarmed = false
-  #stop: () => void = () => {}
+  #polling: Repetition | undefined
 
   constructor(options: ArchiveOptions, store: BackupStore) {
     this.#options = options
@@ -76,14 +76,14 @@ export class Archive {
   }
 
   start(): void {
-    this.#stop = repeat(async () => {
+    this.#polling = repeat({ everyMs: pollIntervalMs, immediate: true, fixedDelay: true }, async () => {
       this.#roundError = await this.#round().then(() => null, messageOf)
       this.#rounds.wake()
-    }, pollIntervalMs)
+    })
   }
 
   stop(): void {
-    this.#stop()
+    this.#polling?.stop()
     this.#end('the agent is shutting down')
   }
 

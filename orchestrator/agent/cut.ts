@@ -1,9 +1,9 @@
 // Verifies that a standby receives no more WAL and finds where its WAL ends (rule 1 of docs/explanation/safety.md).
-import { endOfReplay, type ReplaySample, appendRetryWait } from './core/decisions.ts'
 import { compareLsns } from '#services/shared/reference/epoch.ts'
 import type { Session } from '#services/shared/clients/postgres.ts'
+import { pause, pollFor, pollUntil, retryUntilSuccess } from '#runtime/wait.ts'
+import { appendRetryWait, endOfReplay, type ReplaySample } from './core/decisions.ts'
 import { countSleeps, sendSignal } from './processes.ts'
-import { pause } from './waits.ts'
 
 const queryTimeoutMs = 2000
 const pollMs = 1
@@ -24,15 +24,9 @@ type StandbySample = ReplaySample & { startup: number | null; receiver: number |
 const isConflict = (error: unknown): boolean => (error as { readonly code?: unknown }).code === '40001'
 
 async function queryWithRetry(session: Session): Promise<Readonly<Record<string, unknown>>> {
-  const deadline = performance.now() + queryTimeoutMs
-  for (;;) {
-    try {
-      return (await session.query(sampleQuery, processes, queryTimeoutMs)).rows[0] ?? {}
-    } catch (error) {
-      if (!isConflict(error) || performance.now() > deadline) throw error
-      await pause(pollMs)
-    }
-  }
+  const query = () => session.query(sampleQuery, processes, queryTimeoutMs)
+  const { rows } = await retryUntilSuccess(query, queryTimeoutMs, { intervalMs: pollMs, isTransient: isConflict })
+  return rows[0] ?? {}
 }
 
 /** Counts sleeps before querying, so that the wait event belongs to the counted sleep or a later one. */
@@ -54,16 +48,14 @@ async function sampleStandby(session: Session, startup: number | null): Promise<
  * @throws Error if one is still running after `timeoutMs`, or Postgres does not respond
  */
 export async function awaitNoReceiver(session: Session, timeoutMs: number): Promise<void> {
-  const deadline = performance.now() + timeoutMs
-  for (;;) {
+  const stopReceiver = async (): Promise<number | null> => {
     const { receiver } = await sampleStandby(session, null)
-    if (receiver === null) return
-    if (performance.now() > deadline)
-      throw new Error(`walreceiver process ${receiver} is still running after ${timeoutMs} ms`)
     // Signal it directly: the startup process only stops the walreceiver between two records.
-    sendSignal(receiver, 'SIGTERM')
-    await pause(pollMs)
+    if (receiver !== null) sendSignal(receiver, 'SIGTERM')
+    return receiver
   }
+  const left = await pollUntil(stopReceiver, (pid) => pid === null, timeoutMs, pollMs)
+  if (left !== null) throw new Error(`walreceiver process ${left} is still running after ${timeoutMs} ms`)
 }
 
 /**
@@ -88,11 +80,9 @@ export async function awaitEndOfReplay(session: Session, signal: AbortSignal): P
 
 /** False if replay has not reached `lsn` after `withinMs`. */
 export async function awaitReplayOf(session: Session, lsn: string, withinMs: number): Promise<boolean> {
-  const deadline = performance.now() + withinMs
-  for (;;) {
+  const isReplayed = async (): Promise<boolean> => {
     const { replayLsn } = await sampleStandby(session, null)
-    if (replayLsn !== null && compareLsns(replayLsn, lsn) >= 0) return true
-    if (performance.now() > deadline) return false
-    await pause(pollMs)
+    return replayLsn !== null && compareLsns(replayLsn, lsn) >= 0
   }
+  return (await pollFor(isReplayed, withinMs, pollMs)) !== null
 }

@@ -2,9 +2,9 @@
 import { createHash, createHmac, pbkdf2Sync } from 'node:crypto'
 import type { Region } from '#protocol/sites.ts'
 import { Session } from '#services/shared/clients/postgres.ts'
+import { pause } from '#runtime/wait.ts'
 import type { Cluster } from './paths.ts'
 import { localTarget } from './postgres-server.ts'
-import { pause } from './waits.ts'
 
 /**
  * Retries until a quorum confirms the commit or, without synchronous standbys, until it is on the local disk.

@@ -1,38 +1,44 @@
 // Runs the procedures of core/node-steps.ts against a real Postgres.
-import { followerName, type PersistedState } from './core/decisions.ts'
-import type { StartedEpoch, NodeCommands, ServerState, Steps } from './core/node-commands.ts'
-import { NodeSteps } from './core/node-steps.ts'
 import type {
   ConfirmReply,
   FollowReply,
-  NodeState,
   MarkOriginalReply,
+  NodeState,
   PromiseReply,
   PromoteReply,
-  RestoreRequest,
   RestoreReply,
+  RestoreRequest,
 } from '#services/shared/reference/agent.ts'
 import type { Position } from '#services/shared/reference/epoch.ts'
 import { otherRegions } from '#protocol/layout.ts'
 import type { CommitMode } from '#services/shared/reference/topology.ts'
 import { monotonicNs } from '#runtime/clock.ts'
 import { Session } from '#services/shared/clients/postgres.ts'
-import { runProcedure, type CommandHandlers } from '#services/shared/procedure.ts'
+import { type CommandHandlers, runProcedure } from '#services/shared/procedure.ts'
 import { ConditionVariable } from '#runtime/condition-variable.ts'
+import { pause } from '#runtime/wait.ts'
+import {
+  type ConfirmCommand,
+  type FollowCommand,
+  followerName,
+  type NodeView,
+  type PersistedState,
+  type PromoteCommand,
+} from './core/decisions.ts'
+import type { NodeCommands, ServerState, StartedEpoch, Steps } from './core/node-commands.ts'
+import { NodeSteps } from './core/node-steps.ts'
 import { awaitEndOfReplay, awaitNoReceiver, awaitReplayOf } from './cut.ts'
 import { saveState } from './durable-state.ts'
 import { commitEpoch } from './first-commit.ts'
 import type { NodeOptions } from './node-options.ts'
-import type { ConfirmCommand, FollowCommand, NodeView, PromoteCommand } from './core/decisions.ts'
-import { pause } from './waits.ts'
 import { localTarget, PostgresServer } from './postgres-server.ts'
 import type { Sample } from './probe.ts'
 import { promotePostgres } from './promotion.ts'
-import { baseBackup, rewind, isReachablePrimary } from './rebuild.ts'
+import { baseBackup, isReachablePrimary, rewind } from './rebuild.ts'
 import { exportTail } from './lost-tail.ts'
 import { awaitSelfConfirmationEnd, startSelfConfirmation } from './self-confirmation.ts'
 import { sourceOf, writeSettings } from './settings.ts'
-import { TimelineInstaller, readForks } from './timelines.ts'
+import { readForks, TimelineInstaller } from './timelines.ts'
 
 export class Node {
   readonly server: PostgresServer

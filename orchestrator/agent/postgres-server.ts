@@ -1,13 +1,13 @@
 // Supervises the Postgres process. Always starts it as a standby, and reports state changes immediately.
-import { spawn, execFileSync, type ChildProcess } from 'node:child_process'
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { rm, writeFile } from 'node:fs/promises'
-import { Session, type ConnectionTarget } from '#services/shared/clients/postgres.ts'
+import { type ConnectionTarget, Session } from '#services/shared/clients/postgres.ts'
 import type { Log } from '#runtime/log.ts'
+import { pause, pollFor } from '#runtime/wait.ts'
 import type { ServerState } from './core/node-commands.ts'
 import { type Cluster, paths } from './paths.ts'
 import { killPostgres, niceArguments, postgresProcesses, sendSignal } from './processes.ts'
-import { pause } from './waits.ts'
 
 export type Account = { uid: number; gid: number }
 
@@ -27,12 +27,12 @@ export function localTarget({ port }: Cluster, applicationName: string): Connect
  * an idle, pre-opened peer connection would delay the shutdown by seconds.
  */
 async function quit(cluster: Cluster, hasEnded: (withinMs: number) => Promise<boolean>): Promise<boolean> {
-  const deadline = performance.now() + 500
-  while (performance.now() < deadline) {
+  const awaitOrSignal = async (): Promise<boolean> => {
     if (await hasEnded(20)) return true
     for (const pid of postgresProcesses(cluster)) sendSignal(pid, 'SIGQUIT')
+    return false
   }
-  return false
+  return (await pollFor(awaitOrSignal, 500, 0)) !== null
 }
 
 export class PostgresServer {

@@ -1,7 +1,7 @@
 // Finds, signals and inspects Postgres processes through /proc.
 import { readdirSync, readFileSync } from 'node:fs'
+import { pollUntil } from '#runtime/wait.ts'
 import { type Cluster, paths } from './paths.ts'
-import { pause } from './waits.ts'
 
 const names = new Set(['postgres', 'pg_rewind', 'pg_basebackup'])
 
@@ -39,17 +39,16 @@ export function postgresProcesses(cluster: Cluster): number[] {
  * @throws Error if a process survives `timeoutMs`, typically because it is blocked on a failed disk
  */
 export async function killPostgres(cluster: Cluster, timeoutMs: number): Promise<void> {
-  const deadline = performance.now() + timeoutMs
-  for (;;) {
-    const left = postgresProcesses(cluster)
-    if (left.length === 0) return
-    if (performance.now() > deadline)
-      throw new Error(
-        `Postgres processes ${left.join(', ')} are still running ${timeoutMs} ms after SIGKILL; check whether the disk is stuck`,
-      )
-    for (const pid of left) sendSignal(pid, 'SIGKILL')
-    await pause(5)
+  const killAll = (): readonly number[] => {
+    const pids = postgresProcesses(cluster)
+    for (const pid of pids) sendSignal(pid, 'SIGKILL')
+    return pids
   }
+  const left = await pollUntil(killAll, (pids) => pids.length === 0, timeoutMs, 5)
+  if (left.length > 0)
+    throw new Error(
+      `Postgres processes ${left.join(', ')} are still running ${timeoutMs} ms after SIGKILL; check whether the disk is stuck`,
+    )
 }
 
 /** Ignores a process that has already exited. */

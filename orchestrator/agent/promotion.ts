@@ -1,8 +1,8 @@
 // Promotes Postgres and verifies that the new timeline starts at the epoch's recorded start LSN.
 import type { Session } from '#services/shared/clients/postgres.ts'
+import { pollFor } from '#runtime/wait.ts'
 import type { Cluster } from './paths.ts'
 import { parseForkLsn, readTimeline } from './timelines.ts'
-import { pause } from './waits.ts'
 
 const timeoutMs = 10_000
 
@@ -19,14 +19,15 @@ export async function promotePostgres(
   startLsn: string,
   signal: AbortSignal,
 ): Promise<Timeline> {
-  const deadline = performance.now() + timeoutMs
   await session.query('SELECT pg_promote(wait => false)', [], 2000)
   const role = 'SELECT pg_is_in_recovery() AS standby'
-  while ((await session.query(role, [], 2000)).rows[0]?.['standby'] !== false) {
+  const isPrimary = async (): Promise<boolean> => {
+    if ((await session.query(role, [], 2000)).rows[0]?.['standby'] === false) return true
     signal.throwIfAborted()
-    if (performance.now() > deadline) throw new Error(`Postgres is still a standby ${timeoutMs} ms after pg_promote()`)
-    await pause(2)
+    return false
   }
+  if ((await pollFor(isPrimary, timeoutMs, 2)) === null)
+    throw new Error(`Postgres is still a standby ${timeoutMs} ms after pg_promote()`)
   const name = await session.query('SELECT pg_walfile_name(pg_current_wal_lsn()) AS name', [], 2000)
   const timeline = Number.parseInt(String(name.rows[0]?.['name']).slice(0, 8), 16)
   const text = await readTimeline(cluster, timeline)

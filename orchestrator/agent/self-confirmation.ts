@@ -3,10 +3,11 @@
 import { Client } from 'pg'
 import { lsnToBigInt } from '#services/shared/reference/epoch.ts'
 import type { Session } from '#services/shared/clients/postgres.ts'
+import { pause } from '#runtime/wait.ts'
+import { repeat, type Repetition } from '#runtime/repeat.ts'
 import { endOfWalIn, statusUpdate } from './core/wal-replies.ts'
 import type { Cluster } from './paths.ts'
 import { localTarget } from './postgres-server.ts'
-import { pause } from './waits.ts'
 
 const reconnectDelayMs = 20
 /** Interval between status updates. Bounds the delay for commits that were waiting before the connection opened. */
@@ -48,7 +49,7 @@ async function confirmOnce(cluster: Cluster, name: string, signal: AbortSignal, 
   const client = new Client({ ...options, replication: 'true' } as object)
   const { connection } = client
   const close = (): void => void connection.stream.destroy()
-  let timer: NodeJS.Timeout | undefined
+  let timer: Repetition | undefined
   signal.addEventListener('abort', close)
   try {
     client.on('error', () => undefined)
@@ -60,7 +61,7 @@ async function confirmOnce(cluster: Cluster, name: string, signal: AbortSignal, 
     const confirm = (): void => void connection.stream.write(statusUpdate(flushed))
     connection.on('replicationStart', () => {
       // An idle Postgres sends nothing to reply to, but commits that are already waiting need a status update.
-      timer = setInterval(confirm, repeatMs)
+      timer = repeat({ everyMs: repeatMs }, confirm)
       onStarted()
     })
     connection.on('copyData', ({ chunk }: { readonly chunk: Buffer }) => {
@@ -70,7 +71,7 @@ async function confirmOnce(cluster: Cluster, name: string, signal: AbortSignal, 
     // Blocks until the connection closes.
     await client.query(`START_REPLICATION PHYSICAL ${at.xlogpos} TIMELINE ${at.timeline}`)
   } finally {
-    clearInterval(timer)
+    timer?.stop()
     signal.removeEventListener('abort', close)
     close()
   }

@@ -1,11 +1,11 @@
 // The settings that differ by node or change while Postgres runs. Kept outside the cluster, rewritten before each start.
 import { rename, writeFile } from 'node:fs/promises'
+import { regionHosts } from '#services/shared/reference/host-numbers.ts'
+import { addressOf, type AddressPlan } from '#protocol/site-networks.ts'
+import type { Region } from '#protocol/sites.ts'
+import type { CommitMode } from '#services/shared/reference/topology.ts'
 import { followerName } from './core/decisions.ts'
 import { startupPacket } from './core/replication-framing.ts'
-import { regionHosts } from '#services/shared/reference/hosts.ts'
-import { type AddressPlan, addressOf } from '#protocol/site-networks.ts'
-import { type Region } from '#protocol/sites.ts'
-import type { CommitMode } from '#services/shared/reference/topology.ts'
 import { type Cluster, paths } from './paths.ts'
 
 /** A replication source and the epoch in which it is followed. */

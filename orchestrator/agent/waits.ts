@@ -1,5 +1,3 @@
-export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms))
-
 /** The value of `promise`, or null if it rejects or takes longer than `ms`. @throws the abort reason of `signal` */
 export async function awaitWithTimeout<Value>(
   promise: Promise<Value>,

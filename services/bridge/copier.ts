@@ -8,6 +8,7 @@ import { readCheckpoint, writeCheckpoint } from './checkpoints.ts'
 import type { LogSpan } from './core/copy-rules.ts'
 import { type CopyCommands, CopySteps, type SharedCopyState } from './core/copy-steps.ts'
 import type { BackfillIndex } from './backfill-index.ts'
+import { pause } from '#runtime/wait.ts'
 
 export interface CopierOptions {
   readonly source: Region
@@ -102,7 +103,7 @@ export class Copier {
       expectLocal: async () => {
         await local().topic(topic)
       },
-      pause: (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
+      pause: (ms) => pause(ms),
     }
   }
 }

@@ -1,5 +1,6 @@
 // Tunes a bridge's sessions with remote brokers for low lag and for quick recovery after a partition.
 import type { FetchedPartition, KafkaSession, OpenKafka } from '#services/shared/clients/kafka.ts'
+import { repeat } from '#runtime/repeat.ts'
 
 /** TCP would retransmit a lost SYN only after 1 s (RFC 6298). */
 const dialEveryMs = 150
@@ -18,10 +19,10 @@ export function eagerSource(open: OpenKafka, used: readonly number[]): OpenKafka
         const session = await open(authority).catch(() => null)
         if (session === null || isConnected) return session?.close()
         isConnected = true
-        clearInterval(timer)
+        timer.stop()
         resolve(withReadAhead(session, used))
       }
-      const timer = setInterval(() => void dial(), dialEveryMs)
+      const timer = repeat({ everyMs: dialEveryMs }, () => void dial())
       void dial()
     })
 }

@@ -1,8 +1,8 @@
 // Implements the Postgres commands of core/gate-steps.ts, using a dedicated session for each purpose.
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Region } from '#protocol/sites.ts'
 import type { CommandHandlers } from '#services/shared/procedure.ts'
 import { preparedStatement, QueryTimeout, type Session } from '#services/shared/clients/postgres.ts'
+import { pollUntil } from '#runtime/wait.ts'
 import type { GateCommands, PostgresSnapshot } from './core/gate-commands.ts'
 
 const answerTimeoutMs = 1000
@@ -83,30 +83,30 @@ export class PostgresWatch implements Commands {
   async settle(deadlineMs: number): Promise<string> {
     await (await this.#lockSession.get()).query('SELECT firedrill.hold_writes()', [], answerTimeoutMs)
     const readersUntilMs = performance.now() + readerGraceMs
-    for (;;) {
+    const inspect = async () => {
       const session = await this.#monitor.get()
       const { rows } = await session.query(busyStatement, [performance.now() < readersUntilMs], answerTimeoutMs)
-      if (rows[0]?.['busy'] === 0) {
-        this.committing = Number(rows[0]['committing'])
-        const flushed = await session.query(flushStatement, [], answerTimeoutMs)
-        return String(flushed.rows[0]?.['lsn'])
-      }
-      if (performance.now() > deadlineMs)
-        throw new Error(`the drain timed out; sessions still active: ${String(rows[0]?.['who'])}`)
-      await sleep(5)
+      return { session, activity: rows[0] }
     }
+    const last = await pollUntil(inspect, ({ activity }) => activity?.['busy'] === 0, deadlineMs - performance.now(), 5)
+    if (last.activity?.['busy'] !== 0)
+      throw new Error(`the drain timed out; sessions still active: ${String(last.activity?.['who'])}`)
+    this.committing = Number(last.activity['committing'])
+    const flushed = await last.session.query(flushStatement, [], answerTimeoutMs)
+    return String(flushed.rows[0]?.['lsn'])
   }
 
   async awaitWriters(withinMs: number): Promise<void> {
-    const deadlineMs = performance.now() + withinMs
-    const list = async () => (await (await this.#monitor.get()).query(writersStatement, [], answerTimeoutMs)).rows
-    for (let open = await list(); open.length > 0;) {
-      if (performance.now() > deadlineMs)
-        throw new Error(`the write transaction of ${String(open[0]?.['who'])} is still open after ${withinMs} ms`)
-      await sleep(20)
-      const ids = new Set(open.map((each) => each['id']))
-      open = (await list()).filter((each) => ids.has(each['id']))
+    let awaitedIds: ReadonlySet<unknown> | undefined
+    const listAwaited = async () => {
+      const { rows } = await (await this.#monitor.get()).query(writersStatement, [], answerTimeoutMs)
+      const writers = rows.filter((row) => awaitedIds?.has(row['id']) ?? true)
+      awaitedIds = new Set(writers.map((writer) => writer['id']))
+      return writers
     }
+    const [open] = await pollUntil(listAwaited, (writers) => writers.length === 0, withinMs, 20)
+    if (open !== undefined)
+      throw new Error(`the write transaction of ${String(open['who'])} is still open after ${withinMs} ms`)
   }
 
   /** Releases the write lock. If the query fails, closing the session releases it. */

@@ -13,6 +13,7 @@ import {
 } from '#services/shared/clients/kafka.ts'
 import type { Log } from '#runtime/log.ts'
 import type { RedisPort } from '#services/shared/clients/redis.ts'
+import { pause } from '#runtime/wait.ts'
 
 const retryMs = 500
 /** Records per partition in one Lua call. */
@@ -128,7 +129,7 @@ export class Projection {
       } catch (error) {
         if (this.#stopped) break
         this.#options.log.warn({ reason: (error as Error).message }, 'projection interrupted')
-        await new Promise((resolve) => setTimeout(resolve, retryMs))
+        await pause(retryMs)
       } finally {
         this.#close()
       }

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { formatReadiness, type RegionReadiness } from '#protocol/steering/readiness.ts'
 import { onLines } from '#runtime/lines.ts'
+import { repeat, type Repetition } from '#runtime/repeat.ts'
 
 /** Heartbeat intervals are rounded down to a multiple of this, so that one wake-up serves all subscribers. */
 const tickMs = 300
@@ -13,7 +14,7 @@ export class ReadinessFeed {
   readonly #server = createServer({ noDelay: true }, (socket) => this.#accept(socket))
   /** The value is the heartbeat interval in ticks. */
   readonly #subscribers = new Map<Socket, number>()
-  #timer: NodeJS.Timeout | undefined
+  #timer: Repetition | undefined
   #ticks = 0
   #line = ''
 
@@ -24,7 +25,7 @@ export class ReadinessFeed {
   /** @returns the bound port */
   async listen(port: number): Promise<number> {
     await once(this.#server.listen(port, '0.0.0.0'), 'listening')
-    this.#timer = setInterval(() => this.#tick(), tickMs)
+    this.#timer = repeat({ everyMs: tickMs }, () => this.#tick())
     return (this.#server.address() as AddressInfo).port
   }
 
@@ -38,7 +39,7 @@ export class ReadinessFeed {
   }
 
   [Symbol.dispose](): void {
-    clearInterval(this.#timer)
+    this.#timer?.stop()
     this.#server.close()
     for (const socket of this.#subscribers.keys()) socket.destroy()
   }

@@ -11,6 +11,7 @@ import type { Session } from '#services/shared/clients/postgres.ts'
 import { runProcedure, type CommandHandlers } from '#services/shared/procedure.ts'
 import type { Confirmations } from './core/confirmations.ts'
 import { batchSize, type OutboxBatch, type RecordPosition, type RelayCommands, RelaySteps } from './core/relay-steps.ts'
+import { pause } from '#runtime/wait.ts'
 
 const queryTimeoutMs = 5000
 
@@ -147,7 +148,7 @@ export class Relay {
         await this.#query(seqs.length > 0 ? 'COMMIT' : 'ROLLBACK')
       },
       idle: (ms) => this.#idle(ms),
-      pause: (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
+      pause: (ms) => pause(ms),
     }
   }
 

@@ -8,7 +8,7 @@ import { attachmentBucket } from '#services/shared/reference/attachments.ts'
 import { backupBucket } from '#services/shared/reference/backups.ts'
 import { portsOf } from '#services/shared/reference/data-set.ts'
 import { otherRegions } from '#protocol/layout.ts'
-import { regionHosts } from '#services/shared/reference/hosts.ts'
+import { regionHosts } from '#services/shared/reference/host-numbers.ts'
 import { addressOf } from '#protocol/site-networks.ts'
 import { ports } from '#protocol/sites.ts'
 import { monotonicMs } from '#runtime/clock.ts'
@@ -82,11 +82,11 @@ function startVersity(): void {
     process.exit(1)
   })
   // The gateway cannot recover from the loss of its working directory. A restart replicates everything again.
-  setInterval(() => {
+  repeat({ everyMs: 1000 }, () => {
     if (existsSync(current)) return
     log.fatal(`${current} has disappeared`)
     process.exit(1)
-  }, 1000)
+  })
 }
 
 const eventObject = z.object({ key: z.string(), versionId: z.string().nullish() })
@@ -136,13 +136,13 @@ const attached = config.attachments ? addStore(attachmentBucket) : null
 await listenForEvents(store)
 startVersity()
 for (const { store: each } of buckets.values()) {
-  await retryUntilSuccess(() => each.createBucket(), startsWithinMs, new AbortController().signal)
+  await retryUntilSuccess(() => each.createBucket(), startsWithinMs)
   // Scan before replicating. Otherwise versions missing from the log would be fetched again.
   await each.scan()
   await each.check().catch(logScanError)
   startScrubbing(each, logScanError)
 }
-repeat(() => store.scan().catch(logScanError), scanEveryMs)
+repeat({ everyMs: scanEveryMs, immediate: true, fixedDelay: true }, () => store.scan().catch(logScanError))
 
 const others = otherRegions(config, region)
 const dataSets = config.dataSets.map(({ name }) => name)

@@ -10,14 +10,14 @@ const checksumScrub = { pauseMs: 60_000, bytesPerMs: 2000, minMsPerFile: 100 }
 
 export function startScrubbing(store: ObjectStore, onError: (error: unknown) => void): void {
   let unchecked: string[] = []
-  repeat(() => {
+  repeat({ everyMs: metadataCheck.pauseMs, immediate: true, fixedDelay: true }, () => {
     if (unchecked.length === 0) unchecked = [...store.changes.liveKeys()]
     return store.check(unchecked.splice(-metadataCheck.files)).catch(onError)
-  }, metadataCheck.pauseMs)
-  repeat(async () => {
+  })
+  repeat({ everyMs: checksumScrub.pauseMs, immediate: true, fixedDelay: true }, async () => {
     for (const { key, bytes } of store.intact('')) {
       await sleep(Math.max(checksumScrub.minMsPerFile, bytes / checksumScrub.bytesPerMs))
       await store.verify(key).catch(onError)
     }
-  }, checksumScrub.pauseMs)
+  })
 }

@@ -5,6 +5,7 @@ import { abandonRequest, type Intent, intentsReply, scaling } from '#services/sh
 import { ConditionVariable } from '#runtime/condition-variable.ts'
 import { expectShape } from '#runtime/malformed.ts'
 import { readJson, writeDurably } from '#testbed/wan/durable.ts'
+import { repeat } from '#runtime/repeat.ts'
 
 /** Generous, because a region that stays at full size harms no client. */
 const leaseS = 10
@@ -27,13 +28,13 @@ export function addIntentRoutes(server: FastifyInstance, file: string): void {
     persist(intents.map((intent) => (intent.id === id ? { ...intent, abandoned: reason } : intent)))
 
   // Counting ticks instead of reading a clock keeps leases from aging while the WAN is paused or stopped.
-  setInterval(() => {
+  repeat({ everyMs: 1000, unref: true }, () => {
     for (const { id } of intents.filter(({ abandoned }) => abandoned === null)) {
       const ageS = (secondsSinceRenewal.get(id) ?? 0) + 1
       secondsSinceRenewal.set(id, ageS)
       if (ageS > leaseS) abandon(id, 'its command stopped responding')
     }
-  }, 1000).unref()
+  })
 
   server.get('/intents', async (request, reply) => {
     const { waitMs } = expectShape(listQuery, request.query)

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
-import fastify from 'fastify'
 import { Pool } from 'pg'
 import { reportReply, statusReply, type Write } from '#services/shared/multi-writer/api.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -10,7 +9,7 @@ import type { ReadType, ReadValue } from '#protocol/workload.ts'
 import { createConnectionPool } from '#runtime/attempt.ts'
 import { createLog } from '#runtime/log.ts'
 import { connectRedis } from '#services/shared/clients/redis.ts'
-import { repeat } from '#runtime/repeat.ts'
+import { repeat, type Repetition } from '#runtime/repeat.ts'
 import { createApp } from '#services/multi-writer/app.ts'
 import type { ChangeLog } from '#services/multi-writer/change-log.ts'
 import { statements } from '#services/multi-writer/statements.ts'
@@ -18,6 +17,7 @@ import { a, b, c } from '#test/fixtures/layouts.ts'
 import { multiWriterTopology } from '#test/fixtures/multi-writer.ts'
 import { eventually, Rig, type StartedRigContainer } from '#test/rigs/rig.ts'
 import { invokeAt } from '#services/drivers/multi-writer.ts'
+import fastify from 'fastify'
 
 const timeoutMs = 20_000
 const clockErrorMs = 50
@@ -34,7 +34,7 @@ let redisServer: StartedRigContainer
 let redis: ReturnType<typeof connectRedis>
 
 function memoryLog(origin: Region): ChangeLog {
-  let stop: (() => void) | undefined
+  let delivery: Repetition | undefined
   return {
     async publish(batch) {
       if (lost) lost.push(...batch.map(({ id }) => id))
@@ -49,9 +49,11 @@ function memoryLog(origin: Region): ChangeLog {
         position = records.length
         await subscriber.handle(batch, String(position))
       }
-      stop = repeat(() => deliver().catch(() => (position = undefined)), 20)
+      delivery = repeat({ everyMs: 20, immediate: true, fixedDelay: true }, () =>
+        deliver().catch(() => (position = undefined)),
+      )
     },
-    close: () => stop?.(),
+    close: () => delivery?.stop(),
   }
 }
 

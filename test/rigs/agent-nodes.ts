@@ -2,25 +2,25 @@
 import assert from 'node:assert/strict'
 import { z } from 'zod'
 import {
-  agentStatus,
-  followReply,
   agentCommandBody,
+  agentStatus,
+  type AgentStatus,
+  followReply,
+  type FollowReply,
   markOriginalReply,
   promiseReply,
-  promoteReply,
-  timelineReply,
-  type AgentStatus,
-  type FollowReply,
   type PromiseReply,
+  promoteReply,
   type PromoteReply,
   type TimelineNotice,
+  timelineReply,
   type TimelineReply,
 } from '#services/shared/reference/agent.ts'
 import type { History, Position } from '#services/shared/reference/epoch.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import { lastOctet } from '#protocol/site-networks.ts'
 import { ports, type Region } from '#protocol/sites.ts'
-import { regionHosts } from '#services/shared/reference/hosts.ts'
+import { regionHosts } from '#services/shared/reference/host-numbers.ts'
 import type { CommitMode } from '#services/shared/reference/topology.ts'
 import { paths } from '#orchestrator/agent/paths.ts'
 import { CallRefused } from '#runtime/call-refused.ts'

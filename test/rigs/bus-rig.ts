@@ -144,7 +144,7 @@ export class KafkaContainer extends StoreContainer {
       // A busy broker may not elect the new topic's leader before a single call times out.
       const make = (): Promise<void> =>
         session.ensureTopic(ordersTopic, { partitions: bridgedPartitions, compacted: false })
-      await retryUntilSuccess(make, 60_000, new AbortController().signal)
+      await retryUntilSuccess(make, 60_000)
       for (let at = 0; at < ids.length; at += atATime) {
         const records = ids.slice(at, at + atATime).map((id) => {
           const own = { [eventHeaders.id]: id, [eventHeaders.origin]: origin, [eventHeaders.epoch]: String(epoch) }

@@ -8,12 +8,12 @@ import { ports as sitePorts, type Region, type Site } from '#protocol/sites.ts'
 import { type AgentStatus, agentStatus, type Origins, type TrafficOverrides } from '#protocol/steering/agent.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { a, topologyVariable } from '#test/fixtures/layouts.ts'
-import { regionHosts } from '#services/shared/reference/hosts.ts'
+import { regionHosts } from '#services/shared/reference/host-numbers.ts'
 import {
   eventually,
   type ImageName,
-  Rig,
   type PublishedPort,
+  Rig,
   type RigNetwork,
   type StartedRigContainer,
 } from './rig.ts'

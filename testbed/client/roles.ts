@@ -1,6 +1,6 @@
 // Polls the roles of the database servers in the client's own region, which a partition between regions cannot hide.
 import type { ClientSettings, MemberRole, Peers } from '#protocol/driver.ts'
-import { repeat } from '#runtime/repeat.ts'
+import { repeat, type Repetition } from '#runtime/repeat.ts'
 import { loadRoleProbe } from './drivers/drivers.ts'
 import { Endpoint, type ServerStatus } from './drivers/endpoint.ts'
 
@@ -32,10 +32,10 @@ export async function createRoleMonitor(
     return { service, role: 'down', problem: redact(error?.message ?? 'no response') }
   }
 
-  function watch(endpoint: Endpoint<ServerStatus>, report: Report): () => void {
+  function watch(endpoint: Endpoint<ServerStatus>, report: Report): Repetition {
     let previous: MemberRole | undefined
     let wasPrimary = false
-    return repeat(async () => {
+    return repeat({ everyMs: pollMs, immediate: true, fixedDelay: true }, async () => {
       const { service, role, problem } = await read(endpoint)
       // A primary that was only unresponsive, or has restarted, was not promoted.
       const kind = {
@@ -47,14 +47,14 @@ export async function createRoleMonitor(
       if (previous !== undefined && role !== previous) report(kind, service, `${service} ${state}`)
       previous = role
       if (role !== 'down') wasPrimary = role === 'primary'
-    }, pollMs)
+    })
   }
 
   return {
     read: () => Promise.all(endpoints.map(read)),
     watch(report) {
-      const stops = endpoints.map((each) => watch(each, report))
-      return () => stops.forEach((stop) => stop())
+      const watches = endpoints.map((endpoint) => watch(endpoint, report))
+      return () => watches.forEach((polling) => polling.stop())
     },
     close: () => endpoints.forEach((each) => each.disconnect()),
   }

@@ -1,11 +1,10 @@
 // Tests the link model with synthetic packets: class, delay, ordering, loss, bandwidth, cuts and counters.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import * as fc from 'fast-check'
 import { sitesOf } from '#protocol/layout.ts'
 import { addressOf } from '#protocol/site-networks.ts'
-import { linkClasses, type LinkClass, type Site } from '#protocol/sites.ts'
-import { regionHosts } from '#services/shared/reference/hosts.ts'
+import { type LinkClass, linkClasses, type Site } from '#protocol/sites.ts'
+import { regionHosts } from '#services/shared/reference/host-numbers.ts'
 import type { LinkChange } from '#protocol/wan.ts'
 import { a, b, c, standardPlan } from '#test/fixtures/layouts.ts'
 import { slotBytes } from './delay-queue.ts'
@@ -14,6 +13,7 @@ import { Forwarder, queueLimitBytes } from './forwarder.ts'
 import { addLayers, effectiveSetting, type Layer } from './layers.ts'
 import { seededRandom } from './random.ts'
 import { createSharedMemory, SharedTable } from './shared-table.ts'
+import * as fc from 'fast-check'
 
 const sites = sitesOf(standardPlan)
 const nobody = new Set<never>()

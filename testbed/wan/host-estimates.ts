@@ -6,6 +6,7 @@ import { clockRequestIntervalMs, type HostEstimate, type TransitNetwork } from '
 import { ports } from '#protocol/sites.ts'
 import { cpuTimes } from '#protocol/wan.ts'
 import { monotonicMs } from '#runtime/clock.ts'
+import { repeat } from '#runtime/repeat.ts'
 
 /** `originMs` echoes the request's time. The others are the host's, and `wallMs` is read together with `receivedMs`. */
 const clockResponse = z.object({
@@ -90,7 +91,7 @@ export function measureHosts(
     // An ICMP error means that the uplink is down, which shows as silence.
     socket.on('error', () => {})
     socket.bind(0, wan).connect(ports.uplink, address, () => {
-      setInterval(() => socket.send(filter.request(monotonicMs())), clockRequestIntervalMs)
+      repeat({ everyMs: clockRequestIntervalMs }, () => socket.send(filter.request(monotonicMs())))
     })
   }
   return () => Object.fromEntries([...filters].map(([host, each]) => [host, each.estimate(monotonicMs(), Date.now())]))

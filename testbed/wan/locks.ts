@@ -14,6 +14,7 @@ import {
 } from '#protocol/locks.ts'
 import { expectShape } from '#runtime/malformed.ts'
 import { readJson, writeDurably } from './durable.ts'
+import { repeat } from '#runtime/repeat.ts'
 
 const maxHealedNotes = 100
 const byName = z.object({ name: z.enum(lockNames) })
@@ -24,9 +25,9 @@ export function addLockRoutes(server: FastifyInstance, file: string): void {
   const terms = { driver: { renewals: 1, ageS: 0 }, watchdog: { renewals: 1, ageS: 0 } }
   const revocations = new Map<string, string>()
   // Counting ticks instead of reading a clock keeps leases from aging while the WAN is paused.
-  setInterval(() => {
+  repeat({ everyMs: 1000, unref: true }, () => {
     for (const name of lockNames) terms[name].ageS += 1
-  }, 1000).unref()
+  })
 
   const leaseOf = (name: LockName): Lease | null => stored[name] && { holder: stored[name], ...terms[name] }
   function persist(change: Partial<StoredLocks>): void {

@@ -7,6 +7,7 @@ import { siteIndex, sitesOf } from '#protocol/layout.ts'
 import { addressOf, hostsIn, type SiteNetworks, uplinkOctet } from '#protocol/site-networks.ts'
 import type { Site } from '#protocol/sites.ts'
 import { wanSysctls } from '#protocol/wan.ts'
+import { retryUntilSuccess } from '#runtime/wait.ts'
 import { type Addressing, wanAddress } from './addressing.ts'
 import { announceAddresses } from './arp.ts'
 
@@ -82,15 +83,8 @@ export async function findInterfaces(
   timeoutMs: number,
   transitAddress?: string,
 ): Promise<WanInterfaces> {
-  const deadline = performance.now() + timeoutMs
-  for (;;) {
-    try {
-      return classifyInterfaces(readInterfaces(), addressing, transitAddress)
-    } catch (error) {
-      if (performance.now() > deadline) throw error
-      await new Promise((resolve) => setTimeout(resolve, 50))
-    }
-  }
+  const classify = async () => classifyInterfaces(readInterfaces(), addressing, transitAddress)
+  return retryUntilSuccess(classify, timeoutMs, { intervalMs: 50 })
 }
 
 /** @throws Error that names the sysctl which the container must be started with (/proc/sys is read-only in it) */

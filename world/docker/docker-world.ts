@@ -220,16 +220,14 @@ export class DockerWorld implements RunningWorld {
 
   private async untilListening(target: Service, deadlineMs: number): Promise<void> {
     const { port } = target
-    if (port === null) return
-    while (performance.now() < deadlineMs) {
-      try {
-        ;(await this.gateway.connect(targetName(target), port)).destroy()
-        return
-      } catch {
-        if (!(await this.stateOf(target)).Running) return
-        await this.sleep(listenPauseMs)
-      }
-    }
+    const withinMs = deadlineMs - performance.now()
+    if (port === null || withinMs <= 0) return
+    const listensOrExited = (): Promise<unknown> =>
+      this.gateway.connect(targetName(target), port).then(
+        (socket) => socket.destroy(),
+        async () => !(await this.stateOf(target)).Running,
+      )
+    await pollFor(listensOrExited, withinMs, listenPauseMs)
   }
 
   async pause(targets: readonly Target[]): Promise<void> {

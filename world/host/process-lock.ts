@@ -14,7 +14,7 @@ import {
 import { dirname } from 'node:path'
 import { tryLock as lockFile } from 'fs-native-extensions'
 import { z } from 'zod'
-import { pause } from '#runtime/wait.ts'
+import { pause, pollFor } from '#runtime/wait.ts'
 
 const ownerShape = z.object({ pid: z.number().int().positive(), doing: z.string(), since: z.string() })
 export type FileLockOwner = z.infer<typeof ownerShape>
@@ -39,8 +39,7 @@ const nameless: FileLockOwner = { pid: 1, doing: 'unknown: its file is empty', s
  */
 export async function tryLock(path: string, doing: string): Promise<LockAttempt> {
   mkdirSync(dirname(path), { recursive: true })
-  const deadline = performance.now() + namedWithinMs
-  for (;;) {
+  const attempt = async (): Promise<LockAttempt | null> => {
     const file = openSync(path, constants.O_RDWR | constants.O_CREAT | constants.O_NOFOLLOW, 0o600)
     if (lockFile(file) && isAt(path, file)) {
       const tookOverFrom = readOwner(path)
@@ -50,10 +49,10 @@ export async function tryLock(path: string, doing: string): Promise<LockAttempt>
     closeSync(file)
     const owner = readOwner(path)
     if (owner !== null && isAlive(owner.pid)) return { taken: false, holder: owner }
-    if (performance.now() > deadline) return { taken: false, holder: owner ?? nameless }
     // The lock was released after the file was opened, or the new owner has not written its details yet.
-    await pause(5)
+    return null
   }
+  return (await pollFor(attempt, namedWithinMs, 5)) ?? { taken: false, holder: readOwner(path) ?? nameless }
 }
 
 /** Releases the lock if the write fails, so that no process waits for an unidentified owner. */
@@ -74,8 +73,7 @@ export type FileLockState =
   | { readonly state: 'held' | 'dead'; readonly holder: FileLockOwner }
 
 export async function inspectFileLock(path: string): Promise<FileLockState> {
-  const deadline = performance.now() + namedWithinMs
-  for (;;) {
+  const inspect = async (): Promise<FileLockState | null> => {
     let file: number
     try {
       file = openSync(path, 'r+')
@@ -93,9 +91,9 @@ export async function inspectFileLock(path: string): Promise<FileLockState> {
     const owner = readOwner(path)
     // If the recorded owner is dead, another process is inspecting the lock or has only just acquired it. Retry.
     if (owner !== null && isAlive(owner.pid)) return { state: 'held', holder: owner }
-    if (performance.now() > deadline) return { state: 'held', holder: owner ?? nameless }
-    await pause(5)
+    return null
   }
+  return (await pollFor(inspect, namedWithinMs, 5)) ?? { state: 'held', holder: readOwner(path) ?? nameless }
 }
 
 /** False if the file was removed meanwhile, as a release does, and perhaps recreated. */

@@ -4,16 +4,17 @@ import type Dockerode from 'dockerode'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { LockOwner, LockStatus } from '#protocol/locks.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { type WanLock, type WanLockAttempt, acquireWanLock } from './wan-lock.ts'
+import { pollUntil, retryUntilSuccess } from '#runtime/wait.ts'
+import { acquireWanLock, type WanLock, type WanLockAttempt } from './wan-lock.ts'
 import { createLockOwner, describeLockOwner, ownerProcessState } from './lock-owner.ts'
-import { readSavedWorldLock, watchdogActivity, locateWan } from './lock-state.ts'
+import { locateWan, readSavedWorldLock, watchdogActivity } from './lock-state.ts'
 import {
   acquireCreationLock,
   clearStaleCreationLock,
-  releaseCreationLock,
-  isCreationLockValid,
-  findCreationLockOwner,
   type CreationLock,
+  findCreationLockOwner,
+  isCreationLockValid,
+  releaseCreationLock,
 } from './creation-lock.ts'
 import { listContainers } from '../docker/world-containers.ts'
 
@@ -130,17 +131,12 @@ export class WorldLock implements AsyncDisposable {
   async attach(): Promise<void> {
     const { world, say } = this.#options
     const deadline = performance.now() + attachWithinMs
-    for (;;) {
-      const attempt = await this.#attempt(deadline)
-      if (attempt.taken) {
-        if (attempt.from !== null && attempt.from.doing !== watchdogActivity) say(describeTakeover(world, attempt.from))
-        this.#follow(attempt.hold)
-        break
-      }
-      // Retry, because the watchdog or a competing command may take the lock briefly.
-      if (performance.now() > deadline) throw worldLockedError(world, attempt.holder)
-      await sleep(pollIntervalMs)
-    }
+    const acquire = (): Promise<WanLockAttempt> => this.#attempt(deadline - performance.now())
+    // Retry, because the watchdog or a competing command may take the lock briefly.
+    const attempt = await pollUntil(acquire, ({ taken }) => taken, attachWithinMs, pollIntervalMs)
+    if (!attempt.taken) throw worldLockedError(world, attempt.holder)
+    if (attempt.from !== null && attempt.from.doing !== watchdogActivity) say(describeTakeover(world, attempt.from))
+    this.#follow(attempt.hold)
     await this.#releaseCreationLock()
   }
 
@@ -178,8 +174,7 @@ export class WorldLock implements AsyncDisposable {
     for (;;) {
       const wan = (await listContainers(docker, world)).find(({ service }) => service === 'wan')
       if (wan?.state !== 'running') return 'none'
-      const deadline = performance.now() + wanAnswersWithinMs
-      const attempt = await this.#attempt(deadline).catch((): 'silent' => 'silent')
+      const attempt = await this.#attempt(wanAnswersWithinMs).catch((): 'silent' => 'silent')
       if (typeof attempt === 'string') return attempt
       if (attempt.taken) {
         if (attempt.from !== null && attempt.from.doing !== watchdogActivity) say(describeTakeover(world, attempt.from))
@@ -195,17 +190,11 @@ export class WorldLock implements AsyncDisposable {
     }
   }
 
-  /** @throws Error if the WAN does not respond by the deadline */
-  async #attempt(deadline: number): Promise<WanLockAttempt> {
+  /** @throws Error if the WAN does not respond in time */
+  #attempt(withinMs: number): Promise<WanLockAttempt> {
     const { docker, world } = this.#options
-    for (;;) {
-      try {
-        return await acquireWanLock({ world, name: 'driver', holder: this.self, locate: locateWan(docker, world) })
-      } catch (error) {
-        if (performance.now() > deadline) throw error
-      }
-      await sleep(pollIntervalMs)
-    }
+    const acquire = () => acquireWanLock({ world, name: 'driver', holder: this.self, locate: locateWan(docker, world) })
+    return retryUntilSuccess(acquire, withinMs, { intervalMs: pollIntervalMs })
   }
 }
 

@@ -3,6 +3,7 @@ import { type HostEstimate, maxSilenceMs, remoteHostsOf } from '#protocol/hosts.
 import { type EventSource, followEvents } from '../docker/docker-events.ts'
 import type { DockerEvent, EventStream, RunningWorld } from '../running-world.ts'
 import { readHost } from './host-client.ts'
+import { repeat } from '#runtime/repeat.ts'
 
 /** A stream that lacks a host or has an outdated offset closes within this time, so that its reader reopens it. */
 const recheckMs = 5000
@@ -36,13 +37,13 @@ export async function followHostEvents(
   const used = [...offsetsMs].filter(([name]) => name in hosts)
   const streams = [local, ...(await Promise.all(remote))]
   const close = (): void => {
-    clearInterval(timer)
+    timer.stop()
     for (const stream of streams) stream?.close()
   }
   const recheck = async (): Promise<void> => {
     const latest = (await world.wan.readHostEstimates()).hosts
     if (streams.includes(null) || used.some(([name, ms]) => currentOffsetMs(latest[name], ms) !== ms)) close()
   }
-  const timer = setInterval(() => void recheck().catch(() => {}), recheckMs).unref()
+  const timer = repeat({ everyMs: recheckMs, unref: true }, () => void recheck().catch(() => {}))
   return { closed: Promise.race(streams.flatMap((stream) => stream?.closed ?? [])).then(close), close }
 }

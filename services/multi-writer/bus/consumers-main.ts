@@ -31,7 +31,9 @@ for (const group of groupNames) {
   })
   consumers.set(group, consumer)
   const warn = (error: unknown): void => log.warn({ group, reason: messageOf(error) }, 'poll failed')
-  repeat(() => consumer.poll(performance.now()).catch(warn), pollEveryMs)
+  repeat({ everyMs: pollEveryMs, immediate: true, fixedDelay: true }, () =>
+    consumer.poll(performance.now()).catch(warn),
+  )
 }
 
 /** A member has no storage of its own, so it reads the log from the start. */

@@ -1,8 +1,10 @@
 // Implements services/shared/clients/kafka.ts with the connection and codecs of kafkajs 2.2.4. Its high-level clients are unsuitable:
 // they rebalance, reconnect silently, run a 1 ms timer per connection, and do not support topic IDs.
 import { connect } from 'node:net'
-import Connection from 'kafkajs/src/network/connection.js'
 import type { ProtocolRequest, ProtocolResponse } from 'kafkajs/src/network/connection.js'
+import { retryUntilSuccess } from '#runtime/wait.ts'
+import { type FetchedPartition, KafkaError, type KafkaRecord, type KafkaSession, type TopicMetadata } from './kafka.ts'
+import Connection from 'kafkajs/src/network/connection.js'
 import Encoder from 'kafkajs/src/protocol/encoder.js'
 import createTopicsRequest from 'kafkajs/src/protocol/requests/createTopics/v3/request.js'
 import createTopicsResponse from 'kafkajs/src/protocol/requests/createTopics/v3/response.js'
@@ -12,7 +14,6 @@ import listOffsetsRequest from 'kafkajs/src/protocol/requests/listOffsets/v3/req
 import listOffsetsResponse from 'kafkajs/src/protocol/requests/listOffsets/v3/response.js'
 import produceRequest from 'kafkajs/src/protocol/requests/produce/v7/request.js'
 import produceResponse from 'kafkajs/src/protocol/requests/produce/v7/response.js'
-import { KafkaError, type FetchedPartition, type KafkaRecord, type KafkaSession, type TopicMetadata } from './kafka.ts'
 
 const connectTimeoutMs = 2000
 /** Added to the wait time of a long-polling fetch. */
@@ -73,18 +74,13 @@ class KafkajsSession implements KafkaSession {
       response: createTopicsResponse,
     })
     for (const { errorCode } of decoded.topicErrors) if (errorCode !== topicAlreadyExists) check(errorCode, topic)
-    const deadline = performance.now() + responseTimeoutMs
-    for (let partition = 0; partition < shape.partitions;) {
-      try {
-        await this.offsets(topic, partition)
-        partition += 1
-      } catch (error) {
-        const isTransient =
-          error instanceof KafkaError && (error.code === 'not-ready' || error.code === 'unknown-topic')
-        if (!isTransient || performance.now() > deadline) throw error
-        await new Promise((resolve) => setTimeout(resolve, 20))
-      }
+    const isTransient = (error: unknown): boolean =>
+      error instanceof KafkaError && (error.code === 'not-ready' || error.code === 'unknown-topic')
+    let partition = 0
+    const checkRemaining = async (): Promise<void> => {
+      for (; partition < shape.partitions; partition += 1) await this.offsets(topic, partition)
     }
+    await retryUntilSuccess(checkRemaining, responseTimeoutMs, { intervalMs: 20, isTransient })
   }
 
   async topic(topic: string): Promise<TopicMetadata | null> {

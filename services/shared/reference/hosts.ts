@@ -1,8 +1,9 @@
-// The hosts of the reference stack and their host numbers (../site-networks.ts).
+// The hosts of the reference stack in each site.
 import { isRemoteArea, type Layout, sitesOf } from '#protocol/layout.ts'
 import type { LinkClass, Region, Site } from '#protocol/sites.ts'
 import type { Placement } from './placement.ts'
 import { type StoreName, storeNames, stores } from './stores.ts'
+import { areaHosts, regionHosts, witnessHosts } from './host-numbers.ts'
 
 export type ReferenceLayout = Layout &
   Readonly<{
@@ -13,30 +14,6 @@ export type ReferenceLayout = Layout &
     /** Each region has an object store, and the app keeps attachments in it. */
     attachments?: boolean | undefined
   }>
-
-/** Host numbers inside a region. */
-export const regionHosts = {
-  app: 1,
-  postgres: 2,
-  redis: 3,
-  kafka: 4,
-  etcd: 5,
-  controller: 6,
-  bridge: 7,
-  gate: 9,
-  /** In a world with backups or attachments only. */
-  objects: 10,
-} as const
-
-/** Host numbers inside a witness. */
-export const witnessHosts = { etcd: regionHosts.etcd, controller: regionHosts.controller } as const
-
-/** Host numbers inside a client area. */
-export const areaHosts = { client: 1 } as const
-
-export type RegionHost = keyof typeof regionHosts
-
-export type AreaHost = keyof typeof areaHosts
 
 export function hasObjectStores({ attachments, backups }: Pick<ReferenceLayout, 'attachments' | 'backups'>): boolean {
   return attachments === true || backups === true

@@ -2,7 +2,7 @@
 // Probes, health checks, measurements and reports iterate over this table. To add a store, add an entry here and
 // implement its final reads in stacks/reference/final-reads/.
 import { ports } from '#protocol/sites.ts'
-import { type RegionHost } from './hosts.ts'
+import type { RegionHost } from './host-numbers.ts'
 
 interface Store {
   /** Display name. */

@@ -4,6 +4,7 @@ import { leaseRenewalMs } from '#protocol/locks.ts'
 import { type Intent, intentsReply, type Scaling } from '#services/shared/reference/intents.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { Gateway } from '#world/gateway.ts'
+import { repeat } from '#runtime/repeat.ts'
 
 export type IntentStore = Pick<Gateway, 'wan'>
 
@@ -40,7 +41,10 @@ export async function withIntent<Result>(
 ): Promise<Result> {
   const id = randomUUID()
   await send(store, 'PUT', id, scaling)
-  using _renewals = setInterval(() => void send(store, 'POST', `${id}/renew`).catch(() => {}), leaseRenewalMs).unref()
+  using _renewals = repeat(
+    { everyMs: leaseRenewalMs, unref: true },
+    () => void send(store, 'POST', `${id}/renew`).catch(() => {}),
+  )
   return await settleIntent(store, id, work())
 }
 

@@ -1,6 +1,7 @@
 // Determines which regions are at standby size and how that affects their containers (docs/decisions/014).
 import { includesTarget, type Target } from '#protocol/service.ts'
-import { hostsOf, type RegionHost, regionsWith } from '#services/shared/reference/hosts.ts'
+import { hostsOf, regionsWith } from '#services/shared/reference/hosts.ts'
+import type { RegionHost } from '#services/shared/reference/host-numbers.ts'
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import { regionsAtStandbySize } from '#services/shared/reference/provisioner.ts'
 import type { Region } from '#protocol/sites.ts'

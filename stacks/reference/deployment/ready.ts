@@ -1,12 +1,12 @@
 // Waits for a world to become ready, and fails early if it cannot.
 import { isCold } from '#services/shared/reference/patterns/patterns.ts'
-import { pollEvery } from '#runtime/poll.ts'
 import type { ReadyOptions } from '#world/deployment.ts'
 import { DecisionNeeded } from '#world/existing.ts'
 import { findExit } from '#world/find-exit.ts'
 import { dataSetViews, type ReferenceWorld } from '../control/data-set-view.ts'
 import { waitUntilWorldReady } from '../control/readiness.ts'
 import { describeDiskLoss, readDisks } from '../control/disk-loss.ts'
+import { repeat } from '#runtime/repeat.ts'
 
 const pollIntervalMs = 2000
 
@@ -19,7 +19,7 @@ export async function waitUntilReady(world: ReferenceWorld, options: ReadyOption
     const error = await (options.isNew ? findExit(world) : findDiskLoss(world))
     if (error !== null) failure.reject(error)
   }
-  void pollEvery(pollIntervalMs, poll, signal)
+  repeat({ everyMs: pollIntervalMs, immediate: true, signal }, poll)
   try {
     await Promise.race([waitUntilWorldReady(world, { ...options, signal }), failure.promise])
   } finally {

@@ -1,6 +1,7 @@
 // The containers of the reference stack.
 import { sitesOf } from '#protocol/layout.ts'
-import { type AreaHost, hostClass, hostsOf, type RegionHost } from '#services/shared/reference/hosts.ts'
+import type { AreaHost, RegionHost } from '#services/shared/reference/host-numbers.ts'
+import { hostClass, hostsOf } from '#services/shared/reference/hosts.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import { cpuShares } from '#world/docker/cpu-shares.ts'

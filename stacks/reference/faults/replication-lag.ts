@@ -11,8 +11,8 @@ import { type Fault, FaultUnproven } from '#chaos/fault.ts'
 import { faultDurationMs } from '#chaos/lease.ts'
 import { linkFaultStatus } from '#chaos/proof/snapshot.ts'
 import { linkName, regionOf } from '#chaos/proof/targets.ts'
-import { pause } from '#runtime/wait.ts'
 import { bitsPerSecond, regionTarget } from '#protocol/faults.ts'
+import { pollFor } from '#runtime/wait.ts'
 import { findPrimary, nodeStatus } from './postgres-status.ts'
 import { ordersView, type ReferenceWorld } from '../control/data-set-view.ts'
 
@@ -54,7 +54,7 @@ async function prove(world: ReferenceWorld, entry: LedgerEntry): Promise<string>
   const beganMs = performance.now()
   let hasWritten = false
   const primaryPositions: { readonly atMs: number; readonly lsn: bigint }[] = []
-  while (performance.now() - beganMs < proofMs) {
+  const findLag = async (): Promise<string | null> => {
     const nowMs = performance.now()
     const [ahead, behind] = await Promise.all([
       nodeStatus(ordersView(world), primary.region),
@@ -72,8 +72,10 @@ async function prove(world: ReferenceWorld, entry: LedgerEntry): Promise<string>
       const bytes = Math.round(Math.min(fillerBytes.max, Math.max(fillerBytes.min, (bandwidthBps / 8) * 3)))
       await writeWal(world, primary.region, bytes)
     }
-    await pause(pollIntervalMs)
+    return null
   }
+  const proof = await pollFor(findLag, proofMs, pollIntervalMs)
+  if (proof !== null) return proof
   throw new FaultUnproven(
     `region ${region} did not lag at ${bandwidthBps / 1000} kbit/s: it kept up or was not streaming for ${proofMs / 1000} s`,
   )

@@ -40,7 +40,7 @@ export async function readWithRetry<Result>(
   read: () => Promise<Result>,
 ): Promise<Result> {
   throwIfInterrupted(signal)
-  return retryUntilSuccess(read, retryTimeoutMs, signal, note).catch((error: unknown) => {
+  return retryUntilSuccess(read, retryTimeoutMs, { signal, note }).catch((error: unknown) => {
     if (error instanceof Interrupted) throw error
     throw new Error(`${store} was not read: ${messageOf(error)}`, { cause: error })
   })

@@ -83,7 +83,7 @@ export class FinalStores implements AsyncDisposable {
         await using session = new RegionPostgres(view, primary)
         return await this.#options.finalRead(session, drill)
       }
-      return retryUntilSuccess(read, withinMs, signal, note)
+      return retryUntilSuccess(read, withinMs, { signal, note })
     })
     if (live.length === 0) return { primary: postgres, derived: {} }
     const awaitedIds = awaitedWriteIds(ackedIds, postgres?.ids ?? null)

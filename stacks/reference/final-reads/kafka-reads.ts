@@ -50,7 +50,7 @@ export class KafkaFinalReads implements DerivedReader {
         readers.map((reader) =>
           withRegionInError(
             reader.region,
-            retryUntilSuccess(() => reader.readToEnd(), withinMs, signal, note),
+            retryUntilSuccess(() => reader.readToEnd(), withinMs, { signal, note }),
           ),
         ),
       )

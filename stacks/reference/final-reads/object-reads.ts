@@ -75,7 +75,7 @@ export class ObjectReads implements DerivedReader {
     const { awaitedIds, live, otherIds, primary, signal, withinMs, view } = wanted
     if (primary === null) throw new Error(noPrimaryMessage)
     const withRetry = <Answer>(region: Region, request: () => Promise<Answer>): Promise<Answer> =>
-      withRegionInError(region, retryUntilSuccess(request, withinMs, signal, note))
+      withRegionInError(region, retryUntilSuccess(request, withinMs, { signal, note }))
     // Ignore objects without a row, because no client can retrieve them.
     this.#rows = await withRetry(primary, () => attachmentsOf(view, primary, [...awaitedIds, ...otherIds]))
     this.#held = new Map(live.map((region) => [region, { writeIds: new Set(), applied: null }]))

@@ -1,7 +1,7 @@
 // Samples the WAL position of every node that acts as a primary, directly from Postgres.
 import { lsnToBigInt } from '#services/shared/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
-import { pause } from '#runtime/wait.ts'
+import { repeat } from '#runtime/repeat.ts'
 import type { DataSetView } from '../control/data-set-view.ts'
 import { RegionPostgres } from '../final-reads/region-postgres.ts'
 import type { WalSample } from './restore-oracle.ts'
@@ -24,7 +24,7 @@ export function sampleWal(view: DataSetView, stop: AbortSignal): readonly WalSam
   }
   const poll = async (region: Region): Promise<void> => {
     await using postgres = new RegionPostgres(view, region)
-    while (!stop.aborted) await Promise.allSettled([read(postgres), pause(intervalMs)])
+    await repeat({ everyMs: intervalMs, immediate: true, signal: stop }, () => read(postgres)).ended
   }
   void Promise.allSettled(view.dataSet.replicas.map(poll))
   return samples

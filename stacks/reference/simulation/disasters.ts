@@ -6,8 +6,6 @@ import type { Lane } from './lane.ts'
 import { Violation } from './violation.ts'
 import type { World } from './world.ts'
 
-export type Disaster = 'lost-disks' | 'dead-apps'
-
 /** Runs until the condition holds in every data set. @throws Violation on timeout */
 type Await = (withinMs: number, description: string, condition: (lane: Lane) => boolean) => void
 

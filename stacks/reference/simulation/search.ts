@@ -1,9 +1,11 @@
 // Runs many schedules in parallel, with one worker per CPU. Each of n workers takes every n-th seed.
 import { availableParallelism } from 'node:os'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
+import { repeat } from '#runtime/repeat.ts'
 import { Coverage, type CoverageCounts } from './coverage.ts'
-import { type ScheduleOptions, generateSchedule, type Schedule } from './schedule.ts'
-import { type ScheduleOutcome, runSchedule } from './run.ts'
+import type { Schedule, ScheduleOptions } from './schedule.ts'
+import { generateSchedule } from './generate-schedule.ts'
+import { runSchedule, type ScheduleOutcome } from './run.ts'
 
 export interface SearchOptions extends ScheduleOptions {
   readonly firstSeed: number
@@ -133,12 +135,8 @@ export async function search(
     stride: workers,
     progress,
   }))
-  const timer = setInterval(() => watch.ran(Atomics.load(progress, 0)), 1000)
-  try {
-    return await runWorkers(assignments, watch.found)
-  } finally {
-    clearInterval(timer)
-  }
+  using _progress = repeat({ everyMs: 1000 }, () => watch.ran(Atomics.load(progress, 0)))
+  return await runWorkers(assignments, watch.found)
 }
 
 /**

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { suite, test } from 'node:test'
-import { generateSchedule, type Schedule } from './schedule.ts'
+import { generateSchedule } from './generate-schedule.ts'
+import type { Schedule } from './schedule.ts'
 import type { Fault } from './faults/kinds.ts'
 import { shrink } from './shrink.ts'
 import type { Invariant } from './violation.ts'

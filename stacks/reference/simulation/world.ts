@@ -6,8 +6,9 @@ import { type Region, regionName } from '#protocol/sites.ts'
 import { SeededRandom } from '#runtime/seeded-random.ts'
 import { Clocks } from './clocks.ts'
 import type { Coverage } from './coverage.ts'
-import { runStream, type Schedule } from './schedule.ts'
-import { areaNames, type SharedInfrastructure, Lane } from './lane.ts'
+import { runStream } from './generate-schedule.ts'
+import type { Schedule } from './schedule.ts'
+import { areaNames, Lane, type SharedInfrastructure } from './lane.ts'
 import type { Agent } from './models/agent.ts'
 import { Etcd } from './models/etcd.ts'
 import { FenceDevice } from './models/fence-device.ts'
@@ -15,6 +16,7 @@ import { Provisioner } from './models/provisioner.ts'
 import { Network } from './network.ts'
 import { findBySite, Process } from './process.ts'
 import { Timeline } from './timeline.ts'
+import { type Container, containers } from './containers.ts'
 
 /** The default regions, followed by names for larger worlds. */
 const names: readonly Region[] = [
@@ -26,8 +28,6 @@ const furtherNames = ['stock', 'users', 'bills']
 const minStartMs = 800
 const maxStartMs = 2600
 
-const containers = ['etcd', 'controller', 'postgres', 'bridge', 'gate'] as const
-export type Container = (typeof containers)[number]
 const parts = { controller: 'controllers', postgres: 'agents', bridge: 'bridges', gate: 'gates' } as const
 type Part = Lane[(typeof parts)[keyof typeof parts]][number]
 

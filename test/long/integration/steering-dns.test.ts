@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict'
 import { connect } from 'node:net'
 import { after, before, describe, it } from 'node:test'
-import * as dnsPacket from 'dns-packet'
 import type { Packet, StringAnswer } from 'dns-packet'
 import { nearestRegion, siteIndex, standardLayout, valueForSite } from '#protocol/layout.ts'
-import { regionHosts } from '#services/shared/reference/hosts.ts'
+import { regionHosts } from '#services/shared/reference/host-numbers.ts'
 import { lastOctet, siteHosts } from '#protocol/site-networks.ts'
 import type { Area, Region, Site } from '#protocol/sites.ts'
 import { dnsNamesOf } from '#protocol/steering/dns.ts'
@@ -12,6 +11,7 @@ import { dataOf, encodeQuery, sendUdp, withSubnet } from '#test/fixtures/dns-zon
 import { a, b, c, eu, na } from '#test/fixtures/layouts.ts'
 import { eventually } from '#test/rigs/rig.ts'
 import { type FakeApp, type RigAgent, SteeringRig } from '#test/rigs/steering-rig.ts'
+import * as dnsPacket from 'dns-packet'
 
 const { regions } = standardLayout
 const ttlS = 2

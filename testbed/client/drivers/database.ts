@@ -6,6 +6,7 @@ import { Attempt, invokeWith } from './attempt.ts'
 import { type ConfiguredDriver, DriverError, type Invocation, readResult, type Result, type Row } from './driver.ts'
 import { byPreference, type Connection, Endpoint, type ServerStatus } from './endpoint.ts'
 import { invokeOnItems, type Items } from './items.ts'
+import { repeat } from '#runtime/repeat.ts'
 
 export interface DatabaseConnection extends Connection<ServerStatus> {
   /** Only role probes call this, so that it does not delay a client's search for the primary. */
@@ -56,7 +57,7 @@ export function createDatabaseDriver(discovery: Discovery, query?: string): Conf
   let current: Server | undefined
   let isProbing = false
 
-  const timer = setInterval(() => {
+  const timer = repeat({ everyMs: pollMs.searching }, () => {
     const nowMs = monotonicMs()
     const activity = nowMs - unacknowledgedSinceMs > pollMs.loaded ? 'searching' : 'loaded'
     const servers = discovery.servers()
@@ -71,7 +72,7 @@ export function createDatabaseDriver(discovery: Discovery, query?: string): Conf
     }
     // The margin keeps timer jitter from postponing a check to the next tick.
     for (const each of endpoints()) each.poll(0.9 * pollMs[nowMs - invokedMs > idleAfterMs ? 'idle' : activity])
-  }, pollMs.searching)
+  })
 
   function writable(): readonly [Server, ...Server[]] {
     const candidates = discovery.servers().filter(({ status }) => status?.acceptsWrites)
@@ -162,7 +163,7 @@ export function createDatabaseDriver(discovery: Discovery, query?: string): Conf
       throw new Error(`${servers.map(({ name }) => name).join(' and ')} accept writes but have different keys`)
     },
     close() {
-      clearInterval(timer)
+      timer.stop()
       for (const each of endpoints()) each.disconnect()
     },
   }

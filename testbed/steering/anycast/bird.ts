@@ -16,8 +16,7 @@ const birdcTimeoutMs = 1500
 const ip = (commands: readonly string[]): unknown => execFileSync('ip', ['-batch', '-'], { input: commands.join('\n') })
 const birdc = async (command: string): Promise<string> =>
   (await promisify(execFile)('birdc', [command], { timeout: birdcTimeoutMs })).stdout
-const retry = <Result>(request: () => Promise<Result>): Promise<Result> =>
-  retryUntilSuccess(request, Infinity, new AbortController().signal)
+const retry = <Result>(request: () => Promise<Result>): Promise<Result> => retryUntilSuccess(request, Infinity)
 
 /** Exits with code 3 if BIRD refuses the settings. @throws Error if the network cannot be configured */
 export function startBird({ topology, site, origins, settings }: SteeringConfig, level: Announcement['level']) {

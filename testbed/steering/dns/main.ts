@@ -38,19 +38,19 @@ function sendReport(): void {
     if (address !== null) socket.send(datagram, ports.steering, address, () => {})
   }
 }
-setInterval(sendReport, reportIntervalMs)
+repeat({ everyMs: reportIntervalMs }, sendReport)
 health.on('change', sendReport)
 agent.on('change', sendReport)
 
 for (const area of config.settings.policy === 'latency' ? areas : []) {
   const filter = new LatencyFilter()
-  repeat(async () => {
+  repeat({ everyMs: probeIntervalMs, immediate: true, fixedDelay: true }, async () => {
     const address = book.hostAddress(`resolver.${area}`, site)
     const ms = filter.add(address === null ? null : await timeHandshake(address, ports.dns))
     if (ms === null || ms === router.latencies[area]) return
     router.latencies[area] = ms
     sendReport()
-  }, probeIntervalMs)
+  })
 }
 
 const zone = { config, book, isFailing: agent.isFailing.bind(agent) }

@@ -9,6 +9,7 @@ import { type Region, regionName } from '#protocol/sites.ts'
 import type { SteeringConfig } from '#runtime/config.ts'
 import { onLines } from '#runtime/lines.ts'
 import { pause } from '#runtime/wait.ts'
+import { repeat, type Repetition } from '#runtime/repeat.ts'
 import { supervise } from '../agent.ts'
 import { checkUrl } from '../health.ts'
 import { type Backend, haproxyConfig, socketPath, weightOf } from './config.ts'
@@ -27,7 +28,7 @@ async function retry<Result>(delayMs: number, attempt: () => Promise<Result>): P
 export class Haproxy extends EventEmitter<{ check: [Region, failure: string | null]; outlier: [Region] }> {
   /** Resolves when HAProxy has executed every command so far. */
   settled: Promise<unknown> = Promise.resolve()
-  readonly #repeats = new Map<Region, NodeJS.Timeout>()
+  readonly #repeats = new Map<Region, Repetition>()
 
   constructor(config: SteeringConfig, backends: readonly Backend[], checked: readonly Region[]) {
     super()
@@ -73,9 +74,9 @@ export class Haproxy extends EventEmitter<{ check: [Region, failure: string | nu
       result === 'failed' ? `GET ${checkUrl(origins, region).href}: ${code ? `status ${code}` : reason}` : null
     const report = (): boolean => this.emit('check', region, failure)
     report()
-    clearInterval(this.#repeats.get(region))
+    this.#repeats.get(region)?.stop()
     // Once a server is fully up or down, HAProxy logs only a different result.
     if (count === '0' || count === limit)
-      this.#repeats.set(region, setInterval(report, settings['health-check'].interval))
+      this.#repeats.set(region, repeat({ everyMs: settings['health-check'].interval }, report))
   }
 }

@@ -13,7 +13,7 @@ import { populationsOf, query, resolverPort } from './query.ts'
 
 const agent = await createAgent('resolver')
 const { topology, settings, origins } = agent.config
-const onceStarted = <Result>(step: () => Promise<Result>) => retryUntilSuccess(step, 120_000, AbortSignal.any([]))
+const onceStarted = <Result>(step: () => Promise<Result>) => retryUntilSuccess(step, 120_000)
 const servers = await Promise.all(topology.regions.map((region) => onceStarted(() => lookup(`dns.${region}`, 4))))
 const book = await loadAddressBook(agent.config)
 const instances = new Set([ports.dns, ...populationsOf(agent.config).map(([population]) => resolverPort(population))])

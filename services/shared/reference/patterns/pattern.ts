@@ -1,6 +1,6 @@
 // The interface of a disaster recovery pattern (docs/how-to/adding-a-pattern.md).
 import type { Region } from '#protocol/sites.ts'
-import type { RegionHost } from '../hosts.ts'
+import type { RegionHost } from '../host-numbers.ts'
 
 /** How a region at its standby size differs from one at full size. Controller and etcd always run: every region votes. */
 export interface StandbySize {

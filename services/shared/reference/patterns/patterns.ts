@@ -1,5 +1,5 @@
 // All patterns, the cheapest first.
-import type { RegionHost } from '../hosts.ts'
+import type { RegionHost } from '../host-numbers.ts'
 import { activeActive } from './active-active.ts'
 import { activePassive } from './active-passive.ts'
 import { coldStandby } from './cold-standby.ts'

@@ -1,9 +1,9 @@
 // Model of a node's container. Runs the production procedures (orchestrator/agent/core/node-steps.ts) against a simulated
 // disk and Postgres.
 import {
-  followerName,
   type ConfirmCommand,
   type FollowCommand,
+  followerName,
   type PersistedState,
   type PromoteCommand,
 } from '#orchestrator/agent/core/decisions.ts'
@@ -21,8 +21,8 @@ import type {
   AgentStatus,
   FollowReply,
   PromiseReply,
-  RestoreRequest,
   RestoreReply,
+  RestoreRequest,
 } from '#services/shared/reference/agent.ts'
 import type { History } from '#services/shared/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -37,7 +37,6 @@ import { SimulatedAbort, type Steps } from '../steps.ts'
 import type { Timeline } from '../timeline.ts'
 import { WaitQueue } from '../waits.ts'
 import { statusOf } from './agent-status.ts'
-import type { Archive } from './archive.ts'
 import { Disk } from './disk.ts'
 import { Postgres } from './postgres.ts'
 import { formatLsn, type WalRecord } from './wal.ts'
@@ -53,7 +52,7 @@ export interface AgentPorts {
   readonly random: SeededRandom
   readonly coverage: Coverage
   readonly checker: InvariantChecker
-  readonly archive: Archive | null
+  readonly archive: { restore(postgres: Postgres, stop: SimulatedAbort): Steps<History> } | null
   readonly trace: (site: number, text: string) => void
   readonly nodeOf: (region: Region) => Agent
   readonly sendHeartbeat: (status: AgentStatus, lateMs: number) => void

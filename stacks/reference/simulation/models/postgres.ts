@@ -5,15 +5,14 @@ import { segmentBytes } from '#services/shared/reference/wal.ts'
 import type { SeededRandom } from '#runtime/seeded-random.ts'
 import type { Network } from '../network.ts'
 import type { Process } from '../process.ts'
-import type { Transaction } from './transaction.ts'
 import {
-  currentTimeline,
-  findDivergenceLsn,
-  endLsnOf,
-  indexAbove,
-  formatLsn,
-  recordBytes,
   canStreamFrom,
+  currentTimeline,
+  endLsnOf,
+  findDivergenceLsn,
+  formatLsn,
+  indexAbove,
+  recordBytes,
   type WalRecord,
 } from './wal.ts'
 
@@ -94,7 +93,7 @@ export class Postgres {
   /** Set while the gate blocks new writes. */
   blocksWrites = false
   /** Open transactions of the app and the gate. */
-  readonly transactions = new Set<Transaction>()
+  readonly transactions = new Set<{ readonly mayStillWrite: boolean }>()
   /** Row locks: the waiters for each key. */
   readonly locks = new Map<string, (() => void)[]>()
   /** Ids of transactions that have written something. */

@@ -3,9 +3,27 @@
 import type { ProvisionOutcome } from '#orchestrator/controller/core/inputs.ts'
 import type { StandbySize } from '#services/shared/reference/patterns/pattern.ts'
 import type { ProvisionRequest } from '#services/shared/reference/provisioner.ts'
-import type { RegionHost } from '#services/shared/reference/hosts.ts'
+import type { RegionHost } from '#services/shared/reference/host-numbers.ts'
+import { SeededRandom } from '#runtime/seeded-random.ts'
 import type { Process } from '../process.ts'
-import type { Container, World } from '../world.ts'
+import type { Container } from '../containers.ts'
+import type { Timeline } from '../timeline.ts'
+import type { FenceDevice } from './fence-device.ts'
+import type { Network } from '../network.ts'
+import type { Coverage } from '../coverage.ts'
+
+interface ProvisionedWorld {
+  readonly timeline: Timeline
+  readonly random: SeededRandom
+  readonly network: Network
+  readonly coverage: Coverage
+  readonly fence: FenceDevice
+  trace(site: number, text: string): void
+  processesIn(container: Container, site: number): readonly Process[]
+  isClaimedByFault(container: Container, site: number): boolean
+  deprovision(container: Container, site: number, isEmptied: boolean): void
+  start(container: Container, site: number): void
+}
 
 interface ScalingRequest extends Pick<ProvisionRequest, 'size' | 'epoch'> {
   readonly site: number
@@ -26,7 +44,7 @@ const requestDelayMs = 5
 const smallLagMs = 20
 
 export class Provisioner {
-  readonly #world: World
+  readonly #world: ProvisionedWorld
   readonly #stopped: readonly Container[]
   readonly #emptied: readonly Container[]
   readonly #small: readonly Container[]
@@ -36,7 +54,7 @@ export class Provisioner {
   #isBusy = false
   #isDown = false
 
-  constructor(world: World, standby: StandbySize | null) {
+  constructor(world: ProvisionedWorld, standby: StandbySize | null) {
     this.#world = world
     this.#stopped = modelled(standby?.stopped)
     this.#emptied = modelled(standby?.emptied)
