@@ -107,20 +107,10 @@ export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec> {
   affectedRegions?(topology: T, target: string): readonly Region[]
   /** Set if the fault takes down a whole region, by killing (`dead`) or pausing (`frozen`) all its containers. */
   readonly takesRegion?: 'dead' | 'frozen'
-  /** Set if the fault destroys disks. If a majority loses its data, recovery needs an operator command. */
-  readonly destroysDisks?: true
-  /** Set if the fault has an effect only on a standby region. */
-  readonly needsFollower?: true
   /** Returns the topology requirement that is not met, or null if the topology supports the fault. */
   checkTopology?(topology: T): Omit<FaultOptionError, 'key'> | null
-  /** When the fault causes a failover: never, or only if the primary loses its majority. Default: whenever it affects the primary. */
-  readonly movesRole?: 'never' | 'without-majority'
-  /** Links that must carry traffic for the fault to be verifiable. Default: none. */
-  verifiedOn?(topology: T, target: string): readonly Link[]
   /** Links on which the fault blocks all traffic of the given class. Default: none. */
   cuts?(topology: T, spec: Spec, linkClass: LinkClass): readonly Link[]
-  /** The fault has an effect only if at least one of these containers is running. Default: no requirement. */
-  requiredContainers?(topology: T, spec: Spec): readonly string[]
   /** An optional fault is skipped if its target is not running, and other heals do not wait for it. Default: false. */
   isOptional?(spec: Spec): boolean
   /** Returns the reason why this world or machine does not support the fault, or null if it does. */

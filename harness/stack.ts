@@ -20,8 +20,9 @@ import type { Progress } from './drill/progress.ts'
 import type { Analysis } from './measure/analysis.ts'
 import type { DataSetSupport, DrillSupport } from './drill/stack-support.ts'
 import type { DrillRecord } from './measure/record.ts'
-import type { RunbookRules, TopologyRules } from './runbook/rules.ts'
+import type { TopologyRules } from './runbook/rules.ts'
 import type { ReportAdditions, ReportInput } from './report/report-input.ts'
+import type { Problem } from './runbook/problems.ts'
 
 /** Facts that follow from a topology alone. */
 export interface StackDescription {
@@ -148,7 +149,8 @@ export interface Stack<T extends Topology = Topology> {
     override(topology: T, overrides: readonly string[]): Promise<T>
   }
   readonly settings?: TopologyRules<T>
-  readonly runbooks?: RunbookRules<T>
+  /** @param checkLoad the checks of the minimum rate. Apply them to each part of the load that is measured separately. */
+  validate?(runbook: Runbook<T>, checkLoad: (part: Runbook['load']) => readonly Problem[]): readonly Problem[]
   /** Fault kinds in addition to those that fit any stack. */
   readonly faults?: readonly Fault<T>[]
   /** Required if the stack has operator commands. */

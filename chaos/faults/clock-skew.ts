@@ -157,7 +157,6 @@ export const clockSkew: Fault<Topology, typeof options> = {
   summary: 'shift the wall clock of services; monotonic clocks are unaffected',
   expected: (_, spec) =>
     `${spec.target}: the wall clock is off by ${seconds(spec.by)}; the monotonic clock is unchanged`,
-  movesRole: 'never',
   claims: (topology, target) => servicesOf(topology, target).map(claimOn('clock')),
 
   detail: (_, spec) => ({ target: spec.target, byMs: spec.by }),

@@ -168,8 +168,6 @@ export const linkDegrade: Fault<Topology, typeof options> = {
   affectedRegions: (topology, target) => regionsOfLinks(topology, expandLinks(linksOf(topology, target))),
   cuts: (topology, spec, linkClass) =>
     spec.loss === 1 && (spec.class ?? linkClass) === linkClass ? expandLinks(linksOf(topology, spec.target)) : [],
-  movesRole: 'never',
-  verifiedOn: (topology, target) => expandLinks(linksOf(topology, target)),
 
   detail(_, spec) {
     const set: LinkSetting = {

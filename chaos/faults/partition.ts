@@ -109,7 +109,6 @@ export const partition: Fault<Topology, typeof options> = {
     spec.flap === undefined && (spec.class ?? linkClass) === linkClass
       ? parseOrDefault(() => expandLinks(parseCutTarget(topology, spec.target, spec.clients ?? 'cut').cut), [])
       : [],
-  movesRole: 'without-majority',
 
   detail: (topology, spec) => ({
     ...parseCutTarget(topology, spec.target, spec.clients ?? 'cut'),

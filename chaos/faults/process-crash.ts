@@ -80,7 +80,6 @@ export const processCrash: Fault<Topology, typeof options> = {
   expected: (_, spec) =>
     `${spec.process} in ${spec.target} is killed immediately; the container exits if that was its main process`,
   affectedRegions: regionsOfServices,
-  requiredContainers: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
 
   detail: (_, spec) => ({ target: spec.target, process: spec.process }),
 

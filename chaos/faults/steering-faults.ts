@@ -34,7 +34,6 @@ async function callEach(world: RunningWorld, agents: readonly Target[], call: Pa
 function agentFault(claim: 'dns' | 'blind', probe: Probe): FaultHandler {
   return {
     endsBy: 'the steering agent',
-    requiredContainers: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
     claims: (topology, target) => servicesOf(topology, target).map(claimOn(claim)),
     detail: (_, spec) => ({ mode: spec['mode'] ?? 'blind', expiresInMs: faultDurationMs(spec) }),
 

@@ -4,7 +4,7 @@ import { basename, join, resolve } from 'node:path'
 import { type DrillRecord, emptyFinalReads } from '#harness/measure/record.ts'
 import { everyStoreRead } from '#harness/measure/verdict/checks.ts'
 import { mapSteps } from '#harness/runbook/method.ts'
-import { spanOfSteps } from '#harness/runbook/spans.ts'
+import { durationOf } from '#harness/runbook/spans.ts'
 import type { DataSetAdapter, FinalState } from '#harness/stack.ts'
 import type { Failure } from '#runtime/failure.ts'
 import { allDataSetRows } from '#harness/report/data-set-rows.ts'
@@ -127,7 +127,7 @@ export async function runDrill(options: DrillOptions): Promise<DrillResult> {
   const redact: Redact = (text) => world.redact(redactSteps(text))
   const runbook = redactRunbook(loaded.runbook, redact)
   const parts = before.dataSets.map((each, place) => ({ ...each, runbook: runbookFor(runbook, each.dataSet, place) }))
-  const count = parts.reduce((sum, each) => sum + expectedOperations(each.runbook.load, spanOfSteps(runbook).minMs), 0)
+  const count = parts.reduce((sum, each) => sum + expectedOperations(each.runbook.load, durationOf(runbook).minMs), 0)
   const bytes = recordBaseBytes + Math.ceil(count) * operationBytes
   const folder = await createDrillFolder(options.drillsFolder, drillName(loaded.name, startedAt), bytes)
   const drill = basename(folder.path)

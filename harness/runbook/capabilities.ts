@@ -1,6 +1,6 @@
 // Finds the parts of a runbook that its stack does not support.
 import { supportsFault } from '#chaos/library.ts'
-import { describeStack, stackOf } from '#harness/registry.ts'
+import { describeStack } from '#harness/registry.ts'
 import { anomalyKindsOf } from '#protocol/consistency.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import type { Runbook, SingleStep } from '#protocol/runbook.ts'
@@ -39,8 +39,7 @@ export function unsupportedInFault(topology: Topology, fault: FaultSpec): Unsupp
     return { path: ['kind'], message: `the ${topology.stack} stack does not support the fault ${fault.kind}` }
   const wanted = 'class' in fault ? fault.class : undefined
   if (wanted === undefined || listServices(topology).some(({ linkClass }) => linkClass === wanted)) return null
-  const needed = stackOf(topology).runbooks?.optionalParts.get(wanted)
-  return { path: ['class'], message: `this topology has no ${needed ?? `traffic of the class ${wanted}`}` }
+  return { path: ['class'], message: `this topology has no traffic of the class ${wanted}` }
 }
 
 export function unsupportedInStep(topology: Topology, step: SingleStep): Unsupported | null {

@@ -4,9 +4,9 @@ import type { Objectives, Runbook } from '#protocol/runbook.ts'
 import { expectedOperations } from '#protocol/runbook-load.ts'
 import { formatMs, maxAreaRate, maxDrillMs, maxTotalRate } from '#protocol/values.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
-import { mayDisturb, methodLeaves, type Path, trafficCommandOf } from './method.ts'
+import { allLeaves, type LeafStep, mayDisturb, precedes, type Path, trafficCommandOf } from './method.ts'
 import type { Problem } from './problems.ts'
-import { durationOf, type PlacedStep, rowsOf, spanAfter, spanOfSteps } from './spans.ts'
+import { durationOf, watchedMs } from './spans.ts'
 
 /** A target must span this many mean gaps between operations, which limits the uncertainty to a third of the target. */
 const minGapsPerTarget = 3
@@ -18,6 +18,7 @@ const roundingMs = 1e-6
 const ceilMs = (ms: number): number => Math.ceil(ms - roundingMs)
 const windowMs = 3000
 const operationsInWindow = 5
+const needsWrites = 'this needs writes, but load.reads is 1. Lower load.reads.'
 
 type Name = keyof Objectives
 const writeObjectives: readonly Name[] = [
@@ -37,12 +38,10 @@ const failbackObjectives: readonly Name[] = ['failback-gap', 'failback-failed']
 export function measurabilityProblems(runbook: Runbook, totalLoad: Runbook['load']): readonly Problem[] {
   return [
     ...existenceProblems(runbook),
-    ...contradictions(runbook),
     ...lossProblems(runbook),
     ...abortConditionProblems(runbook),
     ...lengthProblems(runbook),
     ...unreachableLimitProblems(runbook),
-    ...inevitableAbortProblems(runbook),
     ...gapProblems(runbook, totalLoad),
     ...recoveryWindowProblems(runbook),
     ...rareOperationProblems(runbook),
@@ -51,10 +50,6 @@ export function measurabilityProblems(runbook: Runbook, totalLoad: Runbook['load
 }
 
 const at = (name: Name): Path => ['objectives', name]
-
-function stepsOf(runbook: Runbook): readonly PlacedStep[] {
-  return rowsOf(runbook).flat(2)
-}
 
 function missingFor(names: readonly Name[], { objectives }: Runbook, needed: string, remedy = 'Add one'): Problem[] {
   return names
@@ -66,7 +61,7 @@ function missingFor(names: readonly Name[], { objectives }: Runbook, needed: str
 }
 
 /** Whether RTO is measured from this step. Background faults are excluded, and a failback has separate metrics. */
-function disturbs({ leaf }: PlacedStep): boolean {
+function disturbs(leaf: LeafStep): boolean {
   const { fault, action, exec, http } = leaf.step
   return (
     (exec ?? http) !== undefined ||
@@ -77,93 +72,60 @@ function disturbs({ leaf }: PlacedStep): boolean {
   )
 }
 
-function existenceProblems(runbook: Runbook): readonly Problem[] {
-  const steps = stepsOf(runbook)
-  const failsBack = steps.some(({ leaf }) => leaf.step.action?.kind === 'failback')
-  const hasFault = steps.some(({ leaf: { step } }) => step.fault?.background === false || step.exec?.['loses-host'])
-  const writesNothing = runbook.load.reads === 1
-  const awaited = steps.filter(({ leaf }) => leaf.step['wait-for']?.event === 'write-acked')
-  return [
-    ...(writesNothing ? missingFor(writeObjectives, runbook, 'a load that writes', 'Set load.reads below 1') : []),
-    ...(writesNothing ? awaited : []).map(({ leaf }) => ({
-      path: [...leaf.path, 'wait-for', 'event'],
-      message: 'this needs writes, but load.reads is 1. Lower load.reads.',
-    })),
-    ...(steps.some(disturbs)
-      ? []
-      : missingFor(outageObjectives, runbook, 'a non-background fault, a switchover or a failover')),
-    ...(hasFault ? [] : missingFor(['convergence'], runbook, 'a non-background fault that is healed')),
-    ...(runbook.load.reads > 0 ? [] : missingFor(['convergence'], runbook, 'reads', 'Raise load.reads')),
-    ...(failsBack ? [] : missingFor(failbackObjectives, runbook, 'an action: failback')),
-  ]
+function* existenceProblems(runbook: Runbook): Generator<Problem> {
+  const leaves = allLeaves(runbook)
+  if (runbook.load.reads === 1)
+    yield* missingFor(writeObjectives, runbook, 'a load that writes', 'Set load.reads below 1')
+  if (runbook.load.reads === 0) yield* missingFor(['convergence'], runbook, 'reads', 'Raise load.reads')
+  if (!leaves.some(disturbs))
+    yield* missingFor(outageObjectives, runbook, 'a non-background fault, a switchover or a failover')
+  if (!leaves.some(({ step }) => mayDisturb(step)))
+    yield* missingFor(['lost-writes'], runbook, 'a fault or an action that can lose writes')
+  if (!leaves.some(({ step }) => step.fault?.background === false || step.exec?.['loses-host']))
+    yield* missingFor(['convergence'], runbook, 'a non-background fault that is healed')
+  if (!leaves.some(({ step }) => step.action?.kind === 'failback'))
+    yield* missingFor(failbackObjectives, runbook, 'an action: failback')
 }
 
-/** Rejects a `lost-writes` objective if data loss is forbidden. */
-function contradictions(runbook: Runbook): readonly Problem[] {
-  const { objectives, load } = runbook
-  const min = objectives['lost-writes']
-  if (min === undefined || load.reads === 1) return []
-  const path = at('lost-writes')
-  if (objectives.rpo === 0)
-    return [{ path, message: 'this objective requires data loss, but rpo: 0s forbids it. Remove one of them.' }]
-  return []
+/** An RPO is meaningful only if the drill performs enough writes. */
+function lossProblems({ load, objectives, method, rollback }: Runbook): readonly Problem[] {
+  if (objectives.rpo === undefined || load.reads === 1) return []
+  const writes = expectedOperations(load, watchedMs([...method, ...rollback])) * (1 - load.reads)
+  if (writes >= operationsInWindow) return []
+  const message = `rpo needs at least ${operationsInWindow} writes, but the hold and wait-for steps cover about ${Number(writes.toPrecision(2))}. Raise load.rate.`
+  return [{ path: at('rpo'), message }]
 }
 
-/** Data loss objectives are meaningful only if the drill performs enough writes. */
-function lossProblems(runbook: Runbook): readonly Problem[] {
-  const { load, objectives } = runbook
-  if (load.reads === 1) return []
-  const writes = expectedOperations(load, spanOfSteps(runbook).watchedMs) * (1 - load.reads)
-  const min = objectives['lost-writes']
-  const needed = { rpo: operationsInWindow, 'lost-writes': Math.max(operationsInWindow, min ?? 0) }
-  const isBroken = stepsOf(runbook).some(({ leaf }) => mayDisturb(leaf.step))
-  return (['rpo', 'lost-writes'] as const).flatMap((name) => {
-    if (objectives[name] === undefined) return []
-    if (name === 'lost-writes' && !isBroken)
-      return missingFor([name], runbook, 'a fault or an action that can lose writes')
-    if (writes >= needed[name]) return []
-    return [
-      {
-        path: at(name),
-        message: `${name} needs at least ${needed[name]} writes, but the hold and wait-for steps cover about ${Number(writes.toPrecision(2))}. Raise load.rate.`,
-      },
-    ]
-  })
-}
-
-/** Rejects abort conditions that trigger in the steady state, can never trigger, or cover too few operations. */
+/** Rejects abort conditions that can never trigger, or cover too few operations. */
 function abortConditionProblems(runbook: Runbook): readonly Problem[] {
-  const { load, 'steady-state-hypothesis': steady, 'abort-when': stop } = runbook
+  const { load } = runbook
+  const { p99, 'success-rate': success, 'no-acks-for': silenceMs } = runbook['abort-when'] ?? {}
   const problems: Problem[] = []
-  const p99 = stop?.p99
-  if (p99 !== undefined && (p99.aboveMs < steady.p99 || p99.aboveMs >= load.timeout))
+  if (silenceMs !== undefined && load.reads === 1)
+    problems.push({ path: ['abort-when', 'no-acks-for'], message: needsWrites })
+  if (p99 !== undefined && p99.aboveMs >= load.timeout)
     problems.push({
       path: ['abort-when', 'p99'],
-      message: `a limit of ${formatExactMs(p99.aboveMs)} ${p99.aboveMs < steady.p99 ? 'could abort a healthy drill' : 'is not below the timeout'}. Use at least ${formatExactMs(steady.p99)} (the steady-state p99) and less than ${formatExactMs(load.timeout)} (load.timeout).`,
-    })
-  const success = stop?.['success-rate']
-  if (success !== undefined && success.below > steady['success-rate'])
-    problems.push({
-      path: ['abort-when', 'success-rate'],
-      message: `${JSON.stringify(success.text)} could abort a healthy drill. Use at most ${100 * steady['success-rate']} % (the steady-state success rate).`,
+      message: `a limit of ${formatExactMs(p99.aboveMs)} is not below the timeout. Use less than ${formatExactMs(load.timeout)} (load.timeout).`,
     })
   const minMs = ceilMs(operationsInWindow * meanGaps(runbook).ofAreaMs)
-  for (const [name, each] of [['success-rate', success] as const, ['p99', p99] as const])
-    if (each !== undefined && each.forMs < minMs)
+  for (const [name, condition] of [['success-rate', success] as const, ['p99', p99] as const])
+    if (condition !== undefined && condition.forMs < minMs)
       problems.push({
         path: ['abort-when', name],
-        message: `the window in ${JSON.stringify(each.text)} is too short to cover ${operationsInWindow} operations per area. Use at least ${formatExactMs(minMs)}.`,
+        message: `the window in ${JSON.stringify(condition.text)} is too short to cover ${operationsInWindow} operations per area. Use at least ${formatExactMs(minMs)}.`,
       })
   return problems
 }
 
 function lengthProblems(runbook: Runbook): readonly Problem[] {
-  if (spanOfSteps(runbook).minMs <= maxDrillMs) return []
-  const longest = stepsOf(runbook).toSorted((one, other) => (other.leaf.step.hold ?? 0) - (one.leaf.step.hold ?? 0))[0]
+  const { minMs } = durationOf(runbook)
+  if (minMs <= maxDrillMs) return []
+  const [longest] = allLeaves(runbook).toSorted((one, other) => (other.step.hold ?? 0) - (one.step.hold ?? 0))
   return [
     {
-      path: [...(longest?.leaf.path ?? []), 'hold'],
-      message: `the holds add up to ${formatExactMs(spanOfSteps(runbook).minMs)}. Shorten them to at most ${maxDrillMs / 3_600_000}h (${formatExactMs(maxDrillMs)}).`,
+      path: [...(longest?.path ?? []), 'hold'],
+      message: `the holds add up to ${formatExactMs(minMs)}. Shorten them to at most ${maxDrillMs / 3_600_000}h (${formatExactMs(maxDrillMs)}).`,
     },
   ]
 }
@@ -171,9 +133,9 @@ function lengthProblems(runbook: Runbook): readonly Problem[] {
 /** Rejects limits that exceed the drill's maximum duration or number of operations. */
 function unreachableLimitProblems(runbook: Runbook): readonly Problem[] {
   const { load, objectives, 'abort-when': stop } = runbook
-  const { maxMs, approval } = durationOf(runbook)
+  const { maxMs } = durationOf(runbook)
   // An approval step makes the duration unbounded.
-  if (approval !== null) return []
+  if (allLeaves(runbook).some(({ step }) => step.approve !== undefined)) return []
   const times: readonly (readonly [Path, number | undefined])[] = [
     ...(['longest-gap', 'failback-gap'] as const).map((name) => [at(name), objectives[name]] as const),
     [['abort-when', 'no-acks-for'], stop?.['no-acks-for']],
@@ -183,7 +145,7 @@ function unreachableLimitProblems(runbook: Runbook): readonly Problem[] {
   const counts: readonly (readonly [Path, number | undefined])[] = [
     [at('failback-failed'), objectives['failback-failed']],
     [at('unexplained-incidents'), objectives['unexplained-incidents']],
-    ...stepsOf(runbook).flatMap(({ leaf }) =>
+    ...allLeaves(runbook).flatMap((leaf) =>
       (['failed', 'acked'] as const).map((name) => [[...leaf.path, 'expect', name], leaf.step.expect?.[name]] as const),
     ),
   ]
@@ -204,36 +166,6 @@ function unreachableLimitProblems(runbook: Runbook): readonly Problem[] {
   ]
 }
 
-/** Rejects abort conditions that the drill's own steps are certain to trigger. */
-function inevitableAbortProblems(runbook: Runbook): readonly Problem[] {
-  const { 'no-acks-for': silenceMs, epochs } = runbook['abort-when'] ?? {}
-  // Abort conditions do not apply during the rollback.
-  const leaves = methodLeaves(runbook)
-  const silent = leaves.find(({ step }) => step.expect?.acked === 0 && (step.hold ?? 0) > (silenceMs ?? Infinity))
-  const moving = leaves.find(({ step: { action, 'wait-for': awaited } }) => {
-    const isMove = action?.wait === true && action.kind !== 'failback'
-    return isMove || awaited?.event === 'failover-complete'
-  })
-  return [
-    ...(silent === undefined
-      ? []
-      : [
-          {
-            path: ['abort-when', 'no-acks-for'],
-            message: `${formatExactMs(silenceMs ?? 0)} would abort the drill during ${silent.at}, where no write may be acknowledged. Use more than ${formatExactMs(silent.step.hold ?? 0)}.`,
-          },
-        ]),
-    ...(epochs !== 0 || moving === undefined
-      ? []
-      : [
-          {
-            path: ['abort-when', 'epochs'],
-            message: `"> 0" would abort the drill because ${moving.at} requires a new epoch. Use "> 1" or more.`,
-          },
-        ]),
-  ]
-}
-
 /** The mean interval between operations in one area, and between writes across all areas. */
 export function meanGaps({ load }: Pick<Runbook, 'load'>): { readonly ofAreaMs: number; readonly ofWritesMs: number } {
   return { ofAreaMs: (1000 * load.from.length) / load.rate, ofWritesMs: 1000 / (load.rate * (1 - load.reads)) }
@@ -248,16 +180,16 @@ function minTargetMs(name: Name, gapMs: number, lengthMs: number): number {
 function gapProblems(runbook: Runbook, totalLoad: Runbook['load']): readonly Problem[] {
   const { load, objectives } = runbook
   const share = load.from.length / totalLoad.from.length
-  const lengthMs = spanOfSteps(runbook).minMs
+  const lengthMs = durationOf(runbook).minMs
   const targets = (['rto', 'rto-first-write', 'longest-gap', 'failback-gap'] as const).map((name) => ({
     name,
     path: at(name),
-    demandedMs: objectives[name],
+    targetMs: objectives[name],
   }))
   // Random gaps between writes must not abort a healthy drill.
   const noAcks = { name: 'longest-gap' as const, path: ['abort-when', 'no-acks-for'] }
-  const all = [...targets, { ...noAcks, demandedMs: runbook['abort-when']?.['no-acks-for'] }]
-  return all.flatMap(({ name, path, demandedMs: targetMs }) => {
+  const all = [...targets, { ...noAcks, targetMs: runbook['abort-when']?.['no-acks-for'] }]
+  return all.flatMap(({ name, path, targetMs }) => {
     const isOfArea = name === 'rto'
     if (targetMs === undefined || (!isOfArea && load.reads === 1)) return []
     const gapAt = (rate: number): number =>
@@ -298,17 +230,18 @@ function minSufficientRate(suffices: (rate: number) => boolean, max: number): nu
 /** Measuring RTO requires the load to continue for a full window after the last fault or action. */
 function recoveryWindowProblems(runbook: Runbook): readonly Problem[] {
   if (runbook.objectives.rto === undefined) return []
-  const rows = rowsOf(runbook)
-  const isScript = ({ leaf: { step } }: PlacedStep) => (step.exec ?? step.http) && !step.exec?.['loses-host']
-  const last = rows.flat(2).findLast((each) => disturbs(each) && !isScript(each))
+  const leaves = allLeaves(runbook)
+  const isScript = ({ step }: LeafStep) => (step.exec ?? step.http) && !step.exec?.['loses-host']
+  const last = leaves.findLast((leaf) => disturbs(leaf) && !isScript(leaf))
   if (last === undefined) return []
-  const { watchedMs, approval } = spanAfter(rows, last)
+  const rest = leaves.filter((leaf) => !precedes(leaf, last)).map(({ step }) => step)
+  const restMs = watchedMs(rest)
   const neededMs = Math.max(windowMs, ceilMs(operationsInWindow * meanGaps(runbook).ofAreaMs))
-  if (approval !== null || watchedMs >= neededMs) return []
+  if (rest.some((step) => step.approve !== undefined) || restMs >= neededMs) return []
   return [
     {
-      path: last.leaf.path,
-      message: `the drill ends ${watchedMs === 0 ? 'right' : formatExactMs(watchedMs)} after this step, too soon to measure rto. Follow it with at least ${formatExactMs(neededMs)} of hold or wait-for steps (${operationsInWindow} operations per area, ${formatExactMs(windowMs)} minimum).`,
+      path: last.path,
+      message: `the drill ends ${restMs === 0 ? 'right' : formatExactMs(restMs)} after this step, too soon to measure rto. Follow it with at least ${formatExactMs(neededMs)} of hold or wait-for steps (${operationsInWindow} operations per area, ${formatExactMs(windowMs)} minimum).`,
     },
   ]
 }
@@ -333,19 +266,11 @@ const percent = (share: number): number => Number((100 * share).toPrecision(3))
 /** An `expect` assertion is meaningful only if its hold step covers enough operations. */
 function expectationProblems(runbook: Runbook, { from: areas }: Runbook['load']): readonly Problem[] {
   const { load } = runbook
-  const steps = stepsOf(runbook)
-  const firstRow = steps.find(({ leaf: { step } }) => mayDisturb(step))?.row
-  return steps.flatMap(({ leaf, row }) => {
+  return allLeaves(runbook).flatMap((leaf) => {
     const { expect, hold = 0 } = leaf.step
     if (expect === undefined) return []
     const path = [...leaf.path, 'expect']
-    if (expect.acked !== undefined && load.reads === 1)
-      return [{ path: [...path, 'acked'], message: 'this needs writes, but load.reads is 1. Lower load.reads.' }]
-    if (expect.acked !== undefined && row < (firstRow ?? Number.POSITIVE_INFINITY)) {
-      return [
-        { path: [...path, 'acked'], message: 'nothing stops writes before this hold. Add a fault or an action first.' },
-      ]
-    }
+    if (expect.acked !== undefined && load.reads === 1) return [{ path: [...path, 'acked'], message: needsWrites }]
     const idle = expect.from?.find((area) => !areas.includes(area))
     if (idle !== undefined)
       return [{ path: [...path, 'from'], message: `${idle} generates no load. Choose from ${areas.join(', ')}.` }]

@@ -77,9 +77,11 @@ export function mapSteps(method: readonly Step[], map: (step: SingleStep) => Sin
   )
 }
 
-/** Whether the drill continues only after the command has succeeded. */
-export function mustSucceed(action: SingleStep['action']): boolean {
-  return action?.wait === true && (action.outcomes ?? []).every((each) => each === 'completed')
+/** Whether one step always ends before another begins. Steps in different branches of a parallel step are unordered. */
+export function precedes({ path: one }: LeafStep, { path: other }: LeafStep): boolean {
+  const fork = one.findIndex((key, depth) => key !== other[depth])
+  if (fork === 0) return one[0] === 'method'
+  return one[fork - 1] !== 'parallel' && Number(one[fork]) < Number(other[fork])
 }
 
 /** Whether the last hold expects writes to be rejected, and no heal follows it. */

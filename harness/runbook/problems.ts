@@ -10,6 +10,8 @@ interface Located {
   readonly path: readonly (string | number)[]
   /** True if the problem is in the key rather than its value. */
   readonly atKey?: boolean
+  /** Context to print after the problem. */
+  readonly note?: string
 }
 
 /** A wrong type, an unknown key or a value out of range. */
@@ -26,7 +28,8 @@ interface SemanticProblem extends Located {
 export type Problem = SchemaProblem | SemanticProblem
 
 export function problemText(problem: Problem): string {
-  return 'message' in problem ? problem.message : `${problem.expected}, found ${problem.found}`
+  const text = 'message' in problem ? problem.message : `${problem.expected}, found ${problem.found}`
+  return problem.note === undefined ? text : `${text} (${problem.note})`
 }
 
 /** `load.rate: expected …, found …` */

@@ -2,7 +2,6 @@
 import { supportsFault } from '#chaos/library.ts'
 import { servicesOf } from '#chaos/proof/targets.ts'
 import { targetName } from '#protocol/service.ts'
-import { stackOf } from '#harness/registry.ts'
 import { linkEndpointsOf, parseFaultTarget, servicesInTarget } from '#protocol/fault-target.ts'
 import {
   areasOf,
@@ -18,6 +17,7 @@ import { areaNameRule, regionNameRule } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { listServices } from '#world/deployment.ts'
 import { modes } from '#world/steering/modes.ts'
+import { messageOf } from '#runtime/message-of.ts'
 import { unsupportedBySteering } from './capabilities.ts'
 import { formatPath, type Path } from './method.ts'
 import type { Problem, SchemaProblem } from './problems.ts'
@@ -77,7 +77,7 @@ export function hostProblems({ hosts, encrypted, ...layout }: Topology): readonl
 
 type NameProblem = Mismatch | { readonly message: string }
 
-function unlessUnresolved(check: () => Mismatch | null): NameProblem | null {
+function unlessUnresolved(check: () => NameProblem | null): NameProblem | null {
   try {
     return check()
   } catch (error) {
@@ -93,7 +93,7 @@ export function findUnknownSiteInTarget(topology: Topology, kind: unknown, targe
   return unlessUnresolved(() => unknownInTarget(topology, nominalTarget(topology, { kind, target }).target))
 }
 
-function unknownInTarget(topology: Topology, target: string): Mismatch | null {
+function unknownInTarget(topology: Topology, target: string): NameProblem | null {
   const found = JSON.stringify(target)
   const read = parseFaultTarget(target)
   if ('region' in read)
@@ -113,16 +113,16 @@ function steeringWith(service: string): readonly string[] {
   return owners.map(([mode]) => `topology.steering: ${mode}`)
 }
 
-function unknownService(topology: Topology, target: string): Mismatch | null {
+function unknownService(topology: Topology, target: string): NameProblem | null {
   try {
     servicesOf(topology, target)
     return null
   } catch (error) {
-    const [expected = '', found = ''] = (error as Error).message.split(', found ')
-    const [needed] = servicesInTarget(target)
-      .filter(({ service }) => !listServices(topology).some((each) => each.service === service))
-      .flatMap(({ service }) => stackOf(topology).runbooks?.optionalParts.get(service) ?? steeringWith(service))
-    return { expected: needed === undefined ? expected : `expected a world with ${needed}`, found }
+    const known = listServices(topology).map(({ service }) => service)
+    const absent = servicesInTarget(target).find(({ service }) => !known.includes(service))
+    const [setting] = steeringWith(absent?.service ?? '')
+    if (setting === undefined) return { message: messageOf(error) }
+    return { expected: `expected a world with ${setting}`, found: JSON.stringify(absent?.name) }
   }
 }
 

@@ -1,13 +1,7 @@
 // Objectives that the load or the method cannot measure are rejected in advance.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import {
-  partitionStep,
-  healStep,
-  powerLossStepYaml,
-  problems,
-  assertRunbookRejected,
-} from '#test/fixtures/runbook-validation.ts'
+import { assertRunbookRejected, healStep, partitionStep, problems } from '#test/fixtures/runbook-validation.ts'
 
 for (const [objectives, load, expected] of [
   [
@@ -70,12 +64,6 @@ for (const [objectives, load, method, expected] of [
   [
     '{}',
     '{ rate: 100/s, reads: 1 }',
-    [partitionStep(), 'wait-for: { event: write-acked, within: 9s }'],
-    /event: this needs writes, but load\.reads is 1/,
-  ],
-  [
-    '{}',
-    '{ rate: 100/s, reads: 1 }',
     ['hold: 9s\n    expect: { acked: 0 }'],
     /expect\.acked: this needs writes, but load\.reads is 1/,
   ],
@@ -110,28 +98,10 @@ for (const [objectives, load, method, expected] of [
     /method\[1\]\.action: the home region is already the primary at this step\. Add an earlier switchover or fault/,
   ],
   [
-    '{ rto: 5s }',
-    '{ rate: 100/s }',
-    ['action: { kind: switchover, to: b }', 'hold: 9s', 'action: { kind: switchover, to: b }', 'hold: 9s'],
-    /method\[2\]\.action: region b is already the primary at this step\. Choose another region/,
-  ],
-  [
     '{}',
     '{ rate: 100/s }',
     ["fault: { id: f, kind: link-degrade, target: 'a -> b', loss: 0, jitter: 0 }", 'hold: 9s'],
     /method\[0\]\.fault: expected a jitter, loss or reorder above 0: nothing else is changed/,
-  ],
-  [
-    '{ rpo: 0s, lost-writes: ">= 1" }',
-    '{ rate: 100/s }',
-    [partitionStep(), 'hold: 9s'],
-    /lost-writes: this objective requires data loss, but rpo: 0s forbids it/,
-  ],
-  [
-    '{ lost-writes: ">= 1" }',
-    '{ rate: 100/s }',
-    [partitionStep(), 'hold: 9s'],
-    /lost-writes: this drill cannot lose acknowledged writes\. Use commit: async, pattern: cold-standby, or disk-loss on a majority of Postgres nodes\.$/,
   ],
   [
     '{ rpo: 0s }',
@@ -148,68 +118,8 @@ for (const [objectives, load, method, expected] of [
   [
     '{}',
     '{ rate: 100/s }',
-    [partitionStep(), 'wait-for: { event: write-acked, within: 100ms }'],
-    /method\[1\]\.wait-for\.within: 100 ms is too short for the network latency of a write\. Use more than 100 ms/,
-  ],
-  [
-    '{}',
-    '{ rate: 100/s }',
-    [powerLossStepYaml('b'), 'action: { kind: switchover, to: b }'],
-    /method\[1\]\.action: Postgres in the target region b is unavailable at this step \(b\)/,
-  ],
-  [
-    '{}',
-    '{ rate: 100/s }',
-    [powerLossStepYaml('a'), 'action: failback'],
-    /method\[1\]\.action: Postgres in the target region a is unavailable/,
-  ],
-  [
-    '{}',
-    '{ rate: 100/s }',
-    [powerLossStepYaml('a'), 'wait-for: { event: resynced, within: 60s }'],
-    /event: resynced needs every Postgres node, but a is unavailable at this step \(a\)\. Add a heal step/,
-  ],
-  [
-    '{}',
-    '{ rate: 100/s }',
-    [powerLossStepYaml('a'), 'wait-for: { event: home-primary, within: 60s }'],
-    /event: home-primary needs the home region.*Add a heal step/,
-  ],
-  [
-    '{}',
-    '{ rate: 100/s }',
-    [powerLossStepYaml('a'), powerLossStepYaml('b'), 'wait-for: { event: failover-complete, within: 60s }'],
-    /event: failover-complete needs two members of etcd, but a, b are unavailable.*Add a heal step first\.$/,
-  ],
-  [
-    '{}',
-    '{ rate: 100/s }',
-    [powerLossStepYaml('a'), 'fault: { id: f, kind: process-crash, target: app.a, process: node }'],
-    /target: "app\.a" is stopped or paused at this step\. Heal it first/,
-  ],
-  [
-    '{}',
-    '{ rate: 100/s }',
-    ['fault: { id: f, kind: replication-lag, target: region a }', 'hold: 9s'],
-    /target: "region a" is the primary, which receives no WAL\. Choose a standby region/,
-  ],
-  [
-    '{}',
-    '{ rate: 100/s }',
     ["fault: { id: f, kind: link-degrade, target: 'a <-> b', delay: 40ms }", 'hold: 9s'],
     /fault\.delay: expected a delay that differs from the base delay .*, found 40 ms/,
-  ],
-  [
-    '{ failback-gap: 5s }',
-    '{ rate: 100/s }',
-    [powerLossStepYaml('b'), 'hold: 9s', 'heal: b', 'action: failback', 'hold: 9s'],
-    /method\[3\]\.action: the home region is already the primary at this step\. Add an earlier switchover or fault/,
-  ],
-  [
-    '{ failback-gap: 5s }',
-    '{ rate: 100/s }',
-    [powerLossStepYaml('a'), 'hold: 9s', 'heal: a', 'action: failback', 'hold: 9s', 'action: failback', 'hold: 9s'],
-    /method\[5\]\.action: the home region is already the primary at this step\. Add an earlier switchover or fault/,
   ],
   [
     '{ failback-failed: 1.5 }',

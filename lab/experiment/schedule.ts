@@ -1,7 +1,7 @@
 // The order, seeds and expected duration of the runs that an experiment still needs.
 import { crc32 } from 'node:zlib'
 import { sum } from '#harness/report/distribution.ts'
-import { spanOfSteps } from '#harness/runbook/spans.ts'
+import { durationOf } from '#harness/runbook/spans.ts'
 import { createRandom } from '#runtime/random.ts'
 import type { Plan, Trial } from './plan.ts'
 import type { Result, Run } from './result.ts'
@@ -36,7 +36,7 @@ export function randomizeRun(
 export function remainingMs({ trials }: Plan): number {
   const expectedMs = ({ series, loaded }: Trial): number => {
     const durations = series.runs.filter(hasRun).map(({ durationMs }) => durationMs)
-    return durations.length > 0 ? sum(durations) / durations.length : spanOfSteps(loaded.runbook).minMs + overheadMs
+    return durations.length > 0 ? sum(durations) / durations.length : durationOf(loaded.runbook).minMs + overheadMs
   }
   return sum(trials.map((trial) => remainingRuns(trial) * expectedMs(trial)))
 }

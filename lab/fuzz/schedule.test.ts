@@ -1,17 +1,18 @@
 // Generated schedules are deterministic, valid, fully healed and short, and cover every fault kind.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { assert as check, constantFrom, integer, nat, property, record, type Arbitrary } from 'fast-check'
+import { type Arbitrary, assert as check, constantFrom, integer, nat, property, record } from 'fast-check'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import { defaultTopology } from '#protocol/runbook.ts'
-import '#cli/stacks.ts'
-import { lostRegion } from '#harness/runbook/fault-times.ts'
-import { claimedContainers } from './faults.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import { commitModes, isReference, referenceTopology } from '#services/shared/reference/topology.ts'
-import { generateSchedule, type ScheduleOptions, type FuzzSchedule } from './schedule.ts'
-import { scheduleEndMs } from '../stack-lab.ts'
 import { isSurvivable } from '#stacks/reference/lab/fuzz-profile.ts'
+import { faultOf } from '#chaos/library.ts'
+import { regionInTarget } from '#protocol/fault-target.ts'
+import { claimedContainers } from './faults.ts'
+import { type FuzzSchedule, generateSchedule, type ScheduleOptions } from './schedule.ts'
+import { scheduleEndMs } from '../stack-lab.ts'
+import '#cli/stacks.ts'
 
 const anyOptions: Arbitrary<ScheduleOptions> = record({
   seed: nat(2 ** 31 - 1),
@@ -98,7 +99,7 @@ void test('no link of a region is degraded while that region is down', () => {
       if (heal !== undefined) down.delete(heal)
       if (fault?.kind === 'link-degrade')
         for (const region of down.values()) assert.ok(!fault.target.split(' ').includes(region), fault.target)
-      const lost = fault === undefined ? null : lostRegion(runbook.topology, fault)
+      const lost = fault && faultOf(runbook.topology, fault.kind).takesRegion ? regionInTarget(fault.target) : null
       if (fault !== undefined && lost !== null) down.set(fault.id, lost)
     }
   })

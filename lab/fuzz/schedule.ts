@@ -5,10 +5,11 @@ import type { Topology } from '#protocol/topology.ts'
 import type { Layout } from '#protocol/layout.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { Region } from '#protocol/sites.ts'
-import { isUnverifiable, lostRegion, takesAllRegionsDown } from '#harness/runbook/fault-times.ts'
 import { parseRunbook } from '#harness/runbook/validate.ts'
 import { SeededRandom } from '#runtime/seeded-random.ts'
-import { parseFault } from '#chaos/fault-schema.ts'
+import { faultOf } from '#chaos/library.ts'
+import { regionInTarget } from '#protocol/fault-target.ts'
+import { expandLinks, linksOf } from '#chaos/proof/targets.ts'
 import { claimedContainers, type GeneratedFault, withRoleTarget } from './faults.ts'
 import type { ExpectedMove } from './planned-moves.ts'
 import { type FaultOpening, type MoveScript, type RunbookInput, shuffleDeck, type StepInput } from './scenario.ts'
@@ -178,22 +179,26 @@ function conflict(topology: Topology, one: PlannedFault, other: PlannedFault): b
   return shareContainer(topology, one, other)
 }
 
-/** Whether a fault starts while so many regions are down that it is impossible to verify. */
+function lostRegions(topology: Topology, faults: readonly PlannedFault[]): readonly (string | null)[] {
+  const losses = faults.filter(({ spec }) => faultOf(topology, spec.kind).takesRegion !== undefined)
+  return losses.map(({ spec }) => regionInTarget(spec.target))
+}
+
+/** Whether links are degraded while each has a region down at one end, so that the fault cannot be verified. */
 function hasHiddenFault(topology: Topology, faults: readonly PlannedFault[]): boolean {
   return faults.some(({ spec, fromMs }) => {
-    const active = faults.filter((each) => each.fromMs <= fromMs && fromMs <= each.toMs)
-    return isUnverifiable(
-      topology,
-      spec,
-      active.flatMap((each) => lostRegion(topology, each.spec) ?? []),
-    )
+    if (spec.kind !== 'link-degrade') return false
+    const active = faults.filter((other) => other.fromMs <= fromMs && fromMs <= other.toMs)
+    const down = lostRegions(topology, active)
+    return expandLinks(linksOf(topology, spec.target)).every(({ from, to }) => down.includes(from) || down.includes(to))
   })
 }
 
-/** Runbook validation rejects faults that leave no region available. */
+/** Whether every region is down or cut off, which leaves none to fail over to. */
 function loseEverything(topology: Topology, faults: readonly PlannedFault[]): boolean {
-  const specs = faults.map(({ id, spec }) => parseFault({ id, ...spec }))
-  return takesAllRegionsDown(topology, specs)
+  const isolations = faults.filter(({ spec }) => spec.kind === 'partition')
+  const lost = [...lostRegions(topology, faults), ...isolations.map(({ spec }) => regionInTarget(spec.target))]
+  return topology.regions.every((region) => lost.includes(region))
 }
 
 function shareContainer(topology: Topology, one: PlannedFault, other: PlannedFault): boolean {

@@ -8,14 +8,14 @@ import { describeReference } from './description.ts'
 import { referenceFaults } from './faults/handlers.ts'
 import { referenceFaultHooks } from './faults/hooks.ts'
 import { referenceFuzzProfile } from './lab/fuzz-profile.ts'
-import { referenceRules } from './validation/rules.ts'
+import { validateRunbook } from './validation/rules.ts'
 import { draftTopology, inherit } from './validation/topology-settings.ts'
 
 export const referenceStack: Stack<ReferenceTopology> = {
   deployment: referenceDeployment,
   describe: describeReference,
   settings: { schema: referenceTopology, draftTopology, inherit },
-  runbooks: referenceRules,
+  validate: validateRunbook,
   dataSets: dataSetAdapters,
   drills: referenceDrillSupport,
   faults: referenceFaults,

@@ -25,8 +25,6 @@ interface Mode {
   readonly region?: Part
   /** The service that checks the regions' health. */
   readonly checker: string
-  /** Whether an area's requests fail as soon as its container stops. */
-  readonly carriesRequests: boolean
   readonly canShiftTraffic: boolean
 }
 
@@ -47,10 +45,10 @@ const router = part('router', 'anycast', 'anycast/router.ts', routing)
 const edge = { ...part('edge', 'anycast', 'anycast/edge.ts', routing), sharesNetworkWith: 'client' }
 
 export const modes: Readonly<Record<SteeringMode, Mode>> = {
-  glb: { area: glb, checker: 'glb', carriesRequests: true, canShiftTraffic: true },
-  dns: { area: resolver, region: dns, checker: 'dns', carriesRequests: false, canShiftTraffic: true },
-  anycast: { area: edge, region: router, checker: 'router', carriesRequests: false, canShiftTraffic: false },
-  'anycast-glb': { area: edge, region: router, checker: 'router', carriesRequests: false, canShiftTraffic: true },
+  glb: { area: glb, checker: 'glb', canShiftTraffic: true },
+  dns: { area: resolver, region: dns, checker: 'dns', canShiftTraffic: true },
+  anycast: { area: edge, region: router, checker: 'router', canShiftTraffic: false },
+  'anycast-glb': { area: edge, region: router, checker: 'router', canShiftTraffic: true },
 }
 
 /** At most one per site, to be started after the site's load client. Empty without steering. */

@@ -34,8 +34,6 @@ export const needsBackups = {
 
 const storeFaultDefaults = {
   ...needsBackups,
-  movesRole: 'never',
-  requiredContainers: (topology, { target }) => servicesOf(topology, target).map(targetName),
 } satisfies Partial<Fault<ReferenceTopology>>
 
 const targetRegions = ({ topology }: ReferenceWorld, target: string): readonly Region[] =>

@@ -71,7 +71,6 @@ export const diskLoss: Fault<ReferenceTopology> = {
   expected: (_, spec) =>
     `${spec.target} loses its data, and does not count toward a quorum until it is rebuilt from its peers`,
   affectedRegions: regionsOfServices,
-  destroysDisks: true,
   // etcd can replace a member only if the remaining members form a majority.
   validate(topology, { target }) {
     const members = electorateOf(topology).length

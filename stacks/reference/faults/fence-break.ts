@@ -31,7 +31,6 @@ export const fenceBreak: Fault<ReferenceTopology, typeof options> = {
     `requests to fence a region ${spec.mode === 'refuse' ? 'are refused (503)' : 'get no response'}: ` +
     'a failover must wait until it is safe without the device',
 
-  movesRole: 'never',
   claims: () => ['broken:fence device'],
 
   detail: (_, spec) => ({ mode: spec.mode, expiresInMs: faultDurationMs(spec) }),

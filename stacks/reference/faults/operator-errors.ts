@@ -39,7 +39,6 @@ interface OperatorError {
 function handlerFor({ damage, effect }: OperatorError) {
   return {
     ...needsBackups,
-    movesRole: 'never',
     claims: () => ['broken:table orders'],
 
     async survey(world) {

@@ -63,7 +63,6 @@ export const postgresCrash: Fault<ReferenceTopology, typeof options> = {
     `Postgres in ${spec.target} crashes; if it was the primary, another region takes over (if there is one) and it rejoins as a standby`,
   touches: (topology, spec) => [`postgres.${regionOf(topology, spec.target)}`],
   affectedRegions: (topology, target) => [regionOf(topology, target)],
-  requiredContainers: (topology, spec) => (spec.optional ? [] : [`postgres.${regionOf(topology, spec.target)}`]),
   isOptional: (spec) => spec.optional,
 
   detail: (topology, spec) => ({

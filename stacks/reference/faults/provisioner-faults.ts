@@ -26,7 +26,6 @@ async function expectBrokenBy(world: ReferenceWorld, id: string): Promise<void> 
 
 const common = {
   endsBy: 'the WAN',
-  movesRole: 'never',
   claims: () => ['broken:provisioner'],
 
   // Without a responding provisioner, the ledger entry could never be healed.

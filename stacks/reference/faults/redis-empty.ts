@@ -65,7 +65,6 @@ export const redisEmpty: Fault<ReferenceTopology> = {
   summary: 'delete all data in a Redis; it is rebuilt from Kafka',
   expected: (_, spec) =>
     `${spec.target}: the cache and projection are lost; reads go to Postgres while the projection is rebuilt from Kafka`,
-  requiredContainers: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
 
   async survey(world, spec) {
     // A hung Redis would queue the command and lose its keys later, when it resumes.

@@ -85,7 +85,6 @@ export const redisHang: Fault<ReferenceTopology> = {
   summary: 'make a Redis accept connections but never respond; healing resumes it with its data',
   expected: (_, spec) =>
     `${spec.target}: requests get no response; cache reads time out and fall back to Postgres, and the projection stalls`,
-  requiredContainers: (topology, spec) => servicesOf(topology, spec.target).map(targetName),
   claims: (topology, target) => servicesOf(topology, target).map(claimOn('hung')),
 
   async survey(world, spec) {

@@ -113,10 +113,6 @@ export const replicationLag: Fault<ReferenceTopology, typeof options> = {
     return otherRegions(topology, region).map((from) => linkName({ from, to: region }))
   },
 
-  requiredContainers: (topology, spec) => [`postgres.${regionOf(topology, spec.target)}`],
-  needsFollower: true,
-  movesRole: 'never',
-
   async impossible(world, spec) {
     const region = regionOf(world.topology, spec.target)
     return (await nodeStatus(ordersView(world), region))?.state === 'primary'

@@ -9,7 +9,7 @@ import { referenceRunbook } from '#test/fixtures/valid-runbook.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { checkout } from '#world/host/checkout.ts'
 import type { RegionCapacity, WorldCapacity } from '../control/capacity.ts'
-import { describeFullRedisStores, describeCapacityShortages, loadCapacityProblems } from './capacity.ts'
+import { describeFullRedisStores, describeCapacityShortages } from './capacity.ts'
 import { loadRunbook } from '#harness/runbook/validate.ts'
 
 const gibibyte = 2 ** 30
@@ -62,14 +62,6 @@ void test('reports a Redis that filled up during a drill', () => {
   assert.deepEqual(describeFullRedisStores(capacityWith({ redis: { usedBytes, limitBytes: redisLimitBytes } })), [
     'Redis of region b is full (256 MB of 256 MB)',
   ])
-})
-
-void test('rejects a load that would fill an empty Redis', async () => {
-  assert.deepEqual(loadCapacityProblems(await drill()), [])
-  await assert.rejects(
-    drill('load.rate=9000/s', 'load.timeout=1s', 'method[0].hold=10m'),
-    /load\.rate: this drill makes \d+ writes, but Redis can hold only \d+/,
-  )
 })
 
 void test('the Redis memory limit matches redis.conf', () => {

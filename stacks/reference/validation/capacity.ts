@@ -1,23 +1,19 @@
 // Checks that a world has the capacity for a drill's writes. A full Redis or disk would cause failures that have nothing
 // to do with the injected faults.
-import { regionsWith } from '#services/shared/reference/hosts.ts'
 import { homesOf } from '#services/shared/reference/data-set.ts'
-import { orderBytes, redisLimitBytes } from '#services/shared/reference/capacity.ts'
+import { orderBytes } from '#services/shared/reference/capacity.ts'
 import { formatMegabytes } from '#protocol/values.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { expectedOperations } from '#protocol/runbook-load.ts'
+import { durationOf } from '#harness/runbook/spans.ts'
 import type { RegionCapacity, WorldCapacity } from '../control/capacity.ts'
 import { loadForHome } from '../home-load.ts'
-import type { Problem } from '#harness/runbook/problems.ts'
-import { spanOfSteps } from '#harness/runbook/spans.ts'
 
 /** Reserve for WAL, logs, rebuilding a region, and the drill's record. */
 const minFreeBytes = 2 ** 30
 /** The reserve if each Postgres has a dedicated disk (`topology.disk`). */
 const minFreeDedicatedBytes = 64 * 2 ** 20
-/** Memory used by an empty Redis, plus an allowance for the cache. */
-const redisBaseBytes = 8 * 2 ** 20
 
 /** Redis starts to reject writes slightly below its limit. */
 const fullRatio = 0.98
@@ -25,7 +21,7 @@ const fullRatio = 0.98
 /** A lower bound, which assumes that every wait-for step finishes immediately. */
 function minWrites(runbook: Runbook<ReferenceTopology>): number {
   const loads = homesOf(runbook.topology).map((home) => loadForHome(runbook, home))
-  const operations = loads.reduce((sum, load) => sum + expectedOperations(load, spanOfSteps(runbook).minMs), 0)
+  const operations = loads.reduce((sum, load) => sum + expectedOperations(load, durationOf(runbook).minMs), 0)
   return Math.ceil(operations * (1 - runbook.load.reads))
 }
 
@@ -64,17 +60,4 @@ export function describeFullRedisStores(capacity: WorldCapacity): readonly strin
       `Redis of region ${region} is full (${formatMegabytes(redis.usedBytes)} of ${formatMegabytes(redis.limitBytes)})`,
     ]
   })
-}
-
-/** Rejects a load that would fill even an empty Redis. */
-export function loadCapacityProblems(runbook: Runbook<ReferenceTopology>): readonly Problem[] {
-  const maxWrites = Math.floor((redisLimitBytes - redisBaseBytes) / orderBytes.redis)
-  const writes = minWrites(runbook)
-  if (writes <= maxWrites || regionsWith(runbook.topology, 'redis').length === 0) return []
-  return [
-    {
-      path: ['load', 'rate'],
-      message: `this drill makes ${writes} writes, but Redis can hold only ${maxWrites}. Lower the rate or shorten the drill.`,
-    },
-  ]
 }

@@ -81,23 +81,17 @@ export function unloadedHomeProblems({ topology, load }: Runbook<ReferenceTopolo
 /** If the pattern splits the load by home region, checks each part separately. Reports one problem per path. */
 export function checkEachHome(
   runbook: Runbook<ReferenceTopology>,
-  problemsOf: (share: Runbook<ReferenceTopology>) => readonly Problem[],
+  checkLoad: (part: Runbook['load']) => readonly Problem[],
 ): readonly Problem[] {
   const { topology } = runbook
-  if (patterns[topology.pattern].usersHaveHomes !== true) return problemsOf(runbook)
+  if (patterns[topology.pattern].usersHaveHomes !== true) return checkLoad(runbook.load)
   if (unloadedHomeProblems(runbook).length > 0) return []
   const all = homesOf(topology).flatMap((home) => {
     const load = loadForHome(runbook, home)
-    const share = `region ${home} gets ${Number(load.rate.toPrecision(3))}/s of the load`
-    return problemsOf({ ...runbook, load, topology: { ...topology, home } }).map((each) =>
-      Object.assign(
-        {},
-        each,
-        'message' in each
-          ? { message: each.message.replace(/\.?$/, ` (${share}).`) }
-          : { found: `${each.found}; ${share}` },
-      ),
-    )
+    const note = `region ${home} gets ${Number(load.rate.toPrecision(3))}/s of the load`
+    return checkLoad(load).map((problem) => ({ ...problem, note }))
   })
-  return all.filter(({ path }, index) => all.findIndex((each) => formatPath(each.path) === formatPath(path)) === index)
+  return all.filter(
+    ({ path }, index) => all.findIndex((other) => formatPath(other.path) === formatPath(path)) === index,
+  )
 }
