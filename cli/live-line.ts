@@ -1,5 +1,5 @@
-import type { StepStatus } from '#harness/drill/step-status.ts'
 import { repeat } from '#runtime/repeat.ts'
+import type { StepStatus } from '#harness/drill/progress.ts'
 
 const refreshMs = 500
 

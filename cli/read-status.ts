@@ -1,4 +1,4 @@
-import type { Roles } from '#harness/stack.ts'
+import type { Roles } from '#protocol/data-set.ts'
 import { stackOf } from '#harness/registry.ts'
 import { isReference } from '#services/shared/reference/topology.ts'
 import { messageOf } from '#runtime/message-of.ts'
@@ -26,10 +26,11 @@ export function readStatus(docker: Engine['docker'], name: string): Promise<Stat
 
 async function readDataSets(world: RunningWorld | null): Promise<StackDetails> {
   if (world === null) return { dataSets: [] }
-  const adapters = stackOf(world.topology).dataSets(world)
-  const dataSets = adapters.map(async (each) => {
-    const problems = each.problems({ atHome: false }).catch((error: unknown) => [messageOf(error)])
-    return { name: each.name, ...(await each.roles()), problems: (await problems).map((line) => world.redact(line)) }
+  const stack = stackOf(world.topology)
+  const dataSets = stack.dataSets(world.topology).map(async (dataSet) => {
+    const problems = stack.problems(world, dataSet, { atHome: false }).catch((error: unknown) => [messageOf(error)])
+    const { members, epoch } = await stack.roles(world, dataSet)
+    return { name: dataSet.name, members, epoch, problems: (await problems).map((line) => world.redact(line)) }
   })
   return { dataSets: await Promise.all(dataSets) }
 }

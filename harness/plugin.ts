@@ -8,6 +8,8 @@ export type { Stack } from './stack.ts'
 // Containers.
 
 // Drills.
+export type { CommandWatcher, FinalStateContext, FinalStateReader, OperatorCommand } from './stack.ts'
+export { watchRivalPrimaries } from './drill/recovery-wait.ts'
 
 // Faults.
 

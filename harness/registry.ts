@@ -5,7 +5,9 @@ import { registerFaults } from '#chaos/library.ts'
 import { registerFaultHooks } from '#chaos/fault-hooks.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import type { RunbookDefaults } from '#protocol/runbook.ts'
-import type { DataSetAdapter, Member, Stack, StackDescription } from './stack.ts'
+import type { DataSets, Roles } from '#protocol/data-set.ts'
+import { labelledConditions } from '#runtime/wait.ts'
+import type { Stack, StackDescription } from './stack.ts'
 
 const stacks = new Map<string, Stack>()
 
@@ -32,13 +34,18 @@ export function describeStack(topology: Topology): StackDescription {
   return stackOf(topology).describe(topology)
 }
 
-export function dataSetsIn(world: RunningWorld): ReturnType<Stack['dataSets']> {
-  return stackOf(world.topology).dataSets(world)
+export function dataSetsOf(topology: Topology): DataSets {
+  return stackOf(topology).dataSets(topology)
 }
 
-/** The members that claim to be primary. */
-export async function readPrimaries(dataSet: DataSetAdapter): Promise<readonly Member[]> {
-  return (await dataSet.roles()).members.filter(({ role }) => role === 'primary')
+export function readRoles(world: RunningWorld, dataSet = dataSetsOf(world.topology)[0]): Promise<Roles> {
+  return stackOf(world.topology).roles(world, dataSet)
+}
+
+/** The reasons why the world is not healthy, labelled with their data set if there are several. */
+export function readProblems(world: RunningWorld, options: { readonly atHome: boolean }): Promise<readonly string[]> {
+  const stack = stackOf(world.topology)
+  return labelledConditions(dataSetsOf(world.topology), (dataSet) => stack.problems(world, dataSet, options))
 }
 
 /** The stack's default time limit for an event, but at least `minMs`. */

@@ -1,7 +1,6 @@
 // Everything that the harness knows about a system under test. `cli/stacks.ts` registers the implementations.
 import type { Command, Option } from 'commander'
 import type { FaultHooks } from '#chaos/fault-hooks.ts'
-import type { MemberRole, Replication } from '#protocol/driver.ts'
 import type { Capacity } from '#protocol/journal.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { ActionSpec, Runbook, RunbookDefaults } from '#protocol/runbook.ts'
@@ -11,14 +10,13 @@ import type { WorkloadName } from '#protocol/workload.ts'
 import type { Failure } from '#runtime/failure.ts'
 import type { Deployment } from '#world/deployment.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import type { Target } from '#protocol/service.ts'
 import type { StackLab } from '#lab/stack-lab.ts'
 import type { StackObserver } from '#lab/stack-observer.ts'
 import type { ContainerState, StackState } from '#protocol/stack-state.ts'
 import type { Fault } from '#chaos/fault.ts'
-import type { Progress } from './drill/progress.ts'
+import type { DataSet, DataSets, EpochState, Roles } from '#protocol/data-set.ts'
+import type { Note, Progress } from './drill/progress.ts'
 import type { Analysis } from './measure/analysis.ts'
-import type { DataSetSupport, DrillSupport } from './drill/stack-support.ts'
 import type { DrillRecord } from './measure/record.ts'
 import type { TopologyRules } from './runbook/rules.ts'
 import type { ReportAdditions, ReportInput } from './report/report-input.ts'
@@ -53,18 +51,24 @@ export interface StackDescription {
   readonly defaults: RunbookDefaults
 }
 
-export interface Member extends Target {
-  readonly site: Region
-  readonly role: MemberRole
-  /** For a standby, if known. */
-  readonly replication?: Replication | undefined
+export interface OperatorCommand extends Pick<ActionSpec, 'force' | 'outcomes'> {
+  readonly kind: ActionSpec['kind']
+  /** Null means the home region for a failback, and the best candidate for a failover. */
+  readonly to: Region | null
+  readonly acceptDataLoss: boolean
+  /** Default: every data set that the command would move. */
+  readonly dataSet?: string | undefined
 }
 
-export interface Roles {
-  /** The database servers. During a partition, more than one may claim to be primary. */
-  readonly members: readonly Member[]
-  /** The latest active epoch, if the stack has epochs. */
-  readonly epoch?: number
+export interface CommandWatcher {
+  /** Cancels the preparation. A command that was already sent is still awaited. */
+  readonly signal?: AbortSignal
+  /** Receives a message that describes the outcome. */
+  report(text: string): void
+  /** Called just before the command is sent. */
+  onSend?(dataSet: string, to: Region | null): Promise<void>
+  /** @param failed the error message, or null on success */
+  ended?(dataSet: string, failed: string | null): Promise<void>
 }
 
 export interface FinalStateContext {
@@ -78,33 +82,21 @@ export interface FinalStateContext {
   readonly isInterrupted: boolean
   /** Classifies an error as a real failure or as an effect of the test environment. */
   readonly failureOf: (error: unknown) => Promise<Failure>
+  /** Reads the written keys back through the services that have `readsKeys`. */
+  readonly readKeys: () => Promise<FinalState>
   readonly progress: Progress
   readonly signal: AbortSignal
 }
 
 /** The contents of the stores after a drill. `checks` reports any store that could not be read. */
 export interface FinalState extends Pick<DrillRecord, 'finalReads' | 'checks' | 'tables'> {
+  readonly exports?: DrillRecord['exports']
   readonly agreement?: DrillRecord['agreement']
   /** The topology to record, if it omits stores that were stopped on purpose. */
   readonly topology?: Topology
 }
 
-/** Access to one data set, the unit of failover, in a running world. Most stacks have one. */
-export interface DataSetAdapter extends DataSetSupport {
-  readonly name: string
-  /** The topology, restricted to this data set. */
-  readonly topology: Topology
-  /** The control port of this data set's load clients. */
-  readonly clientPort: number
-  /** Control listeners that serve GET /events. Missing events from a required one make some results unknown. */
-  readonly eventSources: readonly { readonly host: string; readonly port: number; readonly isRequired: boolean }[]
-  /** The reasons why it is not healthy; empty if it is. With `atHome`, it must also be in its initial configuration. */
-  problems(options: { readonly atHome: boolean }): Promise<readonly string[]>
-  /** Never rejects. If the stack has no primary, every running member is reported as `primary`. */
-  roles(): Promise<Roles>
-  /** Records the initial state, and returns a function that reads the final state after the load. */
-  beginDrill(runbook: Runbook): Promise<(context: FinalStateContext) => Promise<FinalState>>
-}
+export type FinalStateReader = (context: FinalStateContext) => Promise<FinalState>
 
 export interface StatusContext {
   /** The stack's own containers in a site. */
@@ -136,8 +128,37 @@ export interface Stack<T extends Topology = Topology> {
   readonly deployment: Deployment<T>
   /** Pure. */
   describe(topology: T): StackDescription
-  /** The first data set supplies the journal's top-level metrics. */
-  dataSets(world: RunningWorld<T>): readonly [DataSetAdapter, ...DataSetAdapter[]]
+  /** Pure. The first data set supplies the journal's top-level metrics. */
+  dataSets(topology: T): DataSets
+  /** The reasons why a data set is not healthy; empty if it is. With `atHome`, it must be in its initial configuration. */
+  problems(world: RunningWorld<T>, dataSet: DataSet, options: { readonly atHome: boolean }): Promise<readonly string[]>
+  /**
+   * Never rejects. If the stack has no primary, every running member is reported as `primary`.
+   * @param sampleTimeoutMs set for a drill's samples, which are taken every second and may omit a slow member
+   */
+  roles(world: RunningWorld<T>, dataSet: DataSet, sampleTimeoutMs?: number): Promise<Roles>
+  /** Required if the stack has epochs. Never rejects. */
+  epoch?(world: RunningWorld<T>, dataSet: DataSet): Promise<EpochState | null>
+  /** Records the initial state, and returns a function that reads the final state. Default: the context's `readKeys`. */
+  beginDrill?(world: RunningWorld<T>, dataSet: DataSet): Promise<FinalStateReader>
+  /**
+   * Returns the keys of the `set` writes that these regions can read now. Default: asks the services with `readsKeys`.
+   * @throws Error if they cannot read
+   */
+  findWrites?(
+    world: RunningWorld<T>,
+    dataSet: DataSet,
+    regions: readonly Region[],
+    writes: readonly Operation[],
+  ): Promise<readonly string[]>
+  /** Sends an operator command. @throws EnvironmentError if it is rejected or its outcome is unknown */
+  operate?(world: RunningWorld<T>, command: OperatorCommand, watcher: CommandWatcher): Promise<void>
+  /**
+   * Restores the initial configuration and waits until it is healthy. Default: only waits.
+   * @returns a message for each store that earlier drills have nearly filled. The next drill then gets a new world.
+   * @throws Error on timeout
+   */
+  reset?(world: RunningWorld<T>, note: Note, signal: AbortSignal): Promise<readonly string[]>
   /** For a stack that is defined by a topology file alone. A file that has the top-level `key` belongs to it. */
   readonly topologyFile?: {
     readonly key: string
@@ -153,8 +174,6 @@ export interface Stack<T extends Topology = Topology> {
   validate?(runbook: Runbook<T>, checkLoad: (part: Runbook['load']) => readonly Problem[]): readonly Problem[]
   /** Fault kinds in addition to those that fit any stack. */
   readonly faults?: readonly Fault<T>[]
-  /** Required if the stack has operator commands. */
-  readonly drills?: DrillSupport<T>
   readonly faultHooks?: FaultHooks<T>
   readonly lab?: StackLab<T>
   /** Additional content for report.html. */

@@ -36,6 +36,16 @@ export interface Service extends Target {
   readonly pod?: string
   /** A container in the same site, other than a pod, whose network namespace it uses. */
   readonly sharesNetworkWith?: string
+  /** Set if its control listener serves GET /events. Missing `required` events make some results unknown. */
+  readonly events?: 'required' | 'optional' | undefined
+  /** True if it has no control listener for data sets other than the first. */
+  readonly hasSingleListener?: boolean
+  /** True if a drill checks its clock and CPU wait through its control listener, as it does for the load clients. */
+  readonly isTimed?: boolean
+  /** Set if it answers POST /final-read for its region. `singly` means one request to the stack for each key. */
+  readonly readsKeys?: 'batched' | 'singly' | undefined
+  /** True if its region runs at a standby size until a failover. A new world begins at full size. */
+  readonly hasStandbySize?: boolean
   /** A job that prepares a region's files runs on that region's host. */
   readonly runsWith?: Region
   /** Its `cpu_shares`. Only a container that states them is started at a lower priority. */

@@ -2,19 +2,21 @@
 import { stableRecoveryMs } from '#harness/measure/incidents/service.ts'
 import type { Check } from '#protocol/journal.ts'
 import { allLeaves, expectsFinalOutage } from '#harness/runbook/method.ts'
-import type { DataSetAdapter } from '#harness/stack.ts'
-import { describeStack, readPrimaries, waitLimitMs } from '#harness/registry.ts'
+import { describeStack, readProblems, stackOf, waitLimitMs } from '#harness/registry.ts'
 import type { AwaitedEvent, Runbook } from '#protocol/runbook.ts'
 import { labelledConditions, waitUntil } from '#runtime/wait.ts'
 import { targetName } from '#protocol/service.ts'
+import type { DataSet } from '#protocol/data-set.ts'
+import type { RunningWorld } from '#world/running-world.ts'
 import type { Collector } from './collector.ts'
 import type { CountedAreas } from './isolation.ts'
 import type { Note } from './progress.ts'
 import { sampleDurationMs, unmetSampleConditions, unmetSteadyStateConditions } from './steadiness.ts'
+import { readPrimaries, readPrimaryRegions } from './primaries.ts'
 
 /** A drill's state for one data set. */
 export interface Lane {
-  readonly dataSet: DataSetAdapter
+  readonly dataSet: DataSet
   /** The runbook without passwords, and with only this data set's part of the load. */
   readonly runbook: Runbook
   readonly collector: Collector
@@ -36,11 +38,13 @@ const samplePollMs = 500
 type Unmet = Promise<readonly string[]>
 
 export class AwaitedEvents {
+  readonly #world: RunningWorld
   readonly #lanes: readonly [Lane, ...Lane[]]
   readonly #counted: CountedAreas
   #lastPrimaries: readonly string[] = []
 
-  constructor(lanes: readonly [Lane, ...Lane[]], counted: CountedAreas) {
+  constructor(world: RunningWorld, lanes: readonly [Lane, ...Lane[]], counted: CountedAreas) {
+    this.#world = world
     this.#lanes = lanes
     this.#counted = counted
   }
@@ -53,7 +57,7 @@ export class AwaitedEvents {
       this.#lanes.map(async ({ dataSet, collector: { events } }, index) => {
         // Fall back on collected events if the stack does not respond.
         const taken = events.flatMap(({ kind, epoch = 0 }) => (kind === 'epoch-taken' ? [epoch] : []))
-        const current = isNeeded ? await dataSet.epoch?.() : null
+        const current = isNeeded ? await stackOf(runbook.topology).epoch?.(this.#world, dataSet) : null
         return Math.max(previous.epochs[index] ?? 0, current?.epoch ?? 0, ...taken)
       }),
     )
@@ -68,7 +72,7 @@ export class AwaitedEvents {
     let promotedNs: bigint | null = null
     const checks: Readonly<Record<AwaitedEvent, () => Unmet>> = {
       'failover-complete': async () => {
-        if (hasEpochs) return missingForNewEpoch(dataSets, before.epochs)
+        if (hasEpochs) return missingForNewEpoch(this.#world, dataSets, before.epochs)
         if (!hasPrimary) return this.#missingAck(disturbedNs)
         // An old primary that is cut off may still claim the role.
         if ((await this.#primaries()).every((each) => before.primaries.includes(each)))
@@ -83,8 +87,8 @@ export class AwaitedEvents {
         return isSuspected ? [] : ['the primary is not suspected']
       },
       'write-acked': () => this.#missingAck(disturbedNs),
-      'home-primary': () => labelledConditions(dataSets, missingForHome),
-      resynced: () => labelledConditions(dataSets, (each) => each.problems({ atHome: false })),
+      'home-primary': () => labelledConditions(dataSets, (dataSet) => missingForHome(this.#world, dataSet)),
+      resynced: () => readProblems(this.#world, { atHome: false }),
       steady: () => this.missingForSteadyState(disturbedNs),
     }
     return checks[event]
@@ -127,7 +131,7 @@ export class AwaitedEvents {
   }
 
   async #primaries(): Promise<readonly string[]> {
-    const members = await Promise.all(this.#lanes.map(({ dataSet }) => readPrimaries(dataSet)))
+    const members = await Promise.all(this.#lanes.map(({ dataSet }) => readPrimaries(this.#world, dataSet)))
     const names = members.flat().map(targetName)
     if (names.length > 0) this.#lastPrimaries = names
     return names
@@ -148,21 +152,21 @@ export class AwaitedEvents {
   }
 }
 
-async function missingForNewEpoch(dataSets: readonly DataSetAdapter[], before: readonly number[]): Unmet {
-  const current = await Promise.all(dataSets.map(async (each) => each.epoch?.()))
-  if (!current.some((each, index) => each?.isActive === true && each.epoch > (before[index] ?? 0)))
+async function missingForNewEpoch(world: RunningWorld, dataSets: readonly DataSet[], before: readonly number[]): Unmet {
+  const states = await Promise.all(dataSets.map(async (dataSet) => stackOf(world.topology).epoch?.(world, dataSet)))
+  if (!states.some((state, index) => state?.isActive === true && state.epoch > (before[index] ?? 0)))
     return [`no epoch above ${before.join(', ')} is active`]
   if (dataSets.length === 1) return []
   // Other data sets may also be affected and still be failing over.
-  return labelledConditions(dataSets, async (each) =>
-    (await each.writability?.())?.primary === false ? ['no region accepts writes'] : [],
-  )
+  return dataSets.flatMap(({ name }, index) => {
+    const state = states[index]
+    const isWritable = state?.isActive === true && state.writableRegions.some((region) => region === state.region)
+    return isWritable ? [] : `${name}: no region accepts writes`
+  })
 }
 
-async function missingForHome(dataSet: DataSetAdapter): Unmet {
+async function missingForHome(world: RunningWorld, dataSet: DataSet): Unmet {
   const { home } = dataSet.topology
-  const current = await dataSet.epoch?.()
-  const claimed = current === undefined ? (await readPrimaries(dataSet)).map(({ site }) => site) : []
-  const primary = (current?.isActive === true ? [current.region] : claimed).join(' or ')
+  const primary = (await readPrimaryRegions(world, dataSet)).join(' or ')
   return primary === home ? [] : [`${primary || 'no region'} is primary, home is ${home}`]
 }

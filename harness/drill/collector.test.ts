@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, connect } from 'node:net'
 import { test, type TestContext } from 'node:test'
-import { dataSetsIn } from '#harness/registry.ts'
+import { dataSetsOf } from '#harness/registry.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import type { Operation } from '#protocol/operation.ts'
 import { na } from '#test/fixtures/layouts.ts'
@@ -61,7 +61,7 @@ async function createRig(context: TestContext): Promise<Rig> {
     operations: (batch: readonly Operation[]) => void written.push(...batch.map(({ seq }) => seq)),
     sample: () => {},
   }
-  const collector = new Collector(world, dataSetsIn(world)[0], [na], files, { operations: 300, events: 300 })
+  const collector = new Collector(world, dataSetsOf(world.topology)[0], [na], files, { operations: 300, events: 300 })
   return { client, collector, written, logged, world }
 }
 

@@ -1,17 +1,17 @@
 // Collects a drill's events, operations and samples by polling the stack and the clients. Also records the
 // harness's own events, and reports any data that could not be collected.
-import type { DataSetAdapter } from '#harness/stack.ts'
 import type { LoadPlan, Operation } from '#protocol/operation.ts'
 import type { Sample } from '#protocol/sample.ts'
 import type { Area } from '#protocol/sites.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { steeringEventSources } from '#world/steering/agents.ts'
 import { HostClocks } from '#world/host-clocks.ts'
 import { countArrivalsBefore } from '#runtime/arrivals.ts'
 import type { DrillLines } from '#harness/record/drill-folder.ts'
 import { sortByTime } from '#harness/measure/history/operations.ts'
 import type { AreaLoad } from '#harness/measure/record.ts'
+import { repeat } from '#runtime/repeat.ts'
+import type { DataSet } from '#protocol/data-set.ts'
 import { CpuWaitReader } from './cpu-wait-reader.ts'
 import { EventReader } from './event-reader.ts'
 import { clientOf } from './load.ts'
@@ -19,7 +19,7 @@ import { MachineLoad } from './machine-load.ts'
 import { OperationReader } from './operation-reader.ts'
 import { takeSample } from './sampler.ts'
 import { WorldClock } from './world-clock.ts'
-import { repeat } from '#runtime/repeat.ts'
+import { type EventSource, eventSourcesOf } from './event-sources.ts'
 
 /** Minimum interval between polls of one host, so that a failover's events arrive in a few batches. */
 const pollMs = 500
@@ -32,7 +32,6 @@ const cpuWaitMs = 10_000
 /** How long `finish` retries a host that does not respond. */
 const finishTimeoutsMs = { operations: 30_000, events: 10_000 }
 
-type EventSource = DataSetAdapter['eventSources'][number]
 export type AreaLoads = Readonly<Record<Area, AreaLoad>>
 
 export class Collector {
@@ -40,7 +39,7 @@ export class Collector {
   readonly hostClocks = new HostClocks()
   loadBeganNs = 0n
   readonly #world: RunningWorld
-  readonly #dataSet: DataSetAdapter
+  readonly #dataSet: DataSet
   readonly #files: DrillLines
   readonly #patienceMs: typeof finishTimeoutsMs
   readonly #events = new Map<string, TimelineEvent>()
@@ -59,7 +58,7 @@ export class Collector {
 
   constructor(
     world: RunningWorld,
-    dataSet: DataSetAdapter,
+    dataSet: DataSet,
     areas: readonly Area[],
     files: DrillLines,
     patience = finishTimeoutsMs,
@@ -79,7 +78,9 @@ export class Collector {
    */
   start(sinceNs: bigint, hasAbortConditions = false): void {
     this.#sinceNs = sinceNs
-    const sources = [...this.#dataSet.eventSources, ...steeringEventSources(this.#world.topology)]
+    const sources = eventSourcesOf(this.#world.topology).filter(
+      ({ dataSet }) => dataSet === undefined || dataSet === this.#dataSet.name,
+    )
     this.#eventReaders = new Map(sources.map((source) => [source, this.#eventReaderOf(source)]))
     this.#machine.start()
     const { signal } = this.#stopping
@@ -232,7 +233,7 @@ export class Collector {
     return new OperationReader({
       layout: this.#dataSet.topology,
       area,
-      client: clientOf(this.#world, area, this.#dataSet.clientPort),
+      client: clientOf(this.#world, area, this.#dataSet.controlPort),
       gateway: () => this.clock.query(),
       keep: (batch) => {
         for (const each of batch) this.#operations.push(each)

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { rm } from 'node:fs/promises'
 import { after, test } from 'node:test'
-import { dataSetsIn } from '#harness/registry.ts'
+import { dataSetsOf } from '#harness/registry.ts'
 import { runbook } from '#protocol/runbook.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
@@ -67,7 +67,7 @@ async function run(
   spoil(fake)
   fake.responses.set('client.na', [[], { running: true, planned: 0, inFlight: 0, done: 0 }])
   const world = fake
-  const collector = new StubCollector(world, dataSetsIn(world)[0], [na], {
+  const collector = new StubCollector(world, dataSetsOf(world.topology)[0], [na], {
     timeline: () => {},
     operations: () => {},
     sample: () => {},
@@ -81,7 +81,7 @@ async function run(
     startedAt: '2026-01-01T00:00:00.000Z',
   })
   await live.open()
-  const lanes = [{ dataSet: dataSetsIn(world)[0], runbook: testRunbook, epochBefore: 0, collector }] as const
+  const lanes = [{ dataSet: dataSetsOf(world.topology)[0], runbook: testRunbook, epochBefore: 0, collector }] as const
   const abortWatch = new AbortWatch({
     conditions: testRunbook['abort-when'],
     view: async () => ({

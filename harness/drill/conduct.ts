@@ -76,7 +76,7 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
     await steps.startWatching()
     markers = await Promise.all(
       lanes.map(({ runbook, dataSet }) =>
-        writeMarkers(world, runbook.load.from, createLoadPlan(runbook, drill, seed, 0n), dataSet.clientPort),
+        writeMarkers(world, runbook.load.from, createLoadPlan(runbook, drill, seed, 0n), dataSet.controlPort),
       ),
     )
     const fromNs = (await collector.clock.query()) + beginsInNs
@@ -86,7 +86,7 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
     }))
     for (const { lane, plan } of laneLoads) lane.collector.loadBegins(plan)
     await Promise.all(
-      laneLoads.map(({ lane, plan }) => startLoad(world, lane.runbook.load.from, plan, lane.dataSet.clientPort)),
+      laneLoads.map(({ lane, plan }) => startLoad(world, lane.runbook.load.from, plan, lane.dataSet.controlPort)),
     )
     const of = lanes.length > 1 && lanes[0].runbook.load.rate === load.rate ? ' per data set' : ''
     const rate = load.ramp ? `${load.ramp.from} ramping to ${load.rate}` : load.rate

@@ -1,21 +1,21 @@
 // Fetches the run-queue delay that the processes on the request and failover paths have recorded.
-import type { DataSetAdapter } from '#harness/stack.ts'
 import { cpuWaitIntervals, type CpuWaitInterval } from '#protocol/cpu-wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { type HostClocks, remoteHostOf } from '#world/host-clocks.ts'
 import { timedHosts } from './one-clock.ts'
+import type { DataSet } from '#protocol/data-set.ts'
 
 const timeoutMs = 900
 
 export class CpuWaitReader {
   readonly #world: RunningWorld
-  readonly #dataSet: DataSetAdapter
+  readonly #dataSet: DataSet
   readonly #clocks: HostClocks
   /** The cursor is a time rather than an index, so it stays valid when a process restarts. */
   readonly #cursors = new Map<string, string>()
   #fetched: Record<string, CpuWaitInterval[]> = {}
 
-  constructor(world: RunningWorld, dataSet: DataSetAdapter, clocks: HostClocks) {
+  constructor(world: RunningWorld, dataSet: DataSet, clocks: HostClocks) {
     this.#clocks = clocks
     this.#dataSet = dataSet
     this.#world = world
@@ -24,7 +24,7 @@ export class CpuWaitReader {
   /** Fetches new intervals from `sinceNs` on. Never rejects: the next call catches up with a host that did not answer. */
   async fetch(sinceNs: bigint): Promise<void> {
     const { gateway } = this.#world
-    const { topology, clientPort: port } = this.#dataSet
+    const { topology, controlPort: port } = this.#dataSet
     await Promise.allSettled(
       timedHosts(topology).map(async (host) => {
         const [afterNs, remote] = [BigInt(this.#cursors.get(host) ?? sinceNs), remoteHostOf(this.#world, host)]

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { test } from 'node:test'
-import { dataSetsIn } from '#harness/registry.ts'
 import { execSpec } from '#protocol/custom-steps.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { prepareExec, runCustomStep } from './custom-steps.ts'
@@ -10,10 +9,7 @@ import '#cli/stacks.ts'
 
 async function run(spec: object, signal = new AbortController().signal): ReturnType<typeof runCustomStep> {
   const world = createFakeWorld()
-  const step = await prepareExec(
-    { world, dataSet: dataSetsIn(world)[0], choose: (names) => names },
-    execSpec.parse(spec),
-  )
+  const step = await prepareExec({ world, choose: (names) => names }, execSpec.parse(spec))
   return runCustomStep(step, (text) => text, signal)
 }
 

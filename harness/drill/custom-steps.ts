@@ -7,8 +7,7 @@ import { stripVTControlCharacters } from 'node:util'
 import { crc32 } from 'node:zlib'
 import { formatMs } from '#protocol/values.ts'
 import { type Chooser, createChoosers, resolveService } from '#harness/runbook/role-targets.ts'
-import type { DataSetAdapter } from '#harness/stack.ts'
-import { readPrimaries } from '#harness/registry.ts'
+import { readRoles } from '#harness/registry.ts'
 import type { ExecSpec, HttpSpec } from '#protocol/custom-steps.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import type { HttpResponse } from '#runtime/http.ts'
@@ -19,6 +18,7 @@ import { listServices } from '#world/deployment.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { type Target, targetName } from '#protocol/service.ts'
 import type { Redact } from '#runtime/secrets.ts'
+import { readPrimaries } from './primaries.ts'
 
 const maxCapturedLength = 1_000_000
 const maxRecordedLength = 2000
@@ -27,17 +27,17 @@ const targetStream = 100
 
 export interface TargetScope {
   readonly world: RunningWorld
-  readonly dataSet: DataSetAdapter
   readonly choose: Chooser
 }
 
 /** Each step has its own random numbers, so that the timing of parallel branches does not change the targets. */
-export function createTargetScopes(
-  { world, seed, targetChoice }: Readonly<{ world: RunningWorld; seed: number; targetChoice?: number | undefined }>,
-  dataSet: DataSetAdapter,
-): (at: string) => TargetScope {
+export function createTargetScopes({
+  world,
+  seed,
+  targetChoice,
+}: Readonly<{ world: RunningWorld; seed: number; targetChoice?: number | undefined }>): (at: string) => TargetScope {
   const chooserOf = createChoosers(targetChoice)
-  return (at) => ({ world, dataSet, choose: chooserOf(createRandom((seed ^ crc32(at)) >>> 0, targetStream)) })
+  return (at) => ({ world, choose: chooserOf(createRandom((seed ^ crc32(at)) >>> 0, targetStream)) })
 }
 
 /** A step whose target is resolved, so that the lookup does not count towards its duration. */
@@ -54,13 +54,14 @@ export interface CustomStep {
 const killByVariable = 'for _ in 1 2; do kill -KILL $(grep -lsxzF -- "$1" /proc/[0-9]*/environ | cut -d/ -f3); done'
 
 /** @throws TargetUnresolved */
-async function findContainer({ world: { topology }, dataSet, choose }: TargetScope, name: string): Promise<Target> {
+async function findContainer({ world, choose }: TargetScope, name: string): Promise<Target> {
+  const { topology } = world
   // The host of a URL is always lower-case.
   const matches = (each: string): boolean => each.toLowerCase() === name.toLowerCase()
   const named = listServices(topology).find(
     (each) => each.kind === 'stack' && [targetName(each), each.hostname].some(matches),
   )
-  return named ?? resolveService(topology, name, await dataSet.roles(), choose)
+  return named ?? resolveService(topology, name, await readRoles(world), choose)
 }
 
 /** @throws TargetUnresolved */
@@ -70,7 +71,7 @@ export async function prepareExec(
 ): Promise<CustomStep> {
   const argv = typeof command === 'string' ? ['sh', '-c', command] : command
   const container = name === undefined ? null : await findContainer(scope, name)
-  const primaries = container === null ? await readPrimaries(scope.dataSet) : []
+  const primaries = container === null ? await readPrimaries(scope.world) : []
   const primary = primaries.length === 1 ? primaries[0] : undefined
   const variables = {
     FIREDRILL_WORLD: scope.world.name,

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { FinalStateContext, Member } from '#harness/stack.ts'
-import { readFinalKeys } from './final-keys.ts'
+import type { FinalStateContext } from '#harness/stack.ts'
+import type { Member } from '#protocol/data-set.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import { readFinalKeys } from './final-keys.ts'
 
 /** Each argument lists a region's successive readings, one letter per key. Null is a failed read. */
 async function read(withinMs: number, ...regions: (string | null)[][]): Promise<readonly unknown[]> {
@@ -20,7 +21,7 @@ async function read(withinMs: number, ...regions: (string | null)[][]): Promise<
   }
   const { finalReads, checks } = await readFinalKeys(
     world as unknown as RunningWorld,
-    { service: 'client' },
+    { service: 'client', port: 9000 },
     context as unknown as FinalStateContext,
     withinMs,
   )
@@ -65,7 +66,9 @@ async function readTwoPrimaries(stored: Record<string, string>) {
     operations,
     events,
   } as unknown as FinalStateContext
-  return (await readFinalKeys(world as unknown as RunningWorld, { service: 'client', members }, context, -1)).finalReads
+  return (
+    await readFinalKeys(world as unknown as RunningWorld, { service: 'client', port: 9000, members }, context, -1)
+  ).finalReads
 }
 
 for (const [title, stored, names] of [
@@ -118,7 +121,7 @@ test('a standby that lacks an older write than it has fails a check, but one tha
     } as unknown as FinalStateContext
     const { checks, finalReads } = await readFinalKeys(
       world as unknown as RunningWorld,
-      { service: 'client', members },
+      { service: 'client', port: 9000, members },
       context,
       -1,
     )

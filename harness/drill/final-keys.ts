@@ -1,13 +1,20 @@
 // Reads the keys of the `set` workload back in every region, and from every member.
 import type { FinalReads } from '#harness/measure/record.ts'
 import { checkAllStoresRead } from '#harness/measure/verdict/checks.ts'
-import type { FinalState, FinalStateContext, Member } from '#harness/stack.ts'
-import { finalReadReply, type WrittenKey } from '#protocol/driver.ts'
+import type { FinalState, FinalStateContext } from '#harness/stack.ts'
+import type { Member } from '#protocol/data-set.ts'
+import { finalReadReply } from '#protocol/driver.ts'
 import type { Check } from '#protocol/journal.ts'
 import type { Region } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { throwIfInterrupted, waitUntil } from '#runtime/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import { describeStack, readRoles, stackOf } from '#harness/registry.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { type Service, targetName } from '#protocol/service.ts'
+import { listServices } from '#world/deployment.ts'
+import type { Operation } from '#protocol/operation.ts'
+import type { DataSet } from '#protocol/data-set.ts'
 
 const intervalMs = 1000
 const batchSize = 500
@@ -15,9 +22,12 @@ const call = { method: 'POST', path: '/final-read', reply: finalReadReply, timeo
 /** Two primaries do not converge, so their reads only need to be stable. */
 const splitWithinMs = 4000
 
+export type KeyContext = Omit<FinalStateContext, 'readKeys'>
+
 interface KeySource {
   /** The service that answers POST /final-read in each region. */
   readonly service: string
+  readonly port: number
   /** The members with their current roles. Omit them if the stack has no primary. */
   readonly members?: readonly Member[]
 }
@@ -29,9 +39,9 @@ type Reading = Place & NonNullable<FinalReads['badRows']> & Readonly<{ keys: Rea
 /** @throws if the place is unreadable */
 async function readKeys(
   world: RunningWorld,
-  service: string,
+  { service, port }: KeySource,
   place: Place,
-  context: FinalStateContext,
+  context: KeyContext,
 ): Promise<Reading> {
   // An outage leaves thousands of unknown probe writes, which are slow to read through an app and may be present or absent.
   const writes = context.operations
@@ -42,7 +52,7 @@ async function readKeys(
     throwIfInterrupted(context.signal)
     const prefix = from === 0 ? `${context.drill}-` : undefined
     const body = { writes: writes.slice(from, from + batchSize), member: place.member, prefix }
-    replies.push(await world.gateway.control(`${service}.${place.region}`, { ...call, body }))
+    replies.push(await world.gateway.control(`${service}.${place.region}`, { ...call, port, body }))
   }
   const rows = Map.groupBy(replies[0]?.listed ?? [], String)
   const sent = new Set(context.operations.map(({ key }) => key))
@@ -64,10 +74,7 @@ function areEqual(left: Reading | string | undefined, right: Reading | string | 
 const differ = (readings: readonly Reading[]): boolean => readings.some((reading) => !areEqual(reading, readings[0]))
 
 /** The source of truth is the side that was promoted last or, if no promotion was observed, the one with the most keys. */
-function splitReads(
-  readings: readonly Reading[],
-  { events }: FinalStateContext,
-): Pick<FinalReads, 'primary' | 'sides'> {
+function splitReads(readings: readonly Reading[], { events }: KeyContext): Pick<FinalReads, 'primary' | 'sides'> {
   const promotionIndex = ({ member, region }: Place): number =>
     events.findLastIndex(
       ({ kind, detail }) => kind === 'promoted' && detail?.[member ? 'service' : 'region'] === (member ?? region),
@@ -81,7 +88,7 @@ function splitReads(
 }
 
 /** Whether the keys may be those of an old primary: they lack a write that was sent and acked after the last promotion. */
-function mayBeSuperseded({ keys }: Reading, { events, operations }: FinalStateContext): boolean {
+function mayBeSuperseded({ keys }: Reading, { events, operations }: KeyContext): boolean {
   const promotedNs = BigInt(events.findLast(({ kind }) => kind === 'promoted')?.atNs ?? 0)
   return operations.some(
     ({ key, outcome, sentNs }) => outcome === 'ok' && BigInt(sentNs ?? 0) > promotedNs && !keys.has(key),
@@ -89,11 +96,7 @@ function mayBeSuperseded({ keys }: Reading, { events, operations }: FinalStateCo
 }
 
 /** A lagging standby lacks only the latest writes. One with a gap would lose data in the next failover. */
-function checkStandbys(
-  standbys: readonly Reading[],
-  kept: ReadonlySet<string>,
-  { operations }: FinalStateContext,
-): Check[] {
+function checkStandbys(standbys: readonly Reading[], kept: ReadonlySet<string>, { operations }: KeyContext): Check[] {
   const acks = operations.filter(({ key, outcome }) => outcome === 'ok' && kept.has(key))
   const problems = standbys.flatMap(({ member, keys }) => {
     const newestNs = acks
@@ -110,15 +113,15 @@ function checkStandbys(
 /** Reads until two consecutive rounds agree, because a member that rejoins may still roll writes back. */
 async function readUntilStable(
   world: RunningWorld,
-  { service, regions, members }: Required<KeySource> & { readonly regions: readonly Region[] },
-  context: FinalStateContext,
+  { regions, members, ...source }: Required<KeySource> & { readonly regions: readonly Region[] },
+  context: KeyContext,
   withinMs: number,
 ): Promise<{ readonly stable: readonly Reading[]; readonly errors: readonly string[] }> {
   const places: Place[] = [
     ...regions.map((region) => ({ region })),
     ...members.map(({ site, service: member }) => ({ region: site, member })),
   ]
-  const readAll = () => Promise.all(places.map((place) => readKeys(world, service, place, context).catch(messageOf)))
+  const readAll = () => Promise.all(places.map((place) => readKeys(world, source, place, context).catch(messageOf)))
   let stable: readonly Reading[] = []
   let errors: readonly string[] = []
   await context.progress.step('Final reads', async (note) => {
@@ -149,8 +152,8 @@ async function readUntilStable(
  */
 export async function readFinalKeys(
   world: RunningWorld,
-  { service, members: all = [] }: KeySource,
-  context: FinalStateContext,
+  { members: all = [], ...source }: KeySource,
+  context: KeyContext,
   withinMs = 30_000,
 ): Promise<FinalState> {
   const regions = world.topology.regions.filter((region) => !context.lostRegions.includes(region))
@@ -169,7 +172,7 @@ export async function readFinalKeys(
     return { finalReads: { primary: { keys: new Set() }, sides, derived: {} }, checks: [checkRead([])] }
   const written = { ...context, operations }
   const limitMs = sides ? Math.min(withinMs, splitWithinMs) : withinMs
-  const { stable: readings, errors } = await readUntilStable(world, { service, regions, members }, written, limitMs)
+  const { stable: readings, errors } = await readUntilStable(world, { ...source, regions, members }, written, limitMs)
   const { standbys = [], stable = [] } = Object.groupBy(readings, ({ isStandby }) =>
     isStandby ? 'standbys' : 'stable',
   )
@@ -204,9 +207,32 @@ export async function readFinalKeys(
   }
 }
 
-/** Reads one batch, and returns the keys that any of the hosts has. @throws Error if one of them cannot read */
-export async function findKeys(world: RunningWorld, hosts: readonly string[], writes: readonly WrittenKey[]) {
-  const body = { writes: writes.map(({ key, id }) => ({ key, id })) }
-  const replies = await Promise.all(hosts.map((host) => world.gateway.control(host, { ...call, body })))
+export function keyReadersOf(topology: Topology): readonly Service[] {
+  return listServices(topology).filter(({ readsKeys }) => readsKeys !== undefined)
+}
+
+/** @throws Interrupted, or Error if the stack has no service that reads keys */
+export async function readKeysBack(world: RunningWorld, dataSet: DataSet, context: KeyContext): Promise<FinalState> {
+  const [reader] = keyReadersOf(dataSet.topology)
+  if (reader === undefined) throw new Error('the stack needs either beginDrill or a service with readsKeys')
+  const members = describeStack(dataSet.topology).hasPrimary ? (await readRoles(world, dataSet)).members : []
+  return readFinalKeys(world, { service: reader.service, port: dataSet.controlPort, members }, context)
+}
+
+/** Returns the keys of the writes that any of the regions has. @throws Error if one of them cannot read */
+export async function findWrites(
+  world: RunningWorld,
+  dataSet: DataSet,
+  regions: readonly Region[],
+  writes: readonly Operation[],
+): Promise<readonly string[]> {
+  const stack = stackOf(world.topology)
+  if (stack.findWrites !== undefined) return stack.findWrites(world, dataSet, regions, writes)
+  let readers = regions.flatMap((region) => keyReadersOf(dataSet.topology).filter(({ site }) => site === region))
+  if (readers[0] === undefined) throw new Error('no service in these regions reads keys')
+  // A load client reads through the driver, which is not limited to its own region.
+  if (readers[0].kind === 'client') readers = [readers[0]]
+  const request = { ...call, port: dataSet.controlPort, body: { writes: writes.map(({ key, id }) => ({ key, id })) } }
+  const replies = await Promise.all(readers.map((reader) => world.gateway.control(targetName(reader), request)))
   return replies.flatMap(({ present }) => present)
 }

@@ -1,6 +1,6 @@
 // Checks one data set after the load has ended: verifies that the world has recovered and reads the stores.
 import { checkAllStoresRead, checkWorldIsFresh, type WorldDifferences } from '#harness/measure/verdict/checks.ts'
-import { describeStack, readPrimaries, waitLimitMs } from '#harness/registry.ts'
+import { describeStack, stackOf, waitLimitMs } from '#harness/registry.ts'
 import type { FinalState, FinalStateContext } from '#harness/stack.ts'
 import type { Check } from '#protocol/journal.ts'
 import { waitUntil } from '#runtime/wait.ts'
@@ -14,6 +14,8 @@ import type { DataSetBaseline } from './preflight.ts'
 import { watchRivalPrimaries } from './recovery-wait.ts'
 import type { Note } from './progress.ts'
 import type { StepRunner } from './steps.ts'
+import { hasSeveralWriters, readPrimaries } from './primaries.ts'
+import { type KeyContext, readKeysBack } from './final-keys.ts'
 
 const recoveryTimeoutMs = 90_000
 const minAgreementMs = 30_000
@@ -34,12 +36,14 @@ export async function inspectFinalState(lane: Lane & DataSetBaseline, context: I
     context.lostRegions.length > 0 ? checkSurvivors(lane, context) : checkFresh(lane, context, note),
   )
   const shared = await readSharedKeys(lane, context, fresh)
-  const state = await lane.readFinalState({
+  const reading: KeyContext = {
     ...context,
     operations: shared === null ? [...context.markers, ...operations] : context.markers,
     events,
     failureOf: (error) => clock.failureOf(error),
-  })
+  }
+  const readKeys = () => readKeysBack(context.world, lane.dataSet, reading)
+  const state = await (lane.readFinalState?.({ ...reading, readKeys }) ?? readKeys())
   if (shared === null) return { ...state, checks: [...state.checks, fresh] }
   const failures = shared.errors.map((reason) => ({ reason, isExcused: true }))
   const own = checkAllStoresRead(failures, context.isInterrupted)
@@ -57,7 +61,8 @@ async function checkSurvivors({ dataSet }: Lane, context: Inspection): Promise<C
   const { world, steps } = context
   const stopped = [...(await dormantTargets(world)), ...lostServices(context)]
   const dead = listNonRunningContainers(dataSet.topology, await world.containers(), stopped)
-  const hasSeveralPrimaries = describeStack(dataSet.topology).hasPrimary && (await readPrimaries(dataSet)).length > 1
+  const hasSeveralPrimaries =
+    describeStack(dataSet.topology).hasPrimary && (await readPrimaries(world, dataSet)).length > 1
   const state = hasSeveralPrimaries ? ['several surviving members claim to be primary'] : []
   const check = checkWorldIsFresh({ dead, state, left: [], hasSeveralPrimaries }, steps.faults)
   return check.status === 'pass' ? { ...check, reason: 'all containers of the surviving regions are running' } : check
@@ -71,7 +76,7 @@ async function readSharedKeys({ runbook, dataSet, collector }: Lane, context: In
   const withinMs = fresh.status === 'pass' ? waitLimitMs(dataSet.topology, 'resynced', minAgreementMs) : minAgreementMs
   const dormant: string[] = (await dormantTargets(context.world)).flatMap(({ site }) => site ?? [])
   dormant.push(...context.lostRegions, ...lostServices(context).map(({ service }) => service))
-  const source = { ...context, workload, dormant, port: dataSet.clientPort }
+  const source = { ...context, workload, dormant, port: dataSet.controlPort }
   return context.progress.step('Read every replica', (note) => readFinalValues(source, [...keys], withinMs, note))
 }
 
@@ -89,7 +94,7 @@ async function checkFresh(
   let problems: Omit<WorldDifferences, 'hasSeveralPrimaries'> = { dead: [], state: [], left: [] }
   const poll = async (): Promise<readonly string[]> => {
     const [state, ledger, links, containers, dormant] = await Promise.all([
-      dataSet.problems({ atHome }),
+      stackOf(topology).problems(world, dataSet, { atHome }),
       world.wan.readLedger(),
       world.wan.linkChanges(),
       world.containers(),
@@ -105,9 +110,6 @@ async function checkFresh(
   const isHealed = steps.faults.every(({ healedNs, outside }) => outside || healedNs !== null)
   const withinMs = isHealed ? waitLimitMs(topology, 'resynced', recoveryTimeoutMs) : 0
   await waitUntil(poll, withinMs, signal, note, undefined, watchRivalPrimaries(world, dataSet))
-  const hasSeveralPrimaries =
-    problems.state.length > 0 &&
-    describeStack(topology).hasPrimary &&
-    ((await dataSet.writability?.())?.others ?? (await readPrimaries(dataSet)).length > 1)
+  const hasSeveralPrimaries = problems.state.length > 0 && (await hasSeveralWriters(world, dataSet))
   return checkWorldIsFresh({ ...problems, hasSeveralPrimaries }, steps.faults)
 }

@@ -1,5 +1,5 @@
 // Removes the faults, the load and the traffic overrides that a user or a killed drill has left in a world.
-import { dataSetsIn } from '#harness/registry.ts'
+import { dataSetsOf } from '#harness/registry.ts'
 import { areasOf } from '#protocol/layout.ts'
 import type { Area } from '#protocol/sites.ts'
 import type { RunningWorld } from '#world/running-world.ts'
@@ -36,7 +36,9 @@ export async function endLoad(world: RunningWorld, withinMs = 0): Promise<HealRe
     }
   }
   await Promise.all(
-    dataSetsIn(world).flatMap(({ clientPort }) => areasOf(world.topology).map((area) => endIn(clientPort, area))),
+    dataSetsOf(world.topology).flatMap(({ controlPort }) =>
+      areasOf(world.topology).map((area) => endIn(controlPort, area)),
+    ),
   )
   return { healed, left }
 }

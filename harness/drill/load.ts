@@ -56,7 +56,7 @@ export async function startBurst(
   const call = { method: 'POST', path: '/load/burst', body: {}, reply: loadStatus, timeoutMs: statusTimeoutMs } as const
   const requests = lanes.flatMap(({ runbook, dataSet }) =>
     runbook.load.from.map(async (area) =>
-      world.gateway.control(`client.${area}`, { ...call, port: dataSet.clientPort }),
+      world.gateway.control(`client.${area}`, { ...call, port: dataSet.controlPort }),
     ),
   )
   await Promise.allSettled(requests)

@@ -1,6 +1,5 @@
 // Metrics compare timestamps from many processes. This is valid only if all of them read the WAN's clock, or
 // one with a known offset. Boot IDs cannot show that, because time namespaces share them.
-import { stackOf } from '#harness/registry.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { listServices } from '#world/deployment.ts'
 import type { Check } from '#protocol/journal.ts'
@@ -14,8 +13,9 @@ const timeoutMs = 5000
 
 /** The hosts whose timestamps appear in a drill's record. Each has firedrill's control listener. */
 export function timedHosts(topology: Topology): readonly string[] {
-  const timed = new Set(['client', ...(stackOf(topology).drills?.timedServices ?? [])])
-  return listServices(topology).flatMap((each) => (timed.has(each.service) ? [targetName(each)] : []))
+  return listServices(topology)
+    .filter(({ service, isTimed }) => isTimed === true || service === 'client')
+    .map(targetName)
 }
 
 const call = { method: 'GET', path: '/clock', reply: clockReply, timeoutMs } as const

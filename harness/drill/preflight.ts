@@ -1,7 +1,6 @@
 // Checks that the world is healthy and idle before a drill, and records the initial state of its stores.
 import type { DrillRecord } from '#harness/measure/record.ts'
-import type { DataSetAdapter } from '#harness/stack.ts'
-import { dataSetsIn, waitLimitMs } from '#harness/registry.ts'
+import { dataSetsOf, stackOf, waitLimitMs } from '#harness/registry.ts'
 import { dormantTargets } from '#world/deployment.ts'
 import type { Check } from '#protocol/journal.ts'
 import { methodLeaves } from '#harness/runbook/method.ts'
@@ -12,6 +11,8 @@ import { labelledConditions, waitUntil } from '#runtime/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { topologyDifferences } from '#world/topology-difference.ts'
 import { requireHosts } from '#world/swarm/host-status.ts'
+import type { DataSet } from '#protocol/data-set.ts'
+import type { FinalStateReader } from '#harness/stack.ts'
 import { loadedAreas } from './load.ts'
 import { checkSharedClock } from './one-clock.ts'
 
@@ -22,10 +23,9 @@ export class DrillRefused extends UserError {
 
 /** Initial state of one data set. */
 export interface DataSetBaseline {
-  readonly dataSet: DataSetAdapter
+  readonly dataSet: DataSet
   readonly epoch: DrillRecord['epochBefore']
-  readonly readFinalState: Awaited<ReturnType<DataSetAdapter['beginDrill']>>
-  readonly readExports: (() => Promise<DrillRecord['exports']>) | undefined
+  readonly readFinalState: FinalStateReader | undefined
 }
 
 interface DrillBaseline {
@@ -68,20 +68,21 @@ export async function runPreflight(
     throw new DrillRefused(
       `world ${world.name} still has faults (${ledger.map((entry) => `${entry.kind} of ${entry.target}`).join(', ')}): run ./firedrill fault heal --world ${world.name}`,
     )
-  const dataSets = dataSetsIn(world)
+  const stack = stackOf(world.topology)
+  const dataSets = dataSetsOf(world.topology)
   const busy = new Set(
-    (await Promise.all(dataSets.map((each) => loadedAreas(world, undefined, each.clientPort)))).flat(),
+    (await Promise.all(dataSets.map(({ controlPort }) => loadedAreas(world, undefined, controlPort)))).flat(),
   )
   if (busy.size > 0)
     throw new DrillRefused(
       `another drill is generating load in world ${world.name} (from ${[...busy].join(', ')}). Wait for it to finish or, if it was killed, run ./firedrill fault heal --world ${world.name}`,
     )
-  const readers = new Map<DataSetAdapter, DataSetBaseline['readFinalState']>()
-  const check = async (dataSet: DataSetAdapter): Promise<readonly string[]> => {
-    const missing = await dataSet.problems({ atHome: true })
+  const readers = new Map<DataSet, DataSetBaseline['readFinalState']>()
+  const check = async (dataSet: DataSet): Promise<readonly string[]> => {
+    const missing = await stack.problems(world, dataSet, { atHome: true })
     if (missing.length > 0) return missing
     try {
-      readers.set(dataSet, await dataSet.beginDrill(loaded.runbook))
+      readers.set(dataSet, await stack.beginDrill?.(world, dataSet))
       return []
     } catch (error) {
       return [`cannot read the stores: ${messageOf(error)}`]
@@ -91,9 +92,9 @@ export async function runPreflight(
   const missing = await waitUntil(() => labelledConditions(dataSets, check), withinMs, signal, note)
   if (missing.length > 0) throw new DrillRefused(`world ${world.name} is not healthy: ${missing.join('; ')}`)
   const baselines = dataSets.map(async (dataSet): Promise<DataSetBaseline> => {
-    const current = (await dataSet.epoch?.()) ?? null
+    const current = (await stack.epoch?.(world, dataSet)) ?? null
     const epoch = current && { epoch: current.epoch, region: current.region }
-    return { dataSet, epoch, readExports: dataSet.watchExports?.(), readFinalState: readers.get(dataSet)! }
+    return { dataSet, epoch, readFinalState: readers.get(dataSet) }
   })
   return {
     dataSets: await Promise.all(baselines),

@@ -1,5 +1,16 @@
 // Interface through which a drill reports progress. The terminal implementation is in cli/.
-import type { StepStatus } from './step-status.ts'
+import type { Region } from '#protocol/sites.ts'
+
+export interface StepStatus {
+  /** Time until a `hold` ends or another step times out; null without a time limit. */
+  readonly remainingMs: number | null
+  /** The primary with the highest epoch; null if no primary responded to the latest sample. */
+  readonly primary: Region | null
+  /** Ratio from 0 to 1 over the latest three seconds of operations; null without recent data. */
+  readonly successRate: number | null
+  /** Latency of the successful operations in the same window; null if there are none. */
+  readonly p99Ms: number | null
+}
 
 export type Note = (text: string) => void
 

@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import '#cli/stacks.ts'
 import type { Region } from '#protocol/sites.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { healthyView } from '#test/fixtures/fake-view.ts'
 import { resetWorld } from '#stacks/reference/control/step-home.ts'
-import { requireCapacity } from './ready-world.ts'
-import { loadRunbook } from '#harness/runbook/validate.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
+import type { Stack } from '#harness/stack.ts'
+import { stackOf } from '#harness/registry.ts'
+import { prepareWorld } from './ready-world.ts'
+import '#cli/stacks.ts'
 
 void test('retries a rejected failback, and sends none if the home region is primary', async () => {
   let primary: Region = b
@@ -32,14 +33,12 @@ void test('retries a rejected failback, and sends none if the home region is pri
   assert.equal(commands, 2)
 })
 
-void test('refuses a drill if even a new world lacks capacity', async () => {
-  const { runbook } = await loadRunbook('region-loss', { set: [], canApprove: true })
-  const shortfalls = ['the disk has 900 MB free, and 1100 MB are needed']
-  await requireCapacity(createFakeWorld(), runbook, { findCapacityShortfalls: () => Promise.resolve([]) })
-  await assert.rejects(
-    requireCapacity(createFakeWorld(), runbook, { findCapacityShortfalls: () => Promise.resolve(shortfalls) }),
-    /900 MB free, and 1100 MB are needed, even in a new world\. Free some disk space/,
-  )
+void test('a world with a nearly full store is recreated', async ({ mock }) => {
+  mock.method(stackOf(createFakeWorld().topology) as Required<Stack>, 'reset', async () => ['Redis is nearly full'])
+  const world = { ...createFakeWorld(), containers: async () => [] }
+  const recreate = mock.fn(async (_why: string) => world)
+  await prepareWorld(world, { recreate, progress: { step: (_, work) => work(() => {}) }, signal: AbortSignal.any([]) })
+  assert.match(recreate.mock.calls[0]!.arguments[0], /Redis is nearly full/)
 })
 
 void test("the next drill waits until etcd's leader has left the primary's region", async () => {

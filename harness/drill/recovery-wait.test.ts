@@ -1,18 +1,17 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { injectFault } from '#chaos/inject.ts'
-import type { DataSetAdapter } from '#harness/stack.ts'
 import { parseFault } from '#chaos/fault-schema.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
-import { plainTopology as topology } from '#test/fixtures/plain-stack.ts'
+import { plainStack, plainTopology as topology } from '#test/fixtures/plain-stack.ts'
 import { watchRivalPrimaries } from './recovery-wait.ts'
 
 void test('a wait is hopeless once two primaries have persisted without a fault', async ({ mock }) => {
   const world = createFakeWorld(topology)
   let [nowMs, roles] = [0, ['primary', 'primary']]
   mock.method(performance, 'now', () => nowMs)
-  const dataSet = { topology, roles: async () => ({ members: roles.map((role) => ({ role })) }) }
-  const isHopeless = watchRivalPrimaries(world, dataSet as unknown as DataSetAdapter)
+  mock.method(plainStack, 'roles', async () => ({ members: roles.map((role) => ({ role })) }))
+  const isHopeless = watchRivalPrimaries(world)
   const after = (ms: number): Promise<boolean> => {
     nowMs += ms
     return isHopeless()

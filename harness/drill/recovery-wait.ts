@@ -1,8 +1,9 @@
 // Ends the wait for a healthy stack early if nothing demotes a second primary.
-import type { DataSetAdapter } from '#harness/stack.ts'
-import { describeStack, readPrimaries, waitLimitMs } from '#harness/registry.ts'
+import { dataSetsOf, describeStack, waitLimitMs } from '#harness/registry.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import type { DataSet } from '#protocol/data-set.ts'
+import { readPrimaries } from './primaries.ts'
 
 /** Redis Sentinel needs 10 to 20 s to demote a primary that returns. */
 const demotionMs = 25_000
@@ -10,13 +11,13 @@ const demotionMs = 25_000
 const resyncPollMs = 750
 
 /** Returns a function to poll: whether several members have claimed to be primary for `forMs` without any active fault. */
-export function watchRivalPrimaries(world: RunningWorld, dataSet: DataSetAdapter, forMs = demotionMs) {
+export function watchRivalPrimaries(world: RunningWorld, dataSet = dataSetsOf(world.topology)[0], forMs = demotionMs) {
   const { hasPrimary, hasEpochs } = describeStack(dataSet.topology)
   let sinceMs = Infinity
   return async (): Promise<boolean> => {
     if (!hasPrimary || hasEpochs) return false
     const ledger = await world.wan.readLedger().catch(() => null)
-    const hasRivals = ledger?.length === 0 && (await readPrimaries(dataSet)).length > 1
+    const hasRivals = ledger?.length === 0 && (await readPrimaries(world, dataSet)).length > 1
     sinceMs = hasRivals ? Math.min(sinceMs, performance.now()) : Infinity
     return performance.now() - sinceMs >= forMs
   }
@@ -25,7 +26,7 @@ export function watchRivalPrimaries(world: RunningWorld, dataSet: DataSetAdapter
 /** `waitUntil` for a step. @throws Error if two primaries persist and the step has no time limit of its own */
 export async function waitForResync(
   world: RunningWorld,
-  dataSet: DataSetAdapter,
+  dataSet: DataSet,
   ...[poll, withinMs, signal, note]: Parameters<typeof waitUntil>
 ): Promise<readonly string[]> {
   const mayGiveUp = withinMs === waitLimitMs(world.topology, 'resynced', 0)

@@ -8,7 +8,7 @@ import { describe, test } from 'node:test'
 import { MockAgent } from 'undici'
 import { checkAllStoresRead } from '#harness/measure/verdict/checks.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
-import type { DataSetAdapter } from '#harness/stack.ts'
+import type { Stack } from '#harness/stack.ts'
 import { registerStack } from '#harness/registry.ts'
 import type { Check } from '#protocol/journal.ts'
 import { areasOf } from '#protocol/layout.ts'
@@ -27,11 +27,14 @@ import { type DrillOptions, runDrill } from './run-drill.ts'
 
 const topology = { ...plainTopology, stack: 'simulated' }
 const areas = areasOf(topology)
-const adapters = new WeakMap<RunningWorld, DataSetAdapter>()
+const adapters = new WeakMap<RunningWorld, Required<Pick<Stack, 'problems' | 'roles' | 'findWrites' | 'beginDrill'>>>()
 registerStack({
   ...plainStack,
   deployment: { ...plainStack.deployment, name: topology.stack },
-  dataSets: (world) => [adapters.get(world)!],
+  problems: (world, ...rest) => adapters.get(world)!.problems(world, ...rest),
+  roles: (world, ...rest) => adapters.get(world)!.roles(world, ...rest),
+  findWrites: (world, ...rest) => adapters.get(world)!.findWrites(world, ...rest),
+  beginDrill: (world, ...rest) => adapters.get(world)!.beginDrill(world, ...rest),
 })
 
 function load(fields: object): LoadedRunbook {
@@ -126,15 +129,12 @@ function simulate(claimants: string[], host?: FakeHost, readStores = () => check
   const world = host?.attach(local) ?? local
   const members = topology.regions.map((site, index) => ({ site, service: `db${index + 1}` }))
   adapters.set(world, {
-    name: 'database',
-    topology,
-    clientPort: 9000,
-    eventSources: [],
     problems: async () => (isCut() ? ['db1 is cut off'] : []),
     roles: async () => ({
       members: members.map((each) => ({ ...each, role: claimants.includes(each.service) ? 'primary' : 'standby' })),
     }),
-    findWrites: async (regions) => (isCut() && !regions.includes(topology.home) ? [...stored] : [...stored, ...lost]),
+    findWrites: async (_world, _dataSet, regions) =>
+      isCut() && !regions.includes(topology.home) ? [...stored] : [...stored, ...lost],
     beginDrill:
       async () =>
       async ({ lostRegions }) => {

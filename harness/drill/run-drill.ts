@@ -5,7 +5,7 @@ import { type DrillRecord, emptyFinalReads } from '#harness/measure/record.ts'
 import { everyStoreRead } from '#harness/measure/verdict/checks.ts'
 import { mapSteps } from '#harness/runbook/method.ts'
 import { durationOf } from '#harness/runbook/spans.ts'
-import type { DataSetAdapter, FinalState } from '#harness/stack.ts'
+import type { FinalState } from '#harness/stack.ts'
 import type { Failure } from '#runtime/failure.ts'
 import { allDataSetRows } from '#harness/report/data-set-rows.ts'
 import type { Check, DataSetMetrics, FaultRecord, Journal, Stall } from '#protocol/journal.ts'
@@ -37,6 +37,7 @@ import { sharedEvidence } from '#harness/workloads/workloads.ts'
 import { writeReport } from '#harness/report/write-report.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
 import { Interrupted, throwIfInterrupted, toInterruptedError } from '#runtime/wait.ts'
+import { type DataSet, loadFromAreas } from '#protocol/data-set.ts'
 import { inspectFinalState } from './final-state.ts'
 import { type DataSetBaseline, DrillRefused, readWanTraffic, runPreflight } from './preflight.ts'
 import { Collector } from './collector.ts'
@@ -242,15 +243,15 @@ async function prepare({ options, drill, folder: root, live, parts, redact }: Pr
 }
 
 /** Adapts the runbook's load and topology to one data set. The `expect` of a hold step applies only to the first. */
-function runbookFor(runbook: Runbook, dataSet: DataSetAdapter, place: number): Runbook {
-  const load = dataSet.loadOf?.(runbook) ?? runbook.load
+function runbookFor(runbook: Runbook, dataSet: DataSet, place: number): Runbook {
+  const load = loadFromAreas(runbook.load, dataSet.areas)
   if (place === 0) return { ...runbook, load }
   const method = mapSteps(runbook.method, ({ expect: _expect, ...step }) => step)
   return { ...runbook, title: `${runbook.title}: data set ${dataSet.name}`, topology: dataSet.topology, load, method }
 }
 
 /** A background fault for the first data set is a foreground fault for one whose home region it affects. */
-function faultForDataSet({ topology }: DataSetAdapter, fault: FaultRecord): FaultRecord {
+function faultForDataSet({ topology }: DataSet, fault: FaultRecord): FaultRecord {
   const isHome = parseOrDefault(() => regionsAffectedBy(topology, fault), []).some((region) => region === topology.home)
   return fault.background && isHome ? { ...fault, background: false } : fault
 }
@@ -311,7 +312,7 @@ type Common = Pick<
 async function recordsOf(run: Run, outcome: Outcome, { clock, ...common }: Common): Promise<readonly DrillRecord[]> {
   const { lanes, options, steps } = run
   return Promise.all(
-    lanes.map(async ({ dataSet, runbook, collector, epoch, readExports }, place) => {
+    lanes.map(async ({ dataSet, runbook, collector, epoch }, place) => {
       const finalState = outcome.finalStates[place] ?? unread
       const hosts = collector.hostClocks.summarize(options.world)
       return {
@@ -325,7 +326,7 @@ async function recordsOf(run: Run, outcome: Outcome, { clock, ...common }: Commo
         operations: collector.operations,
         events: collector.events,
         samples: collector.samples,
-        exports: (await readExports?.()) ?? [],
+        exports: finalState.exports ?? [],
         faults: place === 0 ? steps.faults : steps.faults.map((fault) => faultForDataSet(dataSet, fault)),
         steps: steps.takenFor(dataSet.name),
         markers: outcome.markers[place],

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { dataSetsIn } from '#harness/registry.ts'
+import { dataSetsOf } from '#harness/registry.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { MachineLoad } from './machine-load.ts'
 import { takeSample } from './sampler.ts'
@@ -11,9 +11,9 @@ void test('takes no sample and defers the machine reading while the WAN is unrea
   const machine = new MachineLoad()
   const read = context.mock.method(machine, 'read')
   world.wanState.isDead = true
-  assert.equal(await takeSample(world, dataSetsIn(world)[0], machine), null)
+  assert.equal(await takeSample(world, dataSetsOf(world.topology)[0], machine), null)
   assert.equal(read.mock.callCount(), 0)
   world.wanState.isDead = false
-  assert.notEqual(await takeSample(world, dataSetsIn(world)[0], machine), null)
+  assert.notEqual(await takeSample(world, dataSetsOf(world.topology)[0], machine), null)
   assert.equal(read.mock.callCount(), 1)
 })

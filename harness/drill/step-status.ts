@@ -2,23 +2,12 @@
 import { percentile } from '#harness/measure/incidents/service.ts'
 import { siteEntries } from '#protocol/layout.ts'
 import type { SingleStep } from '#protocol/runbook.ts'
-import type { Region } from '#protocol/sites.ts'
 import type { Collector } from './collector.ts'
+import type { StepStatus } from './progress.ts'
 
 const windowMs = 3000
 /** Operations are fetched every two seconds, so an area that was not read for this long is unreachable. */
 const staleAfterMs = 5000
-
-export interface StepStatus {
-  /** Time until a `hold` ends or another step times out; null without a time limit. */
-  readonly remainingMs: number | null
-  /** The primary with the highest epoch; null if no primary responded to the latest sample. */
-  readonly primary: Region | null
-  /** Ratio from 0 to 1 over the latest three seconds of operations; null without recent data. */
-  readonly successRate: number | null
-  /** Latency of the successful operations in the same window; null if there are none. */
-  readonly p99Ms: number | null
-}
 
 type StatusSource = Pick<Collector, 'operations' | 'samples' | 'endedSince' | 'areasRead'>
 

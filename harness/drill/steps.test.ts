@@ -1,7 +1,7 @@
 // Tests step execution on an in-memory world.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { dataSetsIn } from '#harness/registry.ts'
+import { dataSetsOf } from '#harness/registry.ts'
 import type { Operation } from '#protocol/operation.ts'
 import { runbook, type Runbook } from '#protocol/runbook.ts'
 import { a, b, c, na } from '#test/fixtures/layouts.ts'
@@ -19,7 +19,7 @@ import '#cli/stacks.ts'
 /** Always reports a steady load. */
 class SteadyCollector extends Collector {
   constructor(world: RunningWorld) {
-    super(world, dataSetsIn(world)[0], [na], { timeline: () => {}, operations: () => {}, sample: () => {} })
+    super(world, dataSetsOf(world.topology)[0], [na], { timeline: () => {}, operations: () => {}, sample: () => {} })
   }
 
   override catchUp(): Promise<void> {
@@ -88,7 +88,12 @@ function createRig(testRunbook: Runbook, killed = noPostmaster, signal = new Abo
     seed: 1,
     redact: (text) => text,
     lanes: [
-      { dataSet: dataSetsIn(world)[0], runbook: testRunbook, epochBefore: 0, collector: new SteadyCollector(world) },
+      {
+        dataSet: dataSetsOf(world.topology)[0],
+        runbook: testRunbook,
+        epochBefore: 0,
+        collector: new SteadyCollector(world),
+      },
     ],
     progress: { step: (_title, work) => work(() => {}) },
     approve: () => Promise.resolve({ approved: false, from: 'from nobody' }),

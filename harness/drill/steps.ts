@@ -12,7 +12,7 @@ import {
 } from '#harness/runbook/role-targets.ts'
 import { kindOf, titleOf } from '#harness/runbook/titles.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
-import { stackOf, waitLimitMs } from '#harness/registry.ts'
+import { readRoles, stackOf, waitLimitMs } from '#harness/registry.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import type { Check, FaultRecord } from '#protocol/journal.ts'
 import type { ActionSpec, AwaitedEvent, Runbook, SingleStep } from '#protocol/runbook.ts'
@@ -25,6 +25,7 @@ import type { Redact } from '#runtime/secrets.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { convergeOverrides } from '#world/steering/traffic.ts'
 import { commandKind } from '#harness/measure/incidents/causes.ts'
+import type { OperatorCommand } from '#harness/stack.ts'
 import { AwaitedEvents, type Baseline, type Lane } from './awaited-events.ts'
 import { createTargetScopes, type CustomStep, prepareExec, prepareHttp, runCustomStep } from './custom-steps.ts'
 import type { HostWatch } from './host-watch.ts'
@@ -34,10 +35,10 @@ import { moveTraffic } from './move-traffic.ts'
 import { type Note, type Progress, runBranches } from './progress.ts'
 import { waitForResync } from './recovery-wait.ts'
 import { redactStep } from './redaction.ts'
-import type { OperatorCommand } from './stack-support.ts'
 import { trackStepStatus } from './step-status.ts'
 import { SurvivorReader } from './survivors.ts'
 import { startBurst } from './load.ts'
+import { explainRedundancy } from './primaries.ts'
 
 /** An operator command that the method did not wait for. `at` is the step's path in the runbook. */
 interface PendingCommand {
@@ -131,11 +132,11 @@ export class StepRunner {
   constructor(context: StepsContext) {
     const { lanes } = context
     this.#context = { ...lanes[0], ...context }
-    this.scopeOf = createTargetScopes(context, lanes[0].dataSet)
+    this.scopeOf = createTargetScopes(context)
     this.#faults = new LiveFaults(this.#context)
-    this.survivors = new SurvivorReader(lanes, () => this.faults)
+    this.survivors = new SurvivorReader(context.world, lanes, () => this.faults)
     this.countedAreas = trackIsolation(context.runbook, lanes[0].collector, () => this.#faults.isolating)
-    this.#events = new AwaitedEvents(lanes, this.countedAreas)
+    this.#events = new AwaitedEvents(context.world, lanes, this.countedAreas)
     const before = { epochs: lanes.map((each) => each.epochBefore), primaries: [], atNs: 0n }
     this.#last = { before, disturbedNs: 0n, isUnsettled: false }
   }
@@ -292,16 +293,15 @@ export class StepRunner {
     const hasOneRegion = this.#context.runbook.topology.regions.length === 1
     if (!branch.rollingBack && !(action.kind === 'failback' && hasOneRegion)) return false
     const { world } = this.#context
-    const reason =
-      (await stackOf(world.topology).drills?.explainRedundancy(world, await this.#commandOf(at, action))) ?? null
+    const reason = await explainRedundancy(world, await this.#commandOf(at, action))
     if (reason !== null) note(`skipped: ${reason}`)
     return reason !== null
   }
 
   async #commandOf(at: string, action: ActionSpec): Promise<OperatorCommand> {
-    const { lanes } = this.#context
+    const { world, lanes } = this.#context
     const { dataSet } = lanes.find((each) => each.dataSet.name === action['data-set']) ?? lanes[0]
-    const roles = action.to === 'standby' ? await dataSet.roles() : { members: [] }
+    const roles = action.to === 'standby' ? await readRoles(world, dataSet) : { members: [] }
     const { to = null } = resolveAction(dataSet.topology, action, roles, this.scopeOf(at).choose)
     this.#commands.set(at, { command: { kind: action.kind, to } })
     const { kind, force, outcomes } = action
@@ -353,10 +353,10 @@ export class StepRunner {
     branch: Branch,
     note: Note,
   ): Promise<void> {
-    const { world, dataSet, collector } = this.#context
+    const { world, collector } = this.#context
     await this.#beforeDisturbance(branch, branch.isUnsettled, note)
     const isNamed = [stated.from, stated.to ?? stated.from].every((name) => isRegion(world.topology, name))
-    const roles = isNamed ? { members: [] } : await dataSet.roles()
+    const roles = isNamed ? { members: [] } : await readRoles(world)
     const command = resolveTraffic({ ...this.scopeOf(at), topology: world.topology, roles }, stated)
     const { kind, from: region, percent = kind === 'drain' ? 100 : 0 } = command
     this.#commands.set(at, { traffic: { region, percent } })
@@ -444,8 +444,8 @@ export class StepRunner {
 
   async #inject(at: string, requested: FaultSpec, branch: Branch, note: Note): Promise<void> {
     await this.#beforeDisturbance(branch, branch.followsFault, note)
-    const { world, dataSet, choose } = this.scopeOf(at)
-    const roles = hasRole(requested) ? await dataSet.roles() : { members: [] }
+    const { world, choose } = this.scopeOf(at)
+    const roles = hasRole(requested) ? await readRoles(world) : { members: [] }
     const spec = resolveTarget(world.topology, requested, roles, choose)
     if (spec.for !== undefined) this.survivors.readBefore(spec.for)
     if (!spec.background) await startBurst(this.#context, branch.followsFault)
@@ -508,13 +508,14 @@ export class StepRunner {
     onSent: () => void = () => {},
   ): Promise<void> {
     const { world, collector, lanes } = this.#context
-    const { drills } = stackOf(world.topology)
-    if (drills === undefined) throw new StepFailed(`this stack has no ${action.kind} command; use an exec or http step`)
+    const stack = stackOf(world.topology)
+    if (stack.operate === undefined)
+      throw new StepFailed(`this stack has no ${action.kind} command; use an exec or http step`)
     if (action.kind === 'failover') await startBurst(this.#context, branch.followsFault)
     const progress = new Map<string, CommandProgress>()
     this.#commandProgress.set(at, progress)
     this.#startedNs.set(at, branch.disturbedNs)
-    await drills.sendCommand(world, await this.#commandOf(at, action), {
+    await stack.operate(world, await this.#commandOf(at, action), {
       signal: branch.signal,
       report: note,
       onSend: async (dataSet, to) => {

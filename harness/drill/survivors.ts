@@ -6,7 +6,9 @@ import { allLeaves, type LeafStep } from '#harness/runbook/method.ts'
 import type { FaultRecord } from '#protocol/journal.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { pause, withTimeout } from '#runtime/wait.ts'
+import type { RunningWorld } from '#world/running-world.ts'
 import type { Lane } from './awaited-events.ts'
+import { findWrites, keyReadersOf } from './final-keys.ts'
 
 /** Under other faults, such as a slow link, a missing write may still be on its way. */
 const severingKinds = new Set(['power-loss', 'region-freeze', 'partition', 'container-kill', 'container-pause'])
@@ -18,11 +20,13 @@ const lookBackNs = 60_000_000_000n
 const page = { batchedKeys: 500, singleKeys: 4, pauseMs: 50 }
 
 export class SurvivorReader {
+  readonly #world: RunningWorld
   readonly #lanes: readonly Lane[]
   readonly #faults: () => readonly FaultRecord[]
   readonly #results: { readonly dataSet: string; readonly read: SurvivorRead }[] = []
 
-  constructor(lanes: readonly Lane[], faults: () => readonly FaultRecord[]) {
+  constructor(world: RunningWorld, lanes: readonly Lane[], faults: () => readonly FaultRecord[]) {
+    this.#world = world
     this.#lanes = lanes.filter(({ runbook }) => runbook.load.workload === 'set')
     this.#faults = faults
   }
@@ -60,7 +64,7 @@ export class SurvivorReader {
   async #read({ dataSet, collector }: Lane, deadlineMs: number): Promise<void> {
     const active = this.#active()
     const faults = active.filter(({ background, permanent }) => !background && !permanent)
-    if (faults[0] === undefined || dataSet.findWrites === undefined) return
+    if (faults[0] === undefined) return
     const read = { faults: faults.map(({ id }) => id), present: [] as string[], absent: [] as string[] }
     this.#results.push({ dataSet: dataSet.name, read })
     const { topology } = dataSet
@@ -76,9 +80,10 @@ export class SurvivorReader {
       .filter(({ doneNs }) => BigInt(doneNs) >= t0Ns - lookBackNs)
       .filter(({ kind, outcome, doneNs }) => kind === 'write' && outcome === 'ok' && sinceMs(nowNs, doneNs) < -settleMs)
       .toSorted((left, right) => Math.abs(sinceMs(t0Ns, left.doneNs)) - Math.abs(sinceMs(t0Ns, right.doneNs)))
+    const readsSingly = keyReadersOf(topology).some(({ readsKeys }) => readsKeys === 'singly')
     while (pending.length > 0 && regions.length > 0) {
-      const writes = pending.splice(0, dataSet.readsKeysSingly ? page.singleKeys : page.batchedKeys)
-      const found = new Set(await dataSet.findWrites(regions, writes))
+      const writes = pending.splice(0, readsSingly ? page.singleKeys : page.batchedKeys)
+      const found = new Set(await findWrites(this.#world, dataSet, regions, writes))
       if (performance.now() > deadlineMs || this.#active().length !== active.length) return
       for (const { key } of writes) read[found.has(key) ? 'present' : 'absent'].push(key)
       await pause(page.pauseMs)

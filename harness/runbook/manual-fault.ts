@@ -1,7 +1,7 @@
 // Parses and injects manual faults, which belong to no drill and last until they expire.
 import { randomBytes } from 'node:crypto'
 import type { FaultSpec } from '#protocol/faults.ts'
-import { stackOf } from '#harness/registry.ts'
+import { readRoles } from '#harness/registry.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { type LedgerEntry, manualDrill } from '#protocol/wan.ts'
 import { UserError } from '#runtime/user-error.ts'
@@ -118,7 +118,7 @@ export async function injectManualFault(
   world: RunningWorld,
   spec: FaultSpec,
 ): Promise<{ readonly entry: LedgerEntry; readonly proven: Promise<string> }> {
-  const roles = hasRole(spec) ? await stackOf(world.topology).dataSets(world)[0].roles() : { members: [] }
+  const roles = hasRole(spec) ? await readRoles(world) : { members: [] }
   const choose = createChoosers()(Math.random)
   const { entry } = await injectFault(world, manualDrill, resolveTarget(world.topology, spec, roles, choose))
   return { entry, proven: verifyOrRollBack(world, entry) }

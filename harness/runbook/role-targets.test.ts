@@ -1,7 +1,7 @@
 import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Roles } from '#harness/stack.ts'
+import type { Roles } from '#protocol/data-set.ts'
 import type { MemberRole } from '#protocol/driver.ts'
 import { actionSpec, defaultTopology, type Runbook } from '#protocol/runbook.ts'
 import { plainStack, plainTopology } from '#test/fixtures/plain-stack.ts'

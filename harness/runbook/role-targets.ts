@@ -1,7 +1,7 @@
 // Replaces the roles in a target, such as `region of primary`, with the names of the current members and their regions.
 import { type Target, targetName } from '#protocol/service.ts'
 import { describeStack } from '#harness/registry.ts'
-import type { Member, Roles } from '#harness/stack.ts'
+import type { Member, Roles } from '#protocol/data-set.ts'
 import { anyOf, linkEndpointsOf, parseFaultTarget, rolePatterns } from '#protocol/fault-target.ts'
 import { electorateOf, nearestRegion, otherRegions, remoteAreasOf } from '#protocol/layout.ts'
 import type { ActionSpec, Runbook } from '#protocol/runbook.ts'

@@ -128,8 +128,9 @@ export class DashboardActions {
     const { world } = this.#watch
     const { kind, to, acceptDataLoss } = request
     const { regions } = world.topology
-    const { drills } = stackOf(world.topology)
-    if (drills === undefined) throw new ActionRefused(`this stack has no ${kind} command. Inject a fault instead`)
+    const stack = stackOf(world.topology)
+    if (stack.operate === undefined)
+      throw new ActionRefused(`this stack has no ${kind} command. Inject a fault instead`)
     const target = kind === 'failback' ? world.topology.home : to === '' ? null : to
     if (target !== null && !regions.includes(target)) refuseField('to', `expected one of ${regions.join(', ')}`)
     if (kind === 'switchover' && target === null) refuseField('to', 'expected a region to switch over to')
@@ -146,8 +147,8 @@ export class DashboardActions {
     this.#watch.note('command', `${kind} to ${target ?? 'the best standby'}, from the dashboard`)
     const move = { kind, to: target, acceptDataLoss } as const
     const completed: string[] = []
-    await drills
-      .sendCommand(world, move, {
+    await stack
+      .operate(world, move, {
         report: (text) => completed.push(text),
       })
       .catch((error: unknown) => {

@@ -19,9 +19,8 @@ async function stateWith(
   busyWith: string | null = null,
 ) {
   const members = plainTopology.regions.map((site, index) => ({ site, service: `db${index + 1}`, role: roles[index] }))
-  const mocked = context.mock.method(plainStack, 'dataSets', () => [
-    { roles: async () => ({ members }), problems: async () => problems },
-  ])
+  context.mock.method(plainStack, 'roles', async () => ({ members }))
+  context.mock.method(plainStack, 'problems', async () => problems)
   const containers = listServices(plainTopology).map(
     ({ site, service }) => ({ site, service, state: 'running' }) as ContainerFacts,
   )
@@ -29,7 +28,7 @@ async function stateWith(
   const world = { topology: plainTopology } as RunningWorld
   await pollProblems(world, observed)
   await pollStackState(world, observed, cachingProbe())
-  mocked.mock.restore()
+  context.mock.reset()
   return composeState(observed, 0)
 }
 

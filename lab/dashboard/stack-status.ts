@@ -1,7 +1,8 @@
 // Polls the state of the stack. By default, that is each region's services, the members' roles and the stack's health.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { dataSetsIn, describeStack, stackOf } from '#harness/registry.ts'
-import type { Roles, StatusContext } from '#harness/stack.ts'
+import { describeStack, readProblems, readRoles, stackOf } from '#harness/registry.ts'
+import type { Roles } from '#protocol/data-set.ts'
+import type { StatusContext } from '#harness/stack.ts'
 import { mapSites, siteEntries } from '#protocol/layout.ts'
 import type { Area, Region, Site } from '#protocol/sites.ts'
 import type { RunningWorld } from '#world/running-world.ts'
@@ -35,13 +36,13 @@ export async function pollStackState(
 ): Promise<void> {
   const containersIn = (site: Site) => stackContainersIn(observed, site)
   const own = await stackOf(world.topology).status?.(world, { containersIn, probe })
-  observed.stack = own ?? defaultStackState(observed, await probe('roles', () => dataSetsIn(world)[0].roles()))
+  observed.stack = own ?? defaultStackState(observed, await probe('roles', () => readRoles(world)))
 }
 
 export async function pollProblems(world: RunningWorld, observed: WorldObservations): Promise<void> {
   if (stackOf(world.topology).status !== undefined) return
   // A health check may write to the database, which would disturb a drill.
-  observed.problems = observed.busyWith === null ? await dataSetsIn(world)[0].problems({ atHome: false }) : []
+  observed.problems = observed.busyWith === null ? await readProblems(world, { atHome: false }) : []
 }
 
 /** @param roles null before the first probe */

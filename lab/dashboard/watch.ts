@@ -10,11 +10,12 @@ import type { TimelineEvent } from '#protocol/timeline.ts'
 import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
 import { inspectWorldLock } from '#world/locks/lock-state.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { readAgent, steeringAgents, steeringEventSources } from '#world/steering/agents.ts'
+import { readAgent, steeringAgents } from '#world/steering/agents.ts'
 import { readInventory } from '#world/docker/world-containers.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { dataSetsIn } from '#harness/registry.ts'
+import { dataSetsOf } from '#harness/registry.ts'
 import { hasSameSites } from '#world/topology-difference.ts'
+import { eventSourcesOf } from '#harness/drill/event-sources.ts'
 import { DrillFiles } from './drill-files.ts'
 import { pollMs, slowPollMs, type WorldObservations } from './observed.ts'
 import { EventFollower, OperationFollower, probeLoad, probeWan, type WanObservation } from './probes.ts'
@@ -208,21 +209,20 @@ export class WorldWatcher {
 
   /** Does not wait for the responses, so that an unreachable source does not delay the others. */
   #pollEvents(world: RunningWorld): void {
-    const own = dataSetsIn(world).flatMap(({ eventSources }) => eventSources)
-    for (const { host, port } of [...own, ...steeringEventSources(world.topology)])
+    for (const { host, port } of eventSourcesOf(world.topology))
       void this.#events.fetch(world, host, port).then((events) => events.map((event) => this.#keep(event)))
   }
 
   async #pollArea(world: RunningWorld, area: Area): Promise<void> {
     const { loads, clockOffsetMs } = this.observed
-    const dataSets = dataSetsIn(world)
-    const { clientPort } = dataSets.find(({ name }) => name === dataSetShownFor(this.observed, area)) ?? dataSets[0]
-    const status = await probeLoad(world, area, clientPort)
+    const dataSets = dataSetsOf(world.topology)
+    const { controlPort } = dataSets.find(({ name }) => name === dataSetShownFor(this.observed, area)) ?? dataSets[0]
+    const status = await probeLoad(world, area, controlPort)
     const series = valueForSite(loads, area)
     series.running = status.running
     series.inFlight = status.inFlight
     if (clockOffsetMs !== null) series.watchFrom(BigInt(Math.round((Date.now() - clockOffsetMs) * 1e6)))
-    series.add(await valueForSite(this.#operations, area).operations(world, area, clientPort, status.done))
+    series.add(await valueForSite(this.#operations, area).operations(world, area, controlPort, status.done))
   }
 
   async #pollRoute(world: RunningWorld, area: Area): Promise<void> {

@@ -48,8 +48,6 @@ describe('a session', () => {
   let root: string
   let lines: string[]
   let made: string[]
-  /** Capacity shortages to report for the next run. */
-  let full: string[]
   let evidence: readonly DataSetEvidence[]
   let interruption: AbortController
 
@@ -57,7 +55,6 @@ describe('a session', () => {
     root = await mkdtemp(join(tmpdir(), 'firedrill-fuzz-'))
     lines = []
     made = []
-    full = []
     evidence = []
     interruption = new AbortController()
   })
@@ -69,7 +66,6 @@ describe('a session', () => {
     let next = 0
     const rig: FuzzPorts = {
       ready: (world) => Promise.resolve(world),
-      findCapacityShortfalls: () => Promise.resolve(full.splice(0)),
       readEvidence: () => Promise.resolve(evidence),
       bringHome: () => Promise.resolve(),
       drill: async ({ drillsFolder, loaded }) => {
@@ -147,13 +143,6 @@ describe('a session', () => {
   test('reports an epoch lower than one in an earlier run', async () => {
     const { runs } = await session([laterJournal(), goodJournal()])
     assert.deepEqual(runs[1]?.violations, ['the epoch decreased from 5 to 1'])
-  })
-
-  test('recreates a world that lacks capacity for the next run', async () => {
-    full = ['Redis of region a uses 255 MB of 256 MB']
-    const { verdict } = await session([goodJournal()])
-    assert.deepEqual(made, ['Redis of region a uses 255 MB of 256 MB'])
-    assert.equal(verdict, 'pass')
   })
 
   test('keeps the world and its epoch history after an inconclusive run', async () => {

@@ -3,26 +3,20 @@ import { rm } from 'node:fs/promises'
 import { isWholeTopology, type TopologySettings } from '#harness/runbook/topology-file.ts'
 import { topologyOptions } from '#world/topology-environment.ts'
 import { type Verdict, worstVerdict } from '#protocol/journal.ts'
-import type { Runbook } from '#protocol/runbook.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { SeededRandom } from '#runtime/seeded-random.ts'
 import { Interrupted } from '#runtime/wait.ts'
 import type { Progress } from '#harness/drill/progress.ts'
-import {
-  restoreHomePrimary,
-  requireCapacity,
-  prepareWorld,
-  findCapacityShortfalls,
-} from '#harness/drill/ready-world.ts'
+import { prepareWorld, restoreHomePrimary } from '#harness/drill/ready-world.ts'
 import { DrillRefused } from '#harness/drill/preflight.ts'
-import { runDrill, type DrillOptions, type DrillResult } from '#harness/drill/run-drill.ts'
+import { type DrillOptions, type DrillResult, runDrill } from '#harness/drill/run-drill.ts'
 import { fuzzProfileOf } from '../stack-lab.ts'
 import { coverageOf, renderCoverage } from './coverage.ts'
-import { generateSchedule, type FuzzSchedule } from './schedule.ts'
+import { type FuzzSchedule, generateSchedule } from './schedule.ts'
 import type { FuzzRun } from './fuzz-run.ts'
-import { highestEpochOf, evaluateRun } from './evaluate.ts'
+import { evaluateRun, highestEpochOf } from './evaluate.ts'
 import { keepDrill } from './keep-drill.ts'
 import { describeChecks, describeRun, formatFuzzSummary, formatInvariantCounts } from './format.ts'
 import { type DataSetEvidence, type InvariantCheck, type InvariantWatcher, readEvidence } from './invariant.ts'
@@ -56,15 +50,13 @@ export interface FuzzResult {
 /** Operations on the world, which tests replace with fakes. */
 export interface FuzzPorts {
   ready(world: RunningWorld, options: FuzzOptions): Promise<RunningWorld>
-  findCapacityShortfalls(world: RunningWorld, runbook: Runbook): Promise<readonly string[]>
   drill(options: DrillOptions): Promise<DrillResult>
   readEvidence(drill: DrillResult): Promise<readonly DataSetEvidence[]>
-  bringHome(world: RunningWorld, note: (text: string) => void, signal: AbortSignal): Promise<void>
+  bringHome(world: RunningWorld, note: (text: string) => void, signal: AbortSignal): Promise<unknown>
 }
 
 const realPorts: FuzzPorts = {
   ready: prepareWorld,
-  findCapacityShortfalls,
   drill: runDrill,
   readEvidence,
   bringHome: restoreHomePrimary,
@@ -82,7 +74,7 @@ export async function runFuzz(options: FuzzOptions, ports: FuzzPorts = realPorts
     if (signal.aborted) break
     const schedule = generateSchedule({ seed, run, topology, rate, stated })
     try {
-      const next = await worldFor(schedule.runbook, done.at(-1), { ...options, world }, ports)
+      const next = await worldFor(done.at(-1), { ...options, world }, ports)
       if (next !== world) epochKnown = null
       world = next
     } catch (error) {
@@ -114,24 +106,14 @@ export async function runFuzz(options: FuzzOptions, ports: FuzzPorts = realPorts
 }
 
 /**
- * Returns the world for the next run. It is recreated after a violation, or if it cannot be repaired or lacks capacity.
+ * Returns the world for the next run. It is recreated after a violation, or if it cannot be repaired or is nearly full.
  * @throws EnvironmentError if recreating it fails
  */
-async function worldFor(
-  runbook: Runbook,
-  last: FuzzRun | undefined,
-  options: FuzzOptions,
-  ports: FuzzPorts,
-): Promise<RunningWorld> {
+async function worldFor(last: FuzzRun | undefined, options: FuzzOptions, ports: FuzzPorts): Promise<RunningWorld> {
   let { world } = options
   // Recreate after a violation so that the next run does not report it again. `unknown` may only mean a busy machine.
   if (last?.verdict === 'fail') world = await options.recreate(`run ${last.run} failed`)
-  if (last?.verdict !== 'pass') world = await ports.ready(world, options)
-  const shortfalls = await ports.findCapacityShortfalls(world, runbook)
-  if (shortfalls.length === 0) return world
-  world = await ports.ready(await options.recreate(shortfalls.join('; ')), options)
-  await requireCapacity(world, runbook, ports)
-  return world
+  return ports.ready(world, options)
 }
 
 interface Task {

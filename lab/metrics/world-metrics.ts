@@ -9,7 +9,7 @@ import { areasOf } from '#protocol/layout.ts'
 import { ports } from '#protocol/sites.ts'
 import { dormantTargets } from '#world/deployment.ts'
 import { includesTarget } from '#protocol/service.ts'
-import { dataSetsIn, stackOf } from '#harness/registry.ts'
+import { dataSetsOf, stackOf } from '#harness/registry.ts'
 import { createDrillMetrics, readPastDrills } from './drills.ts'
 import { type ExpositionSource, mergeExpositions } from './exposition.ts'
 import type { MetricSource } from '../stack-observer.ts'
@@ -27,7 +27,7 @@ async function scrapeTargets(world: RunningWorld): Promise<readonly MetricSource
     sleep(dormantWithinMs, [], { ref: false }),
   ])
   const own = (await stackOf(world.topology).observer?.())?.metricSources?.(world) ?? []
-  const clients = dataSetsIn(world).flatMap(({ name, clientPort: port }) =>
+  const clients = dataSetsOf(world.topology).flatMap(({ name, controlPort: port }) =>
     areasOf(world.topology).map((site) => ({ service: 'client', site, dataSet: name, port })),
   )
   const wan = { service: 'wan', site: null, dataSet: '', port: ports.control }
@@ -45,7 +45,7 @@ export async function renderWorldMetrics(world: RunningWorld, drillsFolder: stri
   const services = responses.flatMap(({ text, ...each }): readonly ExpositionSource[] =>
     text === null ? [] : [{ labels: labelsOf(each), text }],
   )
-  const [{ name }] = dataSetsIn(world)
+  const [{ name }] = dataSetsOf(world.topology)
   const ofStack = drills.filter(({ journal }) => journal.topology.stack === world.topology.stack)
   const own = [createDrillMetrics(ofStack, live, name), createScrapeMetrics(responses)]
   const harness = await Promise.all(own.map(async (registry) => ({ labels: {}, text: await registry.metrics() })))

@@ -1,6 +1,6 @@
 // Generates a soak's runbook from a seed: one fault at a time, with exponentially distributed up and repair times.
 import { stringify } from 'yaml'
-import { describeStack, stackOf } from '#harness/registry.ts'
+import { describeStack } from '#harness/registry.ts'
 import { isWholeTopology, type TopologySettings, withoutRunbookDefaults } from '#harness/runbook/topology-file.ts'
 import { parseFault } from '#chaos/fault-schema.ts'
 import type { Topology } from '#protocol/topology.ts'
@@ -10,6 +10,7 @@ import { type LoadedRunbook, parseRunbook } from '#harness/runbook/validate.ts'
 import { SeededRandom } from '#runtime/seeded-random.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
+import { listServices } from '#world/deployment.ts'
 import { type GeneratedFault, withRoleTarget } from '../fuzz/faults.ts'
 import type { StepInput } from '../fuzz/scenario.ts'
 import { type FuzzProfile, fuzzProfileOf, longRunHypothesis } from '../stack-lab.ts'
@@ -66,7 +67,7 @@ export function generateSoak(plan: SoakPlan): GeneratedSoak {
 }
 
 function validatePlan({ forMs, mtbfMs, mttrMs, topology }: SoakPlan): void {
-  if (stackOf(topology).drills?.needsInitialReset(topology) === true)
+  if (listServices(topology).some(({ hasStandbySize }) => hasStandbySize))
     throw new EnvironmentError(
       `a soak test cannot use ${describeStack(topology).label}, because the first failover would leave the standbys scaled up. Use a pattern with full-size regions, or use fuzz`,
     )

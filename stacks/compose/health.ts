@@ -1,5 +1,5 @@
 // Determines the roles of a compose stack's members, and whether the stack is healthy.
-import type { Member } from '#harness/stack.ts'
+import type { Member } from '#protocol/data-set.ts'
 import { type Peers, rolesReply } from '#protocol/driver.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { type ContainerFacts, type Target, targetName } from '#protocol/service.ts'

@@ -1,12 +1,11 @@
 // The compose stack: whatever a user's compose file runs, spread over regions by a topology file.
-import type { DataSetAdapter, Stack } from '#harness/stack.ts'
-import { ports } from '#protocol/sites.ts'
+import type { Stack } from '#harness/plugin.ts'
 import { modeOf } from '#protocol/steering/settings.ts'
 import { steeringProblems } from '#world/steering/agents.ts'
 import { steeringContainers } from '#world/steering/modes.ts'
 import { formatSettingValue, topologyDifferences } from '#world/topology-difference.ts'
+import { singleDataSet } from '#protocol/data-set.ts'
 import { type Definition, loadDefinition } from './definition.ts'
-import { findKeys, readFinalKeys } from '#harness/drill/final-keys.ts'
 import { type ComposeWorld, findHealthProblems, readMembers } from './health.ts'
 import { checkHosts } from './hosts.ts'
 import { displayPath, reject } from './source-file.ts'
@@ -14,29 +13,13 @@ import { verifyWorkload, waitUntilReady } from './startup.ts'
 import { dataSetName, servingRegions } from './steering.ts'
 import { composeServices, type ComposeTopology, membersOf } from './topology.ts'
 
-function adapterFor(world: ComposeWorld): DataSetAdapter {
+async function findProblems(world: ComposeWorld): Promise<readonly string[]> {
   const { topology } = world
-  const probing = topology.roleProbe === 'client' ? topology.regions : []
-  return {
-    name: dataSetName,
-    topology,
-    clientPort: ports.control,
-    eventSources: probing.map((region) => ({ host: `client.${region}`, port: ports.control, isRequired: false })),
-    async problems() {
-      const problems = await findHealthProblems(world)
-      // Without a built-in role probe, only a write shows that a member has rejoined.
-      const needsWrite = problems.length === 0 && topology.roleProbe !== 'client'
-      const own = needsWrite ? await verifyWorkload(world, { withSetup: false }) : problems
-      return own.length > 0 ? own.map(({ message }) => message) : steeringProblems(world, servingRegions(topology))
-    },
-    roles: async () => ({ members: await readMembers(world) }),
-    findWrites: ([region], writes) => findKeys(world, [`client.${region}`], writes),
-    readsKeysSingly: ['http', 'command'].includes(topology.driver),
-    beginDrill: async () => async (context) => {
-      const members = topology.roleProbe === 'none' ? [] : await readMembers(world)
-      return readFinalKeys(world, { service: 'client', members }, context)
-    },
-  }
+  const problems = await findHealthProblems(world)
+  // Without a built-in role probe, only a write shows that a member has rejoined.
+  const needsWrite = problems.length === 0 && topology.roleProbe !== 'client'
+  const own = needsWrite ? await verifyWorkload(world, { withSetup: false }) : problems
+  return own.length > 0 ? own.map(({ message }) => message) : steeringProblems(world, servingRegions(topology))
 }
 
 function summarize(topology: ComposeTopology): string {
@@ -105,5 +88,7 @@ export const composeStack: Stack<ComposeTopology> = {
     commands: [],
     defaults: topology.defaults,
   }),
-  dataSets: (world) => [adapterFor(world)],
+  dataSets: (topology) => singleDataSet(dataSetName, topology),
+  problems: findProblems,
+  roles: async (world) => ({ members: await readMembers(world) }),
 }

@@ -1,8 +1,7 @@
 // Starts a compose stack and waits until it is healthy and its workload works from every client.
 import type Dockerode from 'dockerode'
 import { proveWanPath } from '#chaos/proof/wan-path.ts'
-import { watchRivalPrimaries } from '#harness/drill/recovery-wait.ts'
-import { dataSetsIn } from '#harness/registry.ts'
+import { watchRivalPrimaries } from '#harness/plugin.ts'
 import { finalReadReply, verifyReply, type VerifyRequest, type WrittenKey } from '#protocol/driver.ts'
 import { areasOf, sitesOf } from '#protocol/layout.ts'
 import type { Area } from '#protocol/sites.ts'
@@ -182,7 +181,7 @@ async function waitUntilUsable(
     problems = permanent === undefined ? [...problems, ...workload.slice(0, 1)] : [permanent]
     return problems.map(({ message }) => message)
   }
-  const isHopeless = isNew ? undefined : watchRivalPrimaries(world, dataSetsIn(world)[0])
+  const isHopeless = isNew ? undefined : watchRivalPrimaries(world)
   const unmet = await waitUntil(poll, withinMs, signal, note, pollIntervalMs, isHopeless)
   if (unmet.length === 0) return keys
   if (await isHopeless?.()) throw new EnvironmentError(`nothing demotes the second primary: ${unmet.join('; ')}`)

@@ -65,6 +65,16 @@ export function serviceOf({ service, site, role, networkOwner, runsWith }: Insta
   }
 }
 
+/** The load client in a region also probes the members there, and reads the keys back. */
+function withClientFeatures(topology: ComposeTopology, service: Service): Service {
+  if (service.service !== 'client' || !topology.regions.some((region) => region === service.site)) return service
+  return {
+    ...service,
+    events: topology.roleProbe === 'client' ? 'optional' : undefined,
+    readsKeys: ['http', 'command'].includes(topology.driver) ? 'singly' : 'batched',
+  }
+}
+
 /** Pods come first, because the other containers join their network namespaces. */
 export function composeServices(topology: ComposeTopology): readonly Service[] {
   const clients = areasOf(topology).flatMap((site): readonly Service[] => {
@@ -88,5 +98,5 @@ export function composeServices(topology: ComposeTopology): readonly Service[] {
   const pods = services.flatMap(({ pod, ...owner }): readonly Service[] =>
     pod === podOf(owner.service) ? [{ ...owner, service: pod, kind: 'pod', port: null }] : [],
   )
-  return [...pods, ...services]
+  return [...pods, ...services.map((service) => withClientFeatures(topology, service))]
 }

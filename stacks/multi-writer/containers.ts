@@ -34,7 +34,10 @@ function regionHosts(topology: MultiWriterTopology, region: Region): Hosts {
   return {
     postgres: { ...store('postgres'), role: 'replica', settings: { ...postgres, stop_signal: 'SIGINT' } },
     redis: store('redis'),
-    app: { settings: { command: [...busyNode, 'services/multi-writer/main.ts'], environment: clock } },
+    app: {
+      readsKeys: 'batched',
+      settings: { command: [...busyNode, 'services/multi-writer/main.ts'], environment: clock },
+    },
     kafka: { ...store('kafka'), linkClass: 'replication', settings: { mem_limit: '1g', sysctls: walSysctls } },
     bridge: { linkClass: 'replication', ...bridges[topology.bridge] },
     ...(topology.consumers && { consumers: { settings: busProcess('consumers') } }),

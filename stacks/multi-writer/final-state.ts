@@ -1,7 +1,6 @@
 // Reads the results of a drill from every region: its keys, conflicts, late changes and cache hits.
 import type { z } from 'zod'
-import { readFinalKeys } from '#harness/drill/final-keys.ts'
-import type { DataSetAdapter } from '#harness/stack.ts'
+import type { FinalStateReader } from '#harness/plugin.ts'
 import type { ResultTable } from '#protocol/consistency.ts'
 import type { Check } from '#protocol/journal.ts'
 import { reportReply } from '#services/shared/multi-writer/api.ts'
@@ -67,10 +66,10 @@ function tablesOf(results: readonly RegionResult[], topology: World['topology'])
 }
 
 /** @throws if a region or the consumer groups are not ready */
-export async function beginDrill(world: World): ReturnType<DataSetAdapter['beginDrill']> {
+export async function beginDrill(world: World): Promise<FinalStateReader> {
   const [statuses, readDelivery] = await Promise.all([readStatuses(world), beginDelivery(world)])
   return async (context) => {
-    const keys = await readFinalKeys(world, { service: 'app' }, context)
+    const keys = await context.readKeys()
     const delivery = await readDelivery(context)
     const surviving = statuses.filter(({ region }) => !context.lostRegions.includes(region))
     const read = await Promise.all(surviving.map((each) => readRegion(world, each, context.drill).catch(messageOf)))

@@ -1,13 +1,13 @@
 // The multi-writer stack: every region accepts every write, and merge rules resolve the conflicts.
 import { clockSkew } from '#chaos/faults/clock-skew.ts'
 import { servicesOf } from '#chaos/proof/targets.ts'
-import { findKeys } from '#harness/drill/final-keys.ts'
-import type { DataSetAdapter, Member, Stack, StackDescription } from '#harness/stack.ts'
+import { type Member, type Roles, singleDataSet } from '#protocol/data-set.ts'
+import type { Stack, StackDescription } from '#harness/stack.ts'
 import { areasOf, isRegion } from '#protocol/layout.ts'
 import { supportedWorkloads } from '#services/shared/multi-writer/rules.ts'
 import type { MultiWriterTopology } from '#services/shared/multi-writer/topology.ts'
 import { awaitedEvents, type RunbookDefaults } from '#protocol/runbook.ts'
-import { ports, type Region, type Site } from '#protocol/sites.ts'
+import type { Region, Site } from '#protocol/sites.ts'
 import { cacheLifetimeMs } from '#protocol/steering/settings.ts'
 import type { Deployment, StartContext } from '#world/deployment.ts'
 import { siteComposeFile } from '#world/docker/site-containers.ts'
@@ -87,33 +87,22 @@ function describe(topology: MultiWriterTopology): StackDescription {
   }
 }
 
-function adapterFor(world: World): DataSetAdapter {
+async function readRoles(world: World): Promise<Roles> {
   const memberIn = async (site: Region): Promise<Member> => {
     const status = await readStatus(world, site).catch(() => null)
     return { service: 'postgres', site, role: status === null ? 'down' : 'primary' }
   }
-  return {
-    name: 'keys',
-    topology: world.topology,
-    clientPort: ports.control,
-    eventSources: [],
-    problems: () => findProblems(world),
-    roles: async () => ({ members: await Promise.all(world.topology.regions.map(memberIn)) }),
-    beginDrill: () => beginDrill(world),
-    findWrites: (regions, writes) =>
-      findKeys(
-        world,
-        regions.map((region) => `app.${region}`),
-        writes,
-      ),
-  }
+  return { members: await Promise.all(world.topology.regions.map(memberIn)) }
 }
 
 export const multiWriterStack: Stack<MultiWriterTopology> = {
   deployment,
   describe,
   settings: multiWriterSettings,
-  dataSets: (world) => [adapterFor(world)],
+  dataSets: (topology) => singleDataSet('keys', topology),
+  problems: findProblems,
+  roles: readRoles,
+  beginDrill,
   // Logical clocks never go back, so they keep a jump.
   faults: [{ ...clockSkew, outlastsHeal: true }],
   faultHooks: {

@@ -1,8 +1,7 @@
 // The reference stack: an order service on Postgres, Redis and Kafka, with firedrill's own control plane.
-import type { Stack } from '#harness/stack.ts'
 import { type ReferenceTopology, referenceTopology } from '#services/shared/reference/topology.ts'
+import type { Stack } from '#harness/plugin.ts'
 import { referenceAnalysis } from './analysis/analysis.ts'
-import { dataSetAdapters, referenceDrillSupport } from './control/adapter.ts'
 import { referenceDeployment } from './deployment/deployment.ts'
 import { describeReference } from './description.ts'
 import { referenceFaults } from './faults/handlers.ts'
@@ -10,14 +9,30 @@ import { referenceFaultHooks } from './faults/hooks.ts'
 import { referenceFuzzProfile } from './lab/fuzz-profile.ts'
 import { validateRunbook } from './validation/rules.ts'
 import { draftTopology, inherit } from './validation/topology-settings.ts'
+import {
+  beginDrill,
+  findProblems,
+  findWrites,
+  listDataSets,
+  operate,
+  readEpoch,
+  readRoles,
+  reset,
+} from './control/adapter.ts'
 
 export const referenceStack: Stack<ReferenceTopology> = {
   deployment: referenceDeployment,
   describe: describeReference,
   settings: { schema: referenceTopology, draftTopology, inherit },
   validate: validateRunbook,
-  dataSets: dataSetAdapters,
-  drills: referenceDrillSupport,
+  dataSets: listDataSets,
+  problems: findProblems,
+  roles: readRoles,
+  epoch: readEpoch,
+  beginDrill,
+  findWrites,
+  operate,
+  reset,
   faults: referenceFaults,
   faultHooks: referenceFaultHooks,
   lab: { fuzzProfile: referenceFuzzProfile },

@@ -1,5 +1,5 @@
 // The final reads of the consumer groups.
-import type { FinalStateContext } from '#harness/stack.ts'
+import type { FinalStateContext } from '#harness/plugin.ts'
 import { covers, groupsReply, type Offsets, sinkHost } from '#services/shared/multi-writer/delivery.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { pollFor } from '#runtime/wait.ts'

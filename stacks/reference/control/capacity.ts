@@ -3,6 +3,8 @@ import { busReply } from '#services/shared/reference/bus.ts'
 import { type DiskCapacity, diskCapacity, type RedisMemoryUsage } from '#services/shared/reference/capacity.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
+import { formatMegabytes } from '#protocol/values.ts'
 
 const timeoutMs = 2500
 
@@ -28,4 +30,39 @@ export async function readWorldCapacity({
     }),
   )
   return Object.fromEntries(entries)
+}
+
+/** Leaves room for about 55,000 orders. */
+const maxRedisRatio = 0.9
+const minFreeDiskBytes = 64 * 2 ** 20
+
+/** A full store would cause failures that have nothing to do with a drill's faults. */
+export function describeNearlyFullStores(
+  capacity: WorldCapacity,
+  topology: Pick<ReferenceTopology, 'disk'>,
+): readonly string[] {
+  const messages: string[] = []
+  for (const [region, { redis, disk }] of Object.entries(capacity)) {
+    if (redis !== null && redis.usedBytes > maxRedisRatio * redis.limitBytes)
+      messages.push(
+        `Redis of region ${region} uses ${formatMegabytes(redis.usedBytes)} of ${formatMegabytes(redis.limitBytes)}`,
+      )
+    // Docker's own disk may be full for reasons that a new world does not remove.
+    if (topology.disk !== null && disk !== null && disk.freeBytes < minFreeDiskBytes)
+      messages.push(`the disk of Postgres in region ${region} has ${formatMegabytes(disk.freeBytes)} free`)
+  }
+  return messages
+}
+
+/** Redis starts to reject writes slightly below its limit. */
+const fullRatio = 0.98
+
+/** Describes each Redis that is full and has therefore stopped updating its projection. */
+export function describeFullRedisStores(capacity: WorldCapacity): readonly string[] {
+  return Object.entries(capacity).flatMap(([region, { redis }]) => {
+    if (redis === null || redis.usedBytes < fullRatio * redis.limitBytes) return []
+    return [
+      `Redis of region ${region} is full (${formatMegabytes(redis.usedBytes)} of ${formatMegabytes(redis.limitBytes)})`,
+    ]
+  })
 }

@@ -1,6 +1,6 @@
 // Reads and compares one data set's stores after a drill.
 import { checkAllStoresRead } from '#harness/measure/verdict/checks.ts'
-import type { DataSetAdapter } from '#harness/stack.ts'
+import type { FinalStateReader } from '#harness/plugin.ts'
 import { storeNames } from '#services/shared/reference/stores.ts'
 import { includesTarget } from '#protocol/service.ts'
 import { lastAcceptedLossEpoch } from '../analysis/accepted-loss.ts'
@@ -14,7 +14,7 @@ import { readDormantTargets, withoutDormant } from './sizes.ts'
 import { readWorldView } from './view-world.ts'
 
 /** @throws Error if a store does not respond */
-export async function prepareFinalReads(view: DataSetView): ReturnType<DataSetAdapter['beginDrill']> {
+export async function prepareFinalReads(view: DataSetView): Promise<FinalStateReader> {
   const { world, dataSet, topology } = view
   const readers = await prepareReaders(
     storesForEntity(view, orderEntity, await readDormantTargets(world)),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { OperatorCommand } from '#harness/drill/stack-support.ts'
+import type { OperatorCommand } from '#harness/plugin.ts'
 import { portsOf } from '#services/shared/reference/data-set.ts'
 import { type Layout, standardLayout } from '#protocol/layout.ts'
 import { ports, type Region } from '#protocol/sites.ts'

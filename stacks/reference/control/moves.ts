@@ -1,5 +1,5 @@
 // Sends operator commands (switchover, failover, failback) through the gateway to any responsive controller.
-import type { CommandWatcher, OperatorCommand } from '#harness/drill/stack-support.ts'
+import type { CommandWatcher, OperatorCommand } from '#harness/plugin.ts'
 import type { RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import { type MoveReply, moveReply, restoreTimeoutMs } from '#services/shared/reference/controller.ts'
 import { otherElectors } from '#protocol/layout.ts'
@@ -123,12 +123,6 @@ async function placesOf(views: readonly DataSetView[], move: OperatorCommand): P
         }
       }),
   )
-}
-
-/** Returns a message if every primary is already at its destination, otherwise null. */
-export async function explainRedundancy(views: readonly DataSetView[], move: OperatorCommand): Promise<string | null> {
-  if (!(await placesOf(views, move)).every(({ isThere }) => isThere)) return null
-  return `region ${[...new Set(views.map((view) => moveDestination(move, view)))].join(', ')} is already primary`
 }
 
 /**

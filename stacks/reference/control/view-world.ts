@@ -101,6 +101,18 @@ export async function readControllersView(view: DataSetView): Promise<Controller
   return { controllers: Object.fromEntries(await Promise.all(statuses)) }
 }
 
+async function isGateReady({ world, dataSet }: DataSetView, region: Region, path: string): Promise<boolean> {
+  return (await world.gateway.get(`gate.${region}`, portsOf(dataSet).app, path, timeoutMs)).status === 200
+}
+
+/** Never rejects. */
+export async function readWritableRegions(view: DataSetView): Promise<readonly Region[]> {
+  const { dormant } = await sizesOf(view)
+  const awake = view.dataSet.replicas.filter((site) => !includesTarget(dormant, { site, service: 'gate' }))
+  const ready = await Promise.all(awake.map((site) => isGateReady(view, site, '/readyz?for=writes').catch(() => false)))
+  return awake.filter((_, index) => ready[index])
+}
+
 /** Never rejects. A process that does not respond in time is reported as null or false. */
 export async function readWorldView(view: DataSetView): Promise<WorldView> {
   const byRegion = async <Value>(
@@ -112,8 +124,7 @@ export async function readWorldView(view: DataSetView): Promise<WorldView> {
     )
     return Object.fromEntries(await Promise.all(entries))
   }
-  const ready = (path: string) => async (region: Region) =>
-    (await view.world.gateway.get(`gate.${region}`, portsOf(view.dataSet).app, path, timeoutMs)).status === 200
+  const ready = (path: string) => (region: Region) => isGateReady(view, region, path)
   const relayBehind = async (region: Region): Promise<number | null> => {
     const call = { method: 'GET', path: '/bus', timeoutMs, reply: busReply } as const
     return (await view.control(`gate.${region}`, call)).relay.behindMs

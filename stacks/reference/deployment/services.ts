@@ -7,6 +7,7 @@ import { ports, type Region } from '#protocol/sites.ts'
 import { cpuShares } from '#world/docker/cpu-shares.ts'
 import type { SiteService } from '#world/docker/site-containers.ts'
 import type { FailoverRole } from '#world/failover-roles.ts'
+import { hasStandbySize } from '../control/sizes.ts'
 
 export type Host = RegionHost | AreaHost
 
@@ -36,6 +37,14 @@ export const hosts: Readonly<Record<Host, { port: number; cpuShares: number; rol
   kafka: { port: ports.kafka, cpuShares: background },
 }
 
+/** `postgres` is the agent. Bridges and object stores are not timed, because they run at low priority by design. */
+const drillFacts: Partial<Record<Host, Pick<SiteService, 'events' | 'isTimed' | 'hasSingleListener'>>> = {
+  controller: { events: 'required', isTimed: true },
+  postgres: { events: 'optional', isTimed: true },
+  gate: { isTimed: true },
+  objects: { events: 'optional', hasSingleListener: true },
+}
+
 export function configuredRole(site: string, home: Region): 'primary' | 'standby' {
   return site === home ? 'primary' : 'standby'
 }
@@ -52,7 +61,8 @@ export function referenceServices(topology: ReferenceTopology): readonly Referen
       const linkClass = hostClass(topology, site, hostNumber)
       // With attachments, every write waits for the object store.
       const own = { ...hosts[service], ...(service === 'objects' && topology.attachments && { cpuShares: serving }) }
-      return [{ service, site, kind, linkClass, hostNumber, hostname: `${service}.${site}`, role, ...own }]
+      const facts = { ...drillFacts[service], hasStandbySize: kind === 'stack' && hasStandbySize(topology) }
+      return [{ service, site, kind, linkClass, hostNumber, hostname: `${service}.${site}`, role, ...own, ...facts }]
     })
   })
 }

@@ -1,17 +1,16 @@
 // Reads each region's Redis projection after a drill and compares it with Postgres.
 import type { StoreAgreement } from '#protocol/journal.ts'
-import { describeFullRedisStores } from '../validation/capacity.ts'
 import { waitUntil } from '#runtime/wait.ts'
-import { readWorldCapacity } from '../control/capacity.ts'
+import { describeFullRedisStores, readWorldCapacity } from '../control/capacity.ts'
 import { compareRedis } from './compare-redis.ts'
 import type { ComparisonOptions } from './comparison.ts'
 import {
   type DerivedReader,
-  withRegionInError,
   type PrepareReader,
-  type StoreReadResult,
   StoreFull,
   type StoreReadRequest,
+  type StoreReadResult,
+  withRegionInError,
 } from './derived-reader.ts'
 import { LazySession } from './lazy-session.ts'
 import { PendingWrites } from './outstanding.ts'
