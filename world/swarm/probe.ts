@@ -56,6 +56,12 @@ async function remove(resource: Dockerode.Container | Dockerode.Network): Promis
   await pollFor(() => resource.remove({ force: true }).then(() => true, isFinal), 10_000)
 }
 
+/** Each host deletes its copy of an overlay some time after the manager has confirmed the removal. */
+async function waitUntilGone({ engine }: Host, network: string): Promise<void> {
+  const list = () => engine.docker.listNetworks({ filters: { name: [network] } }).catch(() => [])
+  await pollFor(async () => (await list()).length === 0, 30_000)
+}
+
 /** Returns the smallest MTU of the interfaces between the hub and the remote hosts, at most 1500. */
 export async function readUnderlayMtu({ hub, remotes, signal }: Probe): Promise<number> {
   const mtus = [hub, ...remotes].map(async (host) => {
@@ -75,6 +81,7 @@ export async function probeOverlay({ hub, remotes, signal }: Probe, options: Opt
   await hub.engine.docker.pruneNetworks(stale).catch(() => {})
   await using cleanup = new AsyncDisposableStack()
   const name = `firedrill-probe-${randomUUID().slice(0, 8)}`
+  for (const host of [hub, ...remotes]) cleanup.defer(() => waitUntilGone(host, name))
   cleanup.adopt(await createOverlay(hub.engine.docker, { ...options, name, labels, internal: true }), remove)
   const starting = [hub, ...remotes].map((host) => startShell(cleanup, host, name, signal))
   await settleAllOrThrow(starting)

@@ -5,14 +5,17 @@ import { portsOf } from '#services/shared/reference/data-set.ts'
 import type { Region } from '#protocol/sites.ts'
 import { refusalReason } from '#runtime/call-refused.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
+import { pollFor } from '#runtime/wait.ts'
 import type { GatewayCall } from '#world/gateway.ts'
 import type { DataSetView } from './data-set-view.ts'
 import { currentPrimary } from './conditions.ts'
 import { queryObjectStore } from './object-stores.ts'
-import { readWorldView } from './view-world.ts'
+import { readControllersView } from './view-world.ts'
 
 /** Timeout for operations that read or write the whole data set. */
 const copyWithinMs = 30 * 60_000
+/** Long enough for etcd to elect a leader. */
+const recordedWithinMs = 10_000
 
 /** Lists the backups of recent epochs, newest first. @throws Error if the store does not respond */
 export function listBackups(view: DataSetView, region: Region): Promise<BackupsReply> {
@@ -29,9 +32,12 @@ export function verifyBackups(view: DataSetView, region: Region): Promise<Backup
   return queryObjectStore(view.world, region, { method: 'POST', path, reply: backupsReply }, copyWithinMs)
 }
 
-/** @throws EnvironmentError if the data set has no primary */
+/**
+ * Waits briefly, because a move completes when the new primary accepts writes, which can be before etcd has recorded it.
+ * @throws EnvironmentError if the data set has no primary
+ */
 export async function primaryOf(view: DataSetView): Promise<Region> {
-  const primary = currentPrimary(await readWorldView(view))
+  const primary = await pollFor(async () => currentPrimary(await readControllersView(view)), recordedWithinMs)
   if (primary !== null) return primary
   throw new EnvironmentError(
     `data set ${view.dataSet.name} has no primary; see: ./firedrill status --world ${view.world.name}`,

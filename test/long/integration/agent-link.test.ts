@@ -55,6 +55,8 @@ async function loseEvenly(primary: AgentNode, standbys: AgentNode[]): Promise<vo
     "SELECT pid FROM pg_stat_activity WHERE backend_type IN ('background writer', 'checkpointer', 'walwriter', 'autovacuum launcher')",
   )
   await primary.run('kill', '-STOP', ...writers.split('\n'))
+  // The WAL writer flushes whole pages, so it may have stopped inside a record, which no standby can replay.
+  await primary.order('flushes whole records')
   const end = await primary.sql('SELECT pg_current_wal_flush_lsn()')
   for (const standby of standbys)
     await eventually(`${standby.region} to have all WAL`, async () => {

@@ -13,6 +13,7 @@ import { after, test } from 'node:test'
 import { z } from 'zod'
 import { loadHostConfig } from '#runtime/config.ts'
 import { pollFor } from '#runtime/wait.ts'
+import { installPackage } from '#test/rigs/install-package.ts'
 import { composeEnvironment } from '#world/docker/compose.ts'
 import { findEndpoint } from '#world/docker/docker-endpoint.ts'
 import { dockerOf, requireEngine } from '#world/docker/docker-engine.ts'
@@ -20,7 +21,7 @@ import { DockerGateway } from '#world/docker/docker-gateway.ts'
 import { findProgram } from '#world/docker/docker-set-up.ts'
 import { forwardOverSsh } from '#world/docker/ssh-forward.ts'
 
-assert.ok(existsSync('/usr/sbin/sshd'), 'sshd is missing; install it: sudo apt-get install openssh-server')
+if (!existsSync('/usr/sbin/sshd')) await installPackage('openssh-server')
 if (process.getuid?.() === 0) mkdirSync('/run/sshd', { recursive: true })
 const folder = mkdtempSync(join(tmpdir(), 'sshd-'))
 after(() => rmSync(folder, { recursive: true }))

@@ -9,7 +9,7 @@ import { assertPassed } from '#test/rigs/assert-passed.ts'
 import { firedrill, firedrillWith } from '#test/rigs/firedrill.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
 import { requireEngine } from '#world/docker/docker-engine.ts'
-import { containersOf } from '#world/docker/world-containers.ts'
+import { containersOf, worldLabel } from '#world/docker/world-containers.ts'
 import { checkout } from '#world/host/checkout.ts'
 
 const name = testWorldName('features')
@@ -29,11 +29,8 @@ function contentsOf(root: string): readonly string[] {
 test("every generic fault works, no password is recorded, and the user's files and volumes are unchanged", async (context) => {
   await docker.createVolume({ Name: 'firedrill-test-external' })
   context.after(() => docker.getVolume('firedrill-test-external').remove())
-  const state = async () => [
-    contentsOf(folder),
-    (await docker.listVolumes()).Volumes.map(({ Name }) => Name).toSorted(),
-  ]
-  const before = await state()
+  const filesBefore = contentsOf(folder)
+  const volumeBefore = await docker.getVolume('firedrill-test-external').inspect()
 
   const { stdout, stderr } = await firedrillWith(
     { MODE: 'ok' },
@@ -43,6 +40,8 @@ test("every generic fault works, no password is recorded, and the user's files a
     '--json',
   )
   const users = await docker.listContainers({ all: true, filters: { volume: ['firedrill-test-external'] } })
+  // Anonymous volumes have no label, and other worlds create and remove their own at any time.
+  const mounted = (await containersOf(docker, name)).flatMap(({ Mounts }) => Mounts.flatMap(({ Name }) => Name ?? []))
   await firedrill('down', '--world', name)
   assert.notEqual(stdout, '', stderr)
   const journal = journalShape.parse(JSON.parse(stdout))
@@ -53,7 +52,11 @@ test("every generic fault works, no password is recorded, and the user's files a
     [stderr, ...recorded].filter((text) => password.test(text)),
     [],
   )
-  assert.deepEqual([users, await state()], [[], before])
+  assert.deepEqual([users, contentsOf(folder)], [[], filesBefore])
+  assert.deepEqual(await docker.getVolume('firedrill-test-external').inspect(), volumeBefore)
+  assert.notDeepEqual(mounted, [])
+  const { Volumes: volumes } = await docker.listVolumes()
+  assert.deepEqual(volumes.filter(({ Name, Labels }) => mounted.includes(Name) || Labels?.[worldLabel] === name), [])
 })
 
 test('a command that exceeds its time limit is killed with its children', async (context) => {
