@@ -10,7 +10,9 @@ void test('the independent checker reproduces the metrics of every drill in this
     join(checkout, 'drills'),
     ({ world, startedAt }) => world.startsWith('test-') && startedAt >= since,
   )
-  assert.notEqual(checked.length, 0, 'the tests of this run left no drill in drills/')
+  // A shard may have only worlds without drills.
+  if (process.env['FIREDRILL_TESTS_SHARDED'] !== 'true')
+    assert.notEqual(checked.length, 0, 'the tests of this run left no drill in drills/')
   context.diagnostic(`${checked.length} drills checked`)
   assert.deepEqual(
     checked.filter(({ differences }) => differences.length > 0),

@@ -1,4 +1,4 @@
-// The catalog's files, and its runner with a fake launcher. test/e2e/pitfalls runs real drills.
+// The catalog's files, and its runner with a fake launcher. test/rigs/pitfalls.ts runs real drills.
 import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { cpSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs'

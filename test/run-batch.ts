@@ -7,6 +7,8 @@ import { pathToFileURL } from 'node:url'
  * @param files paths relative to the working directory
  */
 export async function runBatch(files: readonly string[]): Promise<void> {
+  // Child processes would write coverage files too, and a truncated file from a killed one would fail the run.
+  delete process.env['NODE_V8_COVERAGE']
   const environment = { ...process.env }
   process.on('exit', failEarlyExit)
   for (const file of files) {

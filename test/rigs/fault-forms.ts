@@ -53,6 +53,7 @@ export const networkFaultVariants: readonly (readonly [FaultExample, RegExp])[] 
   ],
   [{ kind: 'fence-break', options: { target: 'fence device', mode: 'refuse' } }, /the fence device returns 503/],
   [{ kind: 'fence-break', options: { target: 'fence device' } }, /the fence device is silent/],
+  [{ kind: 'health-check-blind', options: { target: 'glb.ap' } }, /glb\.ap reports that its health checks are blind/],
 ]
 
 export const storeFaultVariants: readonly FaultExample[] = [

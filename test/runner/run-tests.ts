@@ -7,23 +7,36 @@ import { connectEngine } from '#world/docker/docker-engine.ts'
 import { buildImages } from '#world/images/build-images.ts'
 import { removeWorld } from '#world/down.ts'
 import { listWorlds } from '#world/docker/world-containers.ts'
-import { hostConfig, createInterruptSignal, printNotice } from '#cli/shared.ts'
+import { createInterruptSignal, hostConfig, printNotice } from '#cli/shared.ts'
 import { runTestGroups, type TestGroup } from './test-runner.ts'
-import { planTests, type TestPlan, suiteNames } from './test-plan.ts'
+import { planTests, selectShard, suiteNames, type TestPlan } from './test-plan.ts'
 import { shippedImages } from './shipped-images.ts'
 
+/** These tests would take twice as long if their coverage were measured. */
+const generatesHistories = (file: string): boolean => /^test\/(checker\/agreement|property\/)/.test(file)
+
 /** Runs test files, folders or suites. Returns whether every test passed. */
-export function runTests(names: readonly string[]): Promise<boolean> {
+export function runTests(names: readonly string[], shard?: string): Promise<boolean> {
   const selectors = names.map((name) => (suiteNames.includes(name) ? name : relative(checkout, name)))
   const files = globSync('**/*.test.ts', { cwd: checkout, exclude: ['**/node_modules', 'drills'] })
-  const plan = planTests(selectors.length === 0 ? ['default'] : selectors, files)
-  const unit = { files: plan.unit, concurrency: 2, batched: true }
+  const whole = planTests(selectors.length === 0 ? ['default'] : selectors, files)
+  const plan = shard === undefined ? whole : selectShard(whole, shard)
+  // The coverage of only some unit tests would be misleading.
+  const coverage = plan.unit.length === planTests(['unit'], files).unit.length
+  const unit = [
+    { files: plan.unit.filter((file) => !generatesHistories(file)), concurrency: 2, batched: true, coverage },
+    { files: plan.unit.filter(generatesHistories), concurrency: 2 },
+  ]
   const needsDocker = plan.integration.length + plan.worlds.length > 0
-  return needsDocker ? withImages(unit, plan) : runTestGroups([unit], checkout)
+  return needsDocker ? withImages(unit, plan, shard !== undefined) : runTestGroups(unit, checkout)
 }
 
 /** Sets up Docker and builds images while the tests that do not need them run. */
-async function withImages(unit: TestGroup, { integration, worlds, final }: TestPlan): Promise<boolean> {
+async function withImages(
+  unit: readonly TestGroup[],
+  { integration, worlds, final }: TestPlan,
+  isShard: boolean,
+): Promise<boolean> {
   const config = hostConfig()
   const connecting = connectEngine(config, printNotice)
   const run = randomBytes(2).toString('hex')
@@ -49,12 +62,12 @@ async function withImages(unit: TestGroup, { integration, worlds, final }: TestP
   const earlyBuild = process.stderr.isTTY ? null : buildRest()
   try {
     const groups = [
-      { ...unit, beside: () => commonImages },
+      ...unit.map((group) => ({ ...group, beside: () => commonImages })),
       { files: integration, concurrency: 3, beside: () => earlyBuild ?? buildRest() },
       // Two worlds would saturate two cores and distort each other's drills.
       ...[...worlds, final].map((files) => ({ files, concurrency: 1 })),
     ]
-    const passed = await runTestGroups(groups, checkout, { signal, run, afterGroup: removeWorlds })
+    const passed = await runTestGroups(groups, checkout, { signal, run, isShard, afterGroup: removeWorlds })
     unbuilt.signal.throwIfAborted()
     return passed
   } finally {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { planTests } from './test-plan.ts'
+import { planTests, selectShard } from './test-plan.ts'
 
 const unit = 'world/up.test.ts'
 const integration = 'test/integration/wan.test.ts'
@@ -25,4 +25,23 @@ for (const [selectors, expected] of [
 
 void test('rejects a selector that matches no file', () => {
   assert.throws(() => planTests(['unit', 'wor'], files), /no tests match "wor"/)
+})
+
+void test('shards run each file once, keep shared worlds together, and split standalone files', () => {
+  const [first, second] = ['test/e2e/standalone/1.test.ts', 'test/e2e/standalone/2.test.ts']
+  const plan = planTests(['full'], [...files, first, second])
+  assert.deepEqual(
+    ['1/3', '2/3', '3/3'].map((shard) => selectShard(plan, shard)),
+    [
+      { unit: [unit], integration: [longIntegration], worlds: [[longCold, cold]], final },
+      { unit: [], integration: [integration], worlds: [[first], [warm]], final },
+      { unit: [], integration: [], worlds: [[second]], final },
+    ],
+  )
+})
+
+void test('rejects a malformed or empty shard', () => {
+  const plan = planTests(['unit'], files)
+  for (const shard of ['0/2', '3/2', '1', '1/2/3', '']) assert.throws(() => selectShard(plan, shard), /invalid --shard/)
+  assert.throws(() => selectShard(plan, '2/2'), /shard 2\/2 has no tests/)
 })

@@ -38,7 +38,7 @@ export function planTests(selectors: readonly string[], files: readonly string[]
   const candidates = files.filter((file) => file !== drillCheck)
   const selected = new Set(selectors.flatMap((selector) => select(selector, candidates)))
   const { unit = [], integration = [], e2e = [] } = Object.groupBy([...selected].toSorted(), kindOf)
-  const worlds = Map.groupBy(e2e, (file) => basename(dirname(file)))
+  const worlds = Map.groupBy(e2e, worldOf)
   // A file selected by its path may run no drill, and the check fails without one.
   const runsDrills = selectors.some((selector) => e2e.some((file) => suites.get(selector)?.(file) === true))
   return {
@@ -50,6 +50,34 @@ export function planTests(selectors: readonly string[], files: readonly string[]
     ),
     final: runsDrills ? [drillCheck] : [],
   }
+}
+
+function worldOf(file: string): string {
+  const folder = basename(dirname(file))
+  return folder === 'standalone' ? file : folder
+}
+
+/**
+ * Selects one of N parts with similar numbers of files. Files that share a world stay together.
+ * @param shard `I/N`, where I starts at 1
+ * @throws EnvironmentError if the shard is malformed or empty
+ */
+export function selectShard(plan: TestPlan, shard: string): TestPlan {
+  const [, number = 0, count = 0] = /^(\d{1,3})\/(\d{1,3})$/.exec(shard)?.map(Number) ?? []
+  if (number < 1 || number > count)
+    throw new EnvironmentError(`invalid --shard "${shard}"; use I/N with I from 1 to N, such as 2/6`)
+  const sizes = Array.from({ length: count }, () => 0)
+  const worlds: (readonly string[])[] = []
+  for (const world of plan.worlds.toSorted((left, right) => right.length - left.length)) {
+    const smallest = sizes.indexOf(Math.min(...sizes))
+    sizes[smallest]! += world.length
+    if (smallest === number - 1) worlds.push(world)
+  }
+  const everyNth = (files: readonly string[]) => files.filter((_, index) => index % count === number - 1)
+  const [unit, integration] = [everyNth(plan.unit), everyNth(plan.integration)]
+  if (unit.length + integration.length + worlds.length === 0)
+    throw new EnvironmentError(`shard ${shard} has no tests; use fewer shards`)
+  return { unit, integration, worlds, final: worlds.length > 0 ? plan.final : [] }
 }
 
 function select(selector: string, files: readonly string[]): readonly string[] {

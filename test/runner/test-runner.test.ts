@@ -36,9 +36,10 @@ async function runLimited(
   limitMs: number,
   groups: readonly (readonly string[])[],
   batched = false,
+  coverage = false,
 ): Promise<ProcessResult> {
   const runner = pathToFileURL(join(import.meta.dirname, 'test-runner.ts')).href
-  const wanted = groups.map((files) => ({ files, concurrency: 1, batched }))
+  const wanted = groups.map((files) => ({ files, concurrency: 1, batched, coverage }))
   const program = join(folder, 'program.mjs')
   await writeFile(
     program,
@@ -180,4 +181,14 @@ void test('the areas of a large folder run in separate processes', async () => {
   })
   const { stdout } = await runLimited(60_000, [await Promise.all(files)], true)
   assert.equal(new Set(stdout.match(/pid \d+/g)).size, areas.length, stdout)
+})
+
+void test('prints coverage before the totals, and counts a file that no test loads as uncovered', async () => {
+  await mkdir(join(folder, 'product'))
+  const source = 'export function neverCalled(): void {\n  console.log()\n}\nexport const one = 1\n'
+  for (const name of ['loaded.ts', 'unloaded.ts']) await writeFile(join(folder, 'product', name), source)
+  await writeFile(join(folder, 'product/loaded.test.ts'), `import './loaded.ts'`)
+  const { exitCode, stdout } = await runLimited(60_000, [['product/loaded.test.ts']], true, true)
+  assert.equal(exitCode, 0, stdout)
+  assert.match(stdout, / 25\.0 % {2}product +8 lines, 1 of 2 files not loaded\n[^]*ℹ duration_ms [\d.]+\n$/)
 })

@@ -8,6 +8,7 @@ import { run as runFiles } from 'node:test'
 import { spec, type TestEvent } from 'node:test/reporters'
 import { loadHostConfig } from '#runtime/config.ts'
 import { messageOf } from '#runtime/message-of.ts'
+import { notProductCode, summarizeCoverage } from './coverage.ts'
 
 export interface TestGroup {
   readonly files: readonly string[]
@@ -15,6 +16,8 @@ export interface TestGroup {
   readonly concurrency: number
   /** Run the files of each batch in one process: loading modules costs more than most unit tests do. */
   readonly batched?: boolean
+  /** Print the line coverage of the product code. */
+  readonly coverage?: boolean
   /** Work that starts with the group and never rejects. It may use the terminal, so results are printed after it ends. */
   readonly beside?: () => Promise<unknown>
 }
@@ -33,6 +36,7 @@ export interface RunnerOptions {
   readonly fileLimitMs?: number
   /** Run ID, included in the names of the test worlds (test/rigs/world-name.ts). */
   readonly run?: string
+  readonly isShard?: boolean
   /** Cleans up the resources that the files of a group shared. */
   readonly afterGroup?: () => Promise<void>
 }
@@ -41,10 +45,16 @@ export interface RunnerOptions {
 export async function runTestGroups(
   groups: readonly TestGroup[],
   cwd: string,
-  { signal, fileLimitMs = fileTimeoutMs, run = '0000', afterGroup = async () => {} }: RunnerOptions = {},
+  {
+    signal,
+    fileLimitMs = fileTimeoutMs,
+    run = '0000',
+    isShard = false,
+    afterGroup = async () => {},
+  }: RunnerOptions = {},
 ): Promise<boolean> {
   const outcome = { passed: true }
-  const output = Readable.from(eventsOf(groups, { cwd, signal, fileLimitMs, run, afterGroup }, outcome)).pipe(
+  const output = Readable.from(eventsOf(groups, { cwd, signal, fileLimitMs, run, isShard, afterGroup }, outcome)).pipe(
     new spec(),
   )
   output.pipe(process.stdout, { end: false })
@@ -54,21 +64,23 @@ export async function runTestGroups(
 
 async function* eventsOf(
   groups: readonly TestGroup[],
-  { cwd, signal, fileLimitMs, run, afterGroup }: Required<RunnerOptions> & { readonly cwd: string },
+  { cwd, signal, fileLimitMs, run, isShard, afterGroup }: Required<RunnerOptions> & { readonly cwd: string },
   outcome: { passed: boolean },
 ): AsyncGenerator<TestEvent> {
   const totals = new Map<string, number>()
   const seconds = new Map<string, number>()
   const failures: string[] = []
+  const coverageLines: string[] = []
   const env = {
     ...loadHostConfig().environment,
     FIREDRILL_TESTS_SINCE: new Date().toISOString(),
     FIREDRILL_TEST_FILE_LIMIT_MS: String(fileLimitMs),
     FIREDRILL_TESTS_RUN: run,
+    FIREDRILL_TESTS_SHARDED: String(isShard),
   }
   const execArgv = ['--import', new URL('../file-limit.ts', import.meta.url).href]
   await using scratch = await mkdtempDisposable(join(tmpdir(), 'firedrill-tests-'))
-  for (const { files, concurrency, beside, batched = false } of groups) {
+  for (const { files, concurrency, beside, batched = false, coverage = false } of groups) {
     if (signal?.aborted === true) {
       outcome.passed = false
       break
@@ -78,10 +90,23 @@ async function* eventsOf(
       continue
     }
     const entries = batched ? await writeBatches(files, scratch.path) : files
-    const options = { files: entries, concurrency, cwd, env, execArgv, ...(signal === undefined ? {} : { signal }) }
+    const options = {
+      files: entries,
+      concurrency,
+      cwd,
+      env,
+      execArgv,
+      signal,
+      coverage,
+      coverageExcludeGlobs: notProductCode,
+    }
     const events = runFiles(options) as AsyncIterable<TestEvent>
     await beside?.()
     for await (const event of events) {
+      if (event.type === 'test:coverage') {
+        coverageLines.push(...summarizeCoverage(event.data.summary.files, cwd))
+        continue
+      }
       if (event.type === 'test:summary') {
         const { success, file, duration_ms: tookMs } = event.data
         outcome.passed &&= success
@@ -97,7 +122,7 @@ async function* eventsOf(
     await afterGroup()
   }
   // Print failures next to the totals, so that they appear in the tail of a CI log.
-  for (const each of [...failures, ...slowest(seconds)]) yield diagnostic(each)
+  for (const line of [...coverageLines, ...failures, ...slowest(seconds)]) yield diagnostic(line)
   for (const [name, count] of totals) yield diagnostic(`${name} ${count}`)
 }
 

@@ -1,4 +1,4 @@
-// Attachments, served by the scaled-down regions of a warm standby. test/long/e2e/warm-standby covers the failover.
+// The attachment API. test/long/e2e/warm-standby covers attachments during a failover.
 import assert from 'node:assert/strict'
 import { hash, randomBytes, randomUUID } from 'node:crypto'
 import { after, before, test } from 'node:test'
@@ -7,12 +7,13 @@ import { orderReply } from '#services/shared/reference/order.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
 import { requestGate } from '#test/rigs/request-gate.ts'
-import { releaseSharedWorld, acquireSharedWorld } from '#test/rigs/take-world.ts'
+import { releaseSharedWorld } from '#test/rigs/take-world.ts'
+import { acquireFaultWorld } from '#test/rigs/fault-world.ts'
 
 let world: DockerWorld
 
 before(async () => {
-  world = await acquireSharedWorld('--set', 'topology.pattern=warm-standby', '--set', 'attachments=true')
+  world = await acquireFaultWorld()
 })
 after(releaseSharedWorld)
 

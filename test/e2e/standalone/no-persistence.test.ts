@@ -1,3 +1,3 @@
-import { testPitfalls } from '#test/rigs/pitfalls.ts'
+import { defaultPitfall, testPitfalls } from '#test/rigs/pitfalls.ts'
 
-testPitfalls(['no-persistence'])
+testPitfalls([defaultPitfall])

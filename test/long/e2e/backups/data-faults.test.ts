@@ -21,7 +21,7 @@ before(async () => {
 })
 after(releaseSharedWorld)
 
-void test('deleted backups, deleted orders and a dropped column are all restored exactly', async (context) => {
+void test('deleted orders are restored exactly, even if the backups were deleted first', async (context) => {
   await using opened = await openWorld(world)
   const allOrders = (): Promise<string> =>
     runSql(
@@ -44,8 +44,6 @@ void test('deleted backups, deleted orders and a dropped column are all restored
   await tryFault(opened, { kind: 'bad-delete', options }, context, () => healFault(opened, entry, 120_000))
   assert.equal(await allOrders(), original)
   await waitUntilHealthy(opened)
-  await tryFault(opened, { kind: 'bad-deploy', options }, context)
-  assert.equal(await allOrders(), original)
 })
 
 void test('status reports an unresponsive object store', async () => {

@@ -12,9 +12,10 @@ import { b, c, na } from '#test/fixtures/layouts.ts'
 import { faultVariantName } from '#test/rigs/fault-forms.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { eventually } from '#test/rigs/rig.ts'
-import { acquireSharedWorld, releaseSharedWorld, sharedWorldName } from '#test/rigs/take-world.ts'
+import { releaseSharedWorld, sharedWorldName } from '#test/rigs/take-world.ts'
 import { tryFault } from '#test/rigs/try-fault.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
+import { acquireFaultWorld } from '#test/rigs/fault-world.ts'
 
 const variants: readonly (readonly [FaultExample, RegExp])[] = [
   [{ kind: 'dns-fail', options: { target: 'dns.a' } }, /^dns\.a returns SERVFAIL; resolver\.na returns /],
@@ -24,14 +25,13 @@ const variants: readonly (readonly [FaultExample, RegExp])[] = [
   ],
   [{ kind: 'dns-fail', options: { target: 'dns.a, dns.b', mode: 'stale' } }, /dns\.b returns NOERROR with/],
   [{ kind: 'dns-fail', options: { target: 'dns.*', mode: 'empty' } }, /dns\.c returns NODATA$/],
-  [{ kind: 'health-check-blind', options: { target: 'dns.b' } }, /dns\.b reports that its health checks are blind/],
 ]
 
 describe('DNS faults in a world', () => {
   let world: DockerWorld
 
   before(async () => {
-    world = await acquireSharedWorld('--steering', 'dns')
+    world = await acquireFaultWorld()
   })
   after(releaseSharedWorld)
 

@@ -57,9 +57,3 @@ test('Sentinel loses every write that an isolated primary acknowledges', async (
     [],
   )
 })
-
-test('etcd keeps every write without the region of its leader', async () => {
-  const { journal, lost } = await drill('region-loss-permanent', 'etcd/topology.yaml')
-  assertPassed(journal)
-  assert.equal(lost.size, 0)
-})

@@ -56,7 +56,10 @@ test("every generic fault works, no password is recorded, and the user's files a
   assert.deepEqual(await docker.getVolume('firedrill-test-external').inspect(), volumeBefore)
   assert.notDeepEqual(mounted, [])
   const { Volumes: volumes } = await docker.listVolumes()
-  assert.deepEqual(volumes.filter(({ Name, Labels }) => mounted.includes(Name) || Labels?.[worldLabel] === name), [])
+  assert.deepEqual(
+    volumes.filter(({ Name, Labels }) => mounted.includes(Name) || Labels?.[worldLabel] === name),
+    [],
+  )
 })
 
 test('a command that exceeds its time limit is killed with its children', async (context) => {

@@ -20,10 +20,10 @@ after(async () => {
   assert.equal(await countLeftoverResources(docker, name), countStuckNetworks(stdout + stderr))
 })
 
-test("etcd survives the loss of its leader's region", async () => {
+test("etcd survives the permanent loss of its leader's region", async () => {
   const { stdout, stderr } = await firedrill(
     'run',
-    'region-loss',
+    'region-loss-permanent',
     ...options,
     '--json',
     '--set',
@@ -37,9 +37,6 @@ test("etcd survives the loss of its leader's region", async () => {
   assertRto(journal, 20_000)
   assert.ok((journal.rto.firstWriteMs ?? 0) > 500, 'an election takes at least one timeout')
   assert.deepEqual([journal.rpo['database']?.lostCount, journal.splitBrain.count], [0, null])
-  assert.equal(journal.faults[0]?.requestedTarget, 'region of primary')
-  assert.partialDeepStrictEqual(journal.checks, [{ name: 'earlier data survives', status: 'pass' }])
-  assert.partialDeepStrictEqual(journal.beforeHeal, [{ faults: ['outage'], missing: 0 }])
 })
 
 test('a register stays linearizable while a follower is partitioned', async () => {

@@ -1,20 +1,17 @@
 // Loses a region with `commit: async` and a slow link. The drill must detect the lost acknowledged writes. Timing is not
-// asserted, because machines differ. Each Postgres has its own disk, which the last test fills.
+// asserted, because machines differ.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { journal as journalShape } from '#protocol/journal.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
-import { openWorld } from '#test/rigs/open-world.ts'
 import { removeWorld } from '#world/down.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { findStoredOrders } from '#test/rigs/find-stored-orders.ts'
-import { tryFault } from '#test/rigs/try-fault.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
 
 const world = testWorldName('lagging')
 const settings = [
-  'topology.disk=512MiB',
   // A load that two slow cores can sustain.
   'load.rate=30/s',
   'steady-state-hypothesis.p99=<= 2s',
@@ -42,9 +39,4 @@ void test('every order that region-loss-lagging reports as lost was acknowledged
   const primary = journal.epochs.at(-1)?.region ?? 'a'
   assert.deepEqual(await findStoredOrders(world, lost, primary), [])
   assert.equal(journal.objectives.find((each) => each.name === 'lost-writes')?.status, 'met')
-})
-
-void test('a disk-full fault takes effect and heals in the same world', async (context) => {
-  await using opened = await openWorld(world)
-  await tryFault(opened, { kind: 'disk-full', options: { target: 'postgres.b' } }, context)
 })

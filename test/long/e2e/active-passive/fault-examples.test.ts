@@ -1,0 +1,26 @@
+// Injects the further examples of each fault kind. test/e2e/faults/every-fault.test.ts covers the first ones.
+import { after, before, beforeEach, describe, test } from 'node:test'
+import { allFaults } from '#chaos/library.ts'
+import type { DockerWorld } from '#world/docker/docker-world.ts'
+import { faultVariantName } from '#test/rigs/fault-forms.ts'
+import { acquireSharedWorld, releaseSharedWorld } from '#test/rigs/take-world.ts'
+import { tryFault, waitUntilHealthy } from '#test/rigs/try-fault.ts'
+
+const furtherExamples = allFaults().flatMap(({ kind, examples }) =>
+  examples.slice(1).map((options) => ({ kind, options })),
+)
+
+describe('fault examples in a healthy world', () => {
+  let world: DockerWorld
+
+  before(async () => {
+    world = await acquireSharedWorld()
+  })
+  beforeEach(() => waitUntilHealthy(world))
+  after(releaseSharedWorld)
+
+  for (const example of furtherExamples)
+    test(faultVariantName(example), async (context) => {
+      await tryFault(world, example, context)
+    })
+})
