@@ -9,6 +9,7 @@ import { inheritedTopology, loadRunbook, loadRunbooks } from '#harness/runbook/v
 import { threeDatabases, threeRegions, writeProject } from '#test/fixtures/compose-project.ts'
 import { deploymentOf } from '#world/deployment.ts'
 import { topologyDifferences } from '#world/topology-difference.ts'
+import { describeStack } from '#harness/registry.ts'
 import { topologyFromOptions } from './topology-options.ts'
 
 const swarm = { hosts: [], underlayMtu: 1500, mtu: 1450 }
@@ -32,8 +33,8 @@ for (const [topology, b, c] of [
       assert.deepEqual(valid[0]?.runbook.topology, stated)
       const loaded = await loadRunbook('region-loss', { topology: await loadTopology(topology), set, canApprove: true })
       assert.deepEqual(loaded.runbook.topology, stated)
-      assert.match(describeTopology(world), /hosts (auto|\S+:2,\S+:lab-3)/)
-      assert.doesNotMatch(describeTopology(world), /swarm/)
+      assert.match(describeTopology(world, describeStack(world).summary), /hosts (auto|\S+:2,\S+:lab-3)/)
+      assert.doesNotMatch(describeTopology(world, describeStack(world).summary), /swarm/)
     }
   })
 

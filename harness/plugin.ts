@@ -14,6 +14,10 @@ export { watchRivalPrimaries } from './drill/recovery-wait.ts'
 // Faults.
 
 // Analysis.
+export type { Analysis, AnalysisInput, AnalyzedIncident } from './measure/analysis.ts'
+export type { AckedWrite } from './measure/history/operations.ts'
+export type { DrillRecord } from './measure/record.ts'
+export type { StackDescription } from './stack.ts'
 
 // Status and fuzzing.
 export type { StatusContext } from './stack.ts'

@@ -8,6 +8,7 @@ import type { RunbookDefaults } from '#protocol/runbook.ts'
 import type { DataSets, Roles } from '#protocol/data-set.ts'
 import { labelledConditions } from '#runtime/wait.ts'
 import type { Stack, StackDescription } from './stack.ts'
+import type { Analysis, AnalysisInput } from './measure/analysis.ts'
 
 const stacks = new Map<string, Stack>()
 
@@ -36,6 +37,10 @@ export function describeStack(topology: Topology): StackDescription {
 
 export function dataSetsOf(topology: Topology): DataSets {
   return stackOf(topology).dataSets(topology)
+}
+
+export function analyzeWithStack(input: AnalysisInput): Analysis {
+  return stackOf(input.topology).analyze?.(input) ?? {}
 }
 
 export function readRoles(world: RunningWorld, dataSet = dataSetsOf(world.topology)[0]): Promise<Roles> {

@@ -1,7 +1,6 @@
 // Everything that the harness knows about a system under test. `cli/stacks.ts` registers the implementations.
 import type { Command, Option } from 'commander'
 import type { FaultHooks } from '#chaos/fault-hooks.ts'
-import type { Capacity } from '#protocol/journal.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { ActionSpec, Runbook, RunbookDefaults } from '#protocol/runbook.ts'
 import type { Region, Site } from '#protocol/sites.ts'
@@ -15,11 +14,11 @@ import type { StackObserver } from '#lab/stack-observer.ts'
 import type { ContainerState, StackState } from '#protocol/stack-state.ts'
 import type { Fault } from '#chaos/fault.ts'
 import type { DataSet, DataSets, EpochState, Roles } from '#protocol/data-set.ts'
+import type { Capacity, Store } from '#protocol/stack-facts.ts'
 import type { Note, Progress } from './drill/progress.ts'
-import type { Analysis } from './measure/analysis.ts'
+import type { Analysis, AnalysisInput } from './measure/analysis.ts'
 import type { DrillRecord } from './measure/record.ts'
 import type { TopologyRules } from './runbook/rules.ts'
-import type { ReportAdditions, ReportInput } from './report/report-input.ts'
 import type { Problem } from './runbook/problems.ts'
 
 /** Facts that follow from a topology alone. */
@@ -28,8 +27,8 @@ export interface StackDescription {
   readonly label: string
   /** One line about the stack's settings, without the sites. */
   readonly summary: string
-  /** The stores whose data loss is measured. The first is the source of truth. `name` is the key in `journal.rpo`. */
-  readonly stores: readonly { readonly name: string; readonly label: string }[]
+  /** The stores whose data loss is measured. The first is the source of truth. */
+  readonly stores: readonly Store[]
   readonly workloads: readonly WorkloadName[]
   /** The values of `load.consistency`. The first is the default. */
   readonly consistencyLevels?: readonly string[] | undefined
@@ -37,8 +36,6 @@ export interface StackDescription {
   readonly hasPrimary: boolean
   /** Whether acknowledgements carry an epoch. */
   readonly hasEpochs: boolean
-  /** Whether steering sends writes to the primary regardless of traffic overrides. */
-  readonly routesWrites?: boolean
   /** The regions to which steering can send clients. Default: all. */
   readonly entryRegions?: readonly Region[]
   /** A sentence for each part of the stack that no drill of this topology tests. */
@@ -91,7 +88,8 @@ export interface FinalStateContext {
 /** The contents of the stores after a drill. `checks` reports any store that could not be read. */
 export interface FinalState extends Pick<DrillRecord, 'finalReads' | 'checks' | 'tables'> {
   readonly exports?: DrillRecord['exports']
-  readonly agreement?: DrillRecord['agreement']
+  /** JSON data for the stack's `analyze`. */
+  readonly stackEvidence?: unknown
   /** The topology to record, if it omits stores that were stopped on purpose. */
   readonly topology?: Topology
 }
@@ -176,13 +174,12 @@ export interface Stack<T extends Topology = Topology> {
   readonly faults?: readonly Fault<T>[]
   readonly faultHooks?: FaultHooks<T>
   readonly lab?: StackLab<T>
-  /** Additional content for report.html. */
-  report?(input: ReportInput): Promise<ReportAdditions>
   /** Adds the stack's own commands, which `--help` lists under its name. */
   commands?(program: Command, context: CommandContext): Promise<void>
   /** The state that the dashboard shows. Default: the containers, the members' roles and the health. */
   status?(world: RunningWorld<T>, context: StatusContext): Promise<StackState>
   /** Loads the stack's additions to the dashboard, the Prometheus metrics and the traces. */
   observer?(): Promise<StackObserver>
-  readonly analysis?: Analysis<T>
+  /** The stack's own checks, phases and tables for one data set of a drill. Pure. */
+  analyze?(input: AnalysisInput<T>): Analysis
 }

@@ -2,13 +2,12 @@
 import { z } from 'zod'
 import { entryName } from './names.ts'
 import { consistency, resultTable } from './consistency.ts'
-import { exportedTail } from '#services/shared/reference/agent.ts'
 import { areaName, regionName } from './sites.ts'
-import { storeNames } from '#services/shared/reference/stores.ts'
 import { trafficKinds } from './steering/commands.ts'
 import { steeringResults } from './steering/results.ts'
 import { storedTopology, type Topology } from './topology.ts'
 import { hostClock } from './hosts.ts'
+import { stackFacts } from './stack-facts.ts'
 
 export const verdicts = ['pass', 'fail', 'unknown'] as const
 export type Verdict = (typeof verdicts)[number]
@@ -62,7 +61,7 @@ export type Range = z.infer<typeof range>
 const lossWindow = z.object({ incident: z.string(), count: z.number().int(), lowMs: z.number(), highMs: ms })
 export type LossWindow = z.infer<typeof lossWindow>
 
-/** Data loss in one store: acknowledged writes whose row, event, projection or object is missing. */
+/** Data loss in one store: acknowledged writes that it lacks. */
 export const storeLoss = z.object({
   lostCount: count,
   /** The longest window. */
@@ -102,6 +101,13 @@ export const phases = z.object({
 })
 export type Phases = z.infer<typeof phases>
 
+export interface PhaseEnds {
+  /** The end time of each phase before `steer`, in order. Empty if there are no phases. */
+  readonly ends: readonly (readonly [phase: keyof Phases, atMs: number])[]
+  /** The reason why phases are unavailable despite a failover; otherwise null. */
+  readonly unknown: string | null
+}
+
 /** A fault as it was injected. `firstNs` to `lastNs` is the span in which it took effect (the width of t0). */
 export const faultRecord = z.object({
   id: z.string(),
@@ -113,6 +119,8 @@ export const faultRecord = z.object({
   members: z.array(z.string()).optional(),
   /** For a `host-loss`, the sites on the host. */
   regions: z.array(regionName).optional(),
+  /** The regions that the fault made unfit to be primary. Set when the drill is recorded. */
+  affectedRegions: z.array(regionName).readonly().optional(),
   /** The local client areas that the fault took down or cut off together with their region. */
   isolatedAreas: z.array(areaName).default([]),
   background: z.boolean(),
@@ -183,13 +191,13 @@ export const environment = z.object({
       system: z.string(),
     })
     .nullable(),
-  /** Image of each container, by its name: `postgres.a`. */
+  /** Image of each container, by its name: `db1.a`. */
   images: z.record(z.string(), z.string()),
   hosts: z.array(hostClock).optional(),
 })
 export type Environment = z.infer<typeof environment>
 
-/** The process that waited longest for a CPU in some span (`gate.a`), and its total run-queue delay. */
+/** The process that waited longest for a CPU in some span (`app.a`), and its total run-queue delay. */
 const cpuWait = z.object({ host: z.string(), remoteHost: z.string().optional(), ms: z.number() })
 export type CpuWait = z.infer<typeof cpuWait>
 
@@ -308,30 +316,6 @@ export const stall = z.object({
 })
 export type Stall = z.infer<typeof stall>
 
-/** The result of comparing one store across regions. */
-const storeAgreement = z.object({
-  store: z.enum(storeNames),
-  regions: z.array(regionName).readonly(),
-  /** Rows (events, projections) that were compared. */
-  rows: z.number().int().nonnegative(),
-  /** Number of rows that differ or are missing in some region. `differences` describes the first few. */
-  differing: z.number().int().nonnegative(),
-  differences: z.array(z.string()).readonly(),
-  /** IDs of all orders whose events or projections differ. */
-  orders: z.array(z.string()).readonly(),
-  /** The reason why the comparison was incomplete; null if it was complete. */
-  unread: z.string().nullable(),
-})
-export type StoreAgreement = z.infer<typeof storeAgreement>
-
-/** The keys of record.json that only a stack's own analysis interprets. They are empty for a stack without one. */
-export const stackEvidence = z.object({
-  /** Transactions that rewinds discarded during the drill. */
-  exports: z.array(exportedTail).readonly(),
-  agreement: z.array(storeAgreement).readonly(),
-})
-export type StackEvidence = Readonly<z.infer<typeof stackEvidence>>
-
 /** In order of importance. */
 export const findingKinds = [
   'lost-writes',
@@ -402,7 +386,7 @@ const metrics = {
   consistency: consistency.optional(),
   /** Sorted by start time. */
   incidents: z.array(incident).default([]),
-  /** Why a metric is unknown, by its path: `rpo.postgres.lostCount`, `incidents[0].restoredMs`. */
+  /** Why a metric is unknown, by its path: `rpo.database.lostCount`, `incidents[0].restoredMs`. */
   unknown: z.record(z.string(), z.string()).default({}),
   /** Times that rest on acks which no final read has confirmed, with the reason, by path. */
   unverified: z.record(z.string(), z.string()).optional(),
@@ -456,19 +440,13 @@ export const journal = z.object({
   description: z.string().nullable().default(null),
   owner: z.string().nullable().default(null),
   tags: z.array(z.string()).default([]),
-  /** The system under test. The first store is the source of truth. */
-  stack: z.object({
-    label: z.string(),
-    summary: z.string(),
-    stores: z.array(z.object({ name: z.string(), label: z.string() })),
-    /** The resources that each region and the witness declare for normal operation. Absent if a service declares nothing. */
-    capacity: z.record(z.string(), z.object({ cpus: z.number(), memoryBytes: z.number() })).optional(),
-  }),
+  /** The system under test. Its own analysis defines the keys of `details`. */
+  stack: stackFacts.extend({ details: z.record(z.string(), z.unknown()) }),
   startedAt: z.string(),
   /** The world's monotonic clock at `startedAt`, for converting timestamps to wall-clock time. */
   originNs: z.string().optional(),
-  /** The error bound (±) of each boundary between phases. Absent unless a controller ran on a remote host. */
-  phaseErrorMs: z.number().optional(),
+  /** The error bound (±) of each boundary between phases. Null unless they were timed on a remote host. */
+  phaseErrorMs: ms,
   durationMs: z.number(),
   /** Durations in ms. */
   topology: anyTopology,
@@ -486,28 +464,8 @@ export const journal = z.object({
   checks: z.array(check),
   /** Lost writes by store name. `id` is the key if the final read has no IDs, or `KEY TYPE VALUE`. `region` is null for the first store. */
   lost: z.record(z.string(), z.array(z.object({ id: z.string(), region: regionName.nullable() }))),
-  /** Events that a region's Kafka holds more than once. */
-  duplicated: z.array(z.object({ region: regionName, eventId: z.string(), times: z.number().int() })).default([]),
-  /** Acked orders that some stores have and others lack: `postgres`, `kafka b`, `redis c`. */
-  divergent: z
-    .array(z.object({ orderId: z.string(), presentIn: z.array(z.string()), missingFrom: z.array(z.string()) }))
-    .default([]),
   /** Keys of writes that were reported as rejected but exist in the final primary. */
   rejectedButPresent: z.array(z.string()).default([]),
-  /** Transactions that rewinds discarded, saved in `exports/<name>.json`. */
-  exports: z
-    .array(
-      z.object({
-        name: z.string(),
-        region: regionName,
-        epoch: z.number(),
-        /** False if the export is incomplete because Postgres had already removed the oldest WAL. */
-        whole: z.boolean().default(true),
-        transactions: z.number(),
-        orderIds: z.array(z.string()),
-      }),
-    )
-    .default([]),
   /** The command line that reproduces the drill. */
   command: z.string().nullable().default(null),
   /** Null if it was not recorded. */
@@ -517,9 +475,13 @@ export const journal = z.object({
   interruption: z.string().nullable(),
 })
 export type Journal = z.infer<typeof journal>
-export type Capacity = NonNullable<Journal['stack']['capacity']>
 
 /** Counts requests that failed or had an unknown outcome; null if operation records are missing. */
 export function countUnsuccessfulRequests({ requests }: Pick<Journal, 'requests'>): number | null {
   return requests.failed === null || requests.unknown === null ? null : requests.failed + requests.unknown
+}
+
+/** Whether the injection could not be verified. Any partial effect is assumed to last until the heal. */
+export function isUnproven({ firstNs, endedNs }: FaultRecord): boolean {
+  return endedNs === firstNs
 }

@@ -4,3 +4,23 @@ import { z } from 'zod'
 export const nanoseconds = z.string().regex(/^\d+$/, 'expected nanoseconds')
 /** Accepts negative values, so that the measurement code can report a corrupt record instead of failing to parse it. */
 export const signedNanoseconds = z.string().regex(/^-?\d+$/, 'expected nanoseconds')
+
+/** Milliseconds from `originNs` to `atNs`; exact to the nanosecond over months. */
+export function sinceMs(originNs: bigint, atNs: string | bigint): number {
+  return Number(BigInt(atNs) - originNs) / 1e6
+}
+
+/** Stable sort: simultaneous events keep their order. */
+export function sortByTime<Timed extends { readonly atNs: string }>(events: readonly Timed[]): readonly Timed[] {
+  return events.toSorted((left, right) => Number(BigInt(left.atNs) - BigInt(right.atNs)))
+}
+
+/** In ms since the drill's origin. */
+export interface Span {
+  readonly fromMs: number
+  readonly toMs: number
+}
+
+export function spanSince(originNs: bigint, { fromNs, toNs }: Record<'fromNs' | 'toNs', string | bigint>): Span {
+  return { fromMs: sinceMs(originNs, fromNs), toMs: sinceMs(originNs, toNs) }
+}

@@ -27,7 +27,7 @@ export const sample = z.object({
   ),
   /** Directed pairs of sites between which no packet passes, `a>b`; null: the WAN did not answer. */
   cut: z.array(z.templateLiteral([siteName, '>', siteName])).nullable(),
-  /** Run-queue delay fetched since the previous sample, by host (`gate.a`). Each interval has its own times. */
+  /** Run-queue delay fetched since the previous sample, by host (`app.a`). Each interval has its own times. */
   cpuWait: z.record(z.string(), cpuWaitIntervals).optional(),
   machine: z.object({
     /** CPU utilization since the previous sample, 0..1. */

@@ -32,6 +32,8 @@ export interface Service extends Target {
   readonly port: number | null
   /** The name by which other containers reach it. */
   readonly hostname: string
+  /** Set if it can have a deliberate CPU limit, so that its run-queue delay is no evidence of a busy machine. */
+  readonly isThrottled?: boolean
   /** The pod, in the same site, whose network namespace it uses. Assume that its own image has no shell or tools. */
   readonly pod?: string
   /** A container in the same site, other than a pod, whose network namespace it uses. */

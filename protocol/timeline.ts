@@ -1,19 +1,11 @@
-// An event in a drill's timeline. Controllers log their events and serve them from memory (GET /events?from=N).
+// An event in a drill's timeline. Its source serves it from memory (GET /events?from=N).
 import { z } from 'zod'
 import { hybridStamp } from './hybrid-stamp.ts'
 import { signedNanoseconds } from './nanoseconds.ts'
 /**
- * Metrics are computed from the following kinds. Any other kind is informational.
- * `suspect`: a controller suspects the primary (detail.region).
- * `epoch-taken`: compare-and-swap won.
- * `promised`: one node promised (detail.region, detail.position).
- * `fenced`: majority of promises, or fence device confirmed, or lease expired (detail.way).
- * `promote`: the promotion was requested (detail.region).
- * `promoted`: the epoch's first commit has its quorum.
- * `steered`: the write region was published.
- * `followed`: a standby streams from the new primary.
- * `refused`: the data loss limit or a quorum rule prevented a promotion.
- * `switchover`: a planned switchover began (detail.to).
+ * Metrics are computed from the following kinds. A stack's analysis may use further kinds of its own.
+ * `epoch-taken`: a new epoch was claimed.
+ * `promoted`: a member became primary.
  * `switchover-aborted`: the switchover that claimed this epoch was rolled back.
  * `region-down`, `region-up`: a steering agent stopped or resumed using a region because of its health (detail.region).
  * `writes-moved`: a steering agent now sends writes elsewhere (detail.from, detail.to).
@@ -27,7 +19,8 @@ export const timelineEvent = z.object({
   clockErrorMs: z.number().optional(),
   /** Hybrid logical timestamp, which orders causally related events across machines. Absent in harness events. */
   hybrid: hybridStamp.optional(),
-  source: z.enum(['controller', 'agent', 'gate', 'app', 'bridge', 'objects', 'wan', 'client', 'steering', 'harness']),
+  /** `harness`, `wan`, `client`, `steering`, or a component of the stack. Reports use it as a CSS class. */
+  source: z.string().regex(/^[a-z][a-z-]*$/),
   site: z.string(),
   kind: z.string(),
   dataSet: z.string().optional(),

@@ -1,5 +1,5 @@
 // The CPU and memory that a stack declares for normal operation (docs/explanation/cost.md).
-import type { Capacity } from '#protocol/journal.ts'
+import type { Capacity } from '#protocol/stack-facts.ts'
 import { electorateOf, type Layout, mapSites } from '#protocol/layout.ts'
 import type { SiteContainer } from './docker/site-containers.ts'
 import { containerDefaults } from './docker/testbed.ts'

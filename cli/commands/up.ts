@@ -10,6 +10,7 @@ import type { Topology } from '#protocol/topology.ts'
 import { buildImages } from '#world/images/build-images.ts'
 import { deploymentOf } from '#world/deployment.ts'
 import { removeOldImages } from '#world/images/old-images.ts'
+import { describeStack } from '#harness/registry.ts'
 import { createInterruptSignal, formatWorldFlag, hostConfig, print, printNotice, worldOption } from '../shared.ts'
 import { readExistingTopology } from '../existing-topology.ts'
 import {
@@ -63,7 +64,7 @@ async function up(options: UpOptions): Promise<void> {
   if (options.dryRun === true) {
     const engine = await requireEngine(config)
     print(await planUp(engine.docker, options.world, topology, options.recreate === true))
-    print(`requested: ${describeTopology(topology)}`)
+    print(`requested: ${describeTopology(topology, describeStack(topology).summary)}`)
     return
   }
   const interrupted = createInterruptSignal('stopping, and removing the world if this command created it')

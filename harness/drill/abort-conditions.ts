@@ -1,5 +1,6 @@
 // Evaluates a runbook's abort conditions against the operations and events collected so far. Pure.
-import { type ClientOperation, sinceMs, toClientOperation } from '#harness/measure/history/operations.ts'
+import { type ClientOperation, toClientOperation } from '#harness/measure/history/operations.ts'
+import { sinceMs } from '#protocol/nanoseconds.ts'
 import type { ProbeSpec } from '#protocol/custom-steps.ts'
 import type { AbortConditions } from '#protocol/runbook.ts'
 import type { Area } from '#protocol/sites.ts'

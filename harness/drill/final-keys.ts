@@ -1,5 +1,5 @@
 // Reads the keys of the `set` workload back in every region, and from every member.
-import type { FinalReads } from '#harness/measure/record.ts'
+import type { FinalReads } from '#protocol/final-reads.ts'
 import { checkAllStoresRead } from '#harness/measure/verdict/checks.ts'
 import type { FinalState, FinalStateContext } from '#harness/stack.ts'
 import type { Member } from '#protocol/data-set.ts'

@@ -1,5 +1,5 @@
 // Reads the final values of a shared workload from every replica, through the load clients.
-import type { FinalReads } from '#harness/measure/record.ts'
+import type { FinalReads } from '#protocol/final-reads.ts'
 import { stateOf } from '#harness/workloads/check.ts'
 import { areasOf } from '#protocol/layout.ts'
 import { finalValuesReply, readTypes, type ReadValue, type SharedWorkloadName } from '#protocol/workload.ts'

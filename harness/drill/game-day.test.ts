@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { groupByTopology, renderGameDayJunit, renderSummary, runGameDay, worstExitCode } from './game-day.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
-import { measure } from '#harness/measure/measure.ts'
-import { renderPlan } from './plan.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import { durationOf } from '#harness/runbook/spans.ts'
+import { type LoadedRunbook, loadRunbook, parseRunbook } from '#harness/runbook/validate.ts'
+import { groupByTopology, renderGameDayJunit, renderSummary, runGameDay, worstExitCode } from './game-day.ts'
+import { renderPlan } from './plan.ts'
 import type { DrillResult } from './run-drill.ts'
-import { loadRunbook, parseRunbook, type LoadedRunbook } from '#harness/runbook/validate.ts'
 
 const load = (name: string): Promise<LoadedRunbook> => loadRunbook(name, { set: [], canApprove: false })
 const runbooks = await Promise.all(['region-loss', 'region-loss-lagging', 'region-freeze'].map(load))

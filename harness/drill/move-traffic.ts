@@ -5,6 +5,7 @@ import { EnvironmentError } from '#runtime/environment-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { targetName } from '#protocol/service.ts'
 import { newestOverrides, readAgents, writeOverrides } from '#world/steering/traffic.ts'
+import { routesWrites } from '#protocol/steering/settings.ts'
 import * as commands from '#protocol/steering/commands.ts'
 
 /**
@@ -29,7 +30,7 @@ export async function moveTraffic(
   if (missed.length === agents.length)
     throw new EnvironmentError(`cannot move traffic: ${silent}. Run ./firedrill fault heal --world ${world.name}`)
   const parts = [commands.describeOverrides(overrides) || 'no traffic overrides remain']
-  if (describeStack(world.topology).routesWrites === true)
+  if (routesWrites(world.topology, describeStack(world.topology).hasEpochs))
     parts.push('only reads move, because writes follow the primary')
   if (missed.length > 0) parts.push(`${silent} and may keep the old overrides until the next command or heal`)
   return { overrides, summary: parts.join('; ') }

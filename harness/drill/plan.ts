@@ -15,6 +15,7 @@ import { titleOf } from '#harness/runbook/titles.ts'
 import { describeTopology } from '#harness/runbook/describe-topology.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
 import { faultOf, touchedBy } from '#chaos/library.ts'
+import { describeStack } from '#harness/registry.ts'
 import { describeAbortConditions } from './abort-conditions.ts'
 import { redactRunbook, runbookRedactor } from './redaction.ts'
 
@@ -155,7 +156,7 @@ export function renderPlan({ name, runbook: stated }: LoadedRunbook, secrets: re
     `${runbook.title} (${name}): dry run`,
     '',
     ...Object.entries(metadata).flatMap(([key, text = '']) => (text === '' ? [] : [row(key, text)])),
-    row('world', describeTopology(runbook.topology)),
+    row('world', describeTopology(runbook.topology, describeStack(runbook.topology).summary)),
     row(
       'load',
       `${load.rate}/s${load.ramp ? ` (ramping from ${load.ramp.from}/s over ${formatExactMs(load.ramp.over)})` : ''}, ${Math.round(load.reads * 100)} % reads, workload ${load.workload}${load.consistency === undefined ? '' : ` at ${load.consistency}`}, from ${load.from.join(', ')}; timeout ${formatExactMs(load.timeout)}`,

@@ -38,6 +38,8 @@ import { writeReport } from '#harness/report/write-report.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
 import { Interrupted, throwIfInterrupted, toInterruptedError } from '#runtime/wait.ts'
 import { type DataSet, loadFromAreas } from '#protocol/data-set.ts'
+import { withStackFacts } from '#harness/record/stack-facts.ts'
+import { analyzeWithStack } from '#harness/registry.ts'
 import { inspectFinalState } from './final-state.ts'
 import { type DataSetBaseline, DrillRefused, readWanTraffic, runPreflight } from './preflight.ts'
 import { Collector } from './collector.ts'
@@ -315,10 +317,11 @@ async function recordsOf(run: Run, outcome: Outcome, { clock, ...common }: Commo
     lanes.map(async ({ dataSet, runbook, collector, epoch }, place) => {
       const finalState = outcome.finalStates[place] ?? unread
       const hosts = collector.hostClocks.summarize(options.world)
-      return {
+      return withStackFacts({
         ...common,
         environment: common.environment && { ...common.environment, ...(hosts && { hosts }) },
         runbook: { ...runbook, topology: finalState.topology ?? runbook.topology },
+        dataSet: dataSet.name,
         seed: dataSetSeed(options.seed, place),
         targetChoice: options.targetChoice,
         load: outcome.loads[place] ?? null,
@@ -333,12 +336,12 @@ async function recordsOf(run: Run, outcome: Outcome, { clock, ...common }: Commo
         survivorReads: steps.survivors.resultsOf(dataSet.name),
         finalReads: finalState.finalReads,
         tables: finalState.tables,
-        agreement: finalState.agreement ?? [],
+        stackEvidence: finalState.stackEvidence,
         eventErrors: collector.eventErrors,
         dataSets: {},
         checks: [clock, ...(outcome.abortChecks[place] ?? []), ...outcome.checks, ...finalState.checks],
         interruption: outcome.interruption,
-      }
+      })
     }),
   )
 }
@@ -360,7 +363,7 @@ async function writeAll(
       porcupine && (await checkLinearizability(porcupine, sharedEvidence(own, auditOperations(own)), path))
     const record = { ...own, linearizability, dataSets: place === 0 ? others : {} }
     const history = buildHistory(record)
-    const journal = measureHistory(history)
+    const journal = measureHistory(history, analyzeWithStack)
     if (history.anomalies) await writeLines(join(path, 'anomalies.ndjson'), history.anomalies)
     await writeLane(lane.folder, record, journal, place === 0 ? options.world : null, note)
     return journal

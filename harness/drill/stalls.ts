@@ -1,5 +1,5 @@
 // Detects stalls, suspensions and clock steps by comparing readings of the harness's and the WAN's clocks. Pure.
-import { sinceMs } from '#harness/measure/history/operations.ts'
+import { sinceMs } from '#protocol/nanoseconds.ts'
 import type { Stall } from '#protocol/journal.ts'
 
 /** Simultaneous readings of the harness's clocks. */

@@ -2,12 +2,14 @@
 import type { Operation } from '#protocol/operation.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { Area } from '#protocol/sites.ts'
-import { sinceMs, toClientOperation } from '#harness/measure/history/operations.ts'
-import { observeService, type AreaService } from '#harness/measure/incidents/area-service.ts'
+import { sinceMs } from '#protocol/nanoseconds.ts'
+import { toClientOperation } from '#harness/measure/history/operations.ts'
+import { type AreaService, observeService } from '#harness/measure/incidents/area-service.ts'
 import { minWindowOperations, percentile, stableRecoveryMs } from '#harness/measure/incidents/service.ts'
 import { takeSample } from '#harness/measure/metrics/error-rate.ts'
-import { lowestRate, sampleSize } from '#harness/runbook/load-plan.ts'
+import { lowestRate, sampleSize } from '#harness/runbook/load-sample.ts'
 import { steadyWindow } from '#harness/runbook/spans.ts'
+import { describeStack } from '#harness/registry.ts'
 
 const { lengthMs: windowMs, inFlightMs } = steadyWindow
 
@@ -46,7 +48,7 @@ function serviceSince(input: SteadyStateInput, area: Area, fromMs: number): Area
   const own = endedSince(atNs(input, fromMs)).filter((operation) => operation.area === area)
   const operations = own.sort((left, right) => left.seq - right.seq).map((line) => toClientOperation(line, nowNs))
   const t0Ms = disturbedNs === null ? -Infinity : sinceMs(nowNs, disturbedNs)
-  return observeService(operations, runbook, [{ t0Ms, lastMs: t0Ms }])
+  return observeService(operations, runbook, describeStack(runbook.topology).hasEpochs, [{ t0Ms, lastMs: t0Ms }])
 }
 
 /** @returns one message for each area whose latest window is not good */

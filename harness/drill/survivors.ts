@@ -1,6 +1,6 @@
 // Reads the surviving regions shortly before a fault ends, because a region that returns can add or remove writes.
 import { regionsAffectedBy } from '#chaos/affected-regions.ts'
-import { sinceMs } from '#harness/measure/history/operations.ts'
+import { sinceMs } from '#protocol/nanoseconds.ts'
 import type { SurvivorRead } from '#harness/measure/record.ts'
 import { allLeaves, type LeafStep } from '#harness/runbook/method.ts'
 import type { FaultRecord } from '#protocol/journal.ts'

@@ -1,29 +1,59 @@
-// The measurements that only a stack can make. Every member is pure.
-import type { Check, Journal } from '#protocol/journal.ts'
-import type { Region } from '#protocol/sites.ts'
+// The input and the result of `Stack.analyze`: the measurements that only a stack can make.
+import type { ResultTable } from '#protocol/consistency.ts'
+import type { MeasuredCount } from '#protocol/counts.ts'
+import type { Check, IncidentCause, ObservedEpoch, PhaseEnds } from '#protocol/journal.ts'
+import type { Operation } from '#protocol/operation.ts'
 import type { Topology } from '#protocol/topology.ts'
-import type { AckedWrite } from './history/operations.ts'
-import type { Cause } from './incidents/causes.ts'
-import type { PhaseEnds } from './metrics/phases.ts'
+import type { AckedWrite, ClientOperation } from './history/operations.ts'
 import type { DrillRecord } from './record.ts'
-import type { DrillMetrics } from './uncertainty/uncertainty.ts'
-import type { Reasons } from './verdict/reasons.ts'
 
-export interface StackResults {
-  readonly checks: readonly Check[]
-  readonly journal: Pick<Journal, 'epochs' | 'falseFailovers' | 'duplicates' | 'duplicated' | 'divergent' | 'exports'>
+export interface AnalyzedIncident {
+  readonly id: string
+  readonly cause: IncidentCause
+  readonly t0Ns: bigint
+  /** The first write that was acknowledged after the interruption; null if there was none. */
+  readonly firstAck: AckedWrite | null
 }
 
-export interface Analysis<T extends Topology = Topology> {
-  /** The name of the data set that the journal's top-level metrics describe. */
-  readonly firstDataSet: string
-  /** The regions that have a copy of a store. */
-  regionsWith(topology: T, store: string): readonly Region[]
-  /** Services with a deliberate CPU limit, whose run-queue delay is no evidence of a busy machine. */
-  throttledServices(topology: T): readonly string[]
-  /** The stack guarantees that writes acked in this epoch or later survive; null if it guarantees nothing. */
-  durableFromEpoch(topology: T, record: DrillRecord): number | null
-  /** The phases of a failover up to the promotion, in place of `elect`. */
-  phaseEnds(record: DrillRecord, cause: Cause, firstAck: AckedWrite): PhaseEnds
-  results(topology: T, metrics: DrillMetrics, reasons: Reasons): StackResults
+/** One data set's record, and the results that the core has derived from it. */
+export interface AnalysisInput<T extends Topology = Topology> {
+  readonly topology: T
+  readonly record: DrillRecord
+  /** The planned operations that were collected. */
+  readonly operations: readonly ClientOperation[]
+  /** Describes the operations that were not collected; null if all were. */
+  readonly missing: string | null
+  /** Includes probe writes. Sorted by completion time. */
+  readonly acks: readonly AckedWrite[]
+  /** The acknowledged writes that the first store lost, by the start of the fault or command that lost them, if known. */
+  readonly losses: readonly { readonly t0Ns: bigint | null; readonly writes: readonly AckedWrite[] }[]
+  /** The reason why more writes may be lost; null if `losses` is complete. */
+  readonly lossDoubt: string | null
+  readonly lostMarkers: readonly Operation[]
+  /** In chronological order. */
+  readonly incidents: readonly AnalyzedIncident[]
 }
+
+/** The journal's metrics that clients cannot observe. */
+export interface InternalMetrics {
+  readonly epochs: readonly ObservedEpoch[]
+  readonly falseFailovers: MeasuredCount
+  readonly deliveredTwice: MeasuredCount
+  readonly appliedTwice: MeasuredCount
+  /** The error bound (±) of the boundaries between phases, if they were timed on a remote host. */
+  readonly phaseErrorMs: number | null
+}
+
+export interface Analysis {
+  /** They count towards the verdict. */
+  readonly checks?: readonly Check[]
+  /** By incident ID, the phases up to the promotion, in place of `elect`. */
+  readonly phases?: ReadonlyMap<string, PhaseEnds>
+  /** Shown in every report. */
+  readonly tables?: readonly ResultTable[]
+  readonly metrics?: InternalMetrics
+  /** Stored as `stack.details` in the journal, for scripts. */
+  readonly details?: Readonly<Record<string, unknown>>
+}
+
+export type Analyze = (input: AnalysisInput) => Analysis

@@ -4,8 +4,8 @@ import { test } from 'node:test'
 import type { Journal } from '#protocol/journal.ts'
 import type { Operation } from '#protocol/operation.ts'
 import { europe, plainRecord } from '#test/fixtures/plain-histories.ts'
-import { measure } from './measure.ts'
-import type { FinalReads } from './record.ts'
+import type { FinalReads } from '#protocol/final-reads.ts'
+import { measure } from '#test/fixtures/measure.ts'
 
 const record = plainRecord((ms) => (ms < 10_000 ? 'db1' : ms < 16_000 ? 'timeout' : 'db2'))
 const keys = [...record.finalReads.primary!.keys]

@@ -1,14 +1,13 @@
 // A healthy record passes with exact metrics, and each planted anomaly fails the corresponding check.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Journal } from '#protocol/journal.ts'
-import { journal as journalShape, noPhases } from '#protocol/journal.ts'
+import { type Journal, journal as journalShape, noPhases } from '#protocol/journal.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
-import type { ClientOperation } from './history/operations.ts'
-import { goodOperations, goodRecord, ns, t0Ms, write, withSettings } from '#test/fixtures/histories.ts'
+import { goodOperations, goodRecord, ns, t0Ms, withSettings, write } from '#test/fixtures/histories.ts'
 import { a, ap, b, c, eu } from '#test/fixtures/layouts.ts'
-import { measure } from './measure.ts'
+import { measure } from '#test/fixtures/measure.ts'
+import type { ClientOperation } from './history/operations.ts'
 import type { DrillRecord } from './record.ts'
 
 function without<Value>(set: ReadonlySet<Value>, value: Value): Set<Value> {

@@ -5,16 +5,37 @@ import { buildHistory, type History } from './history/history.ts'
 import { findIncidents } from './incidents/incidents.ts'
 import { computeMetrics } from './metrics/metrics.ts'
 import type { DrillRecord } from './record.ts'
-import { addUncertainty } from './uncertainty/uncertainty.ts'
+import { addUncertainty, type DrillMetrics } from './uncertainty/uncertainty.ts'
 import { reachVerdict } from './verdict/verdict.ts'
+import type { AnalysisInput, Analyze } from './analysis.ts'
 
-export function measure(record: DrillRecord): Journal {
-  return measureHistory(buildHistory(record))
+function analysisInput({ context, incidents, stores }: DrillMetrics): AnalysisInput {
+  const { record, account, missing, acks, lostByCause, lostMarkers } = context
+  return {
+    topology: record.runbook.topology,
+    record,
+    operations: account.operations,
+    missing,
+    acks,
+    losses: [...lostByCause].map(([cause, writes]) => ({ t0Ns: cause?.t0Ns ?? null, writes })),
+    lossDoubt: Object.values(stores)[0]?.unknown ?? null,
+    lostMarkers,
+    incidents: incidents.map(({ cause, firstAck }) => ({
+      id: cause.id,
+      cause: cause.kind,
+      t0Ns: cause.t0Ns,
+      firstAck,
+    })),
+  }
 }
 
-export function measureHistory(history: History): Journal {
+export function measure(record: DrillRecord, analyze: Analyze): Journal {
+  return measureHistory(buildHistory(record), analyze)
+}
+
+export function measureHistory(history: History, analyze: Analyze): Journal {
   const incidents = findIncidents(history)
   const plainMetrics = computeMetrics(incidents)
   const metrics = addUncertainty(plainMetrics)
-  return reachVerdict(metrics)
+  return reachVerdict({ ...metrics, analysis: analyze(analysisInput(metrics)) })
 }

@@ -1,49 +1,17 @@
 // The record of a drill: all raw data from which its metrics are computed.
 import type { Linearizability, ResultTable } from '#protocol/consistency.ts'
-import type {
-  Check,
-  DataSetMetrics,
-  Environment,
-  FaultRecord,
-  StackEvidence,
-  Stall,
-  StepRecord,
-} from '#protocol/journal.ts'
+import type { Check, DataSetMetrics, Environment, FaultRecord, Stall, StepRecord } from '#protocol/journal.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { Sample } from '#protocol/sample.ts'
-import type { Area, Region } from '#protocol/sites.ts'
+import type { Area } from '#protocol/sites.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
-import type { ReadValue } from '#protocol/workload.ts'
+import type { FinalReads } from '#protocol/final-reads.ts'
+import type { StackFacts } from '#protocol/stack-facts.ts'
 
 /** An executed step. `action` is null unless the step sent an operator command. */
 export interface ExecutedStep extends StepRecord {
   readonly action: 'switchover' | 'failover' | 'failback' | null
-}
-
-/** Contents of a derived store in one region after the drill. */
-export interface StoreContents {
-  readonly writeIds: ReadonlySet<string>
-  /** For stores that keep events: the ID of each record since the drill started, including duplicates. */
-  readonly eventIds?: readonly string[] | undefined
-  /** For stores that apply events: the total and distinct number applied; null if not read. */
-  readonly applied?: { readonly count: number; readonly distinct: number } | null | undefined
-}
-
-/** Final contents of each store; null if it could not be read. */
-export interface FinalReads {
-  /** The source of truth. With `ids`, writes are looked up by ID; otherwise by key. */
-  readonly primary: { readonly keys: ReadonlySet<string>; readonly ids?: ReadonlySet<string> } | null
-  /** Present if several primaries remained: the keys of each, or null if it could not be read separately. */
-  readonly sides?: ReadonlyMap<string, ReadonlySet<string> | null> | undefined
-  /** The keys that have several rows, that have a wrong value, and that no collected write sent. */
-  readonly badRows?: Readonly<Record<'duplicated' | 'altered' | 'unexpected', readonly string[]>> | undefined
-  /** The number of surviving writes that each standby still lacked when it had stopped catching up, if any. */
-  readonly behind?: Readonly<Record<string, number>> | undefined
-  /** The other stores, by name. An omitted store was not read. */
-  readonly derived: Readonly<Record<string, ReadonlyMap<Region, StoreContents> | null>>
-  /** For a shared workload, the value of each written key by replica. */
-  readonly replicas?: ReadonlyMap<string, ReadonlyMap<string, ReadValue> | null> | undefined
 }
 
 export const emptyFinalReads: FinalReads = { primary: null, derived: {} }
@@ -61,10 +29,18 @@ export interface AreaLoad {
   readonly reason: string | null
 }
 
-export interface DrillRecord extends StackEvidence {
+/** Data that the stack discarded during the drill. It is also saved as `exports/NAME.json`. */
+export interface DataExport {
+  readonly name: string
+}
+
+export interface DrillRecord {
   readonly drill: string
   readonly runbookName: string
   readonly runbook: Runbook
+  readonly stack: StackFacts
+  /** The name of the data set that this record describes. */
+  readonly dataSet: string
   /** Whether the world was reused although an earlier drill had changed it. */
   readonly hadLeftoverState?: boolean | undefined
   /** Set if the drill is one of a series that tries each candidate of a role. */
@@ -100,6 +76,9 @@ export interface DrillRecord extends StackEvidence {
   /** Recorded because the check needs Docker and has a time limit. */
   readonly linearizability?: Linearizability | undefined
   readonly tables?: readonly ResultTable[] | undefined
+  readonly exports: readonly DataExport[]
+  /** JSON data that only the stack's `analyze` interprets. */
+  readonly stackEvidence?: unknown
   readonly stalls: readonly Stall[]
   /** One message for each required source whose events were not fully collected. */
   readonly eventErrors: readonly string[]

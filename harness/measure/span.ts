@@ -1,15 +1,5 @@
 // Time intervals within a drill.
-import { sinceMs } from './history/operations.ts'
-
-/** In ms since the drill's origin. */
-export interface Span {
-  readonly fromMs: number
-  readonly toMs: number
-}
-
-export function spanSince(originNs: bigint, { fromNs, toNs }: Record<'fromNs' | 'toNs', string | bigint>): Span {
-  return { fromMs: sinceMs(originNs, fromNs), toMs: sinceMs(originNs, toNs) }
-}
+import type { Span } from '#protocol/nanoseconds.ts'
 
 /** Length of the part of `within` that `spans` cover. @param spans sorted by start time */
 export function coveredMs(spans: readonly Span[], within: Span): number {

@@ -1,7 +1,7 @@
 // The definitions for a stack without epochs, on histories whose true metrics are known.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { journal as journalSchema, type Journal } from '#protocol/journal.ts'
+import { type Journal, journal as journalSchema } from '#protocol/journal.ts'
 import { regionName } from '#protocol/sites.ts'
 import { goodRecord, ns } from '#test/fixtures/histories.ts'
 import {
@@ -13,7 +13,7 @@ import {
   promotedAt,
   us,
 } from '#test/fixtures/plain-histories.ts'
-import { measure } from './measure.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import { finalReadsText, parseRecord, recordText } from '../record/record-files.ts'
 import { type DrillRecord, emptyFinalReads } from './record.ts'
 

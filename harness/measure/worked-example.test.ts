@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { goodRecord, t0Ms, write } from '#test/fixtures/histories.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import type { ClientOperation } from './history/operations.ts'
-import { measure } from './measure.ts'
 
 /** Converts a time on the page, where t0 is 10.2 s, to the fixture's clock. */
 const at = (pageMs: number): number => pageMs - 10_200 + t0Ms

@@ -3,7 +3,7 @@
 import { z } from 'zod'
 import { entryName } from '#protocol/names.ts'
 import { linearizability, resultTable } from '#protocol/consistency.ts'
-import { check, dataSetMetrics, environment, faultRecord, stackEvidence, stall, stepRecord } from '#protocol/journal.ts'
+import { check, dataSetMetrics, environment, faultRecord, stall, stepRecord } from '#protocol/journal.ts'
 import { siteEntries } from '#protocol/layout.ts'
 import { nanoseconds } from '#protocol/nanoseconds.ts'
 import { operation } from '#protocol/operation.ts'
@@ -13,7 +13,9 @@ import { storedTopology } from '#protocol/topology.ts'
 import { maxDrillMs, maxTotalRate } from '#protocol/values.ts'
 import { readValue } from '#protocol/workload.ts'
 import { firstIssue } from '#runtime/first-issue.ts'
-import type { DrillRecord, FinalReads } from '../measure/record.ts'
+import type { FinalReads } from '#protocol/final-reads.ts'
+import { stackFacts } from '#protocol/stack-facts.ts'
+import type { DrillRecord } from '../measure/record.ts'
 
 /** Allowance for waits and the rollback, on top of the maximum drill duration. */
 const endsWithinMs = 24 * 3_600_000
@@ -68,7 +70,10 @@ const recordFile = z.object({
   steps: z.array(stepRecord.extend({ action: z.enum(['switchover', 'failover', 'failback']).nullable() })),
   markers: z.array(operation).optional(),
   survivorReads: z.array(z.object({ faults: ids, present: ids, absent: ids })).optional(),
-  ...stackEvidence.shape,
+  stack: stackFacts,
+  dataSet: entryName,
+  exports: z.array(z.looseObject({ name: z.string() })),
+  stackEvidence: z.unknown().optional(),
   linearizability: linearizability.optional(),
   tables: z.array(resultTable).optional(),
   stalls: z.array(stall),

@@ -1,6 +1,6 @@
 // Chooses a report's time origin: t0 if there is a single incident, otherwise the start of the load.
 import type { Journal } from '#protocol/journal.ts'
-import { sinceMs } from '#harness/measure/history/operations.ts'
+import { sinceMs } from '#protocol/nanoseconds.ts'
 import { formatMs } from '#protocol/values.ts'
 
 export interface ReportClock {

@@ -1,7 +1,7 @@
 // Presents the results of a shared workload, and the stack's own results, as tables for every report format.
 import type { ResultTable } from '#protocol/consistency.ts'
 import type { Journal } from '#protocol/journal.ts'
-import { sinceMs } from '#harness/measure/history/operations.ts'
+import { sinceMs } from '#protocol/nanoseconds.ts'
 import { formatConvergence, formatLinearizability, formatTally } from '#harness/measure/verdict/consistency.ts'
 import { formatMs } from '#protocol/values.ts'
 import { clockOf } from './clock.ts'

@@ -6,7 +6,7 @@ const maxValueLength = 120
 type Parts = ReadonlyMap<string, unknown>
 
 /** Fields that can identify a list entry regardless of its position. */
-const identityKeys = ['id', 'name', 'epoch', 'orderId', 'at'] as const
+const identityKeys = ['id', 'name', 'epoch', 'at'] as const
 
 function isUniqueKey(list: readonly unknown[], name: (typeof identityKeys)[number]): boolean {
   const values = list.map((each) => (isObject(each) ? each[name] : undefined))
@@ -70,7 +70,7 @@ export function diffJournals(stored: unknown, recomputed: unknown): readonly str
 
 /** Paths of the journal's free-text fields, including those of each data set. */
 const prosePath =
-  /\.(objectives\..*\.(measured|target)|checks\.\d+\.(name|reason)|incidents\.\d+\.title|collection\.[^.]+\.reason|problems\.\d+|findings\.\d+\.message|(consistency|steering)\..*\.(reason|summary|text|title)|(unknown|unverified)\..+)$/
+  /\.(objectives\..*\.(measured|target)|checks\.\d+\.(name|reason)|incidents\.\d+\.title|collection\.[^.]+\.reason|problems\.\d+|tables\.\d+\.(title|note)|findings\.\d+\.message|(consistency|steering)\..*\.(reason|summary|text|title)|(unknown|unverified)\..+)$/
 
 /** Replaces free text in `stored` with the text at the same position in `recomputed`. */
 function adoptWording(stored: unknown, recomputed: unknown, path: string): unknown {

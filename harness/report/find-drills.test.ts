@@ -7,8 +7,8 @@ import { test, type TestContext } from 'node:test'
 import { journalText } from '#harness/record/drill-folder.ts'
 import { writeManifest } from '#harness/record/drill-manifest.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
-import { measure } from '#harness/measure/measure.ts'
-import { allDrills, findGroup, findDuplicateGroups } from './find-drills.ts'
+import { measure } from '#test/fixtures/measure.ts'
+import { allDrills, findDuplicateGroups, findGroup } from './find-drills.ts'
 
 async function drillsFolder(context: TestContext): Promise<string> {
   const drills = await mkdtemp(join(tmpdir(), 'firedrill-find-'))

@@ -8,7 +8,7 @@ export const phaseNames = ['detect', 'decide', 'fence', 'promote', 'elect', 'ste
 export const formatErrorBound = (ms: number): string => `± ${(Math.ceil(ms * 10) / 10).toFixed(1)} ms`
 
 export function phaseErrorSuffix({ phaseErrorMs }: Pick<Journal, 'phaseErrorMs'>): string {
-  return phaseErrorMs === undefined ? '' : ` (boundaries ${formatErrorBound(phaseErrorMs)})`
+  return phaseErrorMs === null ? '' : ` (boundaries ${formatErrorBound(phaseErrorMs)})`
 }
 
 /** Returns the measured phases, in ms from t0. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Journal } from '#protocol/journal.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
-import { measure } from '#harness/measure/measure.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import { historiesOf, renderHistoryText, sparkline } from './history.ts'
 import { renderMarkdown } from './markdown.ts'
 

@@ -51,7 +51,7 @@ function faults(journal: Journal): string {
 }
 
 function sections(input: ReportInput): readonly string[] {
-  const { journal, additions } = input
+  const { journal } = input
   const chart = renderLoadChart(input)
   const chartTitle =
     regionsWithLag(input).length > 0 ? 'Success rate, latency and replication lag' : 'Success rate and latency'
@@ -67,12 +67,11 @@ function sections(input: ReportInput): readonly string[] {
     ),
     chart === '' ? '' : section('saw', chartTitle, chart, renderResultTable(collectionTable(journal))),
     ...renderResultSections(journal),
-    ...(additions.sections ?? []).map(({ id, title, html }) => section(id, title, html)),
     section('time', 'Recovery time breakdown', renderPhases(journal), renderResultTable(areas)),
     tableSection('metrics', { title: 'Metrics', note: 'All metrics', columns: ['metric', 'measured'], rows: metrics }),
     section('steering', 'Traffic steering', ...renderSteering(input)),
     section('topology', 'Topology', renderTopology(input)),
-    section('loss', additions.losses?.title ?? 'Data loss', ...renderLosses(input)),
+    section('loss', 'Data loss', ...renderLosses(input)),
     faults(journal),
     tableSection('steps', customStepsTable(journal)),
     section('timeline', 'Timeline', renderTimeline(input)),

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { Ajv2020 } from 'ajv/dist/2020.js'
 import { format } from 'oxfmt'
 import { z } from 'zod'
 import { journal } from '#protocol/journal.ts'
@@ -31,12 +32,12 @@ void test('the published JSON Schema of journal.json is current', async (context
 })
 
 void test('the journals of the recorded drills satisfy the published schema', () => {
-  const published = z.fromJSONSchema(JSON.parse(readFileSync(file, 'utf8')) as z.core.JSONSchema.JSONSchema)
+  const published = new Ajv2020({ strict: false }).compile(JSON.parse(readFileSync(file, 'utf8')) as object)
   const paths = globSync(join(root, 'test/golden/*/journal.json'))
   assert.notEqual(paths.length, 0)
   for (const path of paths) {
     const recorded = JSON.parse(readFileSync(path, 'utf8')) as object
-    assert.deepEqual(published.safeParse(recorded).error?.issues, undefined, path)
-    assert.equal(published.safeParse({ ...recorded, verdict: 'maybe' }).success, false)
+    assert.ok(published(recorded), `${path}: ${JSON.stringify(published.errors)}`)
+    assert.equal(published({ ...recorded, verdict: 'maybe' }), false)
   }
 })

@@ -3,10 +3,8 @@
 import type { Journal } from '#protocol/journal.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { Area, Region } from '#protocol/sites.ts'
-import { sinceMs } from '#harness/measure/history/operations.ts'
+import { sinceMs, type Span, spanSince } from '#protocol/nanoseconds.ts'
 import { percentile } from '#harness/measure/incidents/service.ts'
-import { spanSince, type Span } from '#harness/measure/span.ts'
-import { listServices } from '#world/deployment.ts'
 
 export interface TimeSlice {
   /** Middle of the slice, seconds since the load began. */
@@ -28,8 +26,6 @@ interface Throughput {
   /** Seconds since the load began. */
   readonly fromS: number
   readonly toS: number
-  /** `served` counts successes within the p99 limit. Null if operations from this slice are missing. */
-  readonly perSecond: { readonly offered: number; readonly served: number } | null
   /** Each region's fraction of the requests with a known region. Null if there are none, or some are missing. */
   readonly byRegion: Readonly<Record<Region, number>> | null
 }
@@ -82,22 +78,17 @@ export class LoadTally {
   readonly #fromNs: bigint
   readonly #lengthMs: number
   readonly #sliceMs: number
-  readonly #p99Ms: number
   readonly #missing: readonly Span[]
   readonly #areas = new Map<Area, Tally>()
   readonly #moments: readonly { readonly atNs: bigint; readonly last: Map<Area, Acked> }[]
 
   /** About 240 slices, none shorter than a second. */
-  constructor({ loadNs, topology, thresholds, collection }: Journal, momentsNs: readonly bigint[]) {
-    for (const region of topology.regions) {
-      this.#regionByNode.set(region, region)
-      for (const { site, hostname } of listServices(topology))
-        if (site === region) this.#regionByNode.set(hostname, region)
-    }
+  constructor({ loadNs, topology, stack, collection }: Journal, momentsNs: readonly bigint[]) {
+    for (const region of topology.regions) this.#regionByNode.set(region, region)
+    for (const [host, region] of Object.entries(stack.hostRegions)) this.#regionByNode.set(host, region)
     this.#fromNs = BigInt(loadNs?.from ?? '0')
     this.#lengthMs = loadNs === null ? 0 : sinceMs(this.#fromNs, loadNs.to)
     this.#sliceMs = Math.max(1000, Math.ceil(this.#lengthMs / 240 / 500) * 500)
-    this.#p99Ms = thresholds.p99Ms
     this.#missing = Object.values(collection)
       .flatMap(({ spans }) => spans.filter(({ kind }) => kind === 'missing'))
       .map((span) => spanSince(this.#fromNs, span))
@@ -149,17 +140,13 @@ export class LoadTally {
       const fromMs = index * this.#sliceMs
       const toMs = Math.min(fromMs + this.#sliceMs, this.#lengthMs)
       const buckets = [...this.#areas.values()].flatMap((area) => area.buckets.get(index) ?? [])
-      const offered = buckets.reduce((sum, { all }) => sum + all, 0)
-      const served = buckets.flatMap(({ latenciesMs }) => latenciesMs).filter((ms) => ms <= this.#p99Ms).length
-      const seconds = (toMs - fromMs) / 1000
       const isMissing = this.#missing.some((span) => span.fromMs < toMs && span.toMs >= fromMs)
-      const perSecond = isMissing ? null : { offered: offered / seconds, served: served / seconds }
       const regions = isMissing ? [] : buckets.flatMap((bucket) => bucket.regions)
       const split = [...Map.groupBy(regions, String)].map(
         ([region, { length }]) => [region, length / regions.length] as const,
       )
       const byRegion = split.length === 0 ? null : Object.fromEntries(split)
-      return { fromS: fromMs / 1000, toS: toMs / 1000, perSecond, byRegion }
+      return { fromS: fromMs / 1000, toS: toMs / 1000, byRegion }
     })
   }
 

@@ -6,13 +6,12 @@ import { collapsibleTable, idList, renderResultTable } from './markup.ts'
 import { clockOf } from './clock.ts'
 import type { ReportInput } from './report-input.ts'
 
-function lossTable({ journal, additions }: ReportInput): string {
+function lossTable({ journal }: ReportInput): string {
   return renderResultTable({
     note: 'Acknowledged writes that the final reads did not find. The window runs from the oldest lost ack to the next fault or command, or to the newest lost ack if that is later. Its range extends to the neighboring writes that were not lost.',
-    columns: ['store', 'data checked', 'lost', 'window'],
+    columns: ['store', 'lost', 'window'],
     rows: storeLosses(journal).map(({ name: store, ...loss }) => [
       store,
-      additions.losses?.checked[store] ?? 'acknowledged writes',
       formatMetric(journal, `rpo.${store}.lostCount`, loss.lostCount),
       formatMetric(journal, `rpo.${store}.windowMs`, loss.windowMs, () => formatLossWindow(loss)),
     ]),
@@ -36,10 +35,15 @@ function lostWriteList({ journal, lostWrites }: ReportInput): string {
 }
 
 export function renderLosses(input: ReportInput): readonly string[] {
-  const { rejectedButPresent } = input.journal
+  const { rejectedButPresent, stack, lost } = input.journal
+  const derivedLosses = stack.stores.slice(1).map(({ name, label }) => {
+    const writes = (lost[name] ?? []).map(({ region, id }) => `${region} ${id}`)
+    return idList(`Writes that are missing from a region’s ${label}`, writes)
+  })
   return [
     lossTable(input),
-    input.additions.losses?.html ?? lostWriteList(input),
+    lostWriteList(input),
+    ...derivedLosses,
     idList('Writes that were rejected but applied', rejectedButPresent),
   ]
 }

@@ -1,7 +1,7 @@
 // Warnings about measurement quality: uncollected operations, faults that ended early, external faults and stalls.
 import type { AreaCollection, FaultRecord, Journal, Stall } from '#protocol/journal.ts'
 import { formatFaultPeriod } from '#harness/measure/uncertainty/excuses.ts'
-import { sinceMs } from '#harness/measure/history/operations.ts'
+import { sinceMs } from '#protocol/nanoseconds.ts'
 import { formatMs } from '#protocol/values.ts'
 import { clockOf, type ReportClock } from './clock.ts'
 import type { Fact, ReportTable } from './content.ts'

@@ -2,7 +2,7 @@
 import { existsSync, lstatSync } from 'node:fs'
 import { readdir, readFile, realpath } from 'node:fs/promises'
 import { basename, join } from 'node:path'
-import { journal as journalShape, type Environment, type Journal } from '#protocol/journal.ts'
+import { type Environment, type Journal, journal as journalShape } from '#protocol/journal.ts'
 import { operation, type Operation } from '#protocol/operation.ts'
 import { sample } from '#protocol/sample.ts'
 import { timelineEvent } from '#protocol/timeline.ts'
@@ -11,10 +11,11 @@ import { EnvironmentError } from '#runtime/environment-error.ts'
 import { journalText } from '#harness/record/drill-folder.ts'
 import { checkManifest, type IntegrityResult } from '#harness/record/drill-manifest.ts'
 import { firedrillVersion } from '#harness/record/environment.ts'
-import { sortByTime } from '#harness/measure/history/operations.ts'
+import { sortByTime } from '#protocol/nanoseconds.ts'
 import { summarizeDataSet } from '#harness/measure/verdict/data-sets.ts'
 import { measure } from '#harness/measure/measure.ts'
 import { parseRecord, type RecordLines } from '#harness/record/record-files.ts'
+import { analyzeWithStack } from '#harness/registry.ts'
 import { diffJournalResults } from './differences.ts'
 import { findSeedMismatches } from './seed-mismatches.ts'
 import { readLines } from './read-lines.ts'
@@ -168,7 +169,7 @@ async function recomputeFolder(folder: string, isDataSet = false): Promise<Recom
   }
   const dataSets = Object.fromEntries([...others].map(([name, { journal }]) => [name, summarizeDataSet(journal)]))
   const record = { ...recorded, dataSets }
-  const journal = measure(record)
+  const journal = measure(record, analyzeWithStack)
   const recomputed = journalText(journal)
   // Messages may be reworded between versions. The manifest still detects any edit to the stored text.
   const mismatches = diffJournalResults(journalJson, recomputed)

@@ -1,7 +1,7 @@
 // Reports of a stack that has only the required capabilities.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { measure } from '#harness/measure/measure.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import { summarizeDataSet, withDataSets } from '#harness/measure/verdict/data-sets.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { ns } from '#test/fixtures/histories.ts'

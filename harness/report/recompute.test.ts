@@ -9,7 +9,7 @@ import { writeManifest } from '#harness/record/drill-manifest.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
 import { summarizeDataSet } from '#harness/measure/verdict/data-sets.ts'
-import { measure } from '#harness/measure/measure.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import { recomputeDrill, reportDrill } from './past-drill.ts'
 
 const record = goodRecord()

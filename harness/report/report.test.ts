@@ -6,23 +6,24 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { goodRecord } from '#test/fixtures/histories.ts'
 import { a, na, topologyWith, wideLayout } from '#test/fixtures/layouts.ts'
-import { measure } from '#harness/measure/measure.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { describeTopology } from '#harness/runbook/describe-topology.ts'
+import {
+  incidentOf,
+  journalWithMissingOperations,
+  killedClientReason,
+  threeIncidents,
+  unrecoveredJournal,
+  withIncidents,
+} from '#test/fixtures/planted-journals.ts'
+import { describeStack } from '#harness/registry.ts'
 import { clockOf } from './clock.ts'
 import { formatRestored } from './format-metrics.ts'
 import { renderHtml as renderPage } from './html.ts'
 import { renderJunit } from './junit.ts'
 import { renderMarkdown } from './markdown.ts'
 import { reportDrill } from './past-drill.ts'
-import {
-  incidentOf,
-  killedClientReason,
-  unrecoveredJournal,
-  threeIncidents,
-  withIncidents,
-  journalWithMissingOperations,
-} from '#test/fixtures/planted-journals.ts'
 import { reportInput } from './report-input.ts'
 import { renderTerminalReport } from './screen.ts'
 import { formatEstimate, formatUpperBound } from './uncertainty.ts'
@@ -51,12 +52,12 @@ void test('link names do not wrap, and settings use runbook syntax', async () =>
   assert.ok(html.includes(`cut: ${one}, ${other} &lt;b&gt;`))
   const { topology } = journal
   assert.match(
-    describeTopology(topology),
+    describeTopology(topology, describeStack(topology).summary),
     /^pattern active-passive; steering glb; commit quorum; home a; fence-path in-band$/,
   )
   const async = { ...topology, commit: 'async', steering: { mode: 'dns', ttl: '5s' }, disk: 2 ** 29 } as const
   assert.match(
-    describeTopology(async),
+    describeTopology(async, describeStack(async).summary),
     /steering mode:dns,ttl:5s; .*max-loss 5\.00 s; accept-data-loss false; .*disk 512 MiB$/,
   )
 })
@@ -259,12 +260,10 @@ void test('a stored drill is reported from its files, and a missing drill is an 
 })
 
 void test('counts from a partial WAL export are shown as lower bounds', async () => {
-  const tail = { name: 'a-epoch-2', region: a, epoch: 2, transactions: 13, orderIds: ['one'] } as const
+  const tail = { name: 'a-epoch-2', region: a, epoch: 2, fromLsn: '0/1', toLsn: '0/2', transactions: 13, orders: [] }
   const row = async (isComplete: boolean): Promise<string> => {
-    const html = await renderHtml({
-      ...journal,
-      exports: [{ ...tail, whole: isComplete, orderIds: [...tail.orderIds] }],
-    })
+    const exported = { ...tail, whole: isComplete }
+    const html = await renderHtml(measure({ ...goodRecord(), exports: [exported] }))
     return html.slice(html.indexOf('Discarded by a rewind'))
   }
   assert.match(await row(false), />at least 13</)

@@ -1,9 +1,8 @@
 // Lists a drill's results once for the full terminal report, Markdown and HTML.
 import type { Journal, Phases } from '#protocol/journal.ts'
-import { sinceMs } from '#harness/measure/history/operations.ts'
+import { sinceMs } from '#protocol/nanoseconds.ts'
 import { formatErrorRate } from '#harness/measure/metrics/error-rate.ts'
 import { formatBytes, formatMs } from '#protocol/values.ts'
-import { describeStack } from '#harness/registry.ts'
 import { conflictCaveat } from './consistency.ts'
 import type { Fact, ReportTable } from './content.ts'
 import { dataSetsTable } from './data-set-rows.ts'
@@ -56,7 +55,7 @@ export function metricFacts(journal: Journal): readonly Fact[] {
     requests: formatRequestCounts(journal),
     'stale reads': formatMetric(journal, 'staleReads', journal.staleReads),
     'false failovers': formatMetric(journal, 'falseFailovers', journal.falseFailovers),
-    epochs: describeStack(journal.topology).hasEpochs ? { text: epochList || 'none observed' } : notApplicable,
+    epochs: journal.stack.hasEpochs ? { text: epochList || 'none observed' } : notApplicable,
     'WAN traffic': formatMetric(journal, 'wanBytes', journal.wanBytes, formatBytes),
   }
   return Object.entries(metrics).flatMap(([label, metric]) => (metric === notApplicable ? [] : { label, ...metric }))

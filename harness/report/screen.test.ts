@@ -1,7 +1,7 @@
 // The terminal summary fits in 15 lines and always shows why a drill did not pass.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { measure } from '#harness/measure/measure.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
 import { renderTerminalSummary } from './screen.ts'
 

@@ -21,9 +21,9 @@ export function lagBytes(sample: Sample, region: Region): number | null {
   return Math.max(0, written - replayed)
 }
 
-export function replicaRegions({ journal, samples, additions }: ReportInput): readonly Region[] {
+export function replicaRegions({ journal, samples }: ReportInput): readonly Region[] {
   return journal.topology.regions.filter(
-    (region) => additions.replicas?.includes(region) ?? samples.some(({ nodes }) => region in nodes),
+    (region) => journal.stack.stores[0]?.regions?.includes(region) ?? samples.some(({ nodes }) => region in nodes),
   )
 }
 

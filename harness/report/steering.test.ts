@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { measure } from '#harness/measure/measure.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
 import { a } from '#test/fixtures/layouts.ts'
 import { type Scenario, steeredRecord } from '#test/fixtures/steered-histories.ts'

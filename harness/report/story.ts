@@ -114,12 +114,12 @@ function losses(journal: Journal): string {
 }
 
 /** Returns one paragraph, plus one per data set if there are several, separated by newlines. */
-export function describeDrill(journal: Journal): string {
+export function describeDrill(journal: Journal): readonly string[] {
   const paragraph = (start: string, own: Journal): string =>
     [start, recovery(own), losses(own)].filter((each) => each !== '').join(' ')
-  if (journal.dataSets === undefined) return paragraph(opening(journal), journal)
+  if (journal.dataSets === undefined) return [paragraph(opening(journal), journal)]
   const own = Object.entries(journal.dataSets).map(([name, metrics]) =>
     paragraph(`Data set ${name}:`, { ...journal, ...metrics }),
   )
-  return [opening(journal), ...own].join('\n')
+  return [opening(journal), ...own]
 }

@@ -58,7 +58,6 @@ svg * { vector-effect: non-scaling-stroke } .grid { stroke: var(--grid); fill: n
 .shade.incident { fill: var(--violet-tint) } .t0 { stroke: var(--violet); stroke-width: 1.5; fill: none } .hatch { stroke: var(--soft); stroke-opacity: .6; fill: none }
 .mark { stroke: var(--blue); stroke-dasharray: 1 3; stroke-width: 1.5; fill: none } .line { fill: none; stroke-width: 1.7; stroke-linejoin: round } .floor { stroke: var(--soft); stroke-dasharray: 5 4; fill: none }
 .rate { stroke: var(--good) } .rate-area { fill: var(--good-tint) } .p50 { stroke: var(--blue) } .p99 { stroke: var(--violet); stroke-dasharray: 4 2.5 }
-.offered { stroke: var(--ink); stroke-width: 1.2; stroke-dasharray: 3 2 } .served { stroke: var(--good) } .size { stroke: var(--blue); stroke-width: 2.2 } .line.refused { stroke: var(--bad); stroke-width: 4 }
 .lag-0 { stroke: var(--teal) } .lag-1 { stroke: var(--blue); stroke-dasharray: 6 3 } .lag-2 { stroke: var(--violet); stroke-dasharray: 2 2 }
 .lag-3 { stroke: var(--doubt) } .lag-4 { stroke: var(--good); stroke-dasharray: 8 2 2 2 } .lag-5 { stroke: var(--ink); stroke-dasharray: 1 3 } .lag-6 { stroke: var(--soft); stroke-dasharray: 10 4 }
 ${['ink', 'blue', 'bad', 'good', 'violet', 'doubt', 'teal'].map((name, index) => `.series-${index} { color: var(--${name}); stroke: currentColor }`).join(' ')}

@@ -26,12 +26,8 @@ function alert({ label, text, level, lines }: Fact): string {
 
 interface Tile extends FormattedMetric {
   readonly name: string
-}
-
-/** Shows the duration as the tile's value and moves any qualifier to its label. */
-function timeTile(name: string, { text, why }: FormattedMetric): Tile {
-  const [value = text, ...rest] = text.split(', ')
-  return { name: [name, ...rest].join(', '), text: value, why }
+  /** False if the text is a phrase, which is set in smaller type. */
+  readonly isNumber: boolean
 }
 
 function tilesOf(journal: Journal): readonly Tile[] {
@@ -41,27 +37,38 @@ function tilesOf(journal: Journal): readonly Tile[] {
   const number = (value: number): string => value.toLocaleString('en-US')
   const worst = describeWorstIncident(journal)
   return [
-    timeTile('RTO: first acknowledged write', formatFirstWrite(journal)),
-    timeTile(
-      `RTO: service restored in the worst area${worst === '' ? '' : ` (${worst})`}`,
-      formatRestored(journal, 'rto', rto),
-    ),
+    {
+      name: 'RTO: first acknowledged write',
+      isNumber: rto.firstWriteRange?.highMs != null,
+      ...formatFirstWrite(journal),
+    },
+    {
+      name: `RTO: service restored in the worst area${worst === '' ? '' : ` (${worst})`}`,
+      isNumber: rto.restoredRange?.highMs != null,
+      ...formatRestored(journal, 'rto', rto),
+    },
     {
       name: `RPO: acknowledged writes lost${conflictCaveat(journal)}`,
+      isNumber: true,
       ...formatLostWrites(journal, 'rpo', rpo),
     },
     {
       name: `unsuccessful requests${all === null ? '' : `, of ${number(all)}`}`,
+      isNumber: true,
       ...formatMetric(journal, 'requests.failed', failed, number),
     },
-    { name: 'split-brain writes', ...formatMetric(journal, 'splitBrain.count', splitBrain.count, number) },
+    {
+      name: 'split-brain writes',
+      isNumber: true,
+      ...formatMetric(journal, 'splitBrain.count', splitBrain.count, number),
+    },
   ]
 }
 
 function tiles(journal: Journal): string {
-  const items = tilesOf(journal).map(({ name, text, why }) => {
+  const items = tilesOf(journal).map(({ name, text, why, isNumber }) => {
     const label = why === null ? name : `${name}: ${why}`
-    const isWord = why !== null || !/^\d/.test(text)
+    const isWord = why !== null || !isNumber
     return `<div><dt>${escapeMarkup(label)}</dt><dd${isWord ? ' class="none"' : ''}>${escapeMarkup(text)}</dd></div>`
   })
   return `<dl class="tiles">${items.join('')}</dl>`
@@ -70,11 +77,10 @@ function tiles(journal: Journal): string {
 export function renderSummary(input: ReportInput): string {
   const { journal } = input
   const notes = [journal.description ?? [], describeNotes(journal)].flat()
-  const notices = (input.additions.notices ?? []).map((text) => ({ label: 'note', text }))
   const meta = [
     `${new Date(journal.startedAt).toISOString().slice(0, 16).replace('T', ' ')} UTC`,
     `runbook ${journal.runbook}`,
-    input.additions.label ?? `stack ${journal.stack.label}`,
+    `stack ${journal.stack.label}`,
     `seed ${journal.seed}`,
     `world ${journal.world}`,
     `took ${formatMs(journal.durationMs)}`,
@@ -85,10 +91,9 @@ export function renderSummary(input: ReportInput): string {
 <p class="meta">${meta.map((each) => `<span>${escapeMarkup(each)}</span>`).join('')}</p></div>
 <p class="badge ${journal.verdict}"><span aria-hidden="true">${marks[journal.verdict]}</span> ${journal.verdict.toUpperCase()}</p></div>
 ${describeDrill(journal)
-  .split('\n')
   .map((each) => `<p class="story">${escapeMarkup(each)}</p>`)
   .join('\n')}
-${[...warningsOf(journal, input.integrity.changed), ...notices].map(alert).join('\n')}
+${warningsOf(journal, input.integrity.changed).map(alert).join('\n')}
 ${tiles(journal)}
 ${notes.map((each) => `<p class="soft note">${escapeMarkup(each)}</p>`).join('\n')}</header>`
 }

@@ -1,11 +1,23 @@
 // Renders the timeline: key events first, followed by the full list with a filter by source.
 import type { TimelineEvent } from '#protocol/timeline.ts'
-import { sinceMs } from '#harness/measure/history/operations.ts'
+import { sinceMs } from '#protocol/nanoseconds.ts'
 import { clockOf } from './clock.ts'
 import { escapeMarkup, escapeProse } from './escape.ts'
 import type { ReportInput } from './report-input.ts'
 
 const maxEvents = 3000
+const keyEvents = [
+  'member-down',
+  'suspect',
+  'epoch-taken',
+  'fenced',
+  'promoted',
+  'demoted',
+  'refused',
+  'switchover',
+  'switchover-refused',
+  'switchover-aborted',
+]
 
 function item(event: TimelineEvent, zeroNs: bigint): string {
   const seconds = sinceMs(zeroNs, event.atNs) / 1000
@@ -22,10 +34,9 @@ function filter(sources: readonly string[]): string {
   return `<style>${rules.join('\n')}</style><fieldset class="filter"><legend>Show</legend>${boxes.join('')}</fieldset>`
 }
 
-export function renderTimeline({ journal, events, additions }: ReportInput): string {
+export function renderTimeline({ journal, events }: ReportInput): string {
   if (events.length === 0) return '<p>No event was received.</p>'
   const { zeroNs, zero } = clockOf(journal)
-  const { keyEvents = ['promoted', 'demoted', 'member-down'] } = additions
   const turning = events.filter(({ source, kind }) => source === 'harness' || keyEvents.includes(kind))
   const sources = [...new Set(events.map((each) => each.source))]
   const rest =

@@ -111,7 +111,7 @@ function map(snapshot: MapState): string {
 
 /** Empty if the drill has no samples. */
 export function renderTopology(input: ReportInput): string {
-  const { journal, samples, load, additions } = input
+  const { journal, samples, load } = input
   const layout = journal.topology
   const { width, height, sites } = mapGeometry('compact', layout.regions, remoteAreasOf(layout))
   const ground: Ground = { layout, width, height, replicas: replicaRegions(input), placeOf: (site) => sites.get(site)! }
@@ -128,8 +128,7 @@ export function renderTopology(input: ReportInput): string {
     legendItem('<path class="link writes" d="M1 6H25"/>', 'where the last writes were acknowledged'),
     legendItem('<path class="link cut" d="M1 6H25"/><path class="cross" d="M9 2l8 8M17 2l-8 8"/>', 'link cut'),
   ]
-  const notes = [describeTopology(layout, journal.stack.summary), additions.topologyNote ?? []].flat()
-  return `${notes.map((each) => `<p class="soft">${escapeMarkup(each)}</p>`).join('\n')}
+  return `<p class="soft">${escapeMarkup(describeTopology(layout, journal.stack.summary))}</p>
 <ul class="legend">${legend.join('')}</ul>
 <div class="maps">${snapshots.map(map).join('\n')}</div>`
 }

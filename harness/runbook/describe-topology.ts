@@ -1,11 +1,10 @@
 // Summarizes a topology in one line, for plans and reports.
-import { describeStack } from '#harness/registry.ts'
 import { remoteAreasOf, standardLayout } from '#protocol/layout.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { formatSettingValue } from '#world/topology-difference.ts'
 
 /** Omits the default sites. @param summary the stack's settings, as a journal stores them */
-export function describeTopology(topology: Topology, summary = describeStack(topology).summary): string {
+export function describeTopology(topology: Topology, summary: string): string {
   const sites = (['regions', 'areas', 'witness'] as const)
     .filter((name) => formatSettingValue(topology[name]) !== formatSettingValue(standardLayout[name]))
     .filter((name) => name !== 'areas' || remoteAreasOf(topology).length > 0)

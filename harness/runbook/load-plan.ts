@@ -3,6 +3,7 @@ import { defaultKeyCount, type LoadPlan } from '#protocol/operation.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { divideRates } from '#protocol/runbook-load.ts'
 import { describeStack } from '#harness/registry.ts'
+import { sendsProbes } from './load-sample.ts'
 
 /** Long enough for any step to reach its own timeout first. */
 const longestLoadMs = 24 * 3_600_000
@@ -13,26 +14,6 @@ const maxInFlight = 20_000
 /** 1.5 times the concurrency reached when every request times out, so a hung service causes no load shedding. */
 function inFlightLimit(ratePerSecond: number, timeoutMs: number): number {
   return Math.min(maxInFlight, Math.max(minInFlight, Math.ceil((ratePerSecond * timeoutMs * 1.5) / 1000)))
-}
-
-/** Extra writes to the shared keys of the other workloads would change the conflicts that they count. */
-export function sendsProbes({ load }: Runbook): boolean {
-  return load.workload === 'set' && load.reads < 1 && load['probe-writes'] !== false
-}
-
-/** With 7 errors allowed, half the allowed rate passes 97 % of the time, and twice that rate 3 %. */
-const sampleLimits = { allowedErrors: 7, maxOperations: 1000, maxSeconds: 30 }
-
-/** Operations per second from `areas` of the loaded client areas, at the lowest point of any ramp. */
-export function lowestRate({ load }: Runbook, areas: number): number {
-  return (Math.min(load.rate, load.ramp?.from ?? Infinity) * areas) / load.from.length
-}
-
-/** The number of operations over which the error rate is judged, if `areas` client areas can be served. */
-export function sampleSize(runbook: Runbook, areas: number): number {
-  const { allowedErrors, maxOperations, maxSeconds } = sampleLimits
-  const sufficient = allowedErrors / (1 - runbook['steady-state-hypothesis']['success-rate'])
-  return runbook.load.sample ?? Math.round(Math.min(sufficient, maxOperations, maxSeconds * lowestRate(runbook, areas)))
 }
 
 export function createLoadPlan(runbook: Runbook, drill: string, seed: number, startNs: bigint): LoadPlan {

@@ -5,12 +5,11 @@ import {
   type AckedWrite,
   type ClientOperation,
   identityOf,
-  sinceMs,
   toClientOperation,
 } from '#harness/measure/history/operations.ts'
+import { sinceMs } from '#protocol/nanoseconds.ts'
 import { faultEnds, faultSpans } from '#harness/measure/incidents/causes.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
-import { describeStack } from '#harness/registry.ts'
 import { checkConsistency, type ConsistencyInput } from './check.ts'
 
 export interface WorkloadResult {
@@ -119,7 +118,7 @@ export function checkWorkload(
   const { reason } = consistency.lostUpdates
   if (lost === null) return result([], reason)
   // Conflicts are normal without a primary. With one, they show that it lost a put.
-  if (workload !== 'register' || !describeStack(record.runbook.topology).hasPrimary) return result(lost, null)
+  if (workload !== 'register' || !record.stack.hasPrimary) return result(lost, null)
   const proven = [...lost, ...conflicts]
   // If no two puts replaced the same value, they fit one log in which unknown puts overwrote the undecided ones.
   const predecessors = new Set(acks.flatMap(({ key, replaced }) => (replaced ? `${key} ${replaced.join()}` : [])))

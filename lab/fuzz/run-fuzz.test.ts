@@ -9,13 +9,13 @@ import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
-import { measure } from '#harness/measure/measure.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import { DrillRefused } from '#harness/drill/preflight.ts'
 import { loadRunbook } from '#harness/runbook/validate.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { generateSchedule, defaultFuzzRate } from './schedule.ts'
+import { defaultFuzzRate, generateSchedule } from './schedule.ts'
 import type { DataSetEvidence } from './invariant.ts'
-import { runFuzz, type FuzzOptions, type FuzzResult, type FuzzPorts } from './run-fuzz.ts'
+import { type FuzzOptions, type FuzzPorts, type FuzzResult, runFuzz } from './run-fuzz.ts'
 
 function goodJournal(): Journal {
   const record = goodRecord()

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import type { LiveDrill } from '#protocol/live-drill.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
-import { measure } from '#harness/measure/measure.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import { journalWithMissingOperations } from '#test/fixtures/planted-journals.ts'
 import { createDrillMetrics, readPastDrills } from './drills.ts'
 

@@ -1,8 +1,8 @@
 // Computes a soak's metrics from its journal. See docs/how-to/soak.md for the definitions.
-import { sinceMs } from '#harness/measure/history/operations.ts'
-import { type Journal, countUnsuccessfulRequests } from '#protocol/journal.ts'
+import { sinceMs } from '#protocol/nanoseconds.ts'
+import { countUnsuccessfulRequests, type Journal } from '#protocol/journal.ts'
 import { unknownReason } from '#harness/report/format-metrics.ts'
-import { availabilityOf, type Estimate, mtbfOf, mttrOf, type NextNine, computeNextNine } from './estimates.ts'
+import { availabilityOf, computeNextNine, type Estimate, mtbfOf, mttrOf, type NextNine } from './estimates.ts'
 import { type Outage, outagesOf } from './outages.ts'
 
 /** Replaces a metric that could not be measured. Has the reason, and any known bounds in the metric's unit. */

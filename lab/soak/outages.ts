@@ -1,6 +1,6 @@
 // Converts a journal's incidents into the periods in which clients had no service.
-import { sinceMs } from '#harness/measure/history/operations.ts'
-import { coveredMs, type Span } from '#harness/measure/span.ts'
+import { sinceMs, type Span } from '#protocol/nanoseconds.ts'
+import { coveredMs } from '#harness/measure/span.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { unknownReason } from '#harness/report/format-metrics.ts'
 import { formatCount } from '#harness/report/format.ts'

@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { summarizeDataSet } from '#harness/measure/verdict/data-sets.ts'
-import { measure } from '#harness/measure/measure.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import { writeRecord } from '#harness/record/drill-folder.ts'
 import { writeManifest } from '#harness/record/drill-manifest.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
-import { saveSoak, recomputeSoak } from './soak-folder.ts'
+import { recomputeSoak, saveSoak } from './soak-folder.ts'
 
 const generated = { file: 'soak.yaml', text: 'title: drawn\n' }
 

@@ -1,13 +1,13 @@
 // Soak metrics and verdicts from hand-written journals.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { measure } from '#harness/measure/measure.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import type { Check, Incident, Journal } from '#protocol/journal.ts'
 import { goodRecord, ns } from '#test/fixtures/histories.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import { areaCollectionOf, incidentOf } from '#test/fixtures/planted-journals.ts'
 import { availabilityOf, mtbfOf, mttrOf } from './estimates.ts'
-import { isUnknown, type SoakMetrics, computeSoakMetrics } from './metrics.ts'
+import { computeSoakMetrics, isUnknown, type SoakMetrics } from './metrics.ts'
 import { evaluateSoak } from './soak.ts'
 import { renderSoak } from './format.ts'
 

@@ -1,5 +1,4 @@
 // Builds the contents of soak.json: the metrics of each data set and the safety verdict.
-import { stackOf } from '#harness/registry.ts'
 import type { Check, Journal, Verdict } from '#protocol/journal.ts'
 import { computeSoakMetrics, isUnknown, type SoakMetrics, type UnknownSoakMetric } from './metrics.ts'
 
@@ -25,7 +24,7 @@ export interface SoakResult {
  * @param slo the target availability, between 0 and 1 exclusive
  */
 export function evaluateSoak(journal: Journal, others: Readonly<Record<string, Journal>>, slo: number): SoakResult {
-  const firstDataSet = stackOf(journal.topology).analysis?.firstDataSet ?? journal.stack.label
+  const firstDataSet = Object.keys(journal.dataSets ?? {})[0] ?? journal.stack.label
   const parts = Object.entries({ [firstDataSet]: journal, ...others }).map(([name, own]) => ({
     name,
     of: Object.keys(others).length === 0 ? '' : `${name}: `,

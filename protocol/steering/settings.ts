@@ -2,6 +2,7 @@
 import { z } from 'zod'
 import { areaName, regionName } from '../sites.ts'
 import { durationWithin } from '../values.ts'
+import type { Topology } from '../topology.ts'
 
 export const steeringModes = ['glb', 'dns', 'anycast', 'anycast-glb'] as const
 export type SteeringMode = (typeof steeringModes)[number]
@@ -138,4 +139,9 @@ export function steeringOf({ steering }: { readonly steering?: StatedSteering | 
 export function cacheLifetimeMs(topology: Parameters<typeof steeringOf>[0]): number {
   const settings = steeringOf(topology)
   return settings?.mode === 'dns' ? settings.ttl : 0
+}
+
+/** Whether steering sends writes to the primary of the latest epoch, regardless of its policy and of traffic overrides. */
+export function routesWrites(topology: Topology, hasEpochs: boolean): boolean {
+  return hasEpochs && steeringOf(topology)?.['health-check'].url === undefined
 }

@@ -1,5 +1,5 @@
 // The topology of a compose stack, and the containers that follow from it.
-import type { Capacity } from '#protocol/journal.ts'
+import type { Capacity } from '#protocol/stack-facts.ts'
 import { areasOf } from '#protocol/layout.ts'
 import type { RunbookDefaults } from '#protocol/runbook.ts'
 import { ports, type Region } from '#protocol/sites.ts'

@@ -1,9 +1,7 @@
 // The capabilities and runbook defaults of the reference stack.
 import { formatMs } from '#protocol/values.ts'
-import type { StackDescription } from '#harness/stack.ts'
-import type { Capacity } from '#protocol/journal.ts'
 import type { RegionHost } from '#services/shared/reference/host-numbers.ts'
-import { storesIn } from '#services/shared/reference/hosts.ts'
+import { regionsWith, storesIn } from '#services/shared/reference/hosts.ts'
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import type { Placement } from '#services/shared/reference/placement.ts'
 import { storeLabels, storeNames } from '#services/shared/reference/stores.ts'
@@ -14,6 +12,8 @@ import { workloadNames } from '#protocol/workload.ts'
 import { memoize } from '#runtime/memoize.ts'
 import { capacityBySite, fullSizeReservation } from '#world/reserved-capacity.ts'
 import { formatSettingValue } from '#world/topology-difference.ts'
+import type { StackDescription } from '#harness/plugin.ts'
+import type { Capacity } from '#protocol/stack-facts.ts'
 import { containersOf } from './deployment/compose-entries.ts'
 
 const defaultsWith = (cacheMs: number, movesRoute: boolean): RunbookDefaults => ({
@@ -75,12 +75,16 @@ export function describeReference(topology: ReferenceTopology): StackDescription
       .filter(([name, value]) => isRelevant(name, value, topology))
       .map(formatSetting)
       .join('; '),
-    stores: storesIn(topology, storeNames).map((name) => ({ name, label: storeLabels[name] })),
+    stores: storesIn(topology, storeNames).map((name) => ({
+      name,
+      label: storeLabels[name],
+      regions: regionsWith(topology, name),
+      isDurable: name === 'postgres' && topology.commit === 'quorum',
+    })),
     workloads: topology.app === null ? workloadNames : ['set'],
     consistencyLevels: topology.app === null ? ['local', 'primary'] : [],
     hasPrimary: true,
     hasEpochs: true,
-    routesWrites: steeringOf(topology)['health-check'].url === undefined,
     // Lazy, because reports also describe the unvalidated topology of a stored journal.
     get capacity() {
       return capacityOf(topology)

@@ -1,7 +1,6 @@
 // The reference stack: an order service on Postgres, Redis and Kafka, with firedrill's own control plane.
 import { type ReferenceTopology, referenceTopology } from '#services/shared/reference/topology.ts'
 import type { Stack } from '#harness/plugin.ts'
-import { referenceAnalysis } from './analysis/analysis.ts'
 import { referenceDeployment } from './deployment/deployment.ts'
 import { describeReference } from './description.ts'
 import { referenceFaults } from './faults/handlers.ts'
@@ -19,6 +18,7 @@ import {
   readRoles,
   reset,
 } from './control/adapter.ts'
+import { analyzeReference } from './analysis/analysis.ts'
 
 export const referenceStack: Stack<ReferenceTopology> = {
   deployment: referenceDeployment,
@@ -36,7 +36,6 @@ export const referenceStack: Stack<ReferenceTopology> = {
   faults: referenceFaults,
   faultHooks: referenceFaultHooks,
   lab: { fuzzProfile: referenceFuzzProfile },
-  report: async (input) => (await import('./report/additions.ts')).reportAdditions(input),
   async commands(program, context) {
     const { registerMoves } = await import('./cli/move-primary.ts')
     const { registerBackup } = await import('./cli/backup.ts')
@@ -45,5 +44,5 @@ export const referenceStack: Stack<ReferenceTopology> = {
   },
   status: async (world, context) => (await import('./observe/monitor.ts')).readReferenceState(world, context),
   observer: async () => (await import('./observe/observer.ts')).referenceObserver,
-  analysis: referenceAnalysis,
+  analyze: analyzeReference,
 }

@@ -1,14 +1,14 @@
 // Runs the product and the independent checker on generated histories, and compares their results and detected anomalies.
-import { measure } from '#harness/measure/measure.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
 import { toDrillFiles } from './as-files.ts'
-import { computeCheckerMetrics, type CheckerMetrics } from './metrics.ts'
+import { type CheckerMetrics, computeCheckerMetrics } from './metrics.ts'
 import { isDetected, type ReportedMetrics } from './detection.ts'
 import { generateHistory, type History } from './generate-history.ts'
-import { checkStatusFor, differences, journalValues, type JournalFile } from './journal-metrics.ts'
+import { checkStatusFor, differences, type JournalFile, journalValues } from './journal-metrics.ts'
 import { factKinds, findings } from './ground-truth.ts'
 import { generatePlainHistory, type PlainHistory } from './plain-history.ts'
-import { anomalyKinds, type PlantedAnomaly, type AnomalyKind } from './planted.ts'
+import { type AnomalyKind, anomalyKinds, type PlantedAnomaly } from './planted.ts'
 
 /** Histories with and without epochs, and the kinds that a sample of each must contain. */
 export const families = [

@@ -1,37 +1,39 @@
 // Generates complete drill records from a seed, with planted anomalies and their expected results.
 import { standardLayout } from '#protocol/layout.ts'
-import { runbook as runbookShape, type Runbook } from '#protocol/runbook.ts'
+import { type Runbook, runbook as runbookShape } from '#protocol/runbook.ts'
 import type { FaultRecord } from '#protocol/journal.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { methodLeaves } from '#harness/runbook/method.ts'
+import type { DrillRecord, ExecutedStep } from '#harness/measure/record.ts'
+import type { FinalReads } from '#protocol/final-reads.ts'
+import { stackFactsOf } from '#harness/record/stack-facts.ts'
 import { passingChecks } from '../fixtures/histories.ts'
-import type { DrillRecord, FinalReads, ExecutedStep } from '#harness/measure/record.ts'
 import {
-  isInSpan,
-  isProbe,
-  generateOperations,
-  toLine,
   type ClientOverload,
   type GeneratedOperation,
+  generateOperations,
+  isInSpan,
+  isProbe,
+  toLine,
 } from './history-operations.ts'
 import {
-  SeededRandom,
   generatePlan,
-  outageLength,
-  nsPerSecond,
   type HistoryPlan,
+  nsPerSecond,
+  outageLength,
   type PlannedCause,
   type PlannedFault,
+  SeededRandom,
 } from './history-plan.ts'
 import {
+  type AnomalyKind,
+  anomalyKinds,
   generateClientOverload,
+  type HistoryDraft,
   isGeneratedAck,
   plantAnomalies,
-  anomalyKinds,
-  type HistoryDraft,
   type PlantedAnomaly,
-  type AnomalyKind,
 } from './planted.ts'
 
 const { regions } = standardLayout
@@ -280,6 +282,8 @@ export function recordOf(
     drill: `history-${seed}`,
     runbookName: 'history',
     runbook,
+    stack: stackFactsOf(runbook.topology),
+    dataSet: 'orders',
     seed,
     command: null,
     environment: null,

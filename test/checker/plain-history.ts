@@ -128,7 +128,7 @@ export function generatePlainHistory(seed: number): PlainHistory {
         staleReads > 0 && seed % 2 === 1 ? { ...fault, kind: 'bad-delete' } : fault,
       ),
       events: random.chance(0.8) ? promotionsOf(plan, origin) : [],
-      agreement: [],
+      stackEvidence: undefined,
       markers: random.chance(0.05)
         ? record.operations.slice(0, 1).map((each) => ({ ...each, key: 'lost' }))
         : undefined,

@@ -1,7 +1,7 @@
 // The audit accepts the product's verdicts and finds planted wrong ones.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { measure } from '#harness/measure/measure.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import { abandonedRecord, goodRecord, starvedSamples } from '../fixtures/histories.ts'
 import { toDrillFiles } from './as-files.ts'
 import { differences, journalFile } from './journal-metrics.ts'

@@ -1,9 +1,9 @@
 // Measures generated outages of known length at several load rates, to verify the reported uncertainty.
 import { areasOf, standardLayout } from '#protocol/layout.ts'
-import { measure } from '#harness/measure/measure.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
 import { historyOf } from '../checker/generate-history.ts'
-import { SeededRandom, nsPerSecond, type HistoryPlan, type Outage } from '../checker/history-plan.ts'
+import { type HistoryPlan, nsPerSecond, type Outage, SeededRandom } from '../checker/history-plan.ts'
 
 export const outageMs = 1000
 /** Operations per second, summed over the areas. */

@@ -10,12 +10,13 @@ import {
   recordOf,
   regularOperations,
   t0Ms,
-  write,
   withSettings,
+  write,
 } from '#test/fixtures/histories.ts'
 import { a, ap, b, c, eu, na } from '#test/fixtures/layouts.ts'
+import { measure } from '#test/fixtures/measure.ts'
+import { agreementIn } from '#stacks/reference/analysis/evidence.ts'
 import type { ClientOperation } from './operations.ts'
-import { measure } from '../measure.ts'
 import type { DrillRecord } from '../record.ts'
 
 function statusOf(journal: Journal, name: string): string | undefined {
@@ -272,8 +273,8 @@ void test('stores that differ fail the drill, and stores that were not compared 
     orders: [],
     unread: null,
   } as const
-  const others = goodRecord().agreement.filter(({ store }) => store !== 'postgres')
-  const of = (more: object): Journal => measure({ ...goodRecord(), agreement: [{ ...agree, ...more }, ...others] })
+  const others = agreementIn(goodRecord()).filter(({ store }) => store !== 'postgres')
+  const of = (more: object): Journal => measure({ ...goodRecord(), stackEvidence: [{ ...agree, ...more }, ...others] })
   assert.equal(of({}).verdict, 'pass')
   assert.match(
     of({}).checks.find(({ name }) => name === 'stores of all regions agree')?.reason ?? '',
@@ -282,8 +283,8 @@ void test('stores that differ fail the drill, and stores that were not compared 
   assert.equal(of({ differing: 1, differences: ['order x: b has 2, c has 3'] }).verdict, 'fail')
   assert.equal(of({ unread: 'region c does not answer' }).verdict, 'unknown')
   assert.equal(of({ regions: [a, b] }).verdict, 'unknown')
-  const without = (agreement: DrillRecord['agreement'], interruption: string | null = null): string | undefined =>
-    statusOf(measure({ ...goodRecord(), agreement, interruption }), 'stores of all regions agree')
+  const without = (stackEvidence: unknown, interruption: string | null = null): string | undefined =>
+    statusOf(measure({ ...goodRecord(), stackEvidence, interruption }), 'stores of all regions agree')
   assert.deepEqual([without(others), without([]), without([], 'SIGINT')], ['unknown', 'unknown', undefined])
   const record = goodRecord()
   const ids = new Set([...(record.finalReads.primary?.ids ?? [])].filter((id) => id !== 'eu-30'))
@@ -293,7 +294,7 @@ void test('stores that differ fail the drill, and stores that were not compared 
         ...record,
         runbook: withSettings(record, { commit }).runbook,
         finalReads: { ...record.finalReads, primary: { ids, keys: new Set() } },
-        agreement: record.agreement.map((each) =>
+        stackEvidence: agreementIn(record).map((each) =>
           each.store === 'redis' ? { ...each, differing, orders, differences: ['order eu-30: of no row'] } : each,
         ),
       }),

@@ -4,9 +4,8 @@ import type { AreaCollection } from '#protocol/journal.ts'
 import { areasOf } from '#protocol/layout.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { Area } from '#protocol/sites.ts'
-import { describeStack } from '#harness/registry.ts'
+import { type Span, spanSince } from '#protocol/nanoseconds.ts'
 import type { DrillRecord } from '../record.ts'
-import { type Span, spanSince } from '../span.ts'
 import { type ClientOperation, toClientOperation } from './operations.ts'
 
 /** An operation is late if the client starts it more than this long after its scheduled time. */
@@ -92,7 +91,7 @@ function isSound({ sentNs, outcome, kind, epoch }: Operation, each: ClientOperat
 /** Indexes operations by sequence number, dropping invalid records and duplicates that contradict each other. */
 function collect(
   operations: readonly Operation[],
-  { originNs, runbook }: DrillRecord,
+  { originNs, stack }: DrillRecord,
   planned: number,
   load: Span,
 ): {
@@ -102,7 +101,6 @@ function collect(
   readonly unsound: number
 } {
   const collected = new Map<number, ClientOperation>()
-  const { hasEpochs } = describeStack(runbook.topology)
   const contradicted = new Set<number>()
   let [repeated, outside, unsound] = [0, 0, 0]
   for (const line of operations) {
@@ -111,7 +109,7 @@ function collect(
     if (line.seq >= planned && each.intendedMs >= load.toMs) continue
     const isPlanned = line.seq >= 0 && line.seq < planned
     if (!isPlanned || each.intendedMs < load.fromMs || each.intendedMs >= load.toMs) outside += 1
-    else if (!isSound(line, each, hasEpochs)) unsound += 1
+    else if (!isSound(line, each, stack.hasEpochs)) unsound += 1
     else {
       const before = collected.get(line.seq)
       if (before === undefined) collected.set(line.seq, each)
@@ -198,11 +196,6 @@ function collectionGapsIn(
     .filter(({ kind, fromMs, toMs }) => kind === 'missing' && fromMs < span.toMs && toMs > span.fromMs)
 }
 
-/** Strips the details, which the report already shows in its operations section. */
-function shortCause(reason: string): string {
-  return reason.split(/ \(|: /, 1)[0] ?? reason
-}
-
 /** Example: `not collected: 12 operations from na (client.na was restarted)`. Null if none are missing. */
 export function describeMissingOperations(
   { areas: accounts }: OperationAudit,
@@ -212,9 +205,7 @@ export function describeMissingOperations(
     const count =
       among === null ? missing : among.filter((each) => each.area === area).reduce((sum, each) => sum + each.count, 0)
     if (count === 0) return []
-    return [
-      `${count} operation${count === 1 ? '' : 's'} from ${area}${reason === null ? '' : ` (${shortCause(reason)})`}`,
-    ]
+    return [`${count} operation${count === 1 ? '' : 's'} from ${area}${reason === null ? '' : ` (${reason})`}`]
   })
   return parts.length === 0 ? null : `not collected: ${parts.join(', ')}`
 }

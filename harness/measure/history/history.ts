@@ -1,19 +1,16 @@
 // Stage 1: the operations that clients performed, and the acknowledged writes that were lost.
 import type { Stall } from '#protocol/journal.ts'
 import type { Operation } from '#protocol/operation.ts'
-import { describeStack, stackOf } from '#harness/registry.ts'
-import type { StackDescription } from '#harness/stack.ts'
 import { checkWorkload, type WorkloadResult } from '#harness/workloads/workloads.ts'
-import type { Analysis } from '../analysis.ts'
+import { type Span, spanSince } from '#protocol/nanoseconds.ts'
+import type { StackFacts } from '#protocol/stack-facts.ts'
 import type { DrillRecord } from '../record.ts'
-import { type Span, spanSince } from '../span.ts'
 import { auditOperations, describeMissingOperations, isLate, loadSpan, type OperationAudit } from './collection.ts'
 import { type AckedWrite, ackedWrites, type ClientOperation, identityOf } from './operations.ts'
 
 export interface History extends WorkloadResult {
   readonly record: DrillRecord
-  readonly stack: StackDescription
-  readonly analysis: Analysis | undefined
+  readonly stack: StackFacts
   readonly account: OperationAudit
   readonly load: Span
   /** Describes the operations that were not collected; null if all were. */
@@ -24,8 +21,6 @@ export interface History extends WorkloadResult {
   readonly acks: readonly AckedWrite[]
   /** The acked markers that the final read did not find. */
   readonly lostMarkers: readonly Operation[]
-  /** See `Analysis.durableFromEpoch`. */
-  readonly durableFromEpoch: number | null
   /** Stalls of the machine or the WAN, in chronological order. */
   readonly stalled: readonly Span[]
   /** `stalled`, plus the periods in which a client was late. */
@@ -57,27 +52,24 @@ function lateSpans(operations: readonly ClientOperation[]): readonly Span[] {
  * A client that reads a write relies on it as on an ack, so a vanished write counts as acked when it was sent, and as lost.
  * With epochs it remains only an anomaly, because its epoch is unknown.
  */
-function checkWrites(record: DrillRecord, account: OperationAudit, { hasEpochs }: StackDescription) {
+function checkWrites(record: DrillRecord, account: OperationAudit) {
   const acks = ackedWrites([...account.operations, ...account.probes])
   const result = checkWorkload(record, account, acks)
-  if (hasEpochs || result.lost === null) return { ...result, acks }
+  if (record.stack.hasEpochs || result.lost === null) return { ...result, acks }
   const added = (result.vanished ?? []).map((write): AckedWrite => ({ ...write, outcome: 'ok', doneMs: write.sentMs }))
   return { ...result, acks: ackedWrites([...acks, ...added]), lost: ackedWrites([...result.lost, ...added]) }
 }
 
 export function buildHistory(record: DrillRecord): History {
-  const { runbook, finalReads } = record
-  const { analysis } = stackOf(runbook.topology)
+  const { stack, finalReads } = record
   const account = auditOperations(record)
-  const stack = describeStack(runbook.topology)
-  const { acks, ...result } = checkWrites(record, account, stack)
+  const { acks, ...result } = checkWrites(record, account)
   const lostIds = new Set(result.lost?.map((each) => identityOf(each, finalReads)))
   const stalled = stalledSpans(record.stalls, record.originNs)
   return {
     record,
     // Shared workloads do not feed the derived stores.
     stack: result.consistency === undefined ? stack : { ...stack, stores: stack.stores.slice(0, 1) },
-    analysis,
     account,
     load: loadSpan(record),
     missing: describeMissingOperations(account),
@@ -87,7 +79,6 @@ export function buildHistory(record: DrillRecord): History {
     lostMarkers: (record.markers ?? []).filter(
       ({ outcome, key }) => outcome === 'ok' && finalReads.primary?.keys.has(key) === false,
     ),
-    durableFromEpoch: analysis?.durableFromEpoch(runbook.topology, record) ?? null,
     stalled,
     disturbed: inOrder([...stalled, ...lateSpans(account.operations)]),
   }

@@ -1,7 +1,8 @@
 // Client operations with times in milliseconds since the drill's origin, small enough to keep nanosecond precision.
 import type { Operation } from '#protocol/operation.ts'
 import type { Area } from '#protocol/sites.ts'
-import type { FinalReads } from '../record.ts'
+import type { FinalReads } from '#protocol/final-reads.ts'
+import { sinceMs } from '#protocol/nanoseconds.ts'
 
 /** One client operation. Times in ms since the drill's origin. */
 export interface ClientOperation extends Readonly<
@@ -24,19 +25,6 @@ export interface ClientOperation extends Readonly<
 /** A write for which the client received a success response. */
 export interface AckedWrite extends ClientOperation {
   readonly outcome: 'ok'
-}
-
-/** Milliseconds from `originNs` to `atNs`; exact to the nanosecond over months. */
-export function sinceMs(originNs: bigint, atNs: string | bigint): number {
-  return Number(BigInt(atNs) - originNs) / 1e6
-}
-
-/** Stable sort: simultaneous events keep their order. */
-export function sortByTime<Timed extends { readonly atNs: string }>(events: readonly Timed[]): readonly Timed[] {
-  return events.toSorted((left, right) => {
-    const apart = BigInt(left.atNs) - BigInt(right.atNs)
-    return apart < 0n ? -1 : apart > 0n ? 1 : 0
-  })
 }
 
 export function toClientOperation(operation: Operation, originNs: bigint): ClientOperation {

@@ -1,9 +1,8 @@
 // Separates a client area's outages from its sporadic errors. The verdict and the running drill share this definition.
 import type { Runbook } from '#protocol/runbook.ts'
-import { describeStack } from '#harness/registry.ts'
+import type { Span } from '#protocol/nanoseconds.ts'
 import { isLate } from '../history/collection.ts'
 import { type ClientOperation, isBadOperation, outcomeTimeMs } from '../history/operations.ts'
-import type { Span } from '../span.ts'
 import type { Cause } from './causes.ts'
 import { ServiceHistory, thresholdsOf, windowMs } from './service.ts'
 import { type FailureRun, failureRuns, failWhileStuck, isCoincidence } from './stuck-clients.ts'
@@ -57,11 +56,11 @@ function sporadicIn(service: ServiceHistory, waitedOut: readonly Span[]): readon
 export function observeService(
   operations: readonly ClientOperation[],
   runbook: Runbook,
+  hasEpochs: boolean,
   causes: readonly Pick<Cause, 't0Ms' | 'lastMs'>[],
   waitedOut: readonly Span[] = [],
 ): AreaService {
   const thresholds = thresholdsOf(runbook)
-  const { hasEpochs } = describeStack(runbook.topology)
   // Client lateness can explain high latency, but not a failure.
   const timely = operations.filter((each) => each.shed !== true && (each.outcome !== 'ok' || !isLate(each)))
   const streams = [...Map.groupBy(timely, ({ kind }) => hasEpochs && kind).values()]

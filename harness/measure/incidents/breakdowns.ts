@@ -1,14 +1,14 @@
 // Detects breakdowns: outages that do not start with a fault injection or an operator command.
 import type { FaultRecord, IncidentCause } from '#protocol/journal.ts'
 import type { Area } from '#protocol/sites.ts'
-import { outcomeTimeMs, type ClientOperation } from '../history/operations.ts'
+import type { Span } from '#protocol/nanoseconds.ts'
+import { type ClientOperation, outcomeTimeMs } from '../history/operations.ts'
 import { firstAbove } from '../sorted.ts'
-import type { Span } from '../span.ts'
 import type { Starvation } from '../uncertainty/starvation.ts'
-import { faultEnds, faultSpans, healAftermathMs, type Cause, type FaultEnd, type FaultSpan } from './causes.ts'
+import { type Cause, type FaultEnd, faultEnds, type FaultSpan, faultSpans, healAftermathMs } from './causes.ts'
 import type { MeasurementContext } from './context.ts'
-import { observeIncident, type ObservedIncident } from './recovery.ts'
-import { ServiceHistory, windowMs, type Thresholds } from './service.ts'
+import { type ObservedIncident, observeIncident } from './recovery.ts'
+import { ServiceHistory, type Thresholds, windowMs } from './service.ts'
 
 /** Grace period at the start of the load, while clients connect and caches fill. */
 const warmUpMs = 5000

@@ -1,14 +1,14 @@
 // Finds the start of each incident (consecutive faults or an operator command) and the end of each fault.
 import type { FaultSpec } from '#protocol/faults.ts'
-import type { FaultRecord, IncidentCause } from '#protocol/journal.ts'
+import { type FaultRecord, type IncidentCause, isUnproven } from '#protocol/journal.ts'
 import type { Area } from '#protocol/sites.ts'
 import { trafficKinds } from '#protocol/steering/commands.ts'
-import { allLeaves, methodLeaves, type LeafStep } from '#harness/runbook/method.ts'
+import { allLeaves, type LeafStep, methodLeaves } from '#harness/runbook/method.ts'
 import { titleOf } from '#harness/runbook/titles.ts'
+import { sinceMs, spanSince } from '#protocol/nanoseconds.ts'
 import type { History } from '../history/history.ts'
-import { isBadOperation, outcomeTimeMs, sinceMs } from '../history/operations.ts'
+import { isBadOperation, outcomeTimeMs } from '../history/operations.ts'
 import type { DrillRecord, ExecutedStep } from '../record.ts'
-import { spanSince } from '../span.ts'
 
 /** Recovery work continues for this long after a heal: containers start and replicas catch up. */
 export const healAftermathMs = 30_000
@@ -174,11 +174,6 @@ export function faultSpans(record: DrillRecord, background = false): readonly Fa
 /** The runbook's definition of a fault; undefined if no `fault` step caused it. */
 export function specOf({ runbook }: DrillRecord, { id, outside }: FaultRecord): FaultSpec | undefined {
   return outside ? undefined : methodLeaves(runbook).find(({ step }) => step.fault?.id === id)?.step.fault
-}
-
-/** Whether the injection could not be verified. Any partial effect is assumed to last until the heal. */
-export function isUnproven({ firstNs, endedNs }: FaultRecord): boolean {
-  return endedNs === firstNs
 }
 
 /** Returns the end times of all faults that ended during the drill. */

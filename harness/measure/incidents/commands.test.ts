@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { failbackMs, goodRecord, ns, recordOf, regularOperations } from '#test/fixtures/histories.ts'
 import { na } from '#test/fixtures/layouts.ts'
-import { measure } from '../measure.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import type { DrillRecord } from '../record.ts'
 
 void test('a rejected command meets no objective, even with wait: false', () => {

@@ -1,14 +1,14 @@
 // Indexes a history for the measurement of its incidents.
 import type { Area } from '#protocol/sites.ts'
+import { sinceMs, spanSince } from '#protocol/nanoseconds.ts'
 import type { History } from '../history/history.ts'
-import { ackedWrites, sinceMs, type AckedWrite, type ClientOperation } from '../history/operations.ts'
+import { type AckedWrite, ackedWrites, type ClientOperation } from '../history/operations.ts'
 import { increasing } from '../sorted.ts'
-import { observeService, type AreaService } from './area-service.ts'
-import { causesOf, faultEnds, faultSpans, specOf, type Cause } from './causes.ts'
-import { isExcluded, isolationsOf, type Isolation } from './isolation.ts'
-import { attributeLoss, voidWrites, type LossByCause } from './lost-writes.ts'
-import { thresholdsOf, type Thresholds } from './service.ts'
-import { spanSince } from '../span.ts'
+import { type AreaService, observeService } from './area-service.ts'
+import { type Cause, causesOf, faultEnds, faultSpans, specOf } from './causes.ts'
+import { isExcluded, type Isolation, isolationsOf } from './isolation.ts'
+import { attributeLoss, type LossByCause, voidWrites } from './lost-writes.ts'
+import { type Thresholds, thresholdsOf } from './service.ts'
 
 /** The writes of one or all client areas. Void writes have the outcome `unknown`. */
 export interface Writes {
@@ -122,7 +122,9 @@ export function createMeasurementContext(history: History): MeasurementContext {
   const areas = [...account.areas.keys()]
   const tried = (area: Area, all = served) => all.filter((each) => each.area === area && each.shed !== true)
   const waitedOut = faultSpans(record, true).filter(({ fault }) => specOf(record, fault)?.['wait-out'])
-  const services = new Map(areas.map((area) => [area, observeService(tried(area), record.runbook, causes, waitedOut)]))
+  const services = new Map(
+    areas.map((area) => [area, observeService(tried(area), record.runbook, record.stack.hasEpochs, causes, waitedOut)]),
+  )
   const isolations = isolationsOf(history, services)
   const isCounted = (operation: ClientOperation): boolean => !isExcluded(isolations, areas, operation)
   const withProbes = [...served, ...probes]

@@ -12,12 +12,12 @@ import {
   regularOperations,
   starvedSamples,
 } from '#test/fixtures/histories.ts'
-import type { ClientOperation } from '../history/operations.ts'
-import { measure } from '../measure.ts'
-import { type IncidentMetrics, evaluateObjectives } from '../verdict/evaluate-objective.ts'
-import type { DrillRecord } from '../record.ts'
-import { measuredTiming, unknownTiming, type Timing } from '../timing.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import { na } from '#test/fixtures/layouts.ts'
+import type { ClientOperation } from '../history/operations.ts'
+import { evaluateObjectives, type IncidentMetrics } from '../verdict/evaluate-objective.ts'
+import type { DrillRecord } from '../record.ts'
+import { measuredTiming, type Timing, unknownTiming } from '../timing.ts'
 
 const gone = { outcome: 'unknown', id: null, epoch: null, node: null } as const
 

@@ -4,8 +4,8 @@ import { test } from 'node:test'
 import type { Journal } from '#protocol/journal.ts'
 import { goodRecord, ns, recordOf, regularOperations, write } from '#test/fixtures/histories.ts'
 import { eu, na } from '#test/fixtures/layouts.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import type { ClientOperation } from '../history/operations.ts'
-import { measure } from '../measure.ts'
 import type { DrillRecord } from '../record.ts'
 
 const every = { everyMs: 100, endMs: 90_000 }

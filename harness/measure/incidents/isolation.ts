@@ -1,8 +1,8 @@
 // A client inside a failed region cannot be served by any failover, so its area is reported separately.
 import type { Area } from '#protocol/sites.ts'
+import type { Span } from '#protocol/nanoseconds.ts'
 import type { History } from '../history/history.ts'
 import type { ClientOperation } from '../history/operations.ts'
-import type { Span } from '../span.ts'
 import { faultSpans } from './causes.ts'
 import type { AreaService } from './area-service.ts'
 import { restoredTiming } from './service.ts'

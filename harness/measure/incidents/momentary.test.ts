@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ns, recordOf, regularOperations } from '#test/fixtures/histories.ts'
-import { measure } from '../measure.ts'
+import { measure } from '#test/fixtures/measure.ts'
 
 void test('a failover long after recovery from a crash is a false failover', () => {
   const record = recordOf(

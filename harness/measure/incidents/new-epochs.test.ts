@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { FaultRecord, Journal } from '#protocol/journal.ts'
 import { goodRecord, ns, recordOf, regularOperations } from '#test/fixtures/histories.ts'
-import { measure } from '../measure.ts'
+import { measure } from '#test/fixtures/measure.ts'
 
 const cut = { fault: { id: 'one', kind: 'partition', target: 'region a' } }
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ns, recordOf, regularOperations } from '#test/fixtures/histories.ts'
-import { measure } from '../measure.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import type { DrillRecord } from '../record.ts'
 
 const operations = regularOperations({ everyMs: 100, endMs: 40_000, out: [[16_000, 17_000]], epochs: [17_000] })

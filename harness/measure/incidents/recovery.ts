@@ -1,15 +1,15 @@
 // Follows an incident until service has recovered in each client area.
 import type { Area } from '#protocol/sites.ts'
-import { laterOf, unknownTiming, unrecoveredTiming, type Timing } from '../timing.ts'
+import type { Span } from '#protocol/nanoseconds.ts'
+import { laterOf, type Timing, unknownTiming, unrecoveredTiming } from '../timing.ts'
 import { missingIn } from '../history/collection.ts'
-import { isAcked, isBadOperation, outcomeTimeMs, type AckedWrite } from '../history/operations.ts'
+import { type AckedWrite, isAcked, isBadOperation, outcomeTimeMs } from '../history/operations.ts'
 import { firstAfter } from '../sorted.ts'
-import type { Span } from '../span.ts'
 import type { Cause } from './causes.ts'
 import type { MeasurementContext } from './context.ts'
-import { firstWrite, incidentScope, type FirstWrite, type IncidentScope } from './first-write.ts'
-import { isolationIn, type Isolation } from './isolation.ts'
-import { restoredTiming, stableRecoveryMs, windowMs, type HealthyPeriod, type ServiceHistory } from './service.ts'
+import { firstWrite, type FirstWrite, incidentScope, type IncidentScope } from './first-write.ts'
+import { type Isolation, isolationIn } from './isolation.ts'
+import { type HealthyPeriod, restoredTiming, type ServiceHistory, stableRecoveryMs, windowMs } from './service.ts'
 import { awaitEveryGroup } from './stuck-clients.ts'
 
 /** Candidate ends of the observation period (horizons), ascending. Service must recover and stay good until one of them. */

@@ -5,8 +5,8 @@ import type { Journal } from '#protocol/journal.ts'
 import { textOf } from '#harness/report/content.ts'
 import { incidentsTable } from '#harness/report/incidents.ts'
 import { recordOf, regularOperations } from '#test/fixtures/histories.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import type { ClientOperation } from '../history/operations.ts'
-import { measure } from '../measure.ts'
 
 const cut = { fault: { id: 'cut', kind: 'partition', target: 'region a' } }
 const hypothesis = { objectives: { rto: '8s' } }

@@ -5,7 +5,7 @@ import { toDrillFiles } from '#test/checker/as-files.ts'
 import { differences, type JournalFile } from '#test/checker/journal-metrics.ts'
 import { computeCheckerMetrics } from '#test/checker/metrics.ts'
 import { type Scenario, steeredRecord } from '#test/fixtures/steered-histories.ts'
-import { measure } from '../measure.ts'
+import { measure } from '#test/fixtures/measure.ts'
 
 function audited(scenario: Scenario) {
   const record = steeredRecord(scenario)

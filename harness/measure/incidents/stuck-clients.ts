@@ -1,7 +1,7 @@
 // A DNS group that still uses a dead address sends too few requests for its area's windows to show an outage.
-import { unrecoveredTiming, type Timing } from '../timing.ts'
+import type { Span } from '#protocol/nanoseconds.ts'
+import { type Timing, unrecoveredTiming } from '../timing.ts'
 import type { ClientOperation } from '../history/operations.ts'
-import type { Span } from '../span.ts'
 import type { Cause } from './causes.ts'
 
 /** Consecutive failures of a group or a population. The span covers their scheduled times. */

@@ -1,7 +1,8 @@
 // The latency of each client area before the first fault, and its availability during that fault.
 import type { Journal } from '#protocol/journal.ts'
 import type { Area } from '#protocol/sites.ts'
-import { type ClientOperation, sinceMs } from '../history/operations.ts'
+import { sinceMs } from '#protocol/nanoseconds.ts'
+import type { ClientOperation } from '../history/operations.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
 
 export function clientMetrics({ record, account, causes }: MeasurementContext): Journal['clients'] {

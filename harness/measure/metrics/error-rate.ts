@@ -2,11 +2,11 @@
 // looked good would pass any service.
 import type { Journal } from '#protocol/journal.ts'
 import type { Area } from '#protocol/sites.ts'
-import { sampleSize } from '#harness/runbook/load-plan.ts'
+import { sampleSize } from '#harness/runbook/load-sample.ts'
+import type { Span } from '#protocol/nanoseconds.ts'
 import type { ClientOperation } from '../history/operations.ts'
 import type { AreaService } from '../incidents/area-service.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
-import type { Span } from '../span.ts'
 
 /** The last `size` operations of the span, counting each area from its first return to service in it. */
 export function takeSample(areas: readonly AreaService[], span: Span, size: number): readonly ClientOperation[] {

@@ -1,8 +1,8 @@
 // The longest time in which no write was acknowledged.
+import type { Span } from '#protocol/nanoseconds.ts'
 import { measuredTiming, type Timing } from '../timing.ts'
 import type { Writes } from '../incidents/context.ts'
 import { firstAbove, firstAtOrAbove } from '../sorted.ts'
-import type { Span } from '../span.ts'
 
 export interface Gap {
   /**

@@ -5,7 +5,7 @@ import type { Journal } from '#protocol/journal.ts'
 import { failover, modelledDrill } from '#test/fixtures/modelled-drill.ts'
 import { ns } from '#test/fixtures/histories.ts'
 import { type Fate, plainRecord } from '#test/fixtures/plain-histories.ts'
-import { measure } from '../measure.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import { type DrillRecord, emptyFinalReads } from '../record.ts'
 
 const between = (ms: number, fromMs: number, toMs: number): boolean => ms >= fromMs && ms < toMs

@@ -1,9 +1,9 @@
 // Measures RPO: acknowledged writes that are missing after the drill. Writes with an unknown outcome never count as lost.
 import type { Journal, LossWindow, StoreLoss } from '#protocol/journal.ts'
 import type { Region } from '#protocol/sites.ts'
-import type { StackDescription } from '#harness/stack.ts'
-import { identityOf, type AckedWrite, type ClientOperation } from '../history/operations.ts'
-import { writesOf, type MeasurementContext } from '../incidents/context.ts'
+import type { Store } from '#protocol/stack-facts.ts'
+import { type AckedWrite, type ClientOperation, identityOf } from '../history/operations.ts'
+import { type MeasurementContext, writesOf } from '../incidents/context.ts'
 import { attributeLoss, type LossByCause } from '../incidents/lost-writes.ts'
 import { lossWindows } from './loss-windows.ts'
 
@@ -52,8 +52,6 @@ function summarize(context: MeasurementContext, groups: LossByCause | null): Pic
   return { loss, byIncident }
 }
 
-type Store = StackDescription['stores'][number]
-
 function primaryLoss(context: MeasurementContext, { name, label }: Store): LossReport {
   const { lost, lossDoubt, lostByCause, record } = context
   return {
@@ -85,8 +83,7 @@ export function measureLoss(context: MeasurementContext): readonly LossReport[] 
   const { topology } = context.record.runbook
   return context.stack.stores.map((store, index) => {
     if (index === 0) return primaryLoss(context, store)
-    const regions = context.analysis?.regionsWith(topology, store.name) ?? topology.regions
-    return derivedLoss(context, store, regions)
+    return derivedLoss(context, store, store.regions ?? topology.regions)
   })
 }
 

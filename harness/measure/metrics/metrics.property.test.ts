@@ -1,17 +1,17 @@
 // Property-based tests of the metrics.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import * as fc from 'fast-check'
+import { goodRecord, write } from '#test/fixtures/histories.ts'
+import { controllerPhaseEnds } from '#stacks/reference/analysis/phases.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import { firstWrite } from '../incidents/first-write.ts'
 import { writesOf } from '../incidents/context.ts'
 import { longestGap } from './gaps.ts'
-import { goodRecord, write } from '#test/fixtures/histories.ts'
 import { ackedWrites, type ClientOperation } from '../history/operations.ts'
-import { controllerPhaseEnds } from '#stacks/reference/analysis/phases.ts'
-import { measure } from '../measure.ts'
 import { phasesOf } from './phases.ts'
-import { minWindowOperations, meetsThresholds, percentile, ServiceHistory, windowMs } from '../incidents/service.ts'
+import { meetsThresholds, minWindowOperations, percentile, ServiceHistory, windowMs } from '../incidents/service.ts'
 import { supersededAcks } from './split-brain.ts'
+import * as fc from 'fast-check'
 
 const times = fc.array(fc.double({ min: 0, max: 20_000, noNaN: true }), { minLength: 1, maxLength: 60 })
 const acks = fc
@@ -236,7 +236,7 @@ void test('phases are never negative and add up to restored', () => {
               ],
         )
         for (const isOrdered of [true, false]) {
-          const cause = { t0Ms: 0, kind: isOrdered ? 'failover' : 'fault' } as const
+          const cause = { t0Ns: 0n, cause: isOrdered ? 'failover' : 'fault' } as const
           const ends = controllerPhaseEnds({ events, originNs: 0n }, cause, { ...write(0, first, 2), outcome: 'ok' })
           const measured = phasesOf(ends, 0, first, restoredMs)
           const phases = Object.values(measured)

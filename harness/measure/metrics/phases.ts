@@ -1,5 +1,5 @@
 // Splits the recovery time into contiguous phases: elect (or the stack's own phases), steer and recover.
-import { noPhases, type Phases } from '#protocol/journal.ts'
+import { noPhases, type PhaseEnds, type Phases } from '#protocol/journal.ts'
 import type { History } from '../history/history.ts'
 import type { AckedWrite } from '../history/operations.ts'
 import type { Cause } from '../incidents/causes.ts'
@@ -8,15 +8,8 @@ import { promotionTimes } from './roles.ts'
 /** Roles are polled, so a promotion may be observed this long after the first ack. */
 const maxPollLagMs = 1000
 
-export interface PhaseEnds {
-  /** The end time of each phase before `steer`, in order. Empty if there are no phases. */
-  readonly ends: readonly (readonly [phase: keyof Phases, atMs: number])[]
-  /** The reason why phases are unavailable despite a failover; otherwise null. */
-  readonly unknown: string | null
-}
-
-export function phaseEnds({ record, analysis }: History, cause: Cause, firstAck: AckedWrite): PhaseEnds {
-  if (analysis !== undefined) return analysis.phaseEnds(record, cause, firstAck)
+/** The phases of a stack that reports none of its own. */
+export function electionPhase({ record }: History, cause: Cause, firstAck: AckedWrite): PhaseEnds {
   const electedMs = promotionTimes(record).findLast(
     (atMs) => atMs > cause.t0Ms && atMs <= firstAck.doneMs + maxPollLagMs,
   )

@@ -3,8 +3,8 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Journal } from '#protocol/journal.ts'
 import { siteEntries } from '#protocol/layout.ts'
 import { formatMs } from '#protocol/values.ts'
+import { sinceMs } from '#protocol/nanoseconds.ts'
 import type { History } from '../history/history.ts'
-import { sinceMs } from '../history/operations.ts'
 import type { DrillRecord } from '../record.ts'
 
 const promotedEvents = ({ events }: DrillRecord) => events.filter(({ kind }) => kind === 'promoted')

@@ -1,9 +1,9 @@
 // Bounds the time at which each steered client recovered from a fault, or left a drained region.
 import type { Area } from '#protocol/sites.ts'
 import { type Population, populationNames, type SteeringSettings } from '#protocol/steering/settings.ts'
+import type { Span } from '#protocol/nanoseconds.ts'
 import type { ClientOperation } from '../history/operations.ts'
 import { windowMs } from '../incidents/service.ts'
-import type { Span } from '../span.ts'
 
 export interface Observation extends Span {
   /** The regions that clients have to leave. */

@@ -4,7 +4,7 @@ import { steeringResults, type SteeringTime } from '#protocol/steering/results.t
 import { ns } from '#test/fixtures/histories.ts'
 import { a, eu, na } from '#test/fixtures/layouts.ts'
 import { detected, expiring, type Scenario, steeredRecord, steeringEvent } from '#test/fixtures/steered-histories.ts'
-import { measure } from '../measure.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import type { DrillRecord } from '../record.ts'
 
 const changeIn = (record: DrillRecord) => steeringResults.parse(measure(record).steering).changes[0]!

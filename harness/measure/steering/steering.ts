@@ -3,15 +3,16 @@ import type { Journal } from '#protocol/journal.ts'
 import { isRemoteArea } from '#protocol/layout.ts'
 import type { Area } from '#protocol/sites.ts'
 import type { Recovery, SteeringChange, SteeringTime } from '#protocol/steering/results.ts'
-import { populationNames, steeringOf, type SteeringSettings } from '#protocol/steering/settings.ts'
+import { populationNames, routesWrites, steeringOf, type SteeringSettings } from '#protocol/steering/settings.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
+import { sinceMs } from '#protocol/nanoseconds.ts'
 import { missingIn } from '../history/collection.ts'
-import { failuresIn, isBadOperation, outcomeTimeMs, sinceMs, type ClientOperation } from '../history/operations.ts'
-import { faultSpans, type Cause } from '../incidents/causes.ts'
+import { type ClientOperation, failuresIn, isBadOperation, outcomeTimeMs } from '../history/operations.ts'
+import { type Cause, faultSpans } from '../incidents/causes.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
 import { windowMs } from '../incidents/service.ts'
 import { coveredMs } from '../span.ts'
-import { observeClients, type Observation } from './clients.ts'
+import { type Observation, observeClients } from './clients.ts'
 import { predictUniform, summarize, unknownTime } from './curve.ts'
 
 /** `operations` has only those that the steered `areas` sent. */
@@ -73,7 +74,8 @@ function agentReactions(context: Context, observation: Observation, isFault: boo
   const lost = new Map(byRegion.filter(([region]) => failing.size === 0 || failing.has(region)))
   const servers = record.runbook.topology.regions.filter((region) => !failing.has(region) && !lost.has(region))
   const served = operations.filter(
-    ({ kind, outcome }) => outcome === 'ok' && (kind === 'read' || !routesWrites(context)),
+    ({ kind, outcome }) =>
+      outcome === 'ok' && (kind === 'read' || !routesWrites(context.record.runbook.topology, context.stack.hasEpochs)),
   )
   const moved = areas.filter((area) => {
     const own = served.filter((each) => each.area === area)
@@ -104,9 +106,6 @@ function agentReactions(context: Context, observation: Observation, isFault: boo
   return { detection, routeMoved, brokenConnections, answers }
 }
 
-/** Under the readiness feed, writes go to the primary regardless of the policy and the overrides. */
-const routesWrites = ({ stack, settings }: Context): boolean => stack.hasEpochs && !settings['health-check'].url
-
 function recoveries(
   context: Context,
   observation: Observation,
@@ -114,7 +113,7 @@ function recoveries(
   doubt: string | null,
 ): Recovery[] {
   const { areas, operations, settings } = context
-  const isSplit = routesWrites(context)
+  const isSplit = routesWrites(context.record.runbook.topology, context.stack.hasEpochs)
   const kinds = (['reads', 'writes'] as const).filter((each) => operations.some(({ kind }) => `${kind}s` === each))
   const parts = (isSplit ? kinds : ['all' as const]).map((requests) => {
     const sent = operations.filter(({ kind }) => requests === 'all' || requests === `${kind}s`)

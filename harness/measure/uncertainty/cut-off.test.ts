@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { abandonedRecord, ns } from '#test/fixtures/histories.ts'
-import { measure } from '../measure.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import type { DrillRecord } from '../record.ts'
 
 function assertBoth(record: DrillRecord, expected: RegExp): void {

@@ -1,12 +1,11 @@
 // Causes other than the system under test that can explain a missed limit. They never change a metric.
 import type { FaultRecord } from '#protocol/journal.ts'
 import { formatMs } from '#protocol/values.ts'
+import { sinceMs, type Span, spanSince } from '#protocol/nanoseconds.ts'
 import type { ExternalCauseFinder } from '../verdict/evaluate-objective.ts'
-import { sinceMs } from '../history/operations.ts'
 import { faultSpans, healAftermathMs } from '../incidents/causes.ts'
 import type { Gap } from '../metrics/gaps.ts'
 import type { DrillRecord } from '../record.ts'
-import { type Span, spanSince } from '../span.ts'
 import { Starvation } from './starvation.ts'
 
 export interface Excuses {

@@ -4,9 +4,9 @@ import { test } from 'node:test'
 import type { FaultRecord, Journal } from '#protocol/journal.ts'
 import { describeDrill } from '#harness/report/story.ts'
 import { renderTerminalReport } from '#harness/report/screen.ts'
-import { recordOf, regularOperations, ns, goodRecord } from '#test/fixtures/histories.ts'
+import { goodRecord, ns, recordOf, regularOperations } from '#test/fixtures/histories.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import { checkWorldIsFresh, type WorldDifferences } from '../verdict/checks.ts'
-import { measure } from '../measure.ts'
 import type { DrillRecord } from '../record.ts'
 
 const cut = { fault: { id: 'cut', kind: 'partition', target: 'region a' } }
@@ -145,7 +145,7 @@ void test('an outage caused only by an external fault is reported with its recov
   const journal = measure({ ...base, faults: [outsideFault(10_000, 12_000)] })
   assert.equal(journal.rto.restoredMs, null)
   assert.match(
-    describeDrill(journal),
+    describeDrill(journal).join('\n'),
     /There was 1 incident, caused by external interference\. .* was 2[\d.-]* s.*Service was restored in every client area after \d/,
   )
   const screen = renderTerminalReport(journal, 'x')
@@ -180,7 +180,7 @@ void test('an external fault needs no heal step and is listed separately from in
     screen,
     /! external +docker-pause of app\.a \(docker-pause\.1\), from 10\.00 s on, external to this drill/,
   )
-  assert.match(describeDrill(journal), /^Injected: partition of region a\./)
+  assert.match(describeDrill(journal).join('\n'), /^Injected: partition of region a\./)
 })
 
 void test('the external interference check is unknown if it was not recorded', () => {

@@ -1,8 +1,8 @@
 // Summarizes the load of the machine for reports. No verdict depends on this summary.
 import type { MachineLoadSummary } from '#protocol/journal.ts'
 import type { Sample } from '#protocol/sample.ts'
+import type { Span } from '#protocol/nanoseconds.ts'
 import { percentile } from '../incidents/service.ts'
-import type { Span } from '../span.ts'
 import type { Starvation } from './starvation.ts'
 
 export function machineLoadOf(samples: readonly Sample[], starvation: Starvation, load: Span): MachineLoadSummary {

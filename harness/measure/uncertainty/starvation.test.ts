@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { busyMachineWarning } from '#harness/report/format.ts'
 import { goodRecord, ns, recordOf, regularOperations, starvedSamples, write } from '#test/fixtures/histories.ts'
-import { measure } from '../measure.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import type { DrillRecord } from '../record.ts'
 import { Starvation } from './starvation.ts'
 

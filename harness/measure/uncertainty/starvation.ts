@@ -1,13 +1,12 @@
 // Decides whether measured run-queue delay can explain a miss. The rules are in docs/reference/measuring.md, "CPU starvation".
 import { regionInTarget, servicesInTarget } from '#protocol/fault-target.ts'
 import type { CpuWait } from '#protocol/journal.ts'
-import { stackOf } from '#harness/registry.ts'
 import { formatMs } from '#protocol/values.ts'
-import { type ClientOperation, sinceMs } from '../history/operations.ts'
+import { sinceMs, type Span, spanSince } from '#protocol/nanoseconds.ts'
+import type { ClientOperation } from '../history/operations.ts'
 import { faultEnds, healAftermathMs } from '../incidents/causes.ts'
 import type { DrillRecord } from '../record.ts'
 import { firstAfter } from '../sorted.ts'
-import { type Span, spanSince } from '../span.ts'
 
 /** Advice for a machine that could not carry the load. */
 export const reduceLoadHint = 'reduce the load (--set load.rate=N/s) or use a faster machine'
@@ -21,8 +20,7 @@ interface Interval extends Span {
 /** Spans in which the drill itself delays a host: the kernel also counts time lost to a CPU quota or to a low start-up priority. */
 function excludedSpans(record: DrillRecord, host: string): readonly Span[] {
   const [service = '', site] = host.split('.')
-  const { topology } = record.runbook
-  if (stackOf(topology).analysis?.throttledServices(topology).includes(service))
+  if (record.stack.throttledServices.includes(service))
     return [{ fromMs: Number.NEGATIVE_INFINITY, toMs: Number.POSITIVE_INFINITY }]
   const ends = new Map(faultEnds(record).map(({ fault, toMs }) => [fault, toMs]))
   return record.faults

@@ -1,17 +1,19 @@
 // Stage 4: widens the bounds of the plain metrics, or makes them unknown, where the measurement itself was impaired.
 import type { StoreLoss } from '#protocol/journal.ts'
 import type { Area } from '#protocol/sites.ts'
-import { countOrLowerBound, type MeasuredCount, type StoreLossMetrics } from '../verdict/evaluate-objective.ts'
-import { unknownTiming, widenBounds, widenLowerBound, worstOf, type Timing } from '../timing.ts'
+import type { Span } from '#protocol/nanoseconds.ts'
+import { countOrLowerBound, type MeasuredCount } from '#protocol/counts.ts'
+import type { StoreLossMetrics } from '../verdict/evaluate-objective.ts'
+import { type Timing, unknownTiming, widenBounds, widenLowerBound, worstOf } from '../timing.ts'
 import { missingIn } from '../history/collection.ts'
 import type { History } from '../history/history.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
 import { countedAreas, mapAreas, type ObservedArea } from '../incidents/recovery.ts'
 import type { LossReport } from '../metrics/loss.ts'
 import { gapTime, type PlainIncident, type PlainMetrics, type PlainTime } from '../metrics/metrics.ts'
-import { coveredMs, type Span } from '../span.ts'
-import { findCutOff, type CutOff } from './cut-off.ts'
-import { excusesOf, type Excuses } from './excuses.ts'
+import { coveredMs } from '../span.ts'
+import { type CutOff, findCutOff } from './cut-off.ts'
+import { type Excuses, excusesOf } from './excuses.ts'
 import { reduceLoadHint } from './starvation.ts'
 
 /** Maximum fraction of an outage that stalls and late clients may cover before its duration becomes unknown. */
@@ -81,9 +83,9 @@ function adjust(context: MeasurementContext, time: PlainTime, byMs: number, area
 
 /** Without a final read, the acks that ended an outage may have been lost. That can only lengthen it. */
 function unlessUnverified(context: MeasurementContext, timing: Timing): Timing {
-  const { lost, lossDoubt, durableFromEpoch, causes } = context
+  const { lost, lossDoubt, stack, causes } = context
   const doubt = lossDoubt ?? (lost === null ? 'there was no final read to show which acked writes survived' : null)
-  if (doubt === null || durableFromEpoch !== null || causes.length === 0 || timing.ms === null) return timing
+  if (doubt === null || stack.stores[0]?.isDurable || causes.length === 0 || timing.ms === null) return timing
   return { ...timing, unverified: doubt }
 }
 

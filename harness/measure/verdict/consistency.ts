@@ -2,7 +2,8 @@
 import type { AnomalyKind, Consistency, Linearizability } from '#protocol/consistency.ts'
 import type { Check, ObjectiveResult } from '#protocol/journal.ts'
 import { formatMs } from '#protocol/values.ts'
-import { checkZeroCount, countOrLowerBound, formatRangeMs } from './evaluate-objective.ts'
+import { checkZeroCount, countOrLowerBound } from '#protocol/counts.ts'
+import { formatRangeMs } from './evaluate-objective.ts'
 import type { History } from '../history/history.ts'
 
 /** No consistency model allows these, so they fail a drill that has no objective for them. */

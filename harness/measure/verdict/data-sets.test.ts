@@ -4,8 +4,8 @@ import { test } from 'node:test'
 import { describeDrill } from '#harness/report/story.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
 import { b } from '#test/fixtures/layouts.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import { summarizeDataSet } from './data-sets.ts'
-import { measure } from '../measure.ts'
 import type { DrillRecord } from '../record.ts'
 
 const good = goodRecord()
@@ -35,7 +35,7 @@ void test('a write lost in another data set fails the drill and is attributed to
   const journal = journalWith({ ...stock, finalReads })
   const { verdict, exitCode, dataSets = {}, rpo, checks } = journal
   assert.match(
-    describeDrill(journal),
+    describeDrill(journal).join('\n'),
     /Data set orders: .* No acknowledged write was lost\.\nData set stock: .* 1 from postgres/,
   )
   assert.deepEqual([verdict, exitCode], ['fail', 1])
@@ -47,7 +47,8 @@ void test('a write lost in another data set fails the drill and is attributed to
 void test('an unaffected data set is not described as restored after 0 ms', () => {
   const journal = journalWith(stock)
   const { dataSets: _, ...alone } = journal
-  const describe = (restoredMs: number): string => describeDrill({ ...alone, rto: { ...alone.rto, restoredMs } })
+  const describe = (restoredMs: number): string =>
+    describeDrill({ ...alone, rto: { ...alone.rto, restoredMs } }).join('\n')
   assert.match(describe(0), /Service stayed within its limits in every client area/)
   assert.match(describe(1000), /restored in every client area after 0\.90-1\.05 s/)
 })

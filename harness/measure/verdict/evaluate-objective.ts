@@ -1,27 +1,9 @@
 // Evaluates a drill's metrics against its objectives and computes the verdict.
 import type { Check, IncidentCause, ObjectiveResult, StoreLoss, Verdict } from '#protocol/journal.ts'
 import type { Objectives } from '#protocol/runbook.ts'
-import { isWorse, evaluateTiming, measuredTiming, resolutionOf, type ObjectiveStatus, type Timing } from '../timing.ts'
 import { formatMs } from '#protocol/values.ts'
-
-/** A count that may be unknown. In that case `unknown` gives the reason and `atLeast` a lower bound. */
-export interface MeasuredCount {
-  readonly count: number | null
-  readonly atLeast: number
-  readonly unknown: string | null
-}
-
-/** Wraps a count. If data is missing, the count is only a lower bound. */
-export function countOrLowerBound(
-  missing: string | null,
-  found: number | null,
-  otherwise = 'not measured',
-): MeasuredCount {
-  if (found === null) return { count: null, atLeast: 0, unknown: missing ?? otherwise }
-  return missing === null
-    ? { count: found, atLeast: found, unknown: null }
-    : { count: null, atLeast: found, unknown: missing }
-}
+import { formatMeasuredCount, judgeCount, type MeasuredCount } from '#protocol/counts.ts'
+import { evaluateTiming, isWorse, measuredTiming, type ObjectiveStatus, resolutionOf, type Timing } from '../timing.ts'
 
 export interface StoreLossMetrics extends StoreLoss {
   readonly atLeast: number
@@ -169,16 +151,6 @@ function evaluateTimeObjective(
   return [combineEvaluations(name, `at most ${formatMs(targetMs)}`, sorted, none)]
 }
 
-function formatCount({ count, atLeast, unknown }: MeasuredCount): string {
-  if (count !== null) return String(count)
-  return `unknown: ${unknown ?? 'not measured'}${atLeast > 0 ? `; at least ${atLeast}` : ''}`
-}
-
-function judgeCount({ count, atLeast }: MeasuredCount, max: number): ObjectiveStatus {
-  if (count !== null) return count <= max ? 'met' : 'missed'
-  return atLeast > max ? 'missed' : 'unknown'
-}
-
 function evaluateCountObjective(
   name: string,
   max: number | undefined,
@@ -191,7 +163,7 @@ function evaluateCountObjective(
     incidents.toSorted((left, right) => found(right) - found(left)),
     ({ id, failed, excuses }) =>
       unlessExcused(
-        { id, status: judgeCount(failed, max), text: formatCount(failed), isExcused: false },
+        { id, status: judgeCount(failed, max), text: formatMeasuredCount(failed), isExcused: false },
         excuses.failed?.(max) ?? null,
       ),
   )
@@ -330,12 +302,6 @@ export function evaluateObjectives(objectives: Objectives, metrics: ObjectiveMet
     ),
     ...unlessSkipped(failbackResults, skipped.failback),
   ]
-}
-
-/** A safety check that a count is zero. An unknown count also fails if its lower bound is above zero. */
-export function checkZeroCount(name: string, counted: MeasuredCount, description: string): Check {
-  const status = ({ met: 'pass', missed: 'fail', unknown: 'unknown' } as const)[judgeCount(counted, 0)]
-  return { name, kind: 'safety', status, reason: `${description}: ${formatCount(counted)}` }
 }
 
 /** `fail` if anything failed, otherwise `unknown` if anything is unknown, otherwise `pass`. */

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Journal } from '#protocol/journal.ts'
 import { goodOperations, goodRecord, ns, recordOf, regularOperations, t0Ms, write } from '#test/fixtures/histories.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import type { ClientOperation } from '../history/operations.ts'
-import { measure } from '../measure.ts'
 import type { DrillRecord } from '../record.ts'
 
 function statusOf({ objectives }: Journal, name: string): string | undefined {

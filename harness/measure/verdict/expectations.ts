@@ -1,9 +1,10 @@
 // Evaluates the `expect` clauses of `hold` steps, which limit failed requests or acknowledged writes during the step.
 import type { ObjectiveResult } from '#protocol/journal.ts'
-import { methodLeaves, type LeafStep, trafficCommandOf } from '#harness/runbook/method.ts'
+import { type LeafStep, methodLeaves, trafficCommandOf } from '#harness/runbook/method.ts'
+import { sinceMs } from '#protocol/nanoseconds.ts'
 import { notApplicable } from './evaluate-objective.ts'
 import { missingIn } from '../history/collection.ts'
-import { failuresIn, sinceMs, type ClientOperation } from '../history/operations.ts'
+import { type ClientOperation, failuresIn } from '../history/operations.ts'
 import { commandKind } from '../incidents/causes.ts'
 import type { DrillRecord } from '../record.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import type { Finding } from '#protocol/journal.ts'
 import { ns } from '#test/fixtures/histories.ts'
 import { plainRecord } from '#test/fixtures/plain-histories.ts'
-import { measure } from '../measure.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import type { DrillRecord } from '../record.ts'
 
 const clean = plainRecord(() => 'db1')

@@ -1,31 +1,39 @@
 // Converts the metrics into the fields of the journal.
 import {
   containerExit,
-  noPhases,
   type Incident,
   type Journal,
+  noPhases,
+  type PhaseEnds,
   type Phases,
   type Range,
   type StoreLoss,
 } from '#protocol/journal.ts'
-import { countOrLowerBound, countsTowardsRto } from './evaluate-objective.ts'
 import { parameterValues } from '#harness/runbook/parameters.ts'
-import { resolutionOf, unknownTiming, worstOf, type Timing } from '../timing.ts'
+import { sinceMs } from '#protocol/nanoseconds.ts'
+import { countAmongAcks, countOrLowerBound } from '#protocol/counts.ts'
+import { countsTowardsRto } from './evaluate-objective.ts'
+import { resolutionOf, type Timing, unknownTiming, worstOf } from '../timing.ts'
 import { collectionOf } from '../history/collection.ts'
 import type { History } from '../history/history.ts'
-import { sinceMs, type AckedWrite, type ClientOperation } from '../history/operations.ts'
+import type { AckedWrite, ClientOperation } from '../history/operations.ts'
 import { mapAreas } from '../incidents/recovery.ts'
 import { windowMs } from '../incidents/service.ts'
 import { compareSurvivorReads, type LossReport } from '../metrics/loss.ts'
-import { phaseEnds, phasesOf } from '../metrics/phases.ts'
+import { electionPhase, phasesOf } from '../metrics/phases.ts'
 import { promotionsOf } from '../metrics/roles.ts'
 import { measureSteering } from '../steering/steering.ts'
 import { machineLoadOf } from '../uncertainty/machine.ts'
 import { adjustLoss, type DrillMetrics, type MeasuredIncident } from '../uncertainty/uncertainty.ts'
-import { countAmongAcks, type Reasons } from './reasons.ts'
+import type { Reasons } from './reasons.ts'
 import { errorRateOf } from '../metrics/error-rate.ts'
 import type { CutOff } from '../uncertainty/cut-off.ts'
 import { clientMetrics } from '../metrics/clients.ts'
+import type { Analysis, InternalMetrics } from '../analysis.ts'
+
+export interface AnalyzedMetrics extends DrillMetrics {
+  readonly analysis: Analysis
+}
 
 function rangeOf({ lowMs, highMs, unknown }: Timing, cutOff: string | null = null): Range {
   return unknown === null ? { lowMs, highMs: Number.isFinite(highMs) && cutOff === null ? highMs : null } : null
@@ -57,14 +65,15 @@ function recoveryByArea({ areas }: MeasuredIncident, path: string, reasons: Reas
 
 /** Splits an incident into phases. If `restoredMs` is null, they end at the first acknowledged write. */
 function phasesIn(
-  history: History,
+  { context, analysis }: AnalyzedMetrics,
   { cause, firstWrite, firstAck }: MeasuredIncident,
   restoredMs: number | null,
   path: string,
   reasons: Reasons,
 ): Phases {
-  const { unknown } = firstWrite
-  const found = unknown === null && firstAck !== null ? phaseEnds(history, cause, firstAck) : { ends: [], unknown }
+  let found: PhaseEnds = { ends: [], unknown: firstWrite.unknown }
+  if (firstWrite.unknown === null && firstAck !== null)
+    found = analysis.phases?.get(cause.id) ?? electionPhase(context, cause, firstAck)
   if (found.unknown !== null) reasons.unknown[`${path}.phases`] = found.unknown
   return firstAck === null ? noPhases : phasesOf(found, cause.t0Ms, firstAck.doneMs, restoredMs)
 }
@@ -84,12 +93,8 @@ function splitBrainOf(
   return { count, ms: count === null ? null : (split.at(-1)?.doneMs ?? 0) - (split[0]?.doneMs ?? 0) }
 }
 
-function incidentOf(
-  { context, losses, split }: DrillMetrics,
-  incident: MeasuredIncident,
-  path: string,
-  reasons: Reasons,
-): Incident {
+function incidentOf(metrics: AnalyzedMetrics, incident: MeasuredIncident, path: string, reasons: Reasons): Incident {
+  const { context, losses, split } = metrics
   const { cause, untilMs, firstWrite, restored, gap, gapSpan, failed } = incident
   const ownSplit = (split ?? []).filter(({ doneMs }) => doneMs >= cause.t0Ms && doneMs < untilMs)
   const lossIn = (report: LossReport): StoreLoss => {
@@ -106,7 +111,7 @@ function incidentOf(
     ...recoveryOf(incident, path, reasons),
     firstWriteResolutionMs: resolutionOf(firstWrite),
     areas: recoveryByArea(incident, path, reasons),
-    phases: phasesIn(context, incident, restored.ms, path, reasons),
+    phases: phasesIn(metrics, incident, restored.ms, path, reasons),
     longestGapMs: reasons.timing(`${path}.longestGapMs`, gap),
     longestGapResolutionMs: resolutionOf(gap),
     longestGapOpen: gapSpan?.open === true && gap.ms !== null,
@@ -132,7 +137,8 @@ function headlineOf(incidents: readonly MeasuredIncident[]): MeasuredIncident | 
   return others.find(({ restored }) => restored === worst) ?? null
 }
 
-function rtoOf({ context, incidents }: DrillMetrics, reasons: Reasons): Journal['rto'] {
+function rtoOf(metrics: AnalyzedMetrics, reasons: Reasons): Journal['rto'] {
+  const { incidents } = metrics
   const worst = headlineOf(incidents)
   if (worst === null) {
     if (incidents.some(({ cause }) => countsTowardsRto(cause.kind)))
@@ -162,14 +168,15 @@ function rtoOf({ context, incidents }: DrillMetrics, reasons: Reasons): Journal[
   return {
     ...recoveryOf({ firstWrite, restored, cutOff }, 'rto', reasons),
     areas: recoveryByArea(worst, 'rto', reasons),
-    phases: phasesIn(context, moved, moved.restored.ms, 'rto', reasons),
+    phases: phasesIn(metrics, moved, moved.restored.ms, 'rto', reasons),
     incident: cause.id,
     firstWriteIncident: moved.cause.id,
     firstWriteResolutionMs: resolutionOf(firstWrite),
   }
 }
 
-function failbackOf({ context, incidents }: DrillMetrics, reasons: Reasons): Journal['failback'] {
+function failbackOf(metrics: AnalyzedMetrics, reasons: Reasons): Journal['failback'] {
+  const { incidents } = metrics
   const all = incidents.filter(({ cause }) => cause.kind === 'failback')
   const done = all.filter((each) => !movedNothing(each))
   const worst = worstOf(done.map(({ gap }) => gap))
@@ -191,12 +198,13 @@ function failbackOf({ context, incidents }: DrillMetrics, reasons: Reasons): Jou
       atLeast: maxFailed,
       unknown,
     }),
-    phases: phasesIn(context, shown, null, 'failback', reasons),
+    phases: phasesIn(metrics, shown, null, 'failback', reasons),
   }
 }
 
 /** The descriptive fields of the journal, used by reports. */
-export function reportDetails({ context, losses, incidents, excuses, staleReads }: DrillMetrics, reasons: Reasons) {
+export function reportDetails(metrics: AnalyzedMetrics, reasons: Reasons) {
+  const { context, losses, incidents, excuses, staleReads, analysis } = metrics
   const { record, stack, missing, operations, thresholds, load } = context
   const headline = headlineOf(incidents) ?? incidents[0]
   return {
@@ -205,12 +213,7 @@ export function reportDetails({ context, losses, incidents, excuses, staleReads 
     description: record.runbook.description ?? null,
     owner: record.runbook.owner ?? null,
     tags: [...(record.runbook.tags ?? [])],
-    stack: {
-      label: stack.label,
-      summary: stack.summary,
-      stores: [...stack.stores],
-      ...(stack.capacity && { capacity: stack.capacity }),
-    },
+    stack: { ...stack, details: analysis.details ?? {} },
     startedAt: record.startedAt,
     originNs: record.originNs.toString(),
     durationMs: sinceMs(record.originNs, record.endNs),
@@ -254,13 +257,25 @@ function containerExitsOf({ record }: History): Pick<Journal, 'containerExits'> 
   return exits.size === 0 ? {} : { containerExits: [...exits.values()] }
 }
 
-export function journalMetrics(metrics: DrillMetrics, reasons: Reasons) {
+export function internalMetrics(metrics: InternalMetrics | undefined, reasons: Reasons) {
+  if (metrics === undefined)
+    return { epochs: [], falseFailovers: null, duplicates: { delivered: null, appliedTwice: null }, phaseErrorMs: null }
+  return {
+    epochs: [...metrics.epochs],
+    falseFailovers: reasons.count('falseFailovers', metrics.falseFailovers),
+    duplicates: {
+      delivered: reasons.count('duplicates.delivered', metrics.deliveredTwice),
+      appliedTwice: reasons.count('duplicates.appliedTwice', metrics.appliedTwice),
+    },
+    phaseErrorMs: metrics.phaseErrorMs,
+  }
+}
+
+export function journalMetrics(metrics: AnalyzedMetrics, reasons: Reasons) {
   const { context, incidents, gap, gapSpan, stores, split } = metrics
   const { record, account } = context
-  const errorsMs = record.events.flatMap((each) => (each.source === 'controller' ? (each.clockErrorMs ?? []) : []))
   return {
     rto: rtoOf(metrics, reasons),
-    ...(errorsMs.length > 0 && { phaseErrorMs: Math.max(...new Set(errorsMs)) }),
     outage: {
       longestMs: reasons.timing('outage.longestMs', gap),
       resolutionMs: resolutionOf(gap),
@@ -282,6 +297,6 @@ export function journalMetrics(metrics: DrillMetrics, reasons: Reasons) {
     promotions: promotionsOf(context),
     ...measureSteering(context),
     ...(context.consistency && { consistency: context.consistency }),
-    ...(record.tables && { tables: record.tables }),
+    tables: [...(record.tables ?? []), ...(metrics.analysis.tables ?? [])],
   }
 }

@@ -1,7 +1,8 @@
 // Selects the metrics that each of a runbook's objectives is evaluated against.
 import type { ObjectiveResult } from '#protocol/journal.ts'
 import type { ActionSpec } from '#protocol/runbook.ts'
-import { allLeaves, methodLeaves, type LeafStep, trafficCommandOf } from '#harness/runbook/method.ts'
+import { allLeaves, type LeafStep, methodLeaves, trafficCommandOf } from '#harness/runbook/method.ts'
+import type { Span } from '#protocol/nanoseconds.ts'
 import {
   evaluateObjectives,
   type ExternalCauseFinder,
@@ -12,7 +13,6 @@ import type { Timing } from '../timing.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
 import { countedAreas } from '../incidents/recovery.ts'
 import type { DrillRecord } from '../record.ts'
-import type { Span } from '../span.ts'
 import { gapExcuse } from '../uncertainty/excuses.ts'
 import type { DrillMetrics, MeasuredIncident } from '../uncertainty/uncertainty.ts'
 

@@ -1,13 +1,8 @@
 // Collects the reasons and lower bounds of unknown metrics, keyed by their path in the journal.
 import type { StoreLoss } from '#protocol/journal.ts'
-import { countOrLowerBound, type MeasuredCount, type StoreLossMetrics } from './evaluate-objective.ts'
+import type { MeasuredCount } from '#protocol/counts.ts'
+import type { StoreLossMetrics } from './evaluate-objective.ts'
 import type { Timing } from '../timing.ts'
-import type { History } from '../history/history.ts'
-
-/** Wraps a count of anomalies among the acked writes. Without any, a count of zero would be meaningless. */
-export function countAmongAcks({ acks, missing }: History, found: number): MeasuredCount {
-  return countOrLowerBound(missing, acks.length === 0 ? null : found, 'no write was acked')
-}
 
 export class Reasons {
   readonly unknown: Record<string, string> = {}

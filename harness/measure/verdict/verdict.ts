@@ -1,8 +1,8 @@
 // Stage 5: evaluates the objectives and checks, and returns the verdict with its evidence as a journal.
-import { exitCodes, type Check, type Journal } from '#protocol/journal.ts'
+import { type Check, exitCodes, type Journal } from '#protocol/journal.ts'
 import { allLeaves } from '#harness/runbook/method.ts'
-import { checkZeroCount, verdictOf } from './evaluate-objective.ts'
-import type { StackResults } from '../analysis.ts'
+import { checkZeroCount, countAmongAcks } from '#protocol/counts.ts'
+import { verdictOf } from './evaluate-objective.ts'
 import { noisyAreas } from '../incidents/breakdowns.ts'
 import { acksBySide } from '../metrics/split-brain.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
@@ -23,22 +23,10 @@ import { withDataSets } from './data-sets.ts'
 import { checkEarlierData } from './earlier-data.ts'
 import { evaluateExpectations } from './expectations.ts'
 import { findingsOf } from './findings.ts'
-import { journalMetrics, reportDetails } from './journal.ts'
+import { type AnalyzedMetrics, internalMetrics, journalMetrics, reportDetails } from './journal.ts'
 import { objectiveResults } from './objectives.ts'
-import { Reasons, countAmongAcks } from './reasons.ts'
+import { Reasons } from './reasons.ts'
 import { sampleChecks } from './sample-checks.ts'
-
-const noResults: StackResults = {
-  checks: [],
-  journal: {
-    epochs: [],
-    falseFailovers: null,
-    duplicates: { delivered: null, appliedTwice: null },
-    duplicated: [],
-    divergent: [],
-    exports: [],
-  },
-}
 
 function checkNoSplitBrain({ context, split }: DrillMetrics): readonly Check[] {
   if (split === null) return []
@@ -49,7 +37,7 @@ function checkNoSplitBrain({ context, split }: DrillMetrics): readonly Check[] {
   return [checkZeroCount('no split brain', countAmongAcks(context, split.length), `writes acked ${where}`)]
 }
 
-function checksOf(metrics: DrillMetrics, results: StackResults): Check[] {
+function checksOf(metrics: AnalyzedMetrics): Check[] {
   const { context, incidents, losses, excuses } = metrics
   const { record, account, acks, thresholds } = context
   const healed = new Set(allLeaves(record.runbook).flatMap(({ step }) => step.heal ?? []))
@@ -66,7 +54,7 @@ function checksOf(metrics: DrillMetrics, results: StackResults): Check[] {
     ...checkNoSplitBrain(metrics),
     ...checkEarlierData(context),
     ...workloadChecks(context),
-    ...results.checks,
+    ...(metrics.analysis.checks ?? []),
     checkFaultsStayedActive(record, healed),
     checkNoUnexplainedOutage(metrics),
     checkSteadyState(noisyAreas(context, incidents, excuses.starvation), thresholds),
@@ -80,16 +68,15 @@ function checksOf(metrics: DrillMetrics, results: StackResults): Check[] {
   ]
 }
 
-export function reachVerdict(metrics: DrillMetrics): Journal {
-  const { record, analysis, stack } = metrics.context
+export function reachVerdict(metrics: AnalyzedMetrics): Journal {
+  const { record } = metrics.context
   const reasons = new Reasons()
-  const results = analysis?.results(record.runbook.topology, metrics, reasons) ?? noResults
   const objectives = [
     ...objectiveResults(metrics),
     ...consistencyObjectives(metrics.context, metrics.staleReads),
     ...evaluateExpectations(metrics),
   ]
-  const checks = excuseHostLoss(record, checksOf(metrics, results))
+  const checks = excuseHostLoss(record, checksOf(metrics))
   const verdict = verdictOf(objectives, checks)
   const journal: Journal = {
     schemaVersion: 1,
@@ -101,12 +88,12 @@ export function reachVerdict(metrics: DrillMetrics): Journal {
     objectives,
     findings: findingsOf(metrics, objectives),
     ...journalMetrics(metrics, reasons),
-    ...results.journal,
+    ...internalMetrics(metrics.analysis.metrics, reasons),
     unknown: reasons.unknown,
     unverified: reasons.unverified,
     atLeast: reasons.atLeast,
     checks,
     ...reportDetails(metrics, reasons),
   }
-  return withDataSets(journal, record.dataSets, analysis?.firstDataSet ?? stack.label)
+  return withDataSets(journal, record.dataSets, record.dataSet)
 }

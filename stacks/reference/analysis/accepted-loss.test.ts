@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Journal } from '#protocol/journal.ts'
 import { failbackMs, goodRecord, ns, recordOf, regularOperations, t0Ms } from '#test/fixtures/histories.ts'
-import { measure } from '#harness/measure/measure.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
 
 const lostId = 'eu-30'

@@ -1,9 +1,6 @@
 // Data loss that an operator accepted with `failover --accept-data-loss`.
 import type { TimelineEvent } from '#protocol/timeline.ts'
-import type { AckedWrite } from '#harness/measure/history/operations.ts'
-import type { Cause } from '#harness/measure/incidents/causes.ts'
-import type { MeasurementContext } from '#harness/measure/incidents/context.ts'
-import type { DrillRecord } from '#harness/measure/record.ts'
+import type { AckedWrite, AnalysisInput, DrillRecord } from '#harness/plugin.ts'
 import { allLeaves } from '#harness/runbook/method.ts'
 
 /** Latest epoch in which an operator accepted data loss after a disk failure; 0 if never. */
@@ -16,8 +13,8 @@ function lossesAccepted({ events }: Pick<DrillRecord, 'events'>): readonly Timel
   return events.filter(({ kind, detail }) => kind === 'fenced' && detail?.['way'] === 'loss-accepted')
 }
 
-/** Whether the cause is a command that permitted data loss, and the controllers used that permission. */
-function acceptsLoss(record: DrillRecord, { t0Ns }: Cause): boolean {
+/** Whether a command at `t0Ns` permitted data loss, and the controllers used that permission. */
+function acceptsLoss(record: DrillRecord, t0Ns: bigint): boolean {
   const commands = record.steps.filter(({ action, fromNs }) => action !== null && BigInt(fromNs) >= t0Ns)
   const own = commands.find(({ fromNs }) => BigInt(fromNs) === t0Ns)
   const next = commands.find(({ fromNs }) => BigInt(fromNs) > t0Ns)
@@ -27,9 +24,9 @@ function acceptsLoss(record: DrillRecord, { t0Ns }: Cause): boolean {
   )
 }
 
-export function acceptedLoss({ record, lostByCause }: MeasurementContext): readonly AckedWrite[] {
+export function acceptedLoss({ record, losses }: AnalysisInput): readonly AckedWrite[] {
   const below = lastAcceptedLossEpoch(record)
-  return [...lostByCause]
-    .flatMap(([cause, writes]) => (cause !== null && acceptsLoss(record, cause) ? writes : []))
+  return losses
+    .flatMap(({ t0Ns, writes }) => (t0Ns !== null && acceptsLoss(record, t0Ns) ? writes : []))
     .filter(({ epoch }) => (epoch ?? 0) < below)
 }

@@ -1,9 +1,9 @@
 // Counts events that were delivered to a region, or applied in it, more than once.
 import type { Journal } from '#protocol/journal.ts'
 import { regionsWith } from '#services/shared/reference/hosts.ts'
-import { eventFedStores, eventStores, type DerivedStore } from '#services/shared/reference/stores.ts'
+import { type DerivedStore, eventFedStores, eventStores } from '#services/shared/reference/stores.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
-import type { FinalReads, StoreContents } from '#harness/measure/record.ts'
+import type { FinalReads, StoreContents } from '#protocol/final-reads.ts'
 
 const appliers = eventFedStores.filter((store) => !eventStores.includes(store))
 

@@ -2,10 +2,9 @@
 import type { ObservedEpoch } from '#protocol/journal.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
-import { sinceMs, type AckedWrite } from '#harness/measure/history/operations.ts'
-import type { DrillRecord } from '#harness/measure/record.ts'
-import { spanSince, type Span } from '#harness/measure/span.ts'
-import type { MeasuredCount } from '#harness/measure/verdict/evaluate-objective.ts'
+import { sinceMs, type Span, spanSince } from '#protocol/nanoseconds.ts'
+import type { AckedWrite, DrillRecord } from '#harness/plugin.ts'
+import type { MeasuredCount } from '#protocol/counts.ts'
 import { canCauseFailover, explainingFaults } from './explanations.ts'
 
 /**
@@ -29,7 +28,7 @@ function attemptBehind(events: readonly TimelineEvent[], suspicion: TimelineEven
 
 export function epochsOf(topology: ReferenceTopology, record: DrillRecord): readonly ObservedEpoch[] {
   const { epochBefore: before, events, originNs, steps } = record
-  const ordered = steps.filter(({ action }) => action !== null).map((step) => spanSince(originNs, step))
+  const commands = steps.filter(({ action }) => action !== null).map((step) => spanSince(originNs, step))
   const faults = explainingFaults(record)
   /** The earliest, estimated and latest time of an event. */
   const timesOf = ({ atNs, clockErrorMs = 0 }: TimelineEvent): readonly number[] =>
@@ -61,9 +60,9 @@ export function epochsOf(topology: ReferenceTopology, record: DrillRecord): read
     if (before !== null && event.epoch < before.epoch) continue
     const suspicion = suspicionBehind(events, event)
     const attempt = attemptBehind(events, suspicion)
-    const isOrdered = within(ordered, event) || within(ordered, attempt)
-    const hasFault = [event, suspicion, attempt].some(isMoved)
-    const cause = isOrdered ? 'command' : hasFault ? 'fault' : 'false'
+    let cause: ObservedEpoch['cause'] = 'false'
+    if (within(commands, event) || within(commands, attempt)) cause = 'command'
+    else if ([event, suspicion, attempt].some(isMoved)) cause = 'fault'
     byEpoch.set(event.epoch, { epoch: event.epoch, region: primaryOf(event.epoch), atNs: event.atNs, cause })
   }
   return [...byEpoch.values()].toSorted((left, right) => left.epoch - right.epoch)

@@ -1,14 +1,11 @@
 // Decides whether faults justify a failover: they must affect the primary's region or a majority of regions.
 import { servicesInTarget } from '#protocol/fault-target.ts'
-import type { FaultRecord } from '#protocol/journal.ts'
+import { type FaultRecord, isUnproven } from '#protocol/journal.ts'
 import { isRegion, majorityOf } from '#protocol/layout.ts'
 import { regionsWith } from '#services/shared/reference/hosts.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
-import { regionsAffectedBy } from '#chaos/affected-regions.ts'
-import { parseOrDefault } from '#chaos/proof/targets.ts'
-import { sinceMs } from '#harness/measure/history/operations.ts'
-import { isUnproven } from '#harness/measure/incidents/causes.ts'
-import type { DrillRecord } from '#harness/measure/record.ts'
+import { sinceMs } from '#protocol/nanoseconds.ts'
+import type { DrillRecord } from '#harness/plugin.ts'
 
 /**
  * Maximum age of the information that a controller acts on: a probe in flight, a heartbeat, the link delay, and up to
@@ -42,10 +39,7 @@ export function canCauseFailover(
   const hit = new Set(
     faults
       .filter(({ fromMs, toMs }) => atMs >= fromMs && atMs <= toMs)
-      .flatMap(({ fault }) =>
-        // A fault whose target cannot be parsed is treated as affecting no region.
-        parseOrDefault(() => regionsAffectedBy(layout, fault), []),
-      ),
+      .flatMap(({ fault }) => fault.affectedRegions ?? []),
   )
   if (primary === null || !isRegion(layout, primary)) return hit.size > 0
   const regions = regionsWith(layout, 'postgres')

@@ -1,11 +1,34 @@
 // Lists individual anomalies by ID: duplicate events, writes that differ between stores, and writes discarded by rewinds.
-import type { Journal } from '#protocol/journal.ts'
 import { derivedStores, eventStores } from '#services/shared/reference/stores.ts'
 import type { Region } from '#protocol/sites.ts'
-import type { AckedWrite } from '#harness/measure/history/operations.ts'
-import type { DrillRecord, FinalReads } from '#harness/measure/record.ts'
+import type { AckedWrite, DrillRecord } from '#harness/plugin.ts'
+import type { FinalReads } from '#protocol/final-reads.ts'
+import { exportsIn } from './evidence.ts'
 
-export function duplicatedEvents(reads: FinalReads): Journal['duplicated'] {
+export interface DuplicatedEvent {
+  readonly region: Region
+  readonly eventId: string
+  readonly times: number
+}
+
+/** Stores are named `postgres`, `kafka b` or `redis c`. */
+export interface DivergentOrder {
+  readonly orderId: string
+  readonly presentIn: readonly string[]
+  readonly missingFrom: readonly string[]
+}
+
+export interface DiscardedTail {
+  readonly name: string
+  readonly region: Region
+  readonly epoch: number
+  /** False if Postgres had already removed the oldest WAL. */
+  readonly isComplete: boolean
+  readonly transactions: number
+  readonly orderIds: readonly string[]
+}
+
+export function duplicatedEvents(reads: FinalReads): readonly DuplicatedEvent[] {
   const byRegion = eventStores.flatMap((store) => [...(reads.derived[store] ?? [])])
   return byRegion.flatMap(([region, { eventIds = [] }]) => {
     const times = new Map<string, number>()
@@ -21,7 +44,7 @@ export function duplicatedEvents(reads: FinalReads): Journal['duplicated'] {
 export function divergentWrites(
   { finalReads: reads, runbook }: DrillRecord,
   acks: readonly AckedWrite[],
-): Journal['divergent'] {
+): readonly DivergentOrder[] {
   const ofRegions = (
     store: string,
     byRegion: ReadonlyMap<Region, { readonly writeIds: ReadonlySet<string> }> | null,
@@ -44,12 +67,12 @@ export function divergentWrites(
   })
 }
 
-export function discardedByRewinds({ exports }: DrillRecord): Journal['exports'] {
-  return exports.map(({ name, region, epoch, whole, transactions, orders }) => ({
+export function discardedByRewinds(record: DrillRecord): readonly DiscardedTail[] {
+  return exportsIn(record).map(({ name, region, epoch, whole, transactions, orders }) => ({
     name,
     region,
     epoch,
-    whole,
+    isComplete: whole,
     transactions,
     orderIds: orders.flatMap(({ id }) => (typeof id === 'string' ? [id] : [])),
   }))

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import '#cli/stacks.ts'
-import { measure } from '#harness/measure/measure.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import { renderEnvironment } from '#harness/report/environment-section.ts'
 import { phaseErrorSuffix } from '#harness/report/format.ts'
 import { regionName } from '#protocol/sites.ts'
 import { computeCheckerMetrics } from '#test/checker/metrics.ts'
 import { toDrillFiles } from '#test/checker/as-files.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
+import '#cli/stacks.ts'
 
 void test('events that precede their cause within the clock error change only the lengths of phases', () => {
   const record = goodRecord()

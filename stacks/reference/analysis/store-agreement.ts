@@ -1,9 +1,10 @@
 // Evaluates the comparison of the stores across regions.
-import type { Check, StoreAgreement } from '#protocol/journal.ts'
+import type { Check } from '#protocol/journal.ts'
 import { regionsWith, storesIn } from '#services/shared/reference/hosts.ts'
 import { storeNames, stores } from '#services/shared/reference/stores.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
-import type { DrillRecord } from '#harness/measure/record.ts'
+import type { DrillRecord } from '#harness/plugin.ts'
+import { agreementIn, type StoreAgreement } from './evidence.ts'
 
 function agreementOf(
   layout: ReferenceTopology,
@@ -20,11 +21,12 @@ function agreementOf(
  */
 export function checkStoresAgree(
   topology: ReferenceTopology,
-  { agreement, interruption }: DrillRecord,
+  record: DrillRecord,
   gone: ReadonlySet<string>,
 ): readonly Check[] {
   const name = 'stores of all regions agree'
-  if (agreement.length === 0 && interruption !== null) return []
+  const agreement = agreementIn(record)
+  if (agreement.length === 0 && record.interruption !== null) return []
   const isExplained = (each: StoreAgreement): boolean => {
     const { store, regions: compared, differing } = each
     const isPlausible = store !== 'postgres' && differing > 0 && differing <= gone.size * compared.length

@@ -45,6 +45,6 @@ export async function prepareFinalReads(view: DataSetView): Promise<FinalStateRe
     const finalReads = await progress.step('Final reads', (note) => stores.read(note))
     const agreement = await progress.step('Compare the stores of all regions', (note) => stores.compare(note))
     const checks = [checkAllStoresRead(stores.problems, isInterrupted)]
-    return { finalReads, agreement, checks, topology: withoutDormant(topology, dormant) }
+    return { finalReads, stackEvidence: agreement, checks, topology: withoutDormant(topology, dormant) }
   }
 }

@@ -7,6 +7,7 @@ import { ports, type Region } from '#protocol/sites.ts'
 import { cpuShares } from '#world/docker/cpu-shares.ts'
 import type { SiteService } from '#world/docker/site-containers.ts'
 import type { FailoverRole } from '#world/failover-roles.ts'
+import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import { hasStandbySize } from '../control/sizes.ts'
 
 export type Host = RegionHost | AreaHost
@@ -61,7 +62,12 @@ export function referenceServices(topology: ReferenceTopology): readonly Referen
       const linkClass = hostClass(topology, site, hostNumber)
       // With attachments, every write waits for the object store.
       const own = { ...hosts[service], ...(service === 'objects' && topology.attachments && { cpuShares: serving }) }
-      const facts = { ...drillFacts[service], hasStandbySize: kind === 'stack' && hasStandbySize(topology) }
+      const isThrottled = service in (patterns[topology.pattern].standby?.cpus ?? {})
+      const facts = {
+        ...drillFacts[service],
+        isThrottled,
+        hasStandbySize: kind === 'stack' && hasStandbySize(topology),
+      }
       return [{ service, site, kind, linkClass, hostNumber, hostname: `${service}.${site}`, role, ...own, ...facts }]
     })
   })

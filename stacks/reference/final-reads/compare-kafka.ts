@@ -1,8 +1,8 @@
 // Compares the Kafka events produced during the drill across regions, by ID and value.
 import type { Region } from '#protocol/sites.ts'
-import type { StoreAgreement } from '#protocol/journal.ts'
 import { waitUntil } from '#runtime/wait.ts'
-import { runComparison, type ComparisonOptions, readWithRetry } from './comparison.ts'
+import type { StoreAgreement } from '../analysis/evidence.ts'
+import { type ComparisonOptions, readWithRetry, runComparison } from './comparison.ts'
 import type { EventDifference, EventTable } from './event-table.ts'
 import type { KafkaReader } from './kafka.ts'
 

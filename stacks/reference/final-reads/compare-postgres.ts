@@ -2,15 +2,15 @@
 import { agentCommandBody, awaitLsnReply } from '#services/shared/reference/agent.ts'
 import type { Region } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import type { StoreAgreement } from '#protocol/journal.ts'
+import type { StoreAgreement } from '../analysis/evidence.ts'
 import {
-  runComparison,
-  queryWithRetry,
-  noPrimaryMessage,
-  type ComparisonProgress,
   type ComparisonOptions,
+  type ComparisonProgress,
+  noPrimaryMessage,
+  queryWithRetry,
+  runComparison,
 } from './comparison.ts'
-import { postgresTableCopy, comparedTables } from './postgres-copy.ts'
+import { comparedTables, postgresTableCopy } from './postgres-copy.ts'
 import { RegionPostgres } from './region-postgres.ts'
 import { createRecheck } from './settling.ts'
 import { compareTable, type TableCopy } from './table-comparison.ts'

@@ -1,14 +1,15 @@
 // Verifies that each region's Redis projection has exactly the writes in the primary's Postgres, with the same values.
 import { z } from 'zod'
 import type { Region } from '#protocol/sites.ts'
-import type { StoreAgreement } from '#protocol/journal.ts'
+import { parseJson } from '#runtime/parse-json.ts'
+import type { StoreAgreement } from '../analysis/evidence.ts'
 import {
-  runComparison,
-  queryWithRetry,
-  noPrimaryMessage,
-  type ComparisonProgress,
   type ComparisonOptions,
+  type ComparisonProgress,
+  noPrimaryMessage,
+  queryWithRetry,
   readWithRetry,
+  runComparison,
 } from './comparison.ts'
 import { truncateValue } from './differences.ts'
 import type { Entity, EntityRow } from './entity.ts'
@@ -16,7 +17,6 @@ import { LazySession } from './lazy-session.ts'
 import { RegionRedis } from './redis.ts'
 import { RegionPostgres, type Row } from './region-postgres.ts'
 import { createRecheck, type Recheck } from './settling.ts'
-import { parseJson } from '#runtime/parse-json.ts'
 
 const rowsAtATime = 2000
 

@@ -2,8 +2,8 @@
 import type { Region } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { Interrupted } from '#runtime/wait.ts'
-import type { StoreAgreement } from '#protocol/journal.ts'
-import type { StoreContents } from '#harness/measure/record.ts'
+import type { StoreContents } from '#protocol/final-reads.ts'
+import type { StoreAgreement } from '../analysis/evidence.ts'
 import type { ComparisonOptions } from './comparison.ts'
 import type { EntityStores } from './entity.ts'
 

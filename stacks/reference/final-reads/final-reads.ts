@@ -1,21 +1,21 @@
 // Reads every store in every live region after a drill, waiting up to 30 s for missing writes, and then compares the
 // stores across regions.
-import type { StoreAgreement } from '#protocol/journal.ts'
 import { regionsWith, storesIn } from '#services/shared/reference/hosts.ts'
 import {
+  type DerivedStore,
   derivedStores,
   mapStores,
   storeLabels,
-  type DerivedStore,
   type StoreName,
 } from '#services/shared/reference/stores.ts'
 import type { Region } from '#protocol/sites.ts'
-import type { FinalReads } from '#harness/measure/record.ts'
+import type { FinalReads } from '#protocol/final-reads.ts'
 import type { Failure } from '#runtime/failure.ts'
 import { Interrupted, retryUntilSuccess } from '#runtime/wait.ts'
+import type { StoreAgreement } from '../analysis/evidence.ts'
 import { comparePostgres } from './compare-postgres.ts'
-import { describeDownRegions, noPrimaryMessage, type ComparisonOptions } from './comparison.ts'
-import { StoreFull, type DerivedReader, type StoreReadRequest, type StoreReadResult } from './derived-reader.ts'
+import { type ComparisonOptions, describeDownRegions, noPrimaryMessage } from './comparison.ts'
+import { type DerivedReader, StoreFull, type StoreReadRequest, type StoreReadResult } from './derived-reader.ts'
 import type { EntityStores } from './entity.ts'
 import type { Readers } from './readers.ts'
 import { RegionPostgres } from './region-postgres.ts'

@@ -1,15 +1,15 @@
 // Reads the Kafka events that each region received during a drill, and compares them.
 import type { Region } from '#protocol/sites.ts'
-import type { StoreAgreement } from '#protocol/journal.ts'
-import { waitUntil, retryUntilSuccess } from '#runtime/wait.ts'
+import { retryUntilSuccess, waitUntil } from '#runtime/wait.ts'
+import type { StoreAgreement } from '../analysis/evidence.ts'
 import { compareKafka, type KafkaReads } from './compare-kafka.ts'
 import type { ComparisonOptions } from './comparison.ts'
 import {
   type DerivedReader,
-  withRegionInError,
   type PrepareReader,
-  type StoreReadResult,
   type StoreReadRequest,
+  type StoreReadResult,
+  withRegionInError,
 } from './derived-reader.ts'
 import { EventTable } from './event-table.ts'
 import { KafkaReader, topicEnd, type TopicEnd } from './kafka.ts'

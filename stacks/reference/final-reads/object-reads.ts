@@ -1,23 +1,23 @@
 // Checks after a drill which of the attachments listed in Postgres are intact in each region's object store.
 import {
   attachment,
-  attachmentBucket,
   type Attachment,
+  attachmentBucket,
   findAttachmentsReply,
   type FindAttachmentsReply,
 } from '#services/shared/reference/attachments.ts'
 import type { Region } from '#protocol/sites.ts'
-import { waitUntil, retryUntilSuccess } from '#runtime/wait.ts'
+import { retryUntilSuccess, waitUntil } from '#runtime/wait.ts'
 import type { DataSetView } from '../control/data-set-view.ts'
 import { queryObjectStore, readObjectStoreStatus } from '../control/object-stores.ts'
-import type { StoreAgreement } from '#protocol/journal.ts'
-import { runComparison, type ComparisonOptions, noPrimaryMessage } from './comparison.ts'
+import type { StoreAgreement } from '../analysis/evidence.ts'
+import { type ComparisonOptions, noPrimaryMessage, runComparison } from './comparison.ts'
 import {
   type DerivedReader,
-  withRegionInError,
   type PrepareReader,
-  type StoreReadResult,
   type StoreReadRequest,
+  type StoreReadResult,
+  withRegionInError,
 } from './derived-reader.ts'
 import { RegionPostgres } from './region-postgres.ts'
 

@@ -1,5 +1,4 @@
 // Reads each region's Redis projection after a drill and compares it with Postgres.
-import type { StoreAgreement } from '#protocol/journal.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import { describeFullRedisStores, readWorldCapacity } from '../control/capacity.ts'
 import { compareRedis } from './compare-redis.ts'
@@ -16,6 +15,7 @@ import { LazySession } from './lazy-session.ts'
 import { PendingWrites } from './outstanding.ts'
 import { RegionRedis } from './redis.ts'
 import { findOrphanedProjections } from './unstored.ts'
+import type { StoreAgreement } from '../analysis/evidence.ts'
 
 export const prepareRedis: PrepareReader = async (view, primary, regions) => {
   const unstored = await findOrphanedProjections(view, primary, regions)

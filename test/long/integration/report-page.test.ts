@@ -1,16 +1,16 @@
 // Checks report.html in Chromium for serious axe-core violations and horizontal overflow, in both themes and widths.
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
-import axe from 'axe-core'
 import type { Browser } from 'playwright-core'
 import type { Journal } from '#protocol/journal.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
-import { measure } from '#harness/measure/measure.ts'
+import { measure } from '#test/fixtures/measure.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
 import { renderHtml } from '#harness/report/html.ts'
-import { unrecoveredJournal, threeIncidents, journalWithMissingOperations } from '#test/fixtures/planted-journals.ts'
+import { journalWithMissingOperations, threeIncidents, unrecoveredJournal } from '#test/fixtures/planted-journals.ts'
 import { reportInput } from '#harness/report/report-input.ts'
 import { openChromium } from '#test/rigs/chromium.ts'
+import axe from 'axe-core'
 
 const good = goodRecord()
 const ids = new Set([...(good.finalReads.primary?.ids ?? [])].slice(40))

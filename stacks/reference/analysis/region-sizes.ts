@@ -1,12 +1,21 @@
 // Reconstructs each region's size during a drill, and the time at which a new primary reached full size.
-import type { Journal } from '#protocol/journal.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
-import { sinceMs, sortByTime } from '#harness/measure/history/operations.ts'
+import { sinceMs, sortByTime } from '#protocol/nanoseconds.ts'
 import { formatMs } from '#protocol/values.ts'
+import type { Topology } from '#protocol/topology.ts'
+import type { ObservedEpoch, StepRecord } from '#protocol/journal.ts'
+import type { AnalyzedIncident } from '#harness/plugin.ts'
 
-/** `refused`: scale-up was rejected, so the region is at standby size. `ordered`: scale-up is in progress. */
-export type RegionSize = 'standby' | 'refused' | 'ordered' | 'full' | 'unknown'
+/** `refused`: scale-up was rejected, so the region is at standby size. `scaling`: scale-up is in progress. */
+type RegionSize = 'standby' | 'refused' | 'scaling' | 'full' | 'unknown'
+
+export interface ScaledDrill {
+  readonly topology: Topology
+  readonly steps: readonly StepRecord[]
+  readonly epochs: readonly ObservedEpoch[]
+  readonly incidents: readonly AnalyzedIncident[]
+}
 
 interface SizeChange {
   readonly atNs: string
@@ -18,10 +27,10 @@ interface SizeTransition extends SizeChange {
   readonly from: readonly RegionSize[]
 }
 
-const notFull: readonly RegionSize[] = ['standby', 'refused', 'ordered', 'unknown']
+const notFull: readonly RegionSize[] = ['standby', 'refused', 'scaling', 'unknown']
 const byKind = new Map<string, Omit<SizeTransition, 'atNs'>>([
   ['provision-refused', { size: 'refused', from: ['standby'] }],
-  ['provision', { size: 'ordered', from: notFull }],
+  ['provision', { size: 'scaling', from: notFull }],
   ['provisioned', { size: 'full', from: notFull }],
 ])
 
@@ -32,19 +41,19 @@ function provisioningEvents(events: readonly TimelineEvent[], region: string): r
 }
 
 /** A planned move scales its target up before it takes an epoch, and the others down after that. Neither is recorded. */
-function plannedMoves({ steps, epochs, topology }: Journal, region: Region): readonly SizeTransition[] {
+function plannedMoves({ steps, epochs, topology }: ScaledDrill, region: Region): readonly SizeTransition[] {
   return steps.flatMap(({ command, fromNs }): readonly SizeTransition[] => {
     if (command === undefined || command.kind === 'failover') return []
     const to = command.to ?? topology.home
     if (to === region) return [{ atNs: fromNs, size: 'unknown', from: notFull }]
     const taken = epochs.find((each) => each.region === to && each.atNs !== null && BigInt(each.atNs) >= BigInt(fromNs))
-    return [{ atNs: taken?.atNs ?? fromNs, size: 'unknown', from: ['ordered', 'full'] }]
+    return [{ atNs: taken?.atNs ?? fromNs, size: 'unknown', from: ['scaling', 'full'] }]
   })
 }
 
 /** Returns size changes in chronological order. At `fromNs`, the home region is full and all others are at standby size. */
 export function regionSizesOf(
-  journal: Journal,
+  drill: ScaledDrill,
   events: readonly TimelineEvent[],
   region: Region,
   fromNs: string,
@@ -55,14 +64,14 @@ export function regionSizesOf(
     return response === undefined ? [] : [{ atNs, ...response }]
   })
   // An epoch's leader always calls the provisioner, but its events may be lost if it crashes.
-  const unreported = journal.epochs.flatMap(({ epoch, region: primary, atNs }): readonly SizeTransition[] =>
+  const unreported = drill.epochs.flatMap(({ epoch, region: primary, atNs }): readonly SizeTransition[] =>
     primary === region && atNs !== null && !reported.some((each) => each.epoch === epoch)
       ? [{ atNs, size: 'unknown', from: notFull }]
       : [],
   )
-  let size: RegionSize = region === journal.topology.home ? 'full' : 'standby'
+  let size: RegionSize = region === drill.topology.home ? 'full' : 'standby'
   const changes: SizeChange[] = [{ atNs: fromNs, size }]
-  for (const each of sortByTime([...responses, ...unreported, ...plannedMoves(journal, region)])) {
+  for (const each of sortByTime([...responses, ...unreported, ...plannedMoves(drill, region)])) {
     if (each.size === size || !each.from.includes(size)) continue
     size = each.size
     changes.push({ atNs: each.atNs, size })
@@ -72,15 +81,15 @@ export function regionSizesOf(
 
 /** Returns one sentence per failover, with times relative to the start of its incident. */
 export function describeTimeToFullSize(
-  journal: Journal,
+  drill: ScaledDrill,
   events: readonly TimelineEvent[],
   fromNs: string,
 ): readonly string[] {
-  const { epochs, incidents, topology } = journal
+  const { epochs, incidents, topology } = drill
   const failovers = epochs.flatMap(({ epoch, region: primary, atNs, cause }) => {
     const region = topology.regions.find((each) => each === primary)
     if (region === undefined || atNs === null) return []
-    const incident = incidents.findLast(({ t0 }) => BigInt(t0.ns) <= BigInt(atNs))
+    const incident = incidents.findLast(({ t0Ns }) => t0Ns <= BigInt(atNs))
     const isPlanned = cause === 'command' && (incident?.cause === 'switchover' || incident?.cause === 'failback')
     return isPlanned ? [] : [{ epoch, region, incident }]
   })
@@ -90,9 +99,9 @@ export function describeTimeToFullSize(
     const unknown = (reason: string): string =>
       `The time at which region ${who} reached full size is unknown: ${reason}.`
     if (incident === undefined) return unknown('no incident began before its epoch')
-    const t0Ns = BigInt(incident.t0.ns)
+    const { t0Ns } = incident
     const t0 = incidents.length > 1 ? `t0 (incident ${incident.id})` : 't0'
-    const before = regionSizesOf(journal, events, region, fromNs).findLast(({ atNs }) => BigInt(atNs) <= t0Ns)
+    const before = regionSizesOf(drill, events, region, fromNs).findLast(({ atNs }) => BigInt(atNs) <= t0Ns)
     if (before?.size === 'full') return `Region ${who} was already at full size at ${t0}.`
     const own = provisioningEvents(events, region).filter((each) => each.epoch === epoch)
     const done = own.find(({ kind }) => kind === 'provisioned')

@@ -1,0 +1,38 @@
+// Adds to a record everything that measuring would otherwise have to ask the stack and the faults for.
+import { regionsAffectedBy } from '#chaos/affected-regions.ts'
+import type { DrillRecord } from '#harness/measure/record.ts'
+import { describeStack } from '#harness/registry.ts'
+import type { FaultRecord } from '#protocol/journal.ts'
+import { isRegion } from '#protocol/layout.ts'
+import type { Region } from '#protocol/sites.ts'
+import type { StackFacts } from '#protocol/stack-facts.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { listServices } from '#world/deployment.ts'
+
+export function stackFactsOf(topology: Topology): StackFacts {
+  const { label, summary, stores, hasPrimary, hasEpochs, notCovered = [], capacity } = describeStack(topology)
+  const hostRegions: Record<string, Region> = {}
+  const throttled = new Set<string>()
+  for (const { kind, service, site, hostname, isThrottled } of listServices(topology)) {
+    if (kind === 'stack' && site !== null && isRegion(topology, site)) hostRegions[hostname] = site
+    if (isThrottled) throttled.add(service)
+  }
+  const throttledServices = [...throttled]
+  return { label, summary, stores, hasPrimary, hasEpochs, notCovered, capacity, hostRegions, throttledServices }
+}
+
+function affectedRegionsOf(topology: Topology, fault: FaultRecord): readonly Region[] {
+  try {
+    return regionsAffectedBy(topology, fault)
+  } catch (error) {
+    // An external fault can have an unknown kind or target. It then explains no failover.
+    if (error instanceof RangeError) return []
+    throw error
+  }
+}
+
+export function withStackFacts(record: Omit<DrillRecord, 'stack'>): DrillRecord {
+  const { topology } = record.runbook
+  const faults = record.faults.map((fault) => ({ ...fault, affectedRegions: affectedRegionsOf(topology, fault) }))
+  return { ...record, faults, stack: stackFactsOf(topology) }
+}

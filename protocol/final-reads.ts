@@ -1,0 +1,28 @@
+// The contents of a stack's stores after a drill.
+import type { Region } from './sites.ts'
+import type { ReadValue } from './workload.ts'
+
+/** Contents of a derived store in one region after the drill. */
+export interface StoreContents {
+  readonly writeIds: ReadonlySet<string>
+  /** For stores that keep events: the ID of each record since the drill started, including duplicates. */
+  readonly eventIds?: readonly string[] | undefined
+  /** For stores that apply events: the total and distinct number applied; null if not read. */
+  readonly applied?: { readonly count: number; readonly distinct: number } | null | undefined
+}
+
+/** Final contents of each store; null if it could not be read. */
+export interface FinalReads {
+  /** The source of truth. With `ids`, writes are looked up by ID; otherwise by key. */
+  readonly primary: { readonly keys: ReadonlySet<string>; readonly ids?: ReadonlySet<string> } | null
+  /** Present if several primaries remained: the keys of each, or null if it could not be read separately. */
+  readonly sides?: ReadonlyMap<string, ReadonlySet<string> | null> | undefined
+  /** The keys that have several rows, that have a wrong value, and that no collected write sent. */
+  readonly badRows?: Readonly<Record<'duplicated' | 'altered' | 'unexpected', readonly string[]>> | undefined
+  /** The number of surviving writes that each standby still lacked when it had stopped catching up, if any. */
+  readonly behind?: Readonly<Record<string, number>> | undefined
+  /** The other stores, by name. An omitted store was not read. */
+  readonly derived: Readonly<Record<string, ReadonlyMap<Region, StoreContents> | null>>
+  /** For a shared workload, the value of each written key by replica. */
+  readonly replicas?: ReadonlyMap<string, ReadonlyMap<string, ReadValue> | null> | undefined
+}

@@ -1,0 +1,35 @@
+// The facts about the system under test that a drill records, so that measuring and reporting need no plug-in.
+import { z } from 'zod'
+import { regionName } from './sites.ts'
+
+/** A store whose data loss is measured. */
+const store = z.object({
+  /** The key in `journal.rpo`. */
+  name: z.string(),
+  label: z.string(),
+  /** The regions that have a copy, if the stack knows them. */
+  regions: z.array(regionName).readonly().optional(),
+  /** Set if the stack guarantees, and checks in its analysis, that acknowledged writes survive a failover. */
+  isDurable: z.boolean().optional(),
+})
+export type Store = z.infer<typeof store>
+
+const capacity = z.record(z.string(), z.object({ cpus: z.number(), memoryBytes: z.number() }))
+export type Capacity = z.infer<typeof capacity>
+
+export const stackFacts = z.object({
+  label: z.string(),
+  summary: z.string(),
+  /** The first is the source of truth. */
+  stores: z.array(store).readonly(),
+  hasPrimary: z.boolean(),
+  hasEpochs: z.boolean(),
+  notCovered: z.array(z.string()).readonly(),
+  /** The resources that each region and the witness declare for normal operation. Absent if a service declares nothing. */
+  capacity: capacity.optional(),
+  /** The region of each of the stack's host names. */
+  hostRegions: z.record(z.string(), regionName),
+  /** Services with a deliberate CPU limit, whose run-queue delay is no evidence of a busy machine. */
+  throttledServices: z.array(z.string()).readonly(),
+})
+export type StackFacts = z.infer<typeof stackFacts>

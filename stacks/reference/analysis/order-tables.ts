@@ -1,0 +1,34 @@
+// Summarizes the divergent and discarded orders and the duplicated events. The journal's details list their IDs.
+import type { ResultTable } from '#protocol/consistency.ts'
+import type { DiscardedTail, DivergentOrder, DuplicatedEvent } from './items.ts'
+
+export function divergentTable(divergent: readonly DivergentOrder[]): ResultTable {
+  const groups = Map.groupBy(divergent, ({ missingFrom }) => missingFrom.join(', '))
+  return {
+    title: 'Acknowledged orders that stores disagree about',
+    note: 'Their IDs are in journal.json, under stack.details.divergent.',
+    columns: ['missing from', 'orders'],
+    rows: [...groups].map(([stores, orders]) => [stores, orders.length]),
+  }
+}
+
+export function duplicatedTable(duplicated: readonly DuplicatedEvent[]): ResultTable {
+  return {
+    title: 'Events delivered more than once',
+    note: 'At-least-once delivery allows this. Their IDs are in journal.json, under stack.details.duplicated.',
+    columns: ['region', 'events'],
+    rows: [...Map.groupBy(duplicated, ({ region }) => region)].map(([region, events]) => [region, events.length]),
+  }
+}
+
+export function discardedTable(tails: readonly DiscardedTail[]): ResultTable {
+  return {
+    title: 'Discarded by a rewind',
+    note: 'Transactions on a rejoining node that are not part of the surviving history. The readable ones were saved under exports/ in the drill’s folder.',
+    columns: ['file', 'region', 'when joining epoch', 'transactions', 'orders'],
+    rows: tails.map(({ name, region, epoch, isComplete, transactions, orderIds }) => {
+      const counts = [transactions, orderIds.length].map((count) => (isComplete ? count : `at least ${count}`))
+      return [name, region, epoch, ...counts]
+    }),
+  }
+}
