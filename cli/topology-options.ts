@@ -1,10 +1,10 @@
 // Command-line options that correspond to the `topology` block of a runbook.
 import { type Command, Option } from 'commander'
 import { steeringModes } from '#protocol/steering/settings.ts'
-import type { Topology } from '#protocol/topology.ts'
+import type { Topology, TopologySettings } from '#protocol/topology.ts'
 import { formatProblem } from '#harness/runbook/problems.ts'
 import { parseValueOrText } from '#harness/runbook/read-yaml.ts'
-import { checkTopology, loadTopology, type TopologySettings, withOverrides } from '#harness/runbook/topology-file.ts'
+import { checkTopology, loadTopology, withOverrides } from '#harness/runbook/topology-file.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 
 export interface TopologyOptions {

@@ -1,10 +1,11 @@
 // Everything that the harness knows about a system under test. `cli/stacks.ts` registers the implementations.
 import type { Command, Option } from 'commander'
+import type { z } from 'zod'
 import type { FaultHooks } from '#chaos/fault-hooks.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { ActionSpec, Runbook, RunbookDefaults } from '#protocol/runbook.ts'
 import type { Region, Site } from '#protocol/sites.ts'
-import type { Topology } from '#protocol/topology.ts'
+import type { Topology, TopologySettings } from '#protocol/topology.ts'
 import type { WorkloadName } from '#protocol/workload.ts'
 import type { Failure } from '#runtime/failure.ts'
 import type { Deployment } from '#world/deployment.ts'
@@ -18,8 +19,16 @@ import type { Capacity, Store } from '#protocol/stack-facts.ts'
 import type { Note, Progress } from './drill/progress.ts'
 import type { Analysis, AnalysisInput } from './measure/analysis.ts'
 import type { DrillRecord } from './measure/record.ts'
-import type { TopologyRules } from './runbook/rules.ts'
 import type { Problem } from './runbook/problems.ts'
+
+export interface TopologyDraft {
+  /** The settings, with the defaults that depend on other settings, and with paths resolved against the file's folder. */
+  readonly settings: TopologySettings
+  /** Has the right sites and services even if another setting is malformed. */
+  readonly topology: Topology
+  /** Paths are relative to the topology. */
+  readonly problems: readonly Problem[]
+}
 
 /** Facts that follow from a topology alone. */
 export interface StackDescription {
@@ -157,17 +166,20 @@ export interface Stack<T extends Topology = Topology> {
    * @throws Error on timeout
    */
   reset?(world: RunningWorld<T>, note: Note, signal: AbortSignal): Promise<readonly string[]>
-  /** For a stack that is defined by a topology file alone. A file that has the top-level `key` belongs to it. */
-  readonly topologyFile?: {
-    readonly key: string
-    /** Needs no Docker. @throws RunbookInvalid with the file and line of each problem */
-    load(path: string): Promise<T>
-    /** The passwords in the topology's files. Needs no Docker. */
-    secrets(topology: T): Promise<readonly string[]>
-    /** Loads the file again with further `Topology.overrides`. Needs no Docker. @throws RunbookInvalid */
-    override(topology: T, overrides: readonly string[]): Promise<T>
-  }
-  readonly settings?: TopologyRules<T>
+  /** The keys of a runbook's `topology` block. A stack has either `schema`, `draft` and `inherit`, or `load`. */
+  readonly schema?: z.ZodObject & z.ZodType<T>
+  /**
+   * Checks the stack's own settings against each other; the core checks areas, links, steering and hosts.
+   * Returns null if the sites are malformed, which the schema reports.
+   */
+  draft?(stated: unknown, folder: string): TopologyDraft | null
+  /** The settings that a runbook with the `own` settings takes from a running world. */
+  inherit?(own: TopologySettings, world: T): TopologySettings
+  /**
+   * Loads a topology file that has the stack's name as a top-level key, and finds its passwords. Needs no Docker.
+   * @throws RunbookInvalid with the file and line of each problem
+   */
+  load?(file: string, overrides: readonly string[]): Promise<{ topology: T; secrets: readonly string[] }>
   /** @param checkLoad the checks of the minimum rate. Apply them to each part of the load that is measured separately. */
   validate?(runbook: Runbook<T>, checkLoad: (part: Runbook['load']) => readonly Problem[]): readonly Problem[]
   /** Fault kinds in addition to those that fit any stack. */

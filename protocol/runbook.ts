@@ -1,7 +1,6 @@
 // The runbook schema. Parsing converts durations to milliseconds. The descriptions are the source of the runbook
 // reference and of runbooks/runbook.schema.json.
 import { z } from 'zod'
-import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { anomalyKinds } from './consistency.ts'
 import { anyText, lineOfText, nonEmptyText } from './names.ts'
 import { regionName, regionNameRule } from './sites.ts'
@@ -61,8 +60,7 @@ const actionMapping = z.strictObject({
     description: 'The data set to move. By default the command applies to every data set that it would move.',
   }),
   'accept-data-loss': z.boolean().default(false).meta({
-    description:
-      'Fail over even if acknowledged writes will be lost. Valid only with `commit: async` or after the loss of a Postgres disk.',
+    description: 'Fail over even if acknowledged writes will be lost. The stack refuses this if no write can be lost.',
   }),
   force: z.boolean().optional().meta({
     description: 'Skip the checks of a switchover or failback, and continue as a failover if the drain fails.',
@@ -440,9 +438,9 @@ export const runbookFile = z.strictObject({
     .meta({
       description: 'Named values that replace `${name}` in the runbook. Override them with `--set name=value`.',
     }),
-  topology: referenceTopology.prefault({}).meta({
+  topology: z.record(z.string(), z.unknown()).optional().meta({
     description:
-      'The regions, replication and traffic steering of the reference stack. With `stack: multi-writer`, the settings of that stack.',
+      'The regions, replication and traffic steering of the default stack, or of the one that `stack` names.',
   }),
   stacks: z
     .record(z.string(), stackOverrides)
@@ -483,6 +481,3 @@ export const runbook = runbookFile.omit({ stacks: true }).extend({
   rollback: z.array(stepOf({ ...rollbackKeys, ...loadedKeys }, rollbackKinds)).default([]),
 })
 export type Runbook<T extends Topology = Topology> = Omit<z.infer<typeof runbook>, 'topology'> & { topology: T }
-
-/** The topology of a runbook that has no `topology` block and is given none. */
-export const defaultTopology: Topology = referenceTopology.parse({})

@@ -15,11 +15,16 @@ export type Topology = Layout &
     home: Region
     /** How remote client areas find a region; see `steeringOf`. */
     steering?: StatedSteering | undefined
-    /** For a stack with a topology file of its own: the `--set` options applied to that file, as `KEY[.path]=value`. */
+    /** For a stack with a topology file of its own: its absolute path. */
+    file?: string | undefined
+    /** The `--set` options applied to that file, as `KEY[.path]=value`. */
     overrides?: readonly string[] | undefined
     /** Only in the topology of an existing world that has remote hosts. It is not a setting. */
     swarm?: SwarmPlacement | undefined
   }>
+
+/** A topology as written in YAML, before defaults are applied, or a whole topology from `Stack.load`. */
+export type TopologySettings = Readonly<Record<string, unknown>>
 
 /** A topology that was validated earlier and then serialized. The stack's own settings pass through unchanged. */
 export const storedTopology = z.looseObject({

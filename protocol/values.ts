@@ -161,3 +161,7 @@ export function formatMs(value: number | null): string {
   if (value === null) return 'not measured'
   return Math.abs(value) < 1000 ? `${Math.round(value)} ms` : `${(value / 1000).toFixed(2)} s`
 }
+
+/** The limit on the text that aliases, parameters, repeats or variables expand to. */
+export const maxExpandedLength = 4 * 1024 * 1024
+export const expansionLimit = `${maxExpandedLength / 1024 / 1024} MiB`

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import type { Layout } from '#protocol/layout.ts'
-import { defaultTopology } from '#protocol/runbook.ts'
+import { defaultTopology } from '#test/fixtures/reference-runbook.ts'
 import { parseFault } from '#chaos/fault-schema.ts'
 import { wideLayout } from '#test/fixtures/layouts.ts'
 import { type Target, targetName } from '#protocol/service.ts'

@@ -1,7 +1,7 @@
 // Resolving fault targets to links and containers.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { defaultTopology } from '#protocol/runbook.ts'
+import { defaultTopology } from '#test/fixtures/reference-runbook.ts'
 import { wideLayout } from '#test/fixtures/layouts.ts'
 import { targetName } from '#protocol/service.ts'
 import { expandLinks, linkName, parseCutTarget, regionOf, servicesOf } from './targets.ts'

@@ -1,14 +1,13 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Argument, type Command } from 'commander'
-import { defaultTopology, type Runbook } from '#protocol/runbook.ts'
-import { unsupportedFaults } from '#chaos/fault-schema.ts'
-import { shippedTopologies } from '#harness/runbook/topology-file.ts'
+import type { Runbook } from '#protocol/runbook.ts'
+import { describeFaults, unsupportedFaults } from '#chaos/fault-schema.ts'
+import { shippedTopologies, topologyOfDefaultStack } from '#harness/runbook/topology-file.ts'
 import { loadRunbook, shippedRunbooks } from '#harness/runbook/validate.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { alignColumns } from '#harness/report/distribution.ts'
-import { describeFaults } from '#chaos/fault-schema.ts'
 import { faultDurationParameter } from '#harness/runbook/manual-fault.ts'
 import { checkFaultKind } from '../fault-kind.ts'
 import { formatFaultDetails } from '../fault-screen.ts'
@@ -69,7 +68,7 @@ async function topologyEntry(name: string): Promise<Entry> {
 /** Targets use the site names of the existing world, or those of the default topology. */
 async function printFaultKinds(kind: string | undefined, { world, json }: ListOptions): Promise<void> {
   if (kind !== undefined) checkFaultKind(kind)
-  const topology = (await readExistingTopology(world)) ?? defaultTopology
+  const topology = (await readExistingTopology(world)) ?? topologyOfDefaultStack()
   const kinds = describeFaults(topology).filter((each) => kind === undefined || each.kind === kind)
   if (kinds.length === 0)
     throw new EnvironmentError(

@@ -13,8 +13,7 @@ import { renderJunit } from '#harness/report/junit.ts'
 import { reportDrill } from '#harness/report/past-drill.ts'
 import type { DrillResult } from '#harness/drill/run-drill.ts'
 import { type LoadedRunbook, loadRunbooks, RunbookInvalid, shippedRunbooks } from '#harness/runbook/validate.ts'
-import { loadTopology, selectedStack } from '#harness/runbook/topology-file.ts'
-import { stackOf } from '#harness/registry.ts'
+import { loadTopology, reloadTopology, selectedStack } from '#harness/runbook/topology-file.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import type { Topology } from '#protocol/topology.ts'
@@ -131,7 +130,7 @@ async function run(names: readonly string[], options: RunOptions): Promise<void>
 
 async function planOf(loaded: LoadedRunbook): Promise<string> {
   const { topology } = loaded.runbook
-  return renderPlan(loaded, await stackOf(topology).topologyFile?.secrets(topology))
+  return renderPlan(loaded, (await reloadTopology(topology))?.secrets)
 }
 
 /** Returns the topology of the existing world, or null if there is none or the options override its sites. */

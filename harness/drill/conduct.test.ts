@@ -4,11 +4,11 @@ import { randomBytes } from 'node:crypto'
 import { rm } from 'node:fs/promises'
 import { after, test } from 'node:test'
 import { dataSetsOf } from '#harness/registry.ts'
-import { runbook } from '#protocol/runbook.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import { liveFolder } from '#world/host/world-files.ts'
+import { referenceRunbook } from '#test/fixtures/reference-runbook.ts'
 import { Collector } from './collector.ts'
 import { executeDrill, type ExecutionResult } from './conduct.ts'
 import { LiveDrillFile } from './live-drill.ts'
@@ -57,7 +57,7 @@ async function run(
   spoil: (world: FakeWorld) => void = () => {},
   lost?: AbortSignal,
 ): Promise<Ended> {
-  const testRunbook = runbook.parse({
+  const testRunbook = referenceRunbook.parse({
     title: 'A drill',
     load: { rate: '10/s', from: ['na'] },
     'steady-state-hypothesis': { 'success-rate': '>= 95%', p99: '<= 3s' },

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { runbook } from '#protocol/runbook.ts'
+import { referenceRunbook } from '#test/fixtures/reference-runbook.ts'
 import { expectsHomePrimary } from './home-again.ts'
 import type { ExecutedStep } from '#harness/measure/record.ts'
 
 const outage = { fault: { id: 'outage', kind: 'power-loss', target: 'region a' } }
-const loaded = runbook.parse({
+const loaded = referenceRunbook.parse({
   title: 'Home twice',
   topology: { pattern: 'active-passive' },
   load: { rate: '10/s' },

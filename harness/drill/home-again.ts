@@ -1,7 +1,7 @@
 // Determines whether the primary should be in the home region at the end of a drill. Pure.
 import type { Runbook } from '#protocol/runbook.ts'
 import type { ExecutedStep } from '#harness/measure/record.ts'
-import { allLeaves, mayDisturb, trafficCommandOf } from '#harness/runbook/method.ts'
+import { allLeaves, mayDisturb, trafficCommandOf } from '#protocol/runbook-steps.ts'
 
 /**
  * True if the last step that can move the primary was a successful failback that the drill waited for. A failback

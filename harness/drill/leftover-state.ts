@@ -1,5 +1,5 @@
 // Tracks state that a drill leaves in a world and that no heal removes, so that the next drill gets a new world.
-import { allLeaves } from '#harness/runbook/method.ts'
+import { allLeaves } from '#protocol/runbook-steps.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { listServices } from '#world/deployment.ts'

@@ -7,7 +7,7 @@ import type { Verdict } from '#protocol/journal.ts'
 import { approvalAnswer, type ApprovalAnswer, liveDrill, type LiveDrill } from '#protocol/live-drill.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { liveDrillFile, liveFolder } from '#world/host/world-files.ts'
-import { methodLeaves, rollbackLeaves } from '#harness/runbook/method.ts'
+import { methodLeaves, rollbackLeaves } from '#protocol/runbook-steps.ts'
 import { kindOf, titleOf } from '#harness/runbook/titles.ts'
 
 const pollMs = 200

@@ -1,5 +1,5 @@
 // Removes passwords from the parts of a runbook that can contain them, before it is displayed or stored.
-import { allLeaves, mapSteps } from '#harness/runbook/method.ts'
+import { allLeaves, mapSteps } from '#protocol/runbook-steps.ts'
 import { parameterValues } from '#harness/runbook/parameters.ts'
 import type { Runbook, SingleStep } from '#protocol/runbook.ts'
 import { mapStrings } from '#runtime/json-strings.ts'

@@ -8,8 +8,8 @@ import { type AreaService, observeService } from '#harness/measure/incidents/are
 import { minWindowOperations, percentile, stableRecoveryMs } from '#harness/measure/incidents/service.ts'
 import { takeSample } from '#harness/measure/metrics/error-rate.ts'
 import { lowestRate, sampleSize } from '#harness/runbook/load-sample.ts'
-import { steadyWindow } from '#harness/runbook/spans.ts'
 import { describeStack } from '#harness/registry.ts'
+import { steadyWindow } from '#protocol/runbook-duration.ts'
 
 const { lengthMs: windowMs, inFlightMs } = steadyWindow
 

@@ -1,6 +1,6 @@
 // Executes a runbook's method and rollback, and records the start and end time of each step.
 import type { ExecutedStep } from '#harness/measure/record.ts'
-import { branchesOf, type LeafStep, methodLeaves, rollbackLeaves, trafficCommandOf } from '#harness/runbook/method.ts'
+import { branchesOf, type LeafStep, methodLeaves, rollbackLeaves, trafficCommandOf } from '#protocol/runbook-steps.ts'
 import { formatMs } from '#protocol/values.ts'
 import {
   describeMembers,

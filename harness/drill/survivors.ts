@@ -2,7 +2,7 @@
 import { regionsAffectedBy } from '#chaos/affected-regions.ts'
 import { sinceMs } from '#protocol/nanoseconds.ts'
 import type { SurvivorRead } from '#harness/measure/record.ts'
-import { allLeaves, type LeafStep } from '#harness/runbook/method.ts'
+import { allLeaves, type LeafStep } from '#protocol/runbook-steps.ts'
 import type { FaultRecord } from '#protocol/journal.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { pause, withTimeout } from '#runtime/wait.ts'

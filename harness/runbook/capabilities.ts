@@ -9,7 +9,7 @@ import { modeOf, type SteeringMode, steeringModes, steeringOf } from '#protocol/
 import type { Topology } from '#protocol/topology.ts'
 import { listServices } from '#world/deployment.ts'
 import { modes } from '#world/steering/modes.ts'
-import { allLeaves, type Path, trafficCommandOf } from './method.ts'
+import { allLeaves, type Path, trafficCommandOf } from '#protocol/runbook-steps.ts'
 import type { Problem } from './problems.ts'
 
 interface Unsupported {

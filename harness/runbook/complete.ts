@@ -13,10 +13,10 @@ import {
   type Step,
 } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
+import { expansionLimit, maxExpandedLength } from '#protocol/values.ts'
 import { unsupportedInStep } from './capabilities.ts'
-import { allLeaves, mapLeaves, type Path } from './method.ts'
+import { allLeaves, mapLeaves, type Path } from '#protocol/runbook-steps.ts'
 import type { Problem } from './problems.ts'
-import { expansionLimit, maxExpandedLength } from './read-yaml.ts'
 
 const leavesOf = (steps: readonly FileStep[]): readonly FileStep[] =>
   steps.flatMap((step) => step.parallel?.flat() ?? [step])

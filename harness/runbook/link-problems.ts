@@ -137,7 +137,7 @@ function cloudLinks(layout: Layout): ResolvedLinks {
 export function resolveLinks(layout: Omit<Layout, 'links'>, stated: unknown): ResolvedLinks {
   if (stated === undefined) return { links: undefined, problems: [] }
   const parsed = setting.safeParse({ links: stated })
-  if (!parsed.success) return { links: undefined, problems: problemsOf(setting, { links: stated }, parsed.error) }
+  if (!parsed.success) return { links: undefined, problems: problemsOf(setting, { links: stated }) }
   const { others: othersMs, ...listed } = parsed.data.links
   const preset = basedOnCloud.safeParse(linksAsMapping(stated)).success ? cloudLinks(layout) : null
   if (preset !== null && preset.problems.length > 0) return preset

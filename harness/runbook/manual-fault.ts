@@ -58,7 +58,7 @@ export function readFault(
   const id = newId(/^[a-z-]+$/.exec(String(raw['kind']))?.[0] ?? 'fault')
   const root = { for: faultDurationParameter.default, ...raw, id }
   const parsed = faultSchema().safeParse(root)
-  const problems = parsed.success ? [] : problemsOf(faultSchema(), root, parsed.error)
+  const problems = parsed.success ? [] : problemsOf(faultSchema(), root)
   const isReported = problems.some(({ path }) => path.length === 0 || path[0] === 'kind' || path[0] === 'target')
   const unknown = isReported ? null : findUnknownSiteInTarget(topology, raw['kind'], String(raw['target']))
   if (parsed.success && unknown === null) return { spec: parsed.data }

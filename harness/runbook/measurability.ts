@@ -4,9 +4,9 @@ import type { Objectives, Runbook } from '#protocol/runbook.ts'
 import { expectedOperations } from '#protocol/runbook-load.ts'
 import { formatMs, maxAreaRate, maxDrillMs, maxTotalRate } from '#protocol/values.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
-import { allLeaves, type LeafStep, mayDisturb, precedes, type Path, trafficCommandOf } from './method.ts'
+import { allLeaves, type LeafStep, mayDisturb, precedes, type Path, trafficCommandOf } from '#protocol/runbook-steps.ts'
 import type { Problem } from './problems.ts'
-import { durationOf, watchedMs } from './spans.ts'
+import { durationOf, watchedMs } from '#protocol/runbook-duration.ts'
 
 /** A target must span this many mean gaps between operations, which limits the uncertainty to a third of the target. */
 const minGapsPerTarget = 3

@@ -1,15 +1,15 @@
 // Runbook validation with non-default topologies.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { parseCutTarget, expandLinks, linkName } from '#chaos/proof/targets.ts'
+import { expandLinks, linkName, parseCutTarget } from '#chaos/proof/targets.ts'
 import { witnessedLayout } from '#test/fixtures/layouts.ts'
 import {
-  powerLossStepYaml,
-  type RunbookParts,
-  problems,
   assertRunbookRejected,
+  powerLossStepYaml,
+  problems,
+  type RunbookParts,
 } from '#test/fixtures/runbook-validation.ts'
-import type { TopologySettings } from './topology-file.ts'
+import type { TopologySettings } from '#protocol/topology.ts'
 import { parseRunbook } from './validate.ts'
 
 const worldOf = (count: number, more: TopologySettings = {}): TopologySettings => ({

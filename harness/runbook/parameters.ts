@@ -1,9 +1,10 @@
 // Runbook parameters. `${name}` is substituted in the YAML syntax tree, so validation errors keep their line numbers.
-import { isMap, isPair, isScalar, isSeq, visit, type Document, type Scalar, type YAMLSeq } from 'yaml'
-import { parameterName, runbookFile, type ParameterValue, type Runbook } from '#protocol/runbook.ts'
-import { formatPath, type Path } from './method.ts'
+import { type Document, isMap, isPair, isScalar, isSeq, type Scalar, visit, type YAMLSeq } from 'yaml'
+import { parameterName, type ParameterValue, type Runbook, runbookFile } from '#protocol/runbook.ts'
+import { expansionLimit, maxExpandedLength } from '#protocol/values.ts'
+import { formatPath, type Path } from '#protocol/runbook-steps.ts'
 import { type Problem, truncate } from './problems.ts'
-import { expansionLimit, maxExpandedLength, parseValue } from './read-yaml.ts'
+import { parseValue } from './read-yaml.ts'
 
 /** Excluding `$` and braces from names keeps matching linear on input with many unclosed `${`. */
 const reference = /\$\{([^${}]*)\}/g

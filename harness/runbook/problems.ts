@@ -4,7 +4,7 @@ import { toPrintable } from '#protocol/names.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
 import { UserError } from '#runtime/user-error.ts'
 import { faultKinds } from '#chaos/library.ts'
-import { formatPath } from './method.ts'
+import { formatPath } from '#protocol/runbook-steps.ts'
 
 interface Located {
   readonly path: readonly (string | number)[]
@@ -135,12 +135,17 @@ const typeNames: Readonly<Record<string, string>> = {
   boolean: 'true or false',
 }
 
-function expectedOf(issue: z.core.$ZodIssue): string {
-  // Prefer a custom message from the schema.
-  if (issue.message.startsWith('expected')) return issue.message
+/** The message of an issue for which the schema has none of its own. */
+function expectedOf(issue: z.core.$ZodRawIssue): string {
   // For an invalid key, the nested issue has the specific message.
   const [ofKey] = issue.code === 'invalid_key' ? issue.issues : []
-  if (ofKey !== undefined) return expectedOf(ofKey)
+  if (ofKey !== undefined) return ofKey.message
+  if (issue.code === 'invalid_union') {
+    const values = issue.errors
+      .flat()
+      .flatMap((nested) => (nested.code === 'invalid_value' ? nested.values.map(String) : []))
+    if (values.length > 0) return `expected one of ${[...new Set(values)].join(', ')}`
+  }
   if (issue.code === 'invalid_value') return `expected one of ${issue.values.map(String).join(', ')}`
   if (issue.code === 'invalid_type') {
     return `expected ${typeNames[issue.expected] ?? `a ${issue.expected}`}`
@@ -168,30 +173,23 @@ function fromIssue(schema: z.core.$ZodType, root: unknown, issue: z.core.$ZodIss
     const best = branches[0] ?? []
     if (depth(best) > 0)
       return best.flatMap((each) => fromIssue(schema, root, { ...each, path: [...issue.path, ...each.path] }))
-    const options = issue.errors
-      .flat()
-      .flatMap((each) => (each.code === 'invalid_value' ? each.values.map(String) : []))
-    const hasCustomMessage = issue.message.startsWith('expected')
-    const expected =
-      options.length > 0 && !hasCustomMessage
-        ? `expected one of ${[...new Set(options)].join(', ')}`
-        : expectedOf(issue)
     const actual = valueAt(root, issue.path)
     const hint = issue.discriminator === 'kind' && typeof actual === 'string' ? didYouMean(actual, faultKinds()) : ''
-    return [{ path, expected, found: `${formatValue(actual)}${hint}` }]
+    return [{ path, expected: issue.message, found: `${formatValue(actual)}${hint}` }]
   }
   if (issue.code === 'invalid_key')
-    return [{ path, expected: expectedOf(issue), found: `the key ${JSON.stringify(path.at(-1))}`, atKey: true }]
+    return [{ path, expected: issue.message, found: `the key ${JSON.stringify(path.at(-1))}`, atKey: true }]
   const value = valueAt(root, issue.path)
-  return [{ path, expected: expectedOf(issue), found: formatValue(value) }]
+  return [{ path, expected: issue.message, found: formatValue(value) }]
 }
 
 function depth(issues: readonly z.core.$ZodIssue[]): number {
   return Math.max(0, ...issues.map((issue) => issue.path.length + (issue.code === 'unrecognized_keys' ? 1 : 0)))
 }
 
-export function problemsOf(schema: z.core.$ZodType, root: unknown, error: z.core.$ZodError): readonly SchemaProblem[] {
-  const issues = error.issues.slice(0, maxIssues)
+export function problemsOf(schema: z.core.$ZodType, root: unknown): readonly SchemaProblem[] {
+  const { error } = z.safeParse(schema, root, { error: expectedOf })
+  const issues = error?.issues.slice(0, maxIssues) ?? []
   // Omit a failed refinement that merely follows from another error in the same value.
   const follows = (issue: z.core.$ZodIssue, at: number): boolean =>
     issue.code === 'custom' &&

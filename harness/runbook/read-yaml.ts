@@ -1,33 +1,31 @@
 // Reads untrusted YAML with limits on memory and time, and reports every failure as a validation error.
 import { constants } from 'node:fs'
-import { open, type FileHandle } from 'node:fs/promises'
+import { type FileHandle, open } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import {
+  type Alias,
+  type Document,
   isAlias,
   isCollection,
   isMap,
   isNode,
   isPair,
   isScalar,
+  type LineCounter,
+  type Node,
   parse,
   parseDocument,
   visit,
-  type Alias,
-  type Document,
-  type LineCounter,
-  type Node,
   type YAMLMap,
   type YAMLParseError,
   type YAMLWarning,
 } from 'yaml'
 import { toPrintable } from '#protocol/names.ts'
+import { expansionLimit, maxExpandedLength } from '#protocol/values.ts'
 import { RunbookInvalid } from './problems.ts'
 
 const tooDeep = 'the YAML is nested too deeply'
 const maxFileBytes = 256 * 1024
-/** The limit on the text that aliases, parameters, repeats or variables expand to. */
-export const maxExpandedLength = 4 * 1024 * 1024
-export const expansionLimit = `${maxExpandedLength / 1024 / 1024} MiB`
 /** Added for each YAML node, so that empty values count too. */
 const nodeOverhead = 4
 const readTimeoutMs = 10_000

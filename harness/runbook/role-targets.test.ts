@@ -3,7 +3,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Roles } from '#protocol/data-set.ts'
 import type { MemberRole } from '#protocol/driver.ts'
-import { actionSpec, defaultTopology, type Runbook } from '#protocol/runbook.ts'
+import { actionSpec, type Runbook } from '#protocol/runbook.ts'
+import { defaultTopology } from '#test/fixtures/reference-runbook.ts'
 import { plainStack, plainTopology } from '#test/fixtures/plain-stack.ts'
 import {
   chooseFirst,

@@ -12,7 +12,7 @@ import { didYouMean } from '#runtime/did-you-mean.ts'
 import { UserError } from '#runtime/user-error.ts'
 import { listServices } from '#world/deployment.ts'
 import { targetsServices } from '#chaos/library.ts'
-import { methodLeaves, rollbackLeaves, trafficCommandOf } from './method.ts'
+import { methodLeaves, rollbackLeaves, trafficCommandOf } from '#protocol/runbook-steps.ts'
 
 /** A role or a service name matches nothing, or is ambiguous. */
 export class TargetUnresolved extends UserError {

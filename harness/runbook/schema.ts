@@ -47,7 +47,7 @@ function isDeclaration(key: string, value: unknown): boolean {
 
 /** The content of runbooks/runbook.schema.json. Uses draft 7, which has the widest editor support. */
 export function runbookSchema(): string {
-  const topologies = [...configurableStacks().values()].map(({ schema }) => schema)
+  const topologies = [...configurableStacks().values()]
   const topology = z.union(topologies).optional().meta({ description: runbookFile.shape.topology.description })
   const plain = z.toJSONSchema(runbookFile.extend({ topology, method: methodSchema(faultSchema()) }), {
     io: 'input',

@@ -11,7 +11,7 @@ import { faultOf } from '#chaos/library.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { unsupportedInFault } from './capabilities.ts'
 import { measurabilityProblems } from './measurability.ts'
-import { allLeaves, type LeafStep, mapSteps, mayDisturb, type Path, precedes } from './method.ts'
+import { allLeaves, type LeafStep, mapSteps, mayDisturb, type Path, precedes } from '#protocol/runbook-steps.ts'
 import type { Problem } from './problems.ts'
 import { nominalTarget } from './role-targets.ts'
 

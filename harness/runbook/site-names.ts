@@ -19,7 +19,7 @@ import { listServices } from '#world/deployment.ts'
 import { modes } from '#world/steering/modes.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { unsupportedBySteering } from './capabilities.ts'
-import { formatPath, type Path } from './method.ts'
+import { formatPath, type Path } from '#protocol/runbook-steps.ts'
 import type { Problem, SchemaProblem } from './problems.ts'
 import {
   chooseFirst,
@@ -29,7 +29,7 @@ import {
   resolveService,
   TargetUnresolved,
 } from './role-targets.ts'
-import type { TopologyDraft } from './rules.ts'
+import type { TopologyDraft } from '../stack.ts'
 
 type Mismatch = Pick<SchemaProblem, 'expected' | 'found'>
 
@@ -41,7 +41,7 @@ export function insertSiteNames(layout: Layout, expected: string): string {
 }
 
 /** Returns null if the region exists. */
-export function unknownRegion(layout: Layout, name: string): Mismatch | null {
+function unknownRegion(layout: Layout, name: string): Mismatch | null {
   return unknownAmong(layout.regions, name)
 }
 
@@ -65,7 +65,10 @@ export function areaProblems(topology: Layout, hasExplicitAreas: boolean): reado
 }
 
 /** Checks the `hosts` and `encrypted` settings. Paths are relative to the topology. */
-export function hostProblems({ hosts, encrypted, ...layout }: Topology): readonly Problem[] {
+export function hostProblems(
+  layout: Layout,
+  { hosts, encrypted }: Pick<Topology, 'hosts' | 'encrypted'>,
+): readonly Problem[] {
   if (encrypted === true && hosts === undefined)
     return [{ path: ['encrypted'], message: 'only traffic between hosts is encrypted. Set "hosts", or remove this.' }]
   return Object.keys(typeof hosts === 'object' ? hosts : {}).flatMap((site) => {
@@ -173,8 +176,7 @@ export function withSiteProblems(
   found: readonly SchemaProblem[],
 ): readonly Problem[] {
   if (draft === null) return found
-  const { topology } = draft
-  const problems = [...draft.problems, ...hostProblems(topology)]
+  const { topology, problems } = draft
   if (problems.length > 0) return [...found, ...problems.map((each) => ({ ...each, path: ['topology', ...each.path] }))]
   // A misspelled key may be the one that defines the sites, so errors about unknown sites would be misleading.
   const isMisspelt = ({ atKey, path }: Problem): boolean =>

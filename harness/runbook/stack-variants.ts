@@ -1,18 +1,22 @@
 // Reduces a runbook to the parts that apply to one stack. It edits the syntax tree, so errors keep their line numbers.
 import { type Document, isMap, isSeq } from 'yaml'
 import { registeredStacks } from '#harness/registry.ts'
-import type { Path } from './method.ts'
+import type { Path } from '#protocol/runbook-steps.ts'
 import type { Problem } from './problems.ts'
 
-/** Removes the steps of other stacks, and moves `stacks.NAME.topology` into `topology`. Reports unknown stacks. */
-export function selectStack(document: Document, stack: string): readonly Problem[] {
-  const names: readonly unknown[] = registeredStacks().map(({ deployment }) => deployment.name)
+/**
+ * Removes the steps of other stacks, and moves `stacks.NAME.topology` into `topology`. Reports unknown stacks.
+ * @param isShipped a built-in runbook may have parts for a plug-in that has been removed
+ */
+export function selectStack(document: Document, stack: string, isShipped = false): readonly Problem[] {
+  const names = registeredStacks().map(({ deployment }) => deployment.name)
+  const isKnown = (name: unknown): boolean => typeof name === 'string' && (isShipped || names.includes(name))
   const unknown = (path: Path, name: unknown): readonly Problem[] =>
-    typeof name !== 'string' || names.includes(name)
+    typeof name !== 'string' || isKnown(name)
       ? []
       : [{ path, expected: `expected one of the stacks ${names.join(', ')}`, found: JSON.stringify(name), atKey: true }]
   const isExcluded = (step: unknown): boolean =>
-    isMap(step) && (step.get('except') === stack || (step.get('only') !== stack && names.includes(step.get('only'))))
+    isMap(step) && (step.get('except') === stack || (step.get('only') !== stack && isKnown(step.get('only'))))
   const selectSteps = (path: Path): readonly Problem[] => {
     const node = document.getIn(path, true)
     if (isSeq(node)) {

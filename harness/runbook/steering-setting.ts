@@ -1,7 +1,7 @@
 // Checks the `steering` setting against the rest of a topology, and applies command-line overrides to it.
 import { type Layout, remoteAreasOf } from '#protocol/layout.ts'
 import * as steering from '#protocol/steering/settings.ts'
-import type { Path } from './method.ts'
+import type { Path } from '#protocol/runbook-steps.ts'
 import type { Problem } from './problems.ts'
 import { unknownAmong } from './site-names.ts'
 
@@ -38,9 +38,8 @@ export function overrideSteering(stated: unknown, path: Path, value: unknown): u
 /**
  * Leaves a malformed setting to the schema. Paths are relative to the topology.
  * @param stated the setting as the user wrote it
- * @param hasFeed whether the stack pushes its readiness unless a health URL is given
  */
-export function steeringSettingProblems(layout: Layout, stated: unknown, hasFeed = false): readonly Problem[] {
+export function steeringSettingProblems(layout: Layout, stated: unknown): readonly Problem[] {
   const written = asMapping(stated)
   const settings = steering.steeringSettings.safeParse(written).data
   if (settings === undefined) return []
@@ -60,9 +59,6 @@ export function steeringSettingProblems(layout: Layout, stated: unknown, hasFeed
     if (key in written && policy !== owner) requires([key], `"policy: ${owner}". Remove it, or change the policy`)
   if (policy === 'weighted' && !weights) requires(['policy'], `weights. Add "weights: { ${layout.regions[0]}: 100 }"`)
   if (policy === 'latency' && mode !== 'dns') requires(['policy'], 'the mode dns. Use geo, or change the mode')
-  if (hasFeed && settings['health-check'].url === undefined)
-    for (const key of Object.keys(asMapping(written['health-check'])).filter((each) => each !== 'hold-down'))
-      requires(['health-check', key], 'a url, without which this stack pushes its readiness. Remove it, or add a url')
 
   const areas = remoteAreasOf(layout)
   const mixPath = areas[0] && mixes[areas[0]] ? ['area-populations', areas[0]] : ['populations']

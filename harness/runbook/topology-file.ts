@@ -4,12 +4,13 @@ import { LineCounter } from 'yaml'
 import { z } from 'zod'
 import { registeredStacks, stackOf } from '#harness/registry.ts'
 import { electorateOf } from '#protocol/layout.ts'
-import { defaultTopology, runbookDefaultsShape } from '#protocol/runbook.ts'
-import { storedTopology, type Topology } from '#protocol/topology.ts'
+import { runbookDefaultsShape } from '#protocol/runbook.ts'
+import { storedTopology, type Topology, type TopologySettings } from '#protocol/topology.ts'
 import { type OptionFile, parseAndValidate, readOptionFile, shippedNames } from './option-file.ts'
 import { type Problem, problemsOf, RunbookInvalid } from './problems.ts'
-import { readYaml } from './read-yaml.ts'
-import type { TopologyDraft, TopologyRules, TopologySettings } from './rules.ts'
+import { isMapping, readYaml } from './read-yaml.ts'
+import type { TopologyDraft } from '../stack.ts'
+import { withCheckedLayout } from './layout-problems.ts'
 import { withSiteProblems } from './site-names.ts'
 import { applyOverride } from './topology-overrides.ts'
 
@@ -21,12 +22,10 @@ const kind: OptionFile = {
   allowsCustomTags: false,
 }
 
-export type { TopologySettings } from './rules.ts'
-
-/** Whether this is a complete topology that a runbook cannot change, such as one from a `Stack.topologyFile`. */
+/** Whether this is a complete topology that a runbook cannot change, such as one from `Stack.load`. */
 export function isWholeTopology(settings: unknown): settings is Topology {
   const name = storedTopology.safeParse(settings).data?.stack
-  return registeredStacks().some(({ deployment, settings }) => deployment.name === name && settings === undefined)
+  return registeredStacks().some(({ deployment, schema }) => deployment.name === name && schema === undefined)
 }
 
 /**
@@ -36,33 +35,62 @@ export function isWholeTopology(settings: unknown): settings is Topology {
 export async function withOverrides(settings: TopologySettings, options: readonly string[]): Promise<TopologySettings> {
   const overrides = options.map((option) => option.replace(/^topology\./, ''))
   if (overrides.length === 0 || !isWholeTopology(settings)) return overrides.reduce(applyOverride, settings)
-  const { topologyFile } = stackOf(settings)
-  if (topologyFile === undefined) throw new RunbookInvalid([`--set: a ${settings.stack} topology has no settings`])
-  return topologyFile.override(settings, overrides)
+  const loaded = await reloadTopology(settings, overrides)
+  if (loaded === undefined) throw new RunbookInvalid([`--set: a ${settings.stack} topology has no settings`])
+  return loaded.topology
 }
 
-/** The stacks that a `topology` block can select, by name. */
-export function configurableStacks(): ReadonlyMap<string, TopologyRules> {
-  return new Map(
-    registeredStacks().flatMap(({ deployment, settings }) => (settings ? [[deployment.name, settings]] : [])),
-  )
+/** Reads the topology's own file again, if it has one. @throws RunbookInvalid */
+export async function reloadTopology(topology: Topology, moreOverrides: readonly string[] = []) {
+  const { file, overrides = [] } = topology
+  return file === undefined ? undefined : stackOf(topology).load?.(file, [...overrides, ...moreOverrides])
+}
+
+type SettingsSchema = z.ZodObject & z.ZodType<Topology>
+
+/** The stacks that a `topology` block can select, by name. The first is the default. */
+export function configurableStacks(): ReadonlyMap<string, SettingsSchema> {
+  return new Map(registeredStacks().flatMap(({ deployment, schema }) => (schema ? [[deployment.name, schema]] : [])))
 }
 
 const stackSetting = z.object({ stack: z.string() })
 
-/** The name of the stack that settings select, whether or not it exists. */
+/**
+ * The name of the stack that settings select, whether or not it exists.
+ * @throws RunbookInvalid if there is no default
+ */
 export function selectedStack(stated: unknown): string {
-  return stackSetting.safeParse(stated).data?.stack ?? defaultTopology.stack
+  const [defaultName] = configurableStacks().keys()
+  const name = stackSetting.safeParse(stated).data?.stack ?? defaultName
+  if (name !== undefined) return name
+  throw new RunbookInvalid([
+    'there is no default topology, because no stack plug-in is installed. Pass the topology of a compose file, as in --topology examples/etcd/topology.yaml.',
+  ])
+}
+
+/** The topology of a runbook that states none. @throws RunbookInvalid if no plug-in supplies one */
+export function topologyOfDefaultStack(): Topology {
+  return schemaFor({}).parse({ stack: selectedStack({}) })
 }
 
 /** Assumes that `wrongStackProblems` found nothing. */
-export function rulesFor(stated: unknown): TopologyRules {
-  return stackOf({ stack: selectedStack(stated) }).settings!
+export function schemaFor(stated: unknown): SettingsSchema {
+  return configurableStacks().get(selectedStack(stated))!
+}
+
+/** Assumes that `wrongStackProblems` found nothing. Returns null if the sites are malformed. */
+export function checkedDraft(stated: unknown, folder: string): TopologyDraft | null {
+  if (stated !== undefined && !isMapping(stated)) return null
+  const stack = selectedStack(stated)
+  const draft = stackOf({ stack }).draft?.({ stack, ...stated }, folder)
+  return draft ? withCheckedLayout(draft) : null
 }
 
 /** Reports an unknown stack, or the first setting that belongs to another stack. Paths are relative to the topology. */
 export function wrongStackProblems(stated: unknown): readonly Problem[] {
   const [stacks, name] = [configurableStacks(), selectedStack(stated)]
+  if (stacks.size === 0)
+    return [{ path: ['stack'], message: `the ${name} stack is not installed. Use a compose stack.` }]
   if (!stacks.has(name))
     return [
       { path: ['stack'], expected: `expected one of ${[...stacks.keys()].join(', ')}`, found: JSON.stringify(name) },
@@ -76,7 +104,7 @@ export function wrongStackProblems(stated: unknown): readonly Problem[] {
           atKey: true,
         },
       ]
-    const owners = [...stacks].flatMap(([owner, { schema }]) => (Object.hasOwn(schema.shape, key) ? owner : []))
+    const owners = [...stacks].flatMap(([owner, schema]) => (Object.hasOwn(schema.shape, key) ? owner : []))
     const message = `this setting is available in the ${owners[0]} stack, but not in the ${name} stack. Remove it, or set topology.stack to ${owners[0]}.`
     if (owners.length > 0 && !owners.includes(name)) return [{ path: [key], message, atKey: true }]
   }
@@ -105,10 +133,8 @@ export async function shippedTopologies(): Promise<readonly string[]> {
 export async function loadTopology(nameOrPath: string): Promise<TopologySettings> {
   const { file, text } = await readOptionFile(nameOrPath, kind)
   const document = readYaml(file, text, new LineCounter(), kind)
-  const own = registeredStacks().find(
-    ({ topologyFile }) => topologyFile !== undefined && document.has(topologyFile.key),
-  )
-  return (await own?.topologyFile?.load(nameOrPath)) ?? parseTopology(file, text)
+  const owner = registeredStacks().find((stack) => stack.load !== undefined && document.has(stack.deployment.name))
+  return (await owner?.load?.(nameOrPath, []))?.topology ?? parseTopology(file, text)
 }
 
 /**
@@ -117,15 +143,21 @@ export async function loadTopology(nameOrPath: string): Promise<TopologySettings
  */
 export function parseTopology(file: string, text: string): TopologySettings {
   const folder = dirname(file)
-  const stated = parseAndValidate(file, text, kind, (each) => checkSettings(each, folder).problems) as TopologySettings
-  const resolved = rulesFor(stated).draftTopology(stated, folder)?.settings ?? stated
+  const stated = parseAndValidate(
+    file,
+    text,
+    kind,
+    (plain) => checkSettings(plain, folder).problems,
+  ) as TopologySettings
+  const resolved = checkedDraft(stated, folder)?.settings ?? stated
   return Object.fromEntries(Object.keys(stated).map((key) => [key, resolved[key]]))
 }
 
 /** Warnings about a valid topology that tolerates fewer failures than one might expect. */
 export function topologyNotes(topology: Topology): readonly string[] {
   const votes = electorateOf(topology).length
-  if (votes % 2 === 1 || topology.stack !== defaultTopology.stack) return []
+  const supportsWitness = stackOf(topology).schema?.shape['witness']?.safeParse('w').success === true
+  if (votes % 2 === 1 || !supportsWitness) return []
   if (votes > 2)
     return [
       `note: ${votes} regions survive the loss of only ${votes / 2 - 1}, the same as ${votes - 1}. Add "witness: w" to break ties.`,
@@ -148,12 +180,11 @@ export function checkTopology(stated: unknown): CheckedTopology {
 function checkSettings(stated: unknown, folder = '.'): CheckedTopology {
   const misplaced = wrongStackProblems(stated)
   if (misplaced.length > 0) return { topology: null, problems: misplaced }
-  const rules = rulesFor(stated)
-  const shape = z.object({ topology: rules.schema.extend(runbookDefaultsShape) })
-  const draft = rules.draftTopology(stated, folder)
+  const shape = z.object({ topology: schemaFor(stated).extend(runbookDefaultsShape) })
+  const draft = checkedDraft(stated, folder)
   const root = { topology: draft?.settings ?? stated }
   const parsed = shape.safeParse(root)
-  const found = withSiteProblems(draft, root, parsed.success ? [] : problemsOf(shape, root, parsed.error))
+  const found = withSiteProblems(draft, root, parsed.success ? [] : problemsOf(shape, root))
   const problems = found.map((each) => ({ ...each, path: each.path.slice(1) }))
   if (!parsed.success || problems.length > 0) return { topology: null, problems }
   return { topology: withResolvedLinks(withoutRunbookDefaults(parsed.data.topology) as Topology, draft), problems }

@@ -3,7 +3,7 @@ import { betweenRegionsMs } from '#protocol/layout.ts'
 import { directionsOf } from '#protocol/links.ts'
 import { RunbookInvalid, truncate } from './problems.ts'
 import { isMapping, parseValueOrText } from './read-yaml.ts'
-import type { TopologySettings } from './rules.ts'
+import type { TopologySettings } from '#protocol/topology.ts'
 import { overrideSteering } from './steering-setting.ts'
 
 /** Whether a `--set` for a runbook changes its topology. */

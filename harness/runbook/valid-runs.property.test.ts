@@ -25,7 +25,7 @@ import { overrideGateway } from '#test/fixtures/override-gateway.ts'
 import { fenceBreak } from '#services/shared/reference/fence.ts'
 import { loadWorldConfig } from '#services/shared/reference/config.ts'
 import { createLoadPlan } from './load-plan.ts'
-import { methodLeaves } from './method.ts'
+import { methodLeaves } from '#protocol/runbook-steps.ts'
 import { parseRunbook, RunbookInvalid } from './validate.ts'
 
 /** Values at, below and above every parser's bounds. */

@@ -8,14 +8,13 @@ import { describeStack, stackOf } from '#harness/registry.ts'
 import { areasOf } from '#protocol/layout.ts'
 import { toPrintable } from '#protocol/names.ts'
 import { methodSchema, type Runbook, runbookDefaultsShape, runbookFile } from '#protocol/runbook.ts'
-import { type Topology, withoutSwarm } from '#protocol/topology.ts'
+import { type Topology, type TopologySettings, withoutSwarm } from '#protocol/topology.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
 import { memoize } from '#runtime/memoize.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import { faultSchema } from '#chaos/fault-schema.ts'
-import type { TopologyRules } from './rules.ts'
 import { semanticProblems } from './semantics.ts'
-import { allLeaves, formatPath, type Path } from './method.ts'
+import { allLeaves, formatPath, type Path } from '#protocol/runbook-steps.ts'
 import {
   declaredNames,
   expansionProblem,
@@ -32,10 +31,11 @@ import { completeRunbook, completionProblems } from './complete.ts'
 import { selectStack } from './stack-variants.ts'
 import { overrideSteering } from './steering-setting.ts'
 import {
+  checkedDraft,
+  configurableStacks,
   isWholeTopology,
-  rulesFor,
+  schemaFor,
   selectedStack,
-  type TopologySettings,
   withoutRunbookDefaults,
   withOverrides,
   withResolvedLinks,
@@ -104,22 +104,27 @@ interface Source {
   /** The file name to show in errors. */
   readonly shown: string
   readonly text: string
+  readonly isShipped?: boolean
+  /** Precedes the problems of command-line options, to show which of several runbooks they concern. */
+  readonly optionPrefix?: string
 }
 
 async function readSource(nameOrPath: string): Promise<Source> {
   const file = await locate(nameOrPath)
-  const shown = file.startsWith(shippedFolder + sep) ? `runbooks/${basename(file)}` : toPrintable(file)
-  return { file, shown, text: await readText(file) }
+  const isShipped = file.startsWith(shippedFolder + sep)
+  const shown = isShipped ? `runbooks/${basename(file)}` : toPrintable(file)
+  return { file, shown, isShipped, text: await readText(file) }
 }
 
-async function parseSource({ file, shown, text }: Source, options: ValidateOptions): Promise<LoadedRunbook> {
+async function parseSource(source: Source, options: ValidateOptions): Promise<LoadedRunbook> {
+  const { file } = source
   const name = toPrintable(basename(file).replace(/\.ya?ml$/, '')) || 'runbook'
   let { topology, set } = options
   if (isWholeTopology(topology)) {
     topology = await withOverrides(topology, set.filter(setsTopology))
     set = set.filter((option) => !setsTopology(option))
   }
-  return { name, file: toPrintable(file), ...parseWithLocations(shown, text, { ...options, topology, set }) }
+  return { name, file: toPrintable(file), ...parseWithLocations(source, { ...options, topology, set }) }
 }
 
 async function readDocument(nameOrPath: string): Promise<ReturnType<typeof readYaml>> {
@@ -137,7 +142,7 @@ export async function inheritedTopology(nameOrPath: string, world: Topology): Pr
   selectStack(document, world.stack)
   const block = document.get('topology', true)
   const own: TopologySettings = isMap(block) ? block.toJS(document) : {}
-  const settings = stackOf(world).settings?.inherit(own, world)
+  const settings = stackOf(world).inherit?.(own, world)
   if (settings === undefined) return world
   const { regions = world.regions, witness = null } = { ...settings, ...own }
   const hasOtherSites = JSON.stringify([regions, witness]) !== JSON.stringify([world.regions, world.witness])
@@ -160,15 +165,15 @@ export async function loadRunbooks(
   const problems: string[] = []
   for (const name of names)
     try {
-      const source = await readSource(name)
+      const optionPrefix = names.length === 1 ? '' : `${toPrintable(name)}: `
+      const source = { ...(await readSource(name)), optionPrefix }
       const topology = options.world == null ? options.topology : await inheritedTopology(name, options.world)
       valid.push(await parseSource(source, { ...options, topology }))
     } catch (error) {
       if (!(error instanceof RunbookInvalid)) throw error
-      const own = names.length === 1 ? '' : `${toPrintable(name)}: `
-      problems.push(...error.problems.map((each) => (/^--(set|topology)/.test(each) ? `${own}${each}` : each)))
+      problems.push(...error.problems)
     }
-  return { valid, problems }
+  return { valid, problems: [...new Set(problems)] }
 }
 
 /**
@@ -176,12 +181,11 @@ export async function loadRunbooks(
  * @throws RunbookInvalid
  */
 export function parseRunbook(file: string, text: string, options: ValidateOptions): Runbook {
-  return parseWithLocations(file, text, options).runbook
+  return parseWithLocations({ file, shown: file, text }, options).runbook
 }
 
 function parseWithLocations(
-  file: string,
-  text: string,
+  { shown: file, text, isShipped = false, optionPrefix = '' }: Source,
   options: ValidateOptions,
 ): Pick<LoadedRunbook, 'runbook' | 'locations'> {
   const lineCounter = new LineCounter()
@@ -192,11 +196,8 @@ function parseWithLocations(
   const set = options.set.map((option) => option.replace(/^environment\./, 'topology.$&'))
   const overridden = options.set.findLast((each) => each.startsWith('topology.stack='))?.split('=')[1]
   const stack = overridden ?? topology['stack'] ?? document.getIn(['topology', 'stack'])
-  const stackProblems = selectStack(document, selectedStack({ stack }))
-  const changed = new Map([
-    ...applyTopology(document, whole === null ? withoutRunbookDefaults(topology) : {}),
-    ...applySettings(document, set),
-  ])
+  const stackProblems = selectStack(document, selectedStack({ stack }), isShipped)
+  const changed = applyOptions(document, whole === null ? withoutRunbookDefaults(topology) : {}, set, optionPrefix)
   const excess = expansionProblem(document)
   if (excess !== null)
     throw new RunbookInvalid([`${placeOf(excess, file, document, lineCounter, changed)}: ${formatProblem(excess)}`])
@@ -231,6 +232,7 @@ function parseWithLocations(
   )
 }
 
+const alreadyChecked = z.custom<Topology>()
 const statedDefaults = z.object(runbookDefaultsShape)
 
 interface CheckedRunbook {
@@ -240,7 +242,7 @@ interface CheckedRunbook {
 }
 
 const runbookSchemaFor = memoize((fault: z.ZodType<FaultSpec>) =>
-  memoize((rules: TopologyRules) => runbookFile.extend({ topology: rules.schema, method: methodSchema(fault) })),
+  memoize((topology: z.ZodType<Topology>) => runbookFile.extend({ topology, method: methodSchema(fault) })),
 )
 
 /** Stops at the first stage that finds a problem. @param whole null if the runbook's `topology` block applies */
@@ -252,27 +254,28 @@ function checkRunbook(
 ): CheckedRunbook {
   const blocks = isMapping(plain) ? plain : {}
   if (whole !== null && 'topology' in blocks) {
-    const stack = selectedStack(blocks['topology'])
+    const stack = configurableStacks().size > 0 ? selectedStack(blocks['topology']) : 'default'
     const message = `this block configures the ${stack} stack, but the topology is a ${whole.stack} stack. Use --topology standard, or move the block to stacks.${stack}.topology.`
     return { runbook: null, problems: [{ path: ['topology'], message, atKey: true }] }
   }
-  const misplaced = wrongStackProblems(blocks['topology']).map((each) => ({
-    ...each,
-    path: ['topology', ...each.path],
-  }))
-  if (misplaced.length > 0) return { runbook: null, problems: misplaced }
-  const rules = rulesFor(blocks['topology'])
+  const misplaced = whole === null ? wrongStackProblems(blocks['topology']) : []
+  if (misplaced.length > 0)
+    return {
+      runbook: null,
+      problems: misplaced.map((problem) => ({ ...problem, path: ['topology', ...problem.path] })),
+    }
+  const topologySchema = whole === null ? schemaFor(blocks['topology']) : alreadyChecked
   const draft =
-    whole === null ? rules.draftTopology(blocks['topology'], folder) : { settings: {}, topology: whole, problems: [] }
+    whole === null ? checkedDraft(blocks['topology'], folder) : { settings: {}, topology: whole, problems: [] }
   const stated = statedDefaults.parse(whole === null ? { ...options.topology } : {})
   if (draft !== null) {
     blocks['topology'] = draft.settings
     const timeout = `${stated.timeout ?? describeStack(draft.topology).defaults.timeout}ms`
     if (isMapping(blocks['load'])) blocks['load'] = { from: areasOf(draft.topology), timeout, ...blocks['load'] }
   }
-  const shape = runbookSchemaFor(faultSchema())(rules)
+  const shape = runbookSchemaFor(faultSchema())(topologySchema)
   const parsed = shape.safeParse(plain)
-  const malformed = withSiteProblems(draft, plain, parsed.success ? [] : problemsOf(shape, plain, parsed.error))
+  const malformed = withSiteProblems(draft, plain, parsed.success ? [] : problemsOf(shape, plain))
   if (!parsed.success || malformed.length > 0) return { runbook: null, problems: malformed }
   const topology = whole ?? withResolvedLinks(parsed.data.topology, draft)
   const incomplete = completionProblems(parsed.data, topology)
@@ -284,6 +287,22 @@ function checkRunbook(
   const byOrigin = [...Map.groupBy(problems, ({ path }) => formatPath(pathInFile(path))).values()]
   const distinct = byOrigin.flatMap((group) => group.filter(({ path }) => path[1] === group[0]?.path[1]))
   return { runbook, pathInFile, problems: distinct.map((each) => ({ ...each, path: pathInFile(each.path) })) }
+}
+
+/** Returns the option that changed each path. @throws RunbookInvalid */
+function applyOptions(
+  document: Document,
+  topology: TopologySettings,
+  set: readonly string[],
+  prefix: string,
+): ReadonlyMap<string, string> {
+  try {
+    const changes = [...applyTopology(document, topology), ...applySettings(document, set)]
+    return new Map(changes.map(([path, option]) => [path, prefix + option]))
+  } catch (error) {
+    if (!(error instanceof RunbookInvalid)) throw error
+    throw new RunbookInvalid(error.problems.map((problem) => prefix + problem))
+  }
 }
 
 /** Applies `--topology` to the document, and returns each changed path with that option's name. @throws RunbookInvalid */
@@ -353,7 +372,7 @@ function applyOne(document: Document, path: Path, text: string, setting: string)
   } catch (error) {
     const [reason = ''] = (error as Error).message.split('\n')
     throw new RunbookInvalid([
-      reason.startsWith('expected')
+      error instanceof RangeError
         ? `--set ${setting}: ${reason}`
         : `--set ${setting}: cannot set this value: ${reason}`,
     ])

@@ -83,7 +83,7 @@ export async function loadDefinition(nameOrPath: string): Promise<Definition> {
   const { file, text } = await readOptionFile(nameOrPath, kind)
   const stated = parseAndValidate(file, text, kind, (plain) => {
     const { data, error } = experimentFile.safeParse(plain)
-    if (error) return problemsOf(experimentFile, plain, error)
+    if (error) return problemsOf(experimentFile, plain)
     return data.tables.flatMap(({ variants = [] }, index) =>
       variants
         .filter((wanted) => !data.variants.some(({ name }) => name === wanted))

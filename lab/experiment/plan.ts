@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto'
 import { redactRunbook, runbookRedactor } from '#harness/drill/redaction.ts'
 import { formatExactPercent } from '#harness/report/format-metrics.ts'
-import { allLeaves } from '#harness/runbook/method.ts'
+import { allLeaves } from '#protocol/runbook-steps.ts'
 import { formatMs } from '#protocol/values.ts'
 import { countTargetChoices } from '#harness/runbook/role-targets.ts'
 import { loadTopology } from '#harness/runbook/topology-file.ts'

@@ -1,7 +1,7 @@
 // Deterministically generates a runbook of random faults and operator commands from a seed and a run number.
 import { stringify } from 'yaml'
-import { isWholeTopology, type TopologySettings, withoutRunbookDefaults } from '#harness/runbook/topology-file.ts'
-import type { Topology } from '#protocol/topology.ts'
+import { isWholeTopology, withoutRunbookDefaults } from '#harness/runbook/topology-file.ts'
+import type { Topology, TopologySettings } from '#protocol/topology.ts'
 import type { Layout } from '#protocol/layout.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { Region } from '#protocol/sites.ts'

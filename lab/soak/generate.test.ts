@@ -3,14 +3,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { assert as check, constantFrom, integer, nat, property } from 'fast-check'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
-import '#cli/stacks.ts'
-import {
-  checkTopology,
-  loadTopology,
-  shippedTopologies,
-  type TopologySettings,
-} from '#harness/runbook/topology-file.ts'
+import { checkTopology, loadTopology, shippedTopologies } from '#harness/runbook/topology-file.ts'
+import type { TopologySettings } from '#protocol/topology.ts'
 import { generateSoak, type SoakPlan } from './generate.ts'
+import '#cli/stacks.ts'
 
 function planOf(stated: TopologySettings, more: Partial<SoakPlan> = {}): SoakPlan {
   const { topology } = checkTopology(stated)

@@ -1,9 +1,9 @@
 // Generates a soak's runbook from a seed: one fault at a time, with exponentially distributed up and repair times.
 import { stringify } from 'yaml'
 import { describeStack } from '#harness/registry.ts'
-import { isWholeTopology, type TopologySettings, withoutRunbookDefaults } from '#harness/runbook/topology-file.ts'
+import { isWholeTopology, withoutRunbookDefaults } from '#harness/runbook/topology-file.ts'
 import { parseFault } from '#chaos/fault-schema.ts'
-import type { Topology } from '#protocol/topology.ts'
+import type { Topology, TopologySettings } from '#protocol/topology.ts'
 import { maxDrillMs } from '#protocol/values.ts'
 import { faultSemanticProblems } from '#harness/runbook/semantics.ts'
 import { type LoadedRunbook, parseRunbook } from '#harness/runbook/validate.ts'

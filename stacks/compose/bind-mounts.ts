@@ -4,7 +4,7 @@ import { existsSync, globSync, lstatSync, readlinkSync, realpathSync } from 'nod
 import { basename, dirname, join, resolve as resolvePath } from 'node:path'
 import type Dockerode from 'dockerode'
 import { type Headers, pack } from 'tar-fs'
-import { RunbookInvalid } from '#harness/runbook/problems.ts'
+import { RunbookInvalid } from '#harness/plugin.ts'
 import { hostOfSite } from '#protocol/hosts.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'

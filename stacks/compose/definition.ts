@@ -1,11 +1,6 @@
 // Loads and validates a topology file together with the compose files that it names. Needs no Docker.
 import { existsSync } from 'node:fs'
 import { basename, dirname, parse, resolve } from 'node:path'
-import { resolveLinks } from '#harness/runbook/link-problems.ts'
-import { formatProblem, type Problem, problemsOf, RunbookInvalid } from '#harness/runbook/problems.ts'
-import { hostProblems } from '#harness/runbook/site-names.ts'
-import { steeringSettingProblems } from '#harness/runbook/steering-setting.ts'
-import { applyOverride, effectiveOverrides, parseOverride } from '#harness/runbook/topology-overrides.ts'
 import type { ClientSettings } from '#protocol/driver.ts'
 import { hostSettings } from '#protocol/hosts.ts'
 import type { Capacity } from '#protocol/stack-facts.ts'
@@ -17,11 +12,12 @@ import { capacityBySite, parseBytes } from '#world/reserved-capacity.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
 import { findSecrets } from '#runtime/secrets.ts'
 import { mapStrings } from '#runtime/json-strings.ts'
+import { checkLayout, type Problem, readSourceFile, RunbookInvalid, type SourceFile } from '#harness/plugin.ts'
 import type { ComposeService } from './compose-model.ts'
 import { ExpansionBudget } from './expansion.ts'
 import { findUnsafeSettings, type Outline, readOutline, readVariables } from './outline.ts'
 import { placeInstances } from './placement.ts'
-import { displayPath, interpolate, readSourceFile, reject, type SourceFile, type Variables } from './source-file.ts'
+import { displayPath, interpolate, reject, type Variables } from './source-file.ts'
 import { steeringObstacles } from './steering.ts'
 import { topologySchema, type TopologySettings } from './topology-schema.ts'
 import type { ComposeTopology, Instance } from './topology.ts'
@@ -60,7 +56,7 @@ export async function loadDefinition(
   environment: Variables = loadHostConfig().environment,
   overrides: readonly string[] = [],
 ): Promise<Definition> {
-  const file = overrides.reduce(overrideFile, await readSourceFile(resolve(path)))
+  const file = await readSourceFile(displayPath(resolve(path)), overrides)
   const stated = parseSettings(file)
   const compose = stated.compose.map((each) => resolve(dirname(file.path), each))
   for (const each of compose)
@@ -78,7 +74,7 @@ export async function loadDefinition(
   const expanded = expandVariables(file, { workload, primary }, variables, used, services)
   const settings = { ...stated, compose, ...own, ...expanded }
   const secrets = findSecrets([settings, usedInEnvironment, used, Object.fromEntries(outline.services)])
-  for (const override of overrides) checkOverride(file, override, [...outline.variables, ...Object.keys(used)], secrets)
+  checkOverrides(file, [...outline.variables, ...Object.keys(used)], secrets)
 
   const unsafe = findUnsafeSettings(outline, settings.allow)
   if (unsafe.length > 0) throw new RunbookInvalid(unsafe)
@@ -102,11 +98,10 @@ export async function loadDefinition(
     defaults: mergeRunbookDefaults(defaults, settings),
     ...(settings.steering && { steering: settings.steering }),
     ...hostSettings.parse(settings),
-    ...(overrides.length > 0 && { overrides: effectiveOverrides(overrides) }),
+    ...(overrides.length > 0 && { overrides: file.effectiveOverrides }),
   }
-  const problems = [...steeringSettingProblems(layout, settings.steering), ...steeringObstacles(topology)]
-  problems.push(...hostProblems(topology))
-  if (problems.length > 0) throw new RunbookInvalid(problems.map((each) => file.describe(each)))
+  const problems = steeringObstacles(topology)
+  if (problems.length > 0) throw new RunbookInvalid(problems.map((problem) => file.describe(problem)))
   return { topology, file, settings, outline, clients, secrets }
 }
 
@@ -126,38 +121,22 @@ function declaredCapacity(layout: Layout, instances: readonly Instance[], outlin
   return capacityBySite(layout, declared)
 }
 
-function overrideFile(file: SourceFile, override: string): SourceFile {
-  const { path } = parseOverride(override)
-  const isCause = (problem: Problem): boolean =>
-    problem.path.length > 0 && path.every((key, at) => key === (problem.path[at] ?? key))
-  return {
-    path: file.path,
-    data: applyOverride({ ...(file.data as object) }, override),
-    describe: (problem) => (isCause(problem) ? `--set ${formatProblem(problem)}` : file.describe(problem)),
+function checkOverrides(file: SourceFile, variables: readonly string[], secrets: readonly string[]): void {
+  for (const { path, text, settings } of file.overrides) {
+    const [key, name = ''] = path
+    if (findSecrets(settings).length > 0 || secrets.some((secret) => text.includes(secret)))
+      reject(
+        file,
+        path,
+        'the value contains a password, which would be stored in the journal. Export it as a variable, or put it in the topology file.',
+      )
+    if (key === 'environment' && !variables.includes(name))
+      reject(
+        file,
+        path,
+        `neither the compose files nor the topology use this variable${didYouMean(name, variables)}. Correct the name, or refer to it as \${${name}}.`,
+      )
   }
-}
-
-function checkOverride(
-  file: SourceFile,
-  override: string,
-  variables: readonly string[],
-  secrets: readonly string[],
-): void {
-  const { path, text } = parseOverride(override)
-  const [key, name = ''] = path
-  const own = findSecrets(applyOverride({}, override))
-  if (own.length > 0 || secrets.some((secret) => text.includes(secret)))
-    reject(
-      file,
-      path,
-      'the value contains a password, which would be stored in the journal. Export it as a variable, or put it in the topology file.',
-    )
-  if (key === 'environment' && !variables.includes(name))
-    reject(
-      file,
-      path,
-      `neither the compose files nor the topology use this variable${didYouMean(name, variables)}. Correct the name, or refer to it as \${${name}}.`,
-    )
 }
 
 /** `patroni/sync` for patroni/sync.yaml, and `etcd` for etcd/topology.yaml. */
@@ -170,12 +149,12 @@ function parseSettings(file: SourceFile): TopologySettings {
   const schema = topologySchema((file.data as { readonly workload?: unknown } | null)?.workload)
   const parsed = schema.safeParse(file.data)
   if (parsed.success) return parsed.data
-  const problems = problemsOf(schema, file.data, parsed.error).map((problem): Problem => {
+  const problems = file.schemaProblems(schema).map((problem): Problem => {
     const mayQuotePassword =
       problem.atKey !== true && ['workload', 'primary', 'environment'].includes(String(problem.path[0]))
     return mayQuotePassword ? { path: problem.path, message: problem.expected } : problem
   })
-  throw new RunbookInvalid(problems.map((each) => file.describe(each)))
+  throw new RunbookInvalid(problems.map((problem) => file.describe(problem)))
 }
 
 /** @param used receives each variable that was replaced */
@@ -215,7 +194,7 @@ function layoutOf(file: SourceFile, settings: TopologySettings): Layout {
   }
   const areas = { ...Object.fromEntries(regions.map((region) => [region, region])), ...settings.areas }
   const sites = { regions, areas, witness: null }
-  const { links, problems } = resolveLinks(sites, settings.links)
-  if (problems.length > 0) throw new RunbookInvalid(problems.map((each) => file.describe(each)))
+  const { links, problems } = checkLayout(sites, settings)
+  if (problems.length > 0) throw new RunbookInvalid(problems.map((problem) => file.describe(problem)))
   return { ...sites, links }
 }

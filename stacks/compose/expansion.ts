@@ -1,7 +1,7 @@
 // Bounds the text that variables expand to, before firedrill or Docker Compose expands them.
 import { readFileSync, statSync } from 'node:fs'
-import { RunbookInvalid } from '#harness/runbook/problems.ts'
-import { expansionLimit, maxExpandedLength } from '#harness/runbook/read-yaml.ts'
+import { RunbookInvalid } from '#harness/plugin.ts'
+import { expansionLimit, maxExpandedLength } from '#protocol/values.ts'
 import { displayPath, type Variables } from './source-file.ts'
 
 /**

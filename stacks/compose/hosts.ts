@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { dirname, isAbsolute, resolve } from 'node:path'
 import type Dockerode from 'dockerode'
-import { RunbookInvalid } from '#harness/runbook/problems.ts'
+import { RunbookInvalid } from '#harness/plugin.ts'
 import { hostOfSite } from '#protocol/hosts.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { dockerAt } from '#world/swarm/host-client.ts'

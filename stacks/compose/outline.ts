@@ -4,10 +4,11 @@ import { dirname, join, resolve } from 'node:path'
 import { parseEnv } from 'node:util'
 import { z } from 'zod'
 import { isReservedLabel } from '#world/docker/reserved-labels.ts'
+import { readSourceFile, type SourceFile } from '#harness/plugin.ts'
+import { mapStrings, stringsIn } from '#runtime/json-strings.ts'
 import { type ComposeService, composeService, isDockerSocket, replicaCount, texts } from './compose-model.ts'
 import { ExpansionBudget } from './expansion.ts'
-import { interpolate, type Path, readSourceFile, reject, type SourceFile, type Variables } from './source-file.ts'
-import { mapStrings, stringsIn } from '#runtime/json-strings.ts'
+import { displayPath, interpolate, type Path, reject, type Variables } from './source-file.ts'
 
 export interface Outline {
   readonly files: readonly SourceFile[]
@@ -52,7 +53,7 @@ function parseAt<Shape extends z.ZodType>(shape: Shape, value: unknown, file: So
 type ExpandedFile = z.infer<typeof rawFile> & { readonly file: SourceFile }
 
 async function readExpanded(path: string, variables: Variables, budget: ExpansionBudget): Promise<ExpandedFile> {
-  const file = await readSourceFile(path)
+  const file = await readSourceFile(displayPath(path))
   const data = mapStrings(file.data, (text) => {
     budget.addText(path, text)
     const braced = text.replaceAll(/\$(\$|\w+)/g, (all, name) => (name === '$' ? all : `\${${name}}`))

@@ -1,10 +1,10 @@
 // Assigns each container of a compose file to a region.
-import { RunbookInvalid } from '#harness/runbook/problems.ts'
+import { RunbookInvalid, type SourceFile } from '#harness/plugin.ts'
 import { siteEntries } from '#protocol/layout.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
 import { networkOwner, otherNames, replicaCount } from './compose-model.ts'
 import type { Outline } from './outline.ts'
-import { reject, type SourceFile } from './source-file.ts'
+import { reject } from './source-file.ts'
 import type { TopologySettings } from './topology-schema.ts'
 import type { Instance } from './topology.ts'
 

@@ -1,39 +1,9 @@
-// Reads the user's YAML files in a way that allows errors to name a file and a line.
+// Paths, errors and variables in the user's YAML files.
 import { relative } from 'node:path'
-import { LineCounter, parse } from 'yaml'
-import { formatLocation } from '#harness/runbook/locations.ts'
-import { formatProblem, type Problem, RunbookInvalid } from '#harness/runbook/problems.ts'
-import { readText, readYaml, type YamlKind } from '#harness/runbook/read-yaml.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { type Problem, RunbookInvalid, type SourceFile } from '#harness/plugin.ts'
 
 export type Path = Problem['path']
 export type Variables = Readonly<Record<string, string | undefined>>
-
-export interface SourceFile {
-  /** Absolute. */
-  readonly path: string
-  /** The contents, with merge keys applied. */
-  readonly data: unknown
-  /** Formats a problem as `file:line:column: path: message`. */
-  describe(problem: Problem): string
-}
-
-const kind: YamlKind = { label: 'a compose or topology file', maxAliases: 10_000, allowsCustomTags: true }
-
-/** @throws RunbookInvalid if the file is unreadable or is not YAML */
-export async function readSourceFile(path: string): Promise<SourceFile> {
-  const shown = displayPath(path)
-  const text = await readText(shown, kind)
-  const lines = new LineCounter()
-  const document = readYaml(shown, text, lines, kind)
-  const describe = (problem: Problem): string =>
-    `${formatLocation(shown, document, lines, problem)}: ${formatProblem(problem)}`
-  try {
-    return { path, describe, data: parse(text, { merge: true, maxAliasCount: kind.maxAliases, logLevel: 'error' }) }
-  } catch (error) {
-    throw new RunbookInvalid([describe({ path: [], message: `invalid YAML: ${messageOf(error)}` })])
-  }
-}
 
 /** Relative to the working directory if the file is inside it. */
 export function displayPath(path: string): string {

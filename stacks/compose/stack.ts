@@ -38,8 +38,8 @@ function describeNotCovered({ instances, bypassed = [] }: ComposeTopology): read
   return messages
 }
 
-function reload({ file, overrides = [] }: ComposeTopology, more: readonly string[] = []): Promise<Definition> {
-  return loadDefinition(file, undefined, [...overrides, ...more])
+function reload({ file, overrides = [] }: ComposeTopology): Promise<Definition> {
+  return loadDefinition(file, undefined, overrides)
 }
 
 async function definitionOf(topology: ComposeTopology): Promise<Definition> {
@@ -51,12 +51,7 @@ async function definitionOf(topology: ComposeTopology): Promise<Definition> {
 }
 
 export const composeStack: Stack<ComposeTopology> = {
-  topologyFile: {
-    key: 'compose',
-    load: async (path) => (await loadDefinition(path)).topology,
-    secrets: async (topology) => (await reload(topology)).secrets,
-    override: async (topology, overrides) => (await reload(topology, overrides)).topology,
-  },
+  load: (file, overrides) => loadDefinition(file, undefined, overrides),
   deployment: {
     name: 'compose',
     services: composeServices,

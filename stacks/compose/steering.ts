@@ -1,5 +1,5 @@
 // Puts the testbed's traffic steering in front of a compose stack that has an HTTP workload.
-import type { Problem } from '#harness/runbook/problems.ts'
+import type { Problem } from '#harness/plugin.ts'
 import { remoteAreasOf, siteKeys } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { Origins } from '#protocol/steering/agent.ts'

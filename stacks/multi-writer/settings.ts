@@ -2,12 +2,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { z } from 'zod'
-import { slowLinkProblems } from '#harness/runbook/link-limits.ts'
-import { resolveLinks } from '#harness/runbook/link-problems.ts'
-import type { Problem } from '#harness/runbook/problems.ts'
-import type { TopologyDraft, TopologyRules, TopologySettings } from '#harness/runbook/rules.ts'
-import { areaProblems } from '#harness/runbook/site-names.ts'
-import { steeringSettingProblems } from '#harness/runbook/steering-setting.ts'
+import type { Problem } from '#harness/plugin.ts'
 import { hostSettings } from '#protocol/hosts.ts'
 import { layoutSchema, regionAt, standardLayout } from '#protocol/layout.ts'
 import { linksInText, linksText } from '#protocol/links.ts'
@@ -19,6 +14,8 @@ import { durationWithin, positiveDurationText } from '#protocol/values.ts'
 import { workloadNames } from '#protocol/workload.ts'
 import { mapStrings } from '#runtime/json-strings.ts'
 import { topologyDifferences } from '#world/topology-difference.ts'
+import type { TopologyDraft } from '#harness/plugin.ts'
+import type { TopologySettings } from '#protocol/topology.ts'
 
 type Topology = names.MultiWriterTopology
 
@@ -35,7 +32,7 @@ const rule = z.union([z.enum(names.ruleNames), userModule], {
   error: `expected one of ${names.ruleNames.join(', ')}, or { module: FILE }`,
 })
 
-const schema = z.strictObject({
+export const schema = z.strictObject({
   stack: z.literal('multi-writer').describe('Every region accepts writes.'),
   regions: layoutSchema.shape.regions
     .min(2, 'expected at least two regions')
@@ -92,7 +89,7 @@ function sheddingProblems({ capacity, 'load-shedding': isShedding }: Topology): 
   return isShedding && capacity === undefined ? [{ path: ['load-shedding'], message }] : []
 }
 
-function draftTopology(stated: unknown, folder: string): TopologyDraft | null {
+export function draftTopology(stated: unknown, folder: string): TopologyDraft | null {
   // A path from --set is relative to the working directory.
   const locate = (path: string): string => [resolve(folder, path), resolve(path)].find(existsSync) ?? path
   const own = mapStrings(stated as TopologySettings, (text, path) => (path[2] === 'module' ? locate(text) : text))
@@ -100,18 +97,8 @@ function draftTopology(stated: unknown, folder: string): TopologyDraft | null {
   if (data === undefined) return null
   const home = regionAt(data.regions, 0)
   const settings = { home, ...own }
-  const sites = schema.safeParse(settings).data ?? { ...defaults, ...data, home }
-  const wrongAreas = areaProblems(sites, 'areas' in own)
-  if (wrongAreas.length > 0) return { settings, topology: sites, problems: wrongAreas }
-  const { links, problems } = resolveLinks(sites, own['links'])
-  const topology = { ...sites, links }
-  const wrongLinks = problems.length > 0 ? problems : slowLinkProblems(topology)
-  const wrongSteering = steeringSettingProblems(topology, own['steering'])
-  return {
-    settings,
-    topology,
-    problems: [...wrongLinks, ...wrongSteering, ...prefixProblems(topology), ...sheddingProblems(topology)],
-  }
+  const topology = schema.safeParse(settings).data ?? { ...defaults, ...data, home }
+  return { settings, topology, problems: [...prefixProblems(topology), ...sheddingProblems(topology)] }
 }
 
 /** The settings that differ from the defaults, as a user would write them. */
@@ -130,14 +117,12 @@ export function changedSettings(topology: Topology): readonly (readonly [string,
 }
 
 /** A runbook that names this stack relies on the default settings, so it inherits only the sites. */
-function inherit(own: TopologySettings, world: Topology): TopologySettings {
+export function inherit(own: TopologySettings, world: Topology): TopologySettings {
   const isInherited = (key: string): boolean =>
     !(key in own || key in hostSettings.shape) &&
     !((['regions', 'areas', 'links', 'home'].includes(key) ? 'regions' : 'stack') in own)
   return { stack: world.stack, ...Object.fromEntries(changedSettings(world).filter(([key]) => isInherited(key))) }
 }
-
-export const multiWriterSettings: TopologyRules<Topology> = { schema, draftTopology, inherit }
 
 /** The commit wait is twice the bound, plus up to twice more after merging a stamp from a faster clock. */
 export function maxCommitWaitMs(topology: Topology): number {

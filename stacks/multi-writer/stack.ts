@@ -19,7 +19,7 @@ import type { StackDescription } from '#harness/plugin.ts'
 import { containersOf, originsOf } from './containers.ts'
 import { beginDrill } from './final-state.ts'
 import { findProblems, readStatus, readStatuses, waitUntilReady, type World } from './health.ts'
-import { changedSettings, maxCommitWaitMs, multiWriterSettings } from './settings.ts'
+import { changedSettings, draftTopology, inherit, maxCommitWaitMs, schema } from './settings.ts'
 
 const ruleCheckLimitMs = 60_000
 
@@ -99,11 +99,13 @@ async function readRoles(world: World): Promise<Roles> {
 export const multiWriterStack: Stack<MultiWriterTopology> = {
   deployment,
   describe,
-  settings: multiWriterSettings,
   dataSets: (topology) => singleDataSet('keys', topology),
   problems: findProblems,
   roles: readRoles,
   beginDrill,
+  schema,
+  draft: draftTopology,
+  inherit,
   // Logical clocks never go back, so they keep a jump.
   faults: [{ ...clockSkew, outlastsHeal: true }],
   faultHooks: {

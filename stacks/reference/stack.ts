@@ -23,7 +23,9 @@ import { analyzeReference } from './analysis/analysis.ts'
 export const referenceStack: Stack<ReferenceTopology> = {
   deployment: referenceDeployment,
   describe: describeReference,
-  settings: { schema: referenceTopology, draftTopology, inherit },
+  schema: referenceTopology,
+  draft: draftTopology,
+  inherit,
   validate: validateRunbook,
   dataSets: listDataSets,
   problems: findProblems,

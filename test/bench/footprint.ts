@@ -7,7 +7,8 @@ import { listServices } from '#world/deployment.ts'
 import type { Progress } from '#harness/drill/progress.ts'
 import { runDrill } from '#harness/drill/run-drill.ts'
 import type { Verdict } from '#protocol/journal.ts'
-import { runbook, type Runbook } from '#protocol/runbook.ts'
+import type { Runbook } from '#protocol/runbook.ts'
+import { referenceRunbook } from '#test/fixtures/reference-runbook.ts'
 import { renderTable, sum } from '#harness/report/distribution.ts'
 import { titleOf } from '#harness/runbook/titles.ts'
 import { areasOf } from '#protocol/layout.ts'
@@ -87,7 +88,7 @@ export async function footprintDuring<Result>(
 }
 
 export function steadyRunbook(world: RunningWorld, rate: number): Runbook {
-  const parsed = runbook.parse({
+  const parsed = referenceRunbook.parse({
     title: `Steady load of ${rate} operations/s`,
     load: {
       rate: `${rate}/s`,

@@ -1,13 +1,14 @@
 // Generates complete drill records from a seed, with planted anomalies and their expected results.
 import { standardLayout } from '#protocol/layout.ts'
-import { type Runbook, runbook as runbookShape } from '#protocol/runbook.ts'
+import type { Runbook } from '#protocol/runbook.ts'
 import type { FaultRecord } from '#protocol/journal.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
-import { methodLeaves } from '#harness/runbook/method.ts'
 import type { DrillRecord, ExecutedStep } from '#harness/measure/record.ts'
 import type { FinalReads } from '#protocol/final-reads.ts'
 import { stackFactsOf } from '#harness/record/stack-facts.ts'
+import { referenceRunbook } from '#test/fixtures/reference-runbook.ts'
+import { methodLeaves } from '#protocol/runbook-steps.ts'
 import { passingChecks } from '../fixtures/histories.ts'
 import {
   type ClientOverload,
@@ -100,7 +101,7 @@ function runbookOf(plan: HistoryPlan, attachments: boolean): Runbook {
   const method = plan.isParallel
     ? [...methodOf(own), { parallel: branches.map((branch) => [...methodOf(branch), { hold: '1s' }]) }]
     : methodOf([...own, ...branches.flat()])
-  return runbookShape.parse({
+  return referenceRunbook.parse({
     title: `History ${plan.seed}`,
     topology: { attachments, commit: plan.seed % 3 === 0 ? 'async' : 'quorum' },
     objectives: { rto: '10s', rpo: '0s', 'longest-gap': '12s' },

@@ -1,6 +1,6 @@
 // Detects outages that the drill itself ended. They could have lasted any longer, so their times are lower bounds.
 import type { AwaitedEvent } from '#protocol/runbook.ts'
-import { allLeaves, methodLeaves, rollbackLeaves } from '#harness/runbook/method.ts'
+import { allLeaves, methodLeaves, rollbackLeaves } from '#protocol/runbook-steps.ts'
 import { formatMs } from '#protocol/values.ts'
 import { sinceMs } from '#protocol/nanoseconds.ts'
 import type { Timing } from '../timing.ts'

@@ -2,7 +2,7 @@
 import { servicesInTarget } from '#protocol/fault-target.ts'
 import { type Check, type FaultRecord, isUnproven } from '#protocol/journal.ts'
 import type { Area } from '#protocol/sites.ts'
-import { expectsFinalOutage } from '#harness/runbook/method.ts'
+import { expectsFinalOutage } from '#protocol/runbook-steps.ts'
 import { formatMs } from '#protocol/values.ts'
 import { checkFromFailures, type Failure } from '#runtime/failure.ts'
 import { sinceMs, type Span } from '#protocol/nanoseconds.ts'

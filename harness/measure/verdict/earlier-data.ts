@@ -1,6 +1,6 @@
 // Judges the data from before the load, which the marker keys represent.
 import type { Check } from '#protocol/journal.ts'
-import { allLeaves } from '#harness/runbook/method.ts'
+import { allLeaves } from '#protocol/runbook-steps.ts'
 import type { History } from '../history/history.ts'
 
 export function checkEarlierData({ record, lostMarkers, lost, acks }: History): readonly Check[] {

@@ -1,7 +1,7 @@
 // Evaluates the `expect` clauses of `hold` steps, which limit failed requests or acknowledged writes during the step.
 import type { ObjectiveResult } from '#protocol/journal.ts'
-import { type LeafStep, methodLeaves, trafficCommandOf } from '#harness/runbook/method.ts'
 import { sinceMs } from '#protocol/nanoseconds.ts'
+import { type LeafStep, methodLeaves, trafficCommandOf } from '#protocol/runbook-steps.ts'
 import { notApplicable } from './evaluate-objective.ts'
 import { missingIn } from '../history/collection.ts'
 import { type ClientOperation, failuresIn } from '../history/operations.ts'

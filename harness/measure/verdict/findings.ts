@@ -1,8 +1,8 @@
 // Findings: facts that do not affect the verdict, but that a reader needs in order to interpret it.
 import { type Finding, findingKinds, type ObjectiveResult } from '#protocol/journal.ts'
-import { methodLeaves } from '#harness/runbook/method.ts'
 import { sendsProbes } from '#harness/runbook/load-sample.ts'
 import { formatMs } from '#protocol/values.ts'
+import { methodLeaves } from '#protocol/runbook-steps.ts'
 import type { History } from '../history/history.ts'
 import { compareSurvivorReads } from '../metrics/loss.ts'
 import { describeRivalPrimaries } from '../metrics/roles.ts'

@@ -1,8 +1,8 @@
 // Selects the metrics that each of a runbook's objectives is evaluated against.
 import type { ObjectiveResult } from '#protocol/journal.ts'
 import type { ActionSpec } from '#protocol/runbook.ts'
-import { allLeaves, type LeafStep, methodLeaves, trafficCommandOf } from '#harness/runbook/method.ts'
 import type { Span } from '#protocol/nanoseconds.ts'
+import { allLeaves, type LeafStep, methodLeaves, trafficCommandOf } from '#protocol/runbook-steps.ts'
 import {
   evaluateObjectives,
   type ExternalCauseFinder,

@@ -1,6 +1,6 @@
 // Checks of the sample of operations that follows the last recovery.
 import type { Check } from '#protocol/journal.ts'
-import { expectsFinalOutage } from '#harness/runbook/method.ts'
+import { expectsFinalOutage } from '#protocol/runbook-steps.ts'
 import { formatMs } from '#protocol/values.ts'
 import { windowMs } from '../incidents/service.ts'
 import { areasAbove, errorRateOf, formatErrorRate } from '../metrics/error-rate.ts'

@@ -1,7 +1,7 @@
 // Stage 5: evaluates the objectives and checks, and returns the verdict with its evidence as a journal.
 import { type Check, exitCodes, type Journal } from '#protocol/journal.ts'
-import { allLeaves } from '#harness/runbook/method.ts'
 import { checkZeroCount, countAmongAcks } from '#protocol/counts.ts'
+import { allLeaves } from '#protocol/runbook-steps.ts'
 import { verdictOf } from './evaluate-objective.ts'
 import { noisyAreas } from '../incidents/breakdowns.ts'
 import { acksBySide } from '../metrics/split-brain.ts'

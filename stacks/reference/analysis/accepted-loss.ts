@@ -1,7 +1,7 @@
 // Data loss that an operator accepted with `failover --accept-data-loss`.
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import type { AckedWrite, AnalysisInput, DrillRecord } from '#harness/plugin.ts'
-import { allLeaves } from '#harness/runbook/method.ts'
+import { allLeaves } from '#protocol/runbook-steps.ts'
 
 /** Latest epoch in which an operator accepted data loss after a disk failure; 0 if never. */
 export function lastAcceptedLossEpoch(record: Pick<DrillRecord, 'events'>): number {

@@ -6,8 +6,8 @@ import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { areasUsing } from '#services/shared/reference/users.ts'
 import { formatSettingValue } from '#world/topology-difference.ts'
 import { loadForHome } from '../home-load.ts'
-import { formatPath } from '#harness/runbook/method.ts'
-import type { Problem } from '#harness/runbook/problems.ts'
+import { formatPath } from '#protocol/runbook-steps.ts'
+import type { Problem } from '#harness/plugin.ts'
 
 type PatternTopology = Pick<
   ReferenceTopology,

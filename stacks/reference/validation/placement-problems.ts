@@ -1,22 +1,25 @@
 // Checks `replicas` and `stores` against the rest of the topology (docs/decisions/012).
 import { firstDataSet } from '#services/shared/reference/data-set.ts'
-import { isRegion } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { storeNames, stores } from '#services/shared/reference/stores.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
-import type { Problem } from '#harness/runbook/problems.ts'
+import type { Problem } from '#harness/plugin.ts'
+import type { Path } from '#protocol/runbook-steps.ts'
 
 type PlacementTopology = Pick<
   ReferenceTopology,
   'regions' | 'areas' | 'witness' | 'more-data-sets' | 'replicas' | 'stores'
 >
 
+export function unknownRegion({ regions }: PlacementTopology, path: Path, name: Region): readonly Problem[] {
+  return regions.includes(name)
+    ? []
+    : [{ path, expected: `expected one of ${regions.join(', ')}`, found: JSON.stringify(name) }]
+}
+
 function unknownRegions(topology: PlacementTopology, key: 'replicas' | 'stores'): readonly Problem[] {
-  const expected = `expected one of ${topology.regions.join(', ')}`
   return Object.entries(topology[key] ?? {}).flatMap(([name, regions]) =>
-    regions.flatMap((region, index) =>
-      isRegion(topology, region) ? [] : [{ path: [key, name, index], expected, found: JSON.stringify(region) }],
-    ),
+    regions.flatMap((region, index) => unknownRegion(topology, [key, name, index], region)),
   )
 }
 

@@ -1,6 +1,6 @@
 // Runbook validation that is specific to the reference stack.
-import { allLeaves } from '#harness/runbook/method.ts'
-import type { Problem } from '#harness/runbook/problems.ts'
+import { allLeaves } from '#protocol/runbook-steps.ts'
+import type { Problem } from '#harness/plugin.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { dataSetsOf } from '#services/shared/reference/data-set.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'

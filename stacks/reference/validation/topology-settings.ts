@@ -1,27 +1,22 @@
 // Checks the settings of a reference topology against each other, and derives the ones that a runbook omits.
-import { resolveLinks } from '#harness/runbook/link-problems.ts'
-import type { Problem } from '#harness/runbook/problems.ts'
-import type { TopologyDraft, TopologySettings } from '#harness/runbook/rules.ts'
-import { areaProblems, unknownRegion } from '#harness/runbook/site-names.ts'
-import { steeringSettingProblems } from '#harness/runbook/steering-setting.ts'
+import { z } from 'zod'
+import type { Problem } from '#harness/plugin.ts'
 import { isRegion, isRemoteArea, regionAt, siteEntries, standardLayout } from '#protocol/layout.ts'
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import { type ReferenceTopology, referenceTopology } from '#services/shared/reference/topology.ts'
 import { minDiskBytes } from '#protocol/values.ts'
 import { explicitLinks, explicitPlacement } from '../deployment/settings.ts'
-import { slowLinkProblems } from '#harness/runbook/link-limits.ts'
 import { patternProblems, settingsImpliedByPattern } from './pattern-problems.ts'
-import { placementProblems } from './placement-problems.ts'
+import { placementProblems, unknownRegion } from './placement-problems.ts'
+import type { TopologyDraft } from '#harness/plugin.ts'
+import type { TopologySettings } from '#protocol/topology.ts'
 
 /** Checks the home regions of additional data sets, and rejects settings that work with only one data set. */
 function dataSetProblems(topology: ReferenceTopology): readonly Problem[] {
   const further = siteEntries(topology['more-data-sets'])
   if (further.length === 0) return []
   const path = ['more-data-sets']
-  const unknown = further.flatMap(([name, home]): Problem[] => {
-    const problem = unknownRegion(topology, home)
-    return problem === null ? [] : [{ path: [...path, name], ...problem }]
-  })
+  const unknown = further.flatMap(([name, home]) => unknownRegion(topology, [...path, name], home))
   const cause = patterns[topology.pattern].usersHaveHomes === true ? `pattern ${topology.pattern}` : 'more-data-sets'
   const refused = (key: string, remedy: string, why: string, value: string): Problem => ({
     path: [key],
@@ -68,7 +63,7 @@ const checkedKeys = {
 } as const
 
 /** Checks a topology's settings against each other. Problem paths are relative to the topology. */
-function topologyProblems(topology: ReferenceTopology, hasExplicitAreas: boolean): readonly Problem[] {
+function topologyProblems(topology: ReferenceTopology): readonly Problem[] {
   const { regions, witness, commit } = topology
   if (topology.attachments && topology.app !== null)
     return [
@@ -101,7 +96,7 @@ function topologyProblems(topology: ReferenceTopology, hasExplicitAreas: boolean
           ? 'two regions with commit: quorum need a witness to keep a majority when one fails. Set topology.witness to a name such as w, add a third region, or use commit: async.'
           : 'commit: quorum needs three regions, or two and a witness. For a single region, use commit: async.',
     })
-  return [...problems, ...areaProblems(topology, hasExplicitAreas)]
+  return problems
 }
 
 /** Tolerates an invalid `home`, so that its error message can list the valid regions. */
@@ -110,30 +105,38 @@ const checkedSettings = referenceTopology.pick(checkedKeys).extend({ home: anyHo
 
 function preferenceProblems(topology: ReferenceTopology): readonly Problem[] {
   const policy = topology['failover-region']
-  return (typeof policy === 'string' ? [] : policy).flatMap((region, index) => {
-    const unknown = unknownRegion(topology, region)
-    return unknown === null ? [] : [{ path: ['failover-region', index], ...unknown }]
-  })
+  return (typeof policy === 'string' ? [] : policy).flatMap((region, index) =>
+    unknownRegion(topology, ['failover-region', index], region),
+  )
 }
 
-export function draftTopology(stated: unknown = {}): TopologyDraft | null {
+const statedHealthCheck = z.object({ 'health-check': z.looseObject({}) })
+
+/** Without a URL, the gates push their readiness, so the settings for polling have no effect. */
+function healthCheckProblems(steering: unknown): readonly Problem[] {
+  const keys = Object.keys(statedHealthCheck.safeParse(steering).data?.['health-check'] ?? {})
+  if (keys.includes('url')) return []
+  const message = 'this setting requires a url, without which this stack pushes its readiness. Remove it, or add a url.'
+  return keys
+    .filter((key) => key !== 'hold-down')
+    .map((key) => ({ path: ['steering', 'health-check', key], message, atKey: true }))
+}
+
+export function draftTopology(stated: unknown): TopologyDraft | null {
   const { data } = checkedSettings.safeParse(stated)
   if (data === undefined) return null
   const own = stated as TopologySettings
   const home = 'home' in own ? data.home : regionAt(data.regions, 0)
   const settings = { home, ...settingsImpliedByPattern({ ...data, home }), ...own }
-  const sites = { ...referenceTopology.parse({}), ...(checkedSettings.safeParse(settings).data ?? data) }
-  const siteProblems = topologyProblems(sites, 'areas' in own)
-  if (siteProblems.length > 0) return { settings, topology: sites, problems: siteProblems }
-  const { links, problems } = resolveLinks(sites, own['links'])
-  const topology = { ...sites, links }
-  const wrongSteering = steeringSettingProblems(topology, own['steering'], true)
-  const linkProblems = problems.length > 0 ? problems : slowLinkProblems(topology)
-  return {
-    settings,
-    topology,
-    problems: [...linkProblems, ...placementProblems(topology), ...preferenceProblems(topology), ...wrongSteering],
-  }
+  const topology = { ...referenceTopology.parse({}), ...(checkedSettings.safeParse(settings).data ?? data) }
+  const siteProblems = topologyProblems(topology)
+  if (siteProblems.length > 0) return { settings, topology, problems: siteProblems }
+  const problems = [
+    ...placementProblems(topology),
+    ...preferenceProblems(topology),
+    ...healthCheckProblems(own['steering']),
+  ]
+  return { settings, topology, problems }
 }
 
 /** A runbook that defines its own regions inherits at most the pattern. */

@@ -1,6 +1,6 @@
 // Flattens a runbook's steps, including those in parallel branches, and records their paths.
-import type { Runbook, SingleStep, Step } from '#protocol/runbook.ts'
-import type { TrafficCommand } from '#protocol/steering/commands.ts'
+import type { Runbook, SingleStep, Step } from './runbook.ts'
+import type { TrafficCommand } from './steering/commands.ts'
 
 export type Path = readonly (string | number)[]
 
