@@ -1,5 +1,5 @@
 // Finds the regions and client areas that a fault or an external Docker action affects.
-import { regionInTarget } from '#protocol/fault-target.ts'
+import { regionInTarget, regionsDependingOn } from '#protocol/fault-target.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import type { FaultRecord } from '#protocol/journal.ts'
 import { areasOf, electorateOf, isRemoteArea, majorityOf } from '#protocol/layout.ts'
@@ -7,7 +7,7 @@ import type { Area, Region, Site } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { listServices } from '#world/deployment.ts'
 import { targetName } from '#protocol/service.ts'
-import { namespaceOwner, regionsDependingOn } from './proof/targets.ts'
+import { namespaceOwner } from './proof/targets.ts'
 import { faultOf } from './library.ts'
 
 /** The regions that become unfit to be primary. @throws RangeError if the kind or target is invalid */

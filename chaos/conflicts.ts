@@ -2,9 +2,11 @@
 import type { Topology } from '#protocol/topology.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
-import type { Claim, ClaimOwners, ClaimType, SharedClaimType } from './claims.ts'
-import { parseOrDefault } from './proof/targets.ts'
+import type { Claim, ClaimOwners, ClaimType, SharedClaimType } from '#protocol/claims.ts'
+import { parseOrDefault } from '#protocol/fault-target.ts'
+import { targetName } from '#protocol/service.ts'
 import { faultOf } from './library.ts'
+import { servicesOf } from './proof/targets.ts'
 
 const shared: readonly string[] = ['paused', 'dead', 'hung'] satisfies readonly SharedClaimType[]
 
@@ -28,13 +30,13 @@ interface ParsedClaim {
   readonly resource: string
 }
 
-export function parseClaim(claim: Claim): ParsedClaim {
+export function parseClaim(claim: string): ParsedClaim {
   const at = claim.indexOf(':')
   return { verb: claim.slice(0, at) as ClaimType, resource: claim.slice(at + 1) }
 }
 
 /** Different run states (paused, dead, hung) conflict. Any other claim type conflicts only with itself. */
-export function excludes(one: ParsedClaim, other: ParsedClaim): boolean {
+function excludes(one: ParsedClaim, other: ParsedClaim): boolean {
   if (one.resource !== other.resource) return false
   const bothStates = shared.includes(one.verb) && shared.includes(other.verb)
   return bothStates ? one.verb !== other.verb : one.verb === other.verb
@@ -64,6 +66,24 @@ export function conflictBetween(topology: Topology, one: Claimant, other: Claima
         ? `both ${does.replace(/^(\w+)s\b/, '$1')} ${claim.resource}`
         : `one ${does} ${claim.resource}, the other ${would} it`
     return `${described(one)} and ${described(other)} conflict: ${conflict}. Heal one before injecting the other`
+  }
+  return null
+}
+
+/** Explains why a fault conflicts with the stack's own claims, or names a container that the stack keeps stopped. */
+export function conflictWithStack(
+  topology: Topology,
+  stackClaims: ClaimOwners,
+  fault: { readonly kind: string; readonly target: string },
+): string | null {
+  const named = parseOrDefault(() => servicesOf(topology, fault.target), []).map(targetName)
+  const wanted = claimsOf(topology, fault).map(parseClaim)
+  for (const [text, owner] of stackClaims) {
+    const claim = parseClaim(text)
+    const isExcluded = wanted.some((other) => excludes(claim, other))
+    if (claim.verb === 'dead' && (isExcluded || named.includes(claim.resource)))
+      return `${claim.resource} is dormant until ${owner} starts it`
+    if (isExcluded) return `${owner} ${claimPhrases[claim.verb]} ${claim.resource}`
   }
   return null
 }

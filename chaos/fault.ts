@@ -6,8 +6,10 @@ import type { LinkClass, Region } from '#protocol/sites.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { UserError } from '#runtime/user-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import type { Claim, ClaimOwners } from './claims.ts'
-import type { FaultSnapshot, FaultStatus } from './proof/snapshot.ts'
+import type { Claim, ClaimOwners } from '#protocol/claims.ts'
+import type { FaultSnapshot, FaultStatus } from '#protocol/fault-status.ts'
+import { SeededRandom } from '#runtime/seeded-random.ts'
+import type { GeneratedFault } from '#protocol/fuzz.ts'
 import type { Link } from './proof/targets.ts'
 
 /** Thrown when a fault was injected but its effect could not be verified. */
@@ -78,6 +80,10 @@ export interface Fault<
   readonly options?: Options
   /** Forms that a world survives, the simplest first. Editors suggest them, and tests inject them. */
   readonly examples: readonly [FaultSettings, ...FaultSettings[]]
+  /** Generates a random form for `fuzz` and `soak`, which skip a kind without it. Favors the home region. */
+  generate?(random: SeededRandom, topology: T): GeneratedFault
+  /** Typical times on two cores, which `fuzz` subtracts from its holds. Default: those of one command in a container. */
+  readonly takesMs?: { readonly inject: number; readonly heal: number }
 }
 
 /** The behavior of a fault. Several kinds can share one. */
@@ -147,6 +153,8 @@ export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec> {
    * @returns the time of removal in monotonic ns, if the target reports it
    */
   heal(world: RunningWorld<T>, entry: LedgerEntry, claimOwners?: ClaimOwners): Promise<bigint | void>
+  /** Runs in every full heal, for a fault without a ledger entry. Describes the repair; null if none was needed. */
+  healUnrecorded?(world: RunningWorld<T>): Promise<string | null>
   /** Returns evidence that the fault is gone, naming any resources that other faults still claim; null until then. */
   isHealed(world: RunningWorld<T>, entry: LedgerEntry, claimOwners?: ClaimOwners): Promise<string | null>
 }

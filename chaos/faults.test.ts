@@ -9,7 +9,7 @@ import { a } from '#test/fixtures/layouts.ts'
 import { FaultUnproven, NothingToBreak } from './fault.ts'
 import { healAll } from './heal.ts'
 import { healFault, injectFault, proveFault } from './inject.ts'
-import { leaseMs } from './lease.ts'
+import { leaseMs } from '#protocol/fault-lease.ts'
 import { parseFault } from './fault-schema.ts'
 
 const specs: readonly FaultSpec[] = [

@@ -8,8 +8,7 @@ import { HostUnreachable, requireReachable } from '#world/swarm/host-client.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { type HealedFault, undoFault } from './inject.ts'
 import { hasPods, proveWanPath } from './proof/wan-path.ts'
-import { faultHooksOf } from './fault-hooks.ts'
-import { faultOf } from './library.ts'
+import { faultOf, supportedFaults } from './library.ts'
 
 export interface HealReport {
   /** One message per repair. */
@@ -52,7 +51,8 @@ export async function healAll(world: RunningWorld): Promise<HealReport> {
   await Promise.race([healing, pause(hasPods(world) ? wakeWithPodsAfterMs : wakeAfterMs, timer.signal)])
   timer.abort()
   await report.attempt(() => removeLeftLinks(world))
-  await report.attempt(async () => (await faultHooksOf(world.topology).repair?.(world)) ?? null)
+  for (const fault of supportedFaults(world.topology))
+    await report.attempt(async () => (await fault.healUnrecorded?.(world)) ?? null)
   await report.attempt(() => wakeAll(world))
   await healing
   // Check again, because the heals may have changed container states after the first pass.

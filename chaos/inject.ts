@@ -7,13 +7,13 @@ import type { RunningWorld } from '#world/running-world.ts'
 import { uplinkOf } from '#protocol/service.ts'
 import { requireReachable } from '#world/swarm/host-client.ts'
 import { messageOf } from '#runtime/message-of.ts'
+import { noClaims } from '#protocol/claims.ts'
+import { faultDurationMs, leaseMs } from '#protocol/fault-lease.ts'
 import { type FaultEffect, FaultImpossible, InjectionFailed, NothingToBreak } from './fault.ts'
-import { noClaims } from './claims.ts'
 import { faultHooksOf } from './fault-hooks.ts'
 import { faultOf, supportsFault } from './library.ts'
 import { hasPods, proveWanPath } from './proof/wan-path.ts'
-import { type Claimant, claimsOfOtherFaults, findConflict } from './conflicts.ts'
-import { faultDurationMs, leaseMs } from './lease.ts'
+import { type Claimant, claimsOfOtherFaults, conflictWithStack, findConflict } from './conflicts.ts'
 
 export interface InjectedFault {
   readonly entry: LedgerEntry
@@ -73,7 +73,8 @@ export async function injectFault(world: RunningWorld, drill: string, spec: Faul
     if (reason !== null) throw new FaultImpossible(`cannot inject ${spec.kind} of ${spec.target}: ${reason}`)
   }
   refuse(await unsupportedReason(world, spec))
-  refuse((await faultHooksOf(world.topology).refusal?.(world, spec)) ?? null)
+  const stackClaims = (await faultHooksOf(world.topology).claims?.(world)) ?? noClaims
+  refuse(conflictWithStack(world.topology, stackClaims, spec))
   refuse(await conflictNow(world, { ...spec, id }))
   const initialState = (await handler.survey?.(world, spec)) ?? {}
   const options = Object.fromEntries(Object.keys(handler.options ?? {}).map((key) => [key, spec[key]]))

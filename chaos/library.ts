@@ -36,7 +36,8 @@ let registered: readonly Fault[] = [...genericFaults, ...steeringFaults]
 /** A stack's fault replaces the behavior of a known kind in that stack. The first one registered defines the syntax. */
 export function registerFaults(stackName: string, faults: readonly Fault[]): void {
   faultsByStack.set(stackName, faults)
-  registered = [...registered, ...faults.filter(({ kind }) => findFault(kind) === undefined)]
+  const all = [genericFaults, steeringFaults, ...faultsByStack.values()].flat()
+  registered = [...new Set(all)].filter((fault) => findFault(fault.kind, all) === fault)
 }
 
 /** One fault of each kind that any stack supports. */

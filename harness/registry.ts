@@ -17,7 +17,7 @@ export function registerStack(stack: Stack): void {
   stacks.set(deployment.name, stack)
   registerDeployment(deployment)
   registerFaults(deployment.name, faults)
-  registerFaultHooks(deployment.name, stack.faultHooks ?? {})
+  registerFaultHooks(deployment.name, stack)
 }
 
 export function registeredStacks(): readonly Stack[] {

@@ -10,7 +10,6 @@ import type { WorkloadName } from '#protocol/workload.ts'
 import type { Failure } from '#runtime/failure.ts'
 import type { Deployment } from '#world/deployment.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import type { StackLab } from '#lab/stack-lab.ts'
 import type { StackObserver } from '#lab/stack-observer.ts'
 import type { ContainerState, StackState } from '#protocol/stack-state.ts'
 import type { Fault } from '#chaos/fault.ts'
@@ -20,6 +19,7 @@ import type { Note, Progress } from './drill/progress.ts'
 import type { Analysis, AnalysisInput } from './measure/analysis.ts'
 import type { DrillRecord } from './measure/record.ts'
 import type { Problem } from './runbook/problems.ts'
+import type { FuzzProfile } from './fuzz-profile.ts'
 
 export interface TopologyDraft {
   /** The settings, with the defaults that depend on other settings, and with paths resolved against the file's folder. */
@@ -131,7 +131,7 @@ export interface CommandContext {
   readonly printNotice: (text: string) => void
 }
 
-export interface Stack<T extends Topology = Topology> {
+export interface Stack<T extends Topology = Topology> extends FaultHooks<T> {
   readonly deployment: Deployment<T>
   /** Pure. */
   describe(topology: T): StackDescription
@@ -184,8 +184,8 @@ export interface Stack<T extends Topology = Topology> {
   validate?(runbook: Runbook<T>, checkLoad: (part: Runbook['load']) => readonly Problem[]): readonly Problem[]
   /** Fault kinds in addition to those that fit any stack. */
   readonly faults?: readonly Fault<T>[]
-  readonly faultHooks?: FaultHooks<T>
-  readonly lab?: StackLab<T>
+  /** Without it, `fuzz` and `soak` generate faults as for any stack. */
+  fuzzProfile?(topology: T): FuzzProfile
   /** Adds the stack's own commands, which `--help` lists under its name. */
   commands?(program: Command, context: CommandContext): Promise<void>
   /** The state that the dashboard shows. Default: the containers, the members' roles and the health. */

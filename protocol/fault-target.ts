@@ -1,5 +1,8 @@
 // The parser for fault targets, which runbooks, the ledger and journals store as strings.
-import { siteNamePattern } from './sites.ts'
+import { type Region, siteNamePattern } from './sites.ts'
+import { isElector, isRegion, type Layout } from './layout.ts'
+import type { Topology } from './topology.ts'
+import type { Service } from './service.ts'
 
 /** A syntactically valid target. chaos/proof/targets.ts checks that the names exist in a world. */
 export type FaultTarget =
@@ -89,4 +92,31 @@ export function regionInTarget(text: string): string | null {
 export function linkEndpointsOf(target: FaultTarget): readonly string[] {
   if (target.form === 'groups') return target.groups.flat()
   return 'from' in target ? [...target.from, ...target.to] : []
+}
+
+const oneOf = new Intl.ListFormat('en-GB', { type: 'disjunction' })
+
+/** Parses `region X` or a bare region name. @throws RangeError if the layout has no such region */
+export function regionOf(layout: Layout, target: string): Region {
+  const name = regionInTarget(target) ?? target
+  if (isRegion(layout, name)) return name
+  const known = layout.regions.map((region) => `"region ${region}"`)
+  throw new RangeError(`expected ${oneOf.format(known)}, found ${JSON.stringify(target)}`)
+}
+
+/** Returns `fallback` if parsing throws a RangeError. Invalid targets are reported by runbook validation instead. */
+export function parseOrDefault<Value>(parse: () => Value, fallback: Value): Value {
+  try {
+    return parse()
+  } catch (error) {
+    if (error instanceof RangeError) return fallback
+    throw error
+  }
+}
+
+/** Returns the regions (and witness) that need one of these services in order to be or to elect the primary. */
+export function regionsDependingOn(topology: Topology, services: readonly Service[]): readonly Region[] {
+  return services
+    .filter(({ kind, isAuxiliary }) => kind === 'stack' && !isAuxiliary)
+    .flatMap(({ site }) => (site !== null && isElector(topology, site) ? [site] : []))
 }

@@ -18,6 +18,16 @@ export function includesTarget(targets: readonly Target[], { site, service }: Ta
   return targets.some((target) => target.site === site && target.service === service)
 }
 
+/** Describes the clock of a third-party program to `clock-skew`. */
+export interface ProgramClock {
+  /** Prints the program's time in ms. */
+  readonly command?: readonly string[]
+  /** A path on the service's port whose response has a Date header. */
+  readonly httpPath?: string
+  /** Set if the program must not be starved of CPU when its clock jumps (docs/decisions/013). */
+  readonly isSensitive?: true
+}
+
 /** The definition of a container. */
 export interface Service extends Target {
   /**
@@ -52,6 +62,11 @@ export interface Service extends Target {
   readonly runsWith?: Region
   /** Its `cpu_shares`. Only a container that states them is started at a lower priority. */
   readonly cpuShares?: number
+  /** Set if its region can be the primary, and elect one, without it. */
+  readonly isAuxiliary?: true
+  /** Set if it answers GET /clock on the control port, which verifies a pause independently of Docker. */
+  readonly hasControlApi?: true
+  readonly clock?: ProgramClock
 }
 
 /** The container that connects a remote host to the WAN (testbed/wan/uplink.ts). */

@@ -1,7 +1,7 @@
 // The API of the WAN container: link settings, the clock, the fault ledger and the gateway.
 // Every error response (400, 401, 404, 407, 502, 503, 504) has the body {error, reason}.
 import { z } from 'zod'
-import { linkClasses, siteName } from './sites.ts'
+import { type LinkClass, linkClasses, type Site, siteName } from './sites.ts'
 import { bandwidthBps, delayMs, flapPhaseMs, fraction } from './values.ts'
 
 /** Settings of one directed link, for all traffic or one class. Absent fields stay as they are. */
@@ -143,3 +143,14 @@ export const wanSysctls = {
   'net.ipv4.conf.all.rp_filter': '0',
   'net.ipv4.conf.default.rp_filter': '0',
 } as const
+
+/** Returns the current settings of a link for one traffic class. */
+export function effectiveLinkSetting(
+  { effective }: LinksReply,
+  link: { readonly from: Site; readonly to: Site },
+  linkClass: LinkClass,
+): LinksReply['effective'][number] | undefined {
+  return effective.find(
+    (setting) => setting.from === link.from && setting.to === link.to && setting.class === linkClass,
+  )
+}

@@ -34,6 +34,11 @@ export class SeededRandom {
     return found
   }
 
+  /** Returns `favorite` half of the time, and otherwise any of the items. */
+  pickFavoring<Item>(favorite: Item, items: readonly Item[]): Item {
+    return this.withProbability(0.5) ? favorite : this.pick(items)
+  }
+
   shuffle<Value>(from: readonly Value[]): Value[] {
     const mixed = [...from]
     for (let at = mixed.length - 1; at > 0; at -= 1) {

@@ -3,18 +3,15 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { z } from 'zod'
 import { pollFor } from '#runtime/wait.ts'
-import { ports } from '#protocol/sites.ts'
 import { clockReply } from '#protocol/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { type Target, targetName } from '#protocol/service.ts'
+import { includesTarget, type Service, targetName } from '#protocol/service.ts'
 import { readClockOffset } from '#world/host-clocks.ts'
 import { skewText } from '#protocol/values.ts'
 import type { Topology } from '#protocol/topology.ts'
-import { servicesTarget } from '#protocol/faults.ts'
-import { regionHosts } from '#services/shared/reference/host-numbers.ts'
-import { containersInState, hasControlApi } from '../proof/containers.ts'
+import { claimOn } from '#protocol/claims.ts'
+import { containersInState } from '../proof/containers.ts'
 import { type Fault, FaultUnproven } from '../fault.ts'
-import { claimOn } from '../claims.ts'
 import { servicesOf } from '../proof/targets.ts'
 
 const skewFile = '/var/lib/firedrill-clock'
@@ -32,15 +29,15 @@ function formatOffset(byMs: number): string {
 }
 
 /**
- * Writes the offset files sequentially, because Docker starts a process for each. Kafka comes last and is given time to
- * read its file: a broker must not be starved of CPU when its clock jumps (docs/decisions/013).
+ * Writes the offset files sequentially, because Docker starts a process for each. Sensitive programs come last, and are
+ * given time to read their files.
  */
 async function write(world: RunningWorld, target: string, byMs: number): Promise<void> {
-  const { kafka = [], others = [] } = Object.groupBy(servicesOf(world.topology, target), ({ service }) =>
-    service === 'kafka' ? 'kafka' : 'others',
+  const { sensitive = [], others = [] } = Object.groupBy(servicesOf(world.topology, target), ({ clock }) =>
+    clock?.isSensitive ? 'sensitive' : 'others',
   )
-  for (const each of [...others, ...kafka]) await world.writeFile(each, skewFile, formatOffset(byMs))
-  if (kafka.length > 0) await sleep(readWithinMs)
+  for (const service of [...others, ...sensitive]) await world.writeFile(service, skewFile, formatOffset(byMs))
+  if (sensitive.length > 0) await sleep(readWithinMs)
 }
 
 const clockCall = { method: 'GET', path: '/clock', reply: clockReply, timeoutMs } as const
@@ -54,7 +51,7 @@ function clockOf(world: RunningWorld): Promise<z.output<typeof clockReply>> {
  * Returns the offset of a process's wall clock from the WAN's, in ms. Request latency does not affect the result, because
  * both readings include the kernel's monotonic clock. Throws if the two disagree about that clock.
  */
-async function skewOf(world: RunningWorld, target: Target): Promise<number> {
+async function skewOf(world: RunningWorld, target: Service): Promise<number> {
   const { offsetNs, errorNs } = await readClockOffset(world, targetName(target))
   const before = await clockOf(world)
   const observed = await world.gateway.control(targetName(target), clockCall)
@@ -66,28 +63,18 @@ async function skewOf(world: RunningWorld, target: Target): Promise<number> {
   return observed.wallMs - (before.wallMs + passedMs)
 }
 
-const psqlCommand = 'psql -h /var/run/postgresql -U agent -d firedrill -Atc'.split(' ')
-/** Commands that print the time in ms, for services without a /clock endpoint. */
-const timeCommands: Partial<Record<Target['service'], readonly string[]>> = {
-  // These two cannot report their time, so run `date` in their containers.
-  app: ['date', '+%s%3N'],
-  kafka: ['date', '+%s%3N'],
-  redis: ['redis-cli', 'EVAL', "local now = redis.call('TIME') return now[1] * 1000 + now[2] / 1000", '0'],
-  postgres: [...psqlCommand, 'SELECT extract(epoch FROM clock_timestamp()) * 1000'],
-}
-
 /** Returns the offset in ms, accurate to half the command's duration, or null if the command fails. */
-async function skewOfProgram(world: RunningWorld, target: Target, command: readonly string[]): Promise<number | null> {
+async function skewOfProgram(world: RunningWorld, target: Service, command: readonly string[]): Promise<number | null> {
   const before = await clockOf(world)
   const { exitCode, stdout } = await world.exec(target, command)
   const after = await clockOf(world)
   return exitCode === 0 ? Number(stdout) - (before.wallMs + after.wallMs) / 2 : null
 }
 
-/** etcd's HTTP Date header has a resolution of one second, so poll until it changes. */
-async function skewOfEtcd(world: RunningWorld, target: Target): Promise<number> {
+/** The HTTP Date header has a resolution of one second, so poll until it changes. */
+async function skewOfHttpServer(world: RunningWorld, target: Service, path: string): Promise<number> {
   const name = targetName(target)
-  const call = { name, method: 'GET', authority: `${name}:${ports.etcd}`, path: '/version', timeoutMs } as const
+  const call = { name, method: 'GET', authority: `${name}:${target.port}`, path, timeoutMs } as const
   const dateMs = async (): Promise<number> => Date.parse(String((await world.gateway.request(call)).headers['date']))
   const firstMs = await dateMs()
   for (;;) {
@@ -103,31 +90,36 @@ function isNear(observedMs: number, wantedMs: number, byMs: number): boolean {
 }
 
 /** Relative to the wall clock of the target's host, which libfaketime shifts. */
-async function skewsOf(world: RunningWorld, target: Target): Promise<readonly number[]> {
+async function skewsOf(world: RunningWorld, target: Service): Promise<readonly number[]> {
   const { wallOffsetMs } = await readClockOffset(world, targetName(target))
   return (await skewsFromWan(world, target)).map((ms) => ms - wallOffsetMs)
 }
 
-async function skewsFromWan(world: RunningWorld, target: Target): Promise<readonly number[]> {
-  if (target.service === 'etcd') return [await skewOfEtcd(world, target)]
-  // Postgres and its agent are separate processes, so both clocks are read.
-  const own = hasControlApi(world.topology, target) ? [await skewOf(world, target)] : []
-  const command = timeCommands[target.service]
-  if (own.length > 0 && command?.[0] === 'date') return own
+async function skewsFromWan(world: RunningWorld, target: Service): Promise<readonly number[]> {
+  const { command, httpPath } = target.clock ?? {}
+  if (httpPath !== undefined) return [await skewOfHttpServer(world, target, httpPath)]
+  // A program and its agent are separate processes, so both clocks are read.
+  const own = target.hasControlApi ? [await skewOf(world, target)] : []
   const programSkew = command === undefined ? null : await skewOfProgram(world, target, command)
   return programSkew === null ? own : [...own, programSkew]
 }
 
+async function runningOf(world: RunningWorld, target: string): Promise<readonly Service[]> {
+  const services = servicesOf(world.topology, target)
+  const running = await containersInState(world, services, 'running')
+  return services.filter((service) => includesTarget(running, service))
+}
+
 const seconds = (ms: number): string => `${ms < 0 ? '-' : '+'}${(Math.abs(ms) / 1000).toFixed(1)} s`
 
-async function proveSkew(world: RunningWorld, target: Target, byMs: number): Promise<string> {
-  const usesDate = timeCommands[target.service]?.[0] === 'date' && !hasControlApi(world.topology, target)
+async function proveSkew(world: RunningWorld, target: Service, byMs: number): Promise<string> {
+  const usesDate = target.clock?.command?.[0] === 'date'
   const who = usesDate ? `date in ${targetName(target)}` : `${targetName(target)} itself`
   let text = ''
   const isSkewed = async (): Promise<boolean> => {
     const observed = await skewsOf(world, target)
     text = observed.map(seconds).join(' and ')
-    return observed.length > 0 && observed.every((each) => isNear(each, byMs, byMs))
+    return observed.length > 0 && observed.every((skewMs) => isNear(skewMs, byMs, byMs))
   }
   if ((await pollFor(isSkewed, verifyTimeoutMs, 200)) !== null) return `${who} reports ${text}`
   throw new FaultUnproven(
@@ -142,11 +134,6 @@ const options = {
 /** Only a stack whose containers preload libfaketime may register this fault. */
 export const clockSkew: Fault<Topology, typeof options> = {
   kind: 'clock-skew',
-  target: servicesTarget(
-    // In `objects`, this affects replication and the catalog, but not the S3 gateway, which is a static Go binary.
-    Object.keys(regionHosts),
-    '"controller.a" or "app.*"',
-  ),
   options,
   examples: [
     { target: 'controller.b', by: '+90s' },
@@ -169,18 +156,18 @@ export const clockSkew: Fault<Topology, typeof options> = {
   async prove(world, entry) {
     const { target, byMs } = skewDetail.parse(entry.detail)
     const observed: string[] = []
-    for (const each of servicesOf(world.topology, target)) observed.push(await proveSkew(world, each, byMs))
+    for (const service of servicesOf(world.topology, target)) observed.push(await proveSkew(world, service, byMs))
     return `${observed.join(', ')}; the monotonic clock is unchanged`
   },
 
   async probeEnded(world, entry) {
     const { target, byMs } = skewDetail.parse(entry.detail)
     // A stopped container cannot be checked. It reads the offset file when it starts.
-    const running = await containersInState(world, servicesOf(world.topology, target), 'running')
-    for (const each of running) {
-      const observed = await skewsOf(world, each)
+    const running = await runningOf(world, target)
+    for (const service of running) {
+      const observed = await skewsOf(world, service)
       if (!observed.every((one) => isNear(one, byMs, byMs)))
-        return `the wall clock of ${each.label} is at ${observed.map(seconds).join(' and ')}`
+        return `the wall clock of ${targetName(service)} is at ${observed.map(seconds).join(' and ')}`
     }
     return null
   },
@@ -192,11 +179,13 @@ export const clockSkew: Fault<Topology, typeof options> = {
   async isHealed(world, entry) {
     const { target, byMs } = skewDetail.parse(entry.detail)
     // A stopped container reads the offset file when it starts.
-    const running = await containersInState(world, servicesOf(world.topology, target), 'running')
-    for (const each of running) {
-      const observed = await skewsOf(world, each).catch(() => [])
+    const running = await runningOf(world, target)
+    for (const service of running) {
+      const observed = await skewsOf(world, service).catch(() => [])
       if (observed.length === 0 || !observed.every((one) => isNear(one, 0, byMs))) return null
     }
     return `${target}: the wall clock is correct${running.length === 0 ? ' as soon as it runs' : ''}`
   },
+
+  takesMs: { inject: 1500, heal: 1500 },
 }

@@ -1,10 +1,11 @@
 import { z } from 'zod'
 import type { Topology } from '#protocol/topology.ts'
+import { claimOn, describeClaims, noClaims, unclaimedTargets } from '#protocol/claims.ts'
+import { containerFaultStatus } from '#protocol/fault-status.ts'
+import { targetName } from '#protocol/service.ts'
 import { checkContainersRunning, inspectContainers, startStoppedContainers } from '../proof/containers.ts'
 import { type Fault, FaultUnproven } from '../fault.ts'
-import { claimOn, describeClaims, noClaims, unclaimedTargets } from '../claims.ts'
-import { containerFaultStatus } from '../proof/snapshot.ts'
-import { regionsOfServices, servicesOf } from '../proof/targets.ts'
+import { containersOf, regionsOfServices, servicesOf, targetableServices } from '../proof/targets.ts'
 
 const killDetail = z.object({ signal: z.enum(['kill', 'stop']) })
 
@@ -54,4 +55,12 @@ export const containerKill: Fault<Topology, typeof options> = {
     const all = free.length === targets.length ? 'all containers are running' : 'all other containers are running'
     return `${entry.target}: ${all}${describeClaims(targets, 'dead', claimOwners)}`
   },
+
+  generate(random, topology) {
+    const local = containersOf(topology, random.pickFavoring(topology.home, topology.regions))
+    const target = targetName(random.pick(local.length > 0 ? local : targetableServices(topology)))
+    const signal = random.withProbability(0.75) ? 'kill' : 'stop'
+    return { spec: { kind: 'container-kill', target, signal }, lastsMs: random.between(1000, 7000, 500) }
+  },
+  takesMs: { inject: 1000, heal: 1000 },
 }

@@ -7,7 +7,7 @@ import { type Target, targetName } from '#protocol/service.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { inspectContainers } from '../proof/containers.ts'
 import { type Fault, FaultUnproven } from '../fault.ts'
-import { claimOn } from '../claims.ts'
+import { claimOn } from '#protocol/claims.ts'
 import { findChangedLimit, readLimitsToLower, savedLimits } from '../proof/limits.ts'
 import { regionsOfServices, servicesOf } from '../proof/targets.ts'
 

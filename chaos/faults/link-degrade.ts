@@ -2,13 +2,21 @@
 import { z } from 'zod'
 import type { Topology } from '#protocol/topology.ts'
 import { anyOf, parseFaultTarget, targetPatterns } from '#protocol/fault-target.ts'
-import { baseDelayMs } from '#protocol/layout.ts'
+import { baseDelayMs, sitesOf } from '#protocol/layout.ts'
 import { type LinkClass, linkClasses } from '#protocol/sites.ts'
-import { type LedgerEntry, type LinkChange, linkSetting, type LinkSetting } from '#protocol/wan.ts'
+import {
+  effectiveLinkSetting,
+  type LedgerEntry,
+  type LinkChange,
+  linkSetting,
+  type LinkSetting,
+} from '#protocol/wan.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { delayMs, durationWithin, fraction } from '#protocol/values.ts'
 import { bitsPerSecond, classOption, maxTargetLength } from '#protocol/faults.ts'
+import { faultDurationMs } from '#protocol/fault-lease.ts'
+import { linkFaultStatus } from '#protocol/fault-status.ts'
 import {
   type LinkSample,
   proveBandwidth,
@@ -18,10 +26,7 @@ import {
 } from '../proof/degrade-proof.ts'
 import { type Fault, type FaultOptionError, FaultUnproven, type SpecWith } from '../fault.ts'
 import { findEndpoints, runningContainerNames } from '../proof/network-probes.ts'
-import { faultDurationMs } from '../lease.ts'
-import { linkFaultStatus } from '../proof/snapshot.ts'
 import { expandLinks, linkName, linksOf, regionsOfLinks } from '../proof/targets.ts'
-import { effectiveLinkSetting } from '../proof/traffic.ts'
 
 const degradeDetail = z.object({
   target: z.string(),
@@ -114,7 +119,7 @@ function validate(topology: Topology, fault: SpecWith<typeof options>): readonly
 }
 
 /** Whether any of the target's links connects containers whose traffic has this class. */
-export function carriesClass(topology: Topology, target: string, linkClass: LinkClass): boolean {
+function carriesClass(topology: Topology, target: string, linkClass: LinkClass): boolean {
   const anyContainer = { source: () => true, host: () => true }
   return expandLinks(linksOf(topology, target)).some(
     (link) => findEndpoints(topology, link, linkClass, anyContainer) !== null,
@@ -207,4 +212,25 @@ export const linkDegrade: Fault<Topology, typeof options> = {
     if (evidence?.fits === false) return null
     return `the links ${entry.target} have their previous settings again${evidence === null ? '' : `; ${evidence.sentence}`}`
   },
+
+  generate(random, topology) {
+    const lastsMs = random.between(2000, 8000, 500)
+    if (random.withProbability(0.3)) {
+      // Mild degradation that must not affect service.
+      const mild = { jitter: random.between(0, 0.1, 0.05), loss: random.pick([0.002, 0.005, 0.01]) }
+      return { spec: { kind: 'link-degrade', target: 'all', ...mild, background: true }, lastsMs }
+    }
+    const isBetweenRegions = random.withProbability(0.7) && topology.regions.length > 1
+    const [from, to] = random.shuffle(isBetweenRegions ? topology.regions : sitesOf(topology))
+    const target = `${from} ${random.pick(['->', '<->'])} ${to}`
+    const degradation = random.pick([
+      { loss: 1 },
+      { loss: random.pick([0.05, 0.2, 0.5]) },
+      { delay: `${random.between(100, 600, 50)}ms`, jitter: random.pick([0, 0.5, 1]) },
+      { reorder: random.pick([0.05, 0.3]) },
+      { bandwidth: random.pick(['64kbit', '500kbit', '2Mbit']) },
+    ])
+    return { spec: { kind: 'link-degrade', target, ...degradation }, lastsMs }
+  },
+  takesMs: { inject: 0, heal: 0 },
 }

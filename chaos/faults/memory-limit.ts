@@ -6,7 +6,7 @@ import { memoryLimitText } from '#protocol/values.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { checkContainersRunning, inspectContainers, startStoppedContainers } from '../proof/containers.ts'
 import { type Fault, FaultUnproven } from '../fault.ts'
-import { claimOn, describeClaims, noClaims, unclaimedTargets } from '../claims.ts'
+import { claimOn, describeClaims, noClaims, unclaimedTargets } from '#protocol/claims.ts'
 import { findChangedLimit, readLimitsToLower, savedLimits } from '../proof/limits.ts'
 import { regionsOfServices, servicesOf } from '../proof/targets.ts'
 

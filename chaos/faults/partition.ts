@@ -1,15 +1,22 @@
 // Network partitions: links are cut while all containers keep running.
 import { z } from 'zod'
 import type { Topology } from '#protocol/topology.ts'
-import { anyOf, linkEndpointsOf, parseFaultTarget, rolePatterns, targetPatterns } from '#protocol/fault-target.ts'
+import {
+  anyOf,
+  linkEndpointsOf,
+  parseFaultTarget,
+  parseOrDefault,
+  rolePatterns,
+  targetPatterns,
+} from '#protocol/fault-target.ts'
 import { isRemoteArea, remoteAreasOf } from '#protocol/layout.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
 import { classOption, flapOption, maxTargetLength } from '#protocol/faults.ts'
+import { faultDurationMs } from '#protocol/fault-lease.ts'
+import { linkFaultStatus } from '#protocol/fault-status.ts'
 import type { Fault, FaultOptionError, SpecWith } from '../fault.ts'
 import { cutChanges, proveCut, verifyDelivery } from '../proof/cut.ts'
-import { faultDurationMs } from '../lease.ts'
-import { linkFaultStatus } from '../proof/snapshot.ts'
-import { expandLinks, linkName, parseCutTarget, parseOrDefault, regionsOfLinks } from '../proof/targets.ts'
+import { expandLinks, linkName, parseCutTarget, regionsOfLinks } from '../proof/targets.ts'
 
 function validate(topology: Topology, fault: SpecWith<typeof options>): readonly FaultOptionError[] {
   const { target, clients, flap } = fault
@@ -132,4 +139,10 @@ export const partition: Fault<Topology, typeof options> = {
     const changes = await world.wan.linkChanges()
     return changes.some((change) => change.id === entry.id) ? null : await verifyDelivery(world, entry)
   },
+
+  generate: (random, topology) => ({
+    spec: { kind: 'partition', target: `region ${random.pickFavoring(topology.home, topology.regions)}` },
+    lastsMs: random.between(1000, 8000, 500),
+  }),
+  takesMs: { inject: 0, heal: 0 },
 }

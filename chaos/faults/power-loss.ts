@@ -7,22 +7,15 @@ import type { RunningWorld } from '#world/running-world.ts'
 import { isElector } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { permanentOption, regionTarget } from '#protocol/faults.ts'
+import { claimOn, describeClaims, noClaims, unclaimedTargets } from '#protocol/claims.ts'
+import { faultDurationMs } from '#protocol/fault-lease.ts'
+import { combineStatuses, containerFaultStatus, linkFaultStatus } from '#protocol/fault-status.ts'
+import { regionOf } from '#protocol/fault-target.ts'
 import { checkContainersRunning, containersInState, inspectContainers } from '../proof/containers.ts'
 import { type Fault, FaultUnproven } from '../fault.ts'
-import { claimOn, describeClaims, noClaims, unclaimedTargets } from '../claims.ts'
-import { faultDurationMs } from '../lease.ts'
 import { thaw } from '../proof/pausing.ts'
-import { combineStatuses, containerFaultStatus, linkFaultStatus } from '../proof/snapshot.ts'
 import { cutChanges, proveCut, verifyDelivery } from '../proof/cut.ts'
-import {
-  containersOf,
-  expandLinks,
-  type Link,
-  linkName,
-  namespaceOwner,
-  parseCutTarget,
-  regionOf,
-} from '../proof/targets.ts'
+import { containersOf, expandLinks, type Link, linkName, namespaceOwner, parseCutTarget } from '../proof/targets.ts'
 
 /** Tearing containers down costs about a second of CPU time, which must not compete with the failover being measured. */
 const killDelayMs = 2000
@@ -163,4 +156,10 @@ export const powerLoss: Fault<Topology, typeof options> = {
     const containers = free.length === all.length ? 'all containers' : 'all other containers'
     return `${containers} of region ${region} run, ${delivery}${describeClaims(all, 'dead', claimOwners)}`
   },
+
+  generate: (random, topology) => ({
+    spec: { kind: 'power-loss', target: `region ${random.pickFavoring(topology.home, topology.regions)}` },
+    lastsMs: random.between(2000, 6000, 500),
+  }),
+  takesMs: { inject: 1500, heal: 6000 },
 }

@@ -6,17 +6,15 @@ import type { RunningWorld } from '#world/running-world.ts'
 import { readClockOffset } from '#world/host-clocks.ts'
 import { nonEmptyText } from '#protocol/names.ts'
 import type { Topology } from '#protocol/topology.ts'
+import { describeClaims, noClaims, unclaimedTargets } from '#protocol/claims.ts'
 import { checkContainersRunning, containersInState, startStoppedContainers } from '../proof/containers.ts'
 import { type Fault, FaultUnproven } from '../fault.ts'
 import { faultHooksOf } from '../fault-hooks.ts'
-import { describeClaims, noClaims, unclaimedTargets } from '../claims.ts'
 import {
+  ContainerProcesses,
   findProcess,
-  findTargetProcess,
-  processesOf,
   processIdentity,
   type ProcessIdentity,
-  signalProcess,
   workerTitle,
 } from '../proof/processes.ts'
 import { regionsOfServices, servicesOf } from '../proof/targets.ts'
@@ -36,7 +34,7 @@ type Crash = z.infer<typeof crashDetail>
 /** Whether this exact process has exited. The listing fails if the container exits or restarts meanwhile. */
 async function hasExited(world: RunningWorld, target: Target, victim: ProcessIdentity): Promise<boolean> {
   if ((await checkContainersRunning(world, [target])) !== null) return true
-  const processes = await processesOf(world, target).catch(() => null)
+  const processes = await new ContainerProcesses(world, target).list().catch(() => null)
   return processes?.every((each) => each.pid !== victim.pid || each.startedTicks !== victim.startedTicks) ?? false
 }
 
@@ -52,14 +50,14 @@ async function isBack(world: RunningWorld, service: Service, { process, victims 
     // A server that has changed its role no longer runs the same workers.
     if (workerTitle.test(victims[name]?.title ?? '')) return true
   }
-  return findProcess(await processesOf(world, service), process) !== null
+  return findProcess(await new ContainerProcesses(world, service).list(), process) !== null
 }
 
 /** Whether the container survived the crash, but has not replaced the process. */
 async function needsRestart(world: RunningWorld, service: Service, crash: Crash): Promise<boolean> {
   if ((await checkContainersRunning(world, [service])) !== null || (await isBack(world, service, crash))) return false
   const victimTicks = crash.victims[targetName(service)]?.startedTicks ?? 0
-  return (await processesOf(world, service)).some(({ startedTicks }) => startedTicks <= victimTicks)
+  return (await new ContainerProcesses(world, service).list()).some(({ startedTicks }) => startedTicks <= victimTicks)
 }
 
 const options = {
@@ -85,7 +83,7 @@ export const processCrash: Fault<Topology, typeof options> = {
 
   async survey(world, spec) {
     const found = servicesOf(world.topology, spec.target).map(
-      async (target) => [targetName(target), await findTargetProcess(world, target, spec.process)] as const,
+      async (target) => [targetName(target), await new ContainerProcesses(world, target).find(spec.process)] as const,
     )
     return { victims: Object.fromEntries(await Promise.all(found)) }
   },
@@ -98,7 +96,8 @@ export const processCrash: Fault<Topology, typeof options> = {
         const victim = victims[targetName(each)]
         if (victim !== undefined && victim.pid !== 1) {
           const { wallOffsetMs, errorNs } = await readClockOffset(world, targetName(each))
-          const atMs = (await signalProcess(world, each, victim, 'KILL')) - wallOffsetMs - Number(errorNs) / 1e6
+          const atMs =
+            (await new ContainerProcesses(world, each).signal(victim, 'KILL')) - wallOffsetMs - Number(errorNs) / 1e6
           // The other containers can have a skewed clock.
           return each.pod !== undefined || each.role === 'steering' ? atMs : wallMs
         }

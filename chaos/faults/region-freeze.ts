@@ -1,7 +1,8 @@
 import { regionTarget } from '#protocol/faults.ts'
+import { regionOf } from '#protocol/fault-target.ts'
 import type { Fault } from '../fault.ts'
 import { pausingFault } from '../proof/pausing.ts'
-import { containersOf, regionOf } from '../proof/targets.ts'
+import { containersOf } from '../proof/targets.ts'
 
 export const regionFreeze: Fault = {
   kind: 'region-freeze',
@@ -17,4 +18,10 @@ export const regionFreeze: Fault = {
     `${spec.target} freezes with its connections open; if it was the primary, another region takes over (if there is one), which it discovers on resuming`,
   affectedRegions: (topology, target) => [regionOf(topology, target)],
   takesRegion: 'frozen',
+
+  generate: (random, topology) => ({
+    spec: { kind: 'region-freeze', target: `region ${random.pickFavoring(topology.home, topology.regions)}` },
+    lastsMs: random.between(500, 7000, 500),
+  }),
+  takesMs: { inject: 1000, heal: 200 },
 }

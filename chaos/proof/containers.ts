@@ -1,10 +1,8 @@
 // Container status helpers for fault handlers.
-import type { Topology } from '#protocol/topology.ts'
 import { requireReachable } from '#world/swarm/host-client.ts'
 import { type ContainerFacts, type Target, targetName } from '#protocol/service.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { type ClaimOwners, unclaimedTargets } from '../claims.ts'
-import { faultHooksOf } from '../fault-hooks.ts'
+import { type ClaimOwners, unclaimedTargets } from '#protocol/claims.ts'
 
 export async function inspectContainers(
   world: RunningWorld,
@@ -34,8 +32,4 @@ export async function checkContainersRunning(world: RunningWorld, targets: reado
   const facts = await inspectContainers(world, targets)
   const names = facts.filter((each) => each.state !== 'running').map((each) => each.label)
   return names.length === 0 ? null : names.join(', ')
-}
-
-export function hasControlApi(topology: Topology, { service }: Target): boolean {
-  return faultHooksOf(topology).controlApiServices?.includes(service) ?? false
 }

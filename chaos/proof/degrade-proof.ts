@@ -2,12 +2,12 @@
 // Each check takes at most about 3 s.
 import { pause, pollFor } from '#runtime/wait.ts'
 import type { LinkClass } from '#protocol/sites.ts'
-import type { LinkSetting, LinksReply } from '#protocol/wan.ts'
+import { effectiveLinkSetting, type LinkSetting, type LinksReply } from '#protocol/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { FaultUnproven } from '../fault.ts'
 import { handshakeTimes, type LinkEndpoints, sendDatagrams } from './network-probes.ts'
 import { type Link, linkName } from './targets.ts'
-import { effectiveLinkSetting, isUsable, linkCounterValue } from './traffic.ts'
+import { isUsable, linkCounterValue } from './traffic.ts'
 
 const proofMs = 2500
 const pollIntervalMs = 100

@@ -1,24 +1,24 @@
 // Helpers shared by `region-freeze` and `container-pause`.
 import { clockReply } from '#protocol/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { type Target, targetName } from '#protocol/service.ts'
+import { type Service, type Target, targetName } from '#protocol/service.ts'
 import type { Topology } from '#protocol/topology.ts'
-import { hasControlApi, inspectContainers } from './containers.ts'
+import { claimOn, type ClaimOwners, describeClaims, noClaims, unclaimedTargets } from '#protocol/claims.ts'
+import { containerFaultStatus } from '#protocol/fault-status.ts'
+import { inspectContainers } from './containers.ts'
 import { type FaultHandler, FaultUnproven } from '../fault.ts'
-import { claimOn, type ClaimOwners, describeClaims, noClaims, unclaimedTargets } from '../claims.ts'
-import { containerFaultStatus } from './snapshot.ts'
 
 /** A process that does not respond within this time is considered paused. */
 const responseTimeoutMs = 1000
 
 /** @throws FaultUnproven */
-async function provePaused(world: RunningWorld, targets: readonly Target[], label: string): Promise<string> {
+async function provePaused(world: RunningWorld, targets: readonly Service[], label: string): Promise<string> {
   const awake = (await inspectContainers(world, targets))
     .filter((each) => each.state !== 'paused')
     .map((each) => each.label)
   if (awake.length > 0) throw new FaultUnproven(`could not pause ${label}; not paused: ${awake.join(', ')}`)
   // A pause can fail silently on a busy host, so Docker's own view is not enough.
-  const probeTargets = targets.filter((each) => hasControlApi(world.topology, each))
+  const probeTargets = targets.filter((target) => target.hasControlApi)
   const answers = await Promise.all(
     probeTargets.map(async (each) => ((await responds(world, each)) ? targetName(each) : null)),
   )
@@ -40,7 +40,7 @@ export async function thaw(world: RunningWorld, targets: readonly Target[], clai
 
 /** @param resolve returns the containers of a fault's target, and their name in messages */
 export function pausingFault(
-  resolve: (topology: Topology, target: string) => { readonly targets: readonly Target[]; readonly label: string },
+  resolve: (topology: Topology, target: string) => { readonly targets: readonly Service[]; readonly label: string },
 ): FaultHandler {
   return {
     touches: (topology, { target }) => resolve(topology, target).targets.map(targetName),

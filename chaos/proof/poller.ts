@@ -4,7 +4,7 @@ import type { WanSnapshot } from '#protocol/wan-snapshot.ts'
 import { withTimeout } from '#runtime/wait.ts'
 import type { DockerEvent, EventStream, RunningWorld } from '#world/running-world.ts'
 import { targetName } from '#protocol/service.ts'
-import type { ContainerEvent, FaultSnapshot } from './snapshot.ts'
+import type { ContainerEvent, FaultSnapshot } from '#protocol/fault-status.ts'
 
 /** Shorter than the Docker client's own timeout. */
 const timeoutMs = 3000

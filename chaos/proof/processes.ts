@@ -33,12 +33,6 @@ done`
 /** Sends the signal $1 to the process $2 if it is still the one that started at $3. Prints the wall time in ms first. */
 const signalling = `IFS= read -r line </proc/$2/stat && signal=$1 && pid=$2 && started=$3 && set -- \${line##*) } && [ \${20} = $started ] && date +%s%3N && kill -$signal $pid`
 
-/** Lists a container's processes, excluding an init process, zombies and the listing script. */
-export async function processesOf(world: RunningWorld, target: Target): Promise<readonly Process[]> {
-  const { stdout } = await world.execWithTools(target, ['sh', '-c', listing])
-  return parseProcessList(stdout)
-}
-
 export function parseProcessList(text: string): readonly Process[] {
   const [own = '', ...lines] = text.split('\n')
   return lines.flatMap((line) => {
@@ -46,20 +40,6 @@ export function parseProcessList(text: string): readonly Process[] {
     if (pid === '' || /^(docker-init|tini)$/.test(name) || pid === own || parent === own || state === 'Z') return []
     return [{ pid: Number(pid), startedTicks: Number(started), name, title: title.trim(), isStopped: state === 'T' }]
   })
-}
-
-/** @throws NothingToBreak if the container is not running or has no matching process */
-export async function findTargetProcess(world: RunningWorld, target: Target, wanted: string): Promise<Process> {
-  if ((await checkContainersRunning(world, [target])) !== null)
-    throw new NothingToBreak(`${targetName(target)} is not running`)
-  const processes = await processesOf(world, target)
-  const victim = findProcess(processes, wanted)
-  // Titles are stored in the ledger and the journal. Redact after matching, because the password may be `postgres`.
-  if (victim !== null) return { ...victim, title: world.redact(victim.title) }
-  const titles = [...new Set(processes.map((each) => world.redact(each.title).slice(0, 60) || each.name))].join('; ')
-  throw new NothingToBreak(
-    `no process matches ${JSON.stringify(wanted)} in ${targetName(target)}. Running processes: ${titles || 'none'}`,
-  )
 }
 
 /** Returns the oldest process whose name, program or command-line prefix matches `wanted`. */
@@ -78,21 +58,40 @@ function isCalled({ name, title }: Process, wanted: string): boolean {
   return duty !== undefined && (duty.startsWith(wanted) || `${server}: ${duty}`.startsWith(wanted))
 }
 
-/** Does nothing if the process has already exited. @returns the wall time just before the signal in ms, or 0 if unknown */
-export async function signalProcess(
-  world: RunningWorld,
-  target: Target,
-  { pid, startedTicks }: ProcessIdentity,
-  signal: 'KILL' | 'STOP' | 'CONT',
-): Promise<number> {
-  const { stdout } = await world.execWithTools(target, [
-    'sh',
-    '-c',
-    signalling,
-    'sh',
-    signal,
-    String(pid),
-    String(startedTicks),
-  ])
-  return Number.parseInt(stdout, 10) || 0
+export class ContainerProcesses {
+  readonly #world: RunningWorld
+  readonly #container: Target
+
+  constructor(world: RunningWorld, container: Target) {
+    this.#world = world
+    this.#container = container
+  }
+
+  /** Excludes an init process, zombies and the listing script. */
+  async list(): Promise<readonly Process[]> {
+    const { stdout } = await this.#world.execWithTools(this.#container, ['sh', '-c', listing])
+    return parseProcessList(stdout)
+  }
+
+  /** @throws NothingToBreak if the container is not running or has no matching process */
+  async find(wanted: string): Promise<Process> {
+    const [world, container] = [this.#world, targetName(this.#container)]
+    if ((await checkContainersRunning(world, [this.#container])) !== null)
+      throw new NothingToBreak(`${container} is not running`)
+    const processes = await this.list()
+    const victim = findProcess(processes, wanted)
+    // Titles are stored in the ledger and the journal. Redact after matching, because the password may be `postgres`.
+    if (victim !== null) return { ...victim, title: world.redact(victim.title) }
+    const titles = [...new Set(processes.map(({ title, name }) => world.redact(title).slice(0, 60) || name))].join('; ')
+    throw new NothingToBreak(
+      `no process matches ${JSON.stringify(wanted)} in ${container}. Running processes: ${titles || 'none'}`,
+    )
+  }
+
+  /** Does nothing if the process has already exited. @returns the wall time just before the signal in ms, or 0 if unknown */
+  async signal(process: Pick<Process, 'pid' | 'startedTicks'>, signal: 'KILL' | 'STOP' | 'CONT'): Promise<number> {
+    const argv = ['sh', '-c', signalling, 'sh', signal, String(process.pid), String(process.startedTicks)]
+    const { stdout } = await this.#world.execWithTools(this.#container, argv)
+    return Number.parseInt(stdout, 10) || 0
+  }
 }

@@ -2,30 +2,9 @@
 import type { Topology } from '#protocol/topology.ts'
 import { listServices } from '#world/deployment.ts'
 import type { Service, Target } from '#protocol/service.ts'
-import { parseFaultTarget, regionInTarget, servicesInTarget } from '#protocol/fault-target.ts'
+import { parseFaultTarget, regionOf, regionsDependingOn, servicesInTarget } from '#protocol/fault-target.ts'
 import { isElector, isRegion, isSite, type Layout, otherElectors, remoteAreasOf, sitesOf } from '#protocol/layout.ts'
 import type { Region, Site } from '#protocol/sites.ts'
-import { faultHooksOf } from '../fault-hooks.ts'
-
-const oneOf = new Intl.ListFormat('en-GB', { type: 'disjunction' })
-
-/** Parses `region X` or a bare region name. @throws RangeError if the layout has no such region */
-export function regionOf(layout: Layout, target: string): Region {
-  const name = regionInTarget(target) ?? target
-  if (isRegion(layout, name)) return name
-  const known = layout.regions.map((region) => `"region ${region}"`)
-  throw new RangeError(`expected ${oneOf.format(known)}, found ${JSON.stringify(target)}`)
-}
-
-/** Returns `fallback` if parsing throws a RangeError. Invalid targets are reported by runbook validation instead. */
-export function parseOrDefault<Value>(parse: () => Value, fallback: Value): Value {
-  try {
-    return parse()
-  } catch (error) {
-    if (error instanceof RangeError) return fallback
-    throw error
-  }
-}
 
 /** The containers that a fault may target. Clients, pods and jobs are not among them. */
 export function targetableServices(topology: Topology): readonly Service[] {
@@ -75,14 +54,6 @@ export function expandLinks(sets: readonly LinkSet[]): readonly Link[] {
   return all.filter(
     ({ from, to }, index) => from !== to && all.findIndex((other) => other.from === from && other.to === to) === index,
   )
-}
-
-/** Returns the regions (and witness) that need one of these services in order to be or to elect the primary. */
-export function regionsDependingOn(topology: Topology, services: readonly Service[]): readonly Region[] {
-  const { vitalServices } = faultHooksOf(topology)
-  return services
-    .filter(({ kind, service }) => kind === 'stack' && (vitalServices?.includes(service) ?? true))
-    .flatMap(({ site }) => (site !== null && isElector(topology, site) ? [site] : []))
 }
 
 export function regionsOfServices(topology: Topology, target: string): readonly Region[] {

@@ -1,6 +1,6 @@
 // Reads the WAN's packet counters, and generates traffic on idle links so that there is something to count.
 import { type LinkClass, linkClasses } from '#protocol/sites.ts'
-import type { Counters, LinksReply } from '#protocol/wan.ts'
+import { type Counters, effectiveLinkSetting, type LinksReply } from '#protocol/wan.ts'
 import { pause } from '#runtime/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { findEndpoints, type LinkEndpoints, runningContainerNames, sendDatagrams } from './network-probes.ts'
@@ -23,15 +23,6 @@ export function linkCounterValue(
     .filter(({ from, to }) => from === link.from && to === link.to)
     .filter((each) => linkClass === undefined || each.class === linkClass)
     .reduce((sum, each) => sum + each[field], 0)
-}
-
-/** Returns the current settings of a link for one traffic class. */
-export function effectiveLinkSetting(
-  { effective }: LinksReply,
-  link: Link,
-  linkClass: LinkClass,
-): LinksReply['effective'][number] | undefined {
-  return effective.find((each) => each.from === link.from && each.to === link.to && each.class === linkClass)
 }
 
 /** Whether the link delivers at least half of its packets, with a delay of at most one second. */

@@ -6,9 +6,10 @@ import { pollFor } from '#runtime/wait.ts'
 import { listServices } from '#world/deployment.ts'
 import { type Service, targetName } from '#protocol/service.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import { effectiveLinkSetting } from '#protocol/wan.ts'
 import { discardPort, runningContainerNames } from './network-probes.ts'
 import { linkName, namespaceOwner } from './targets.ts'
-import { effectiveLinkSetting, isUsable, linkCounterValue } from './traffic.ts'
+import { isUsable, linkCounterValue } from './traffic.ts'
 
 /** Covers the longest delay of a usable link on a busy machine. */
 const countedWithinMs = 3000

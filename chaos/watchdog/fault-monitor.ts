@@ -4,14 +4,14 @@ import type { LedgerEntry } from '#protocol/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { type FaultEffect, isMomentary } from '../fault.ts'
 import { WorldPoller } from '../proof/poller.ts'
-import { leaseMs } from '../lease.ts'
+import { leaseMs } from '#protocol/fault-lease.ts'
 import {
   combineStatuses,
   type FaultEnd,
   type FaultSnapshot,
   type FaultStatus,
   ledgerEntryStatus,
-} from '../proof/snapshot.ts'
+} from '#protocol/fault-status.ts'
 import { faultOf } from '../library.ts'
 import { claimsOf } from '../conflicts.ts'
 

@@ -11,7 +11,7 @@ import type { LedgerEntry, LedgerHistory } from '#protocol/wan.ts'
 import { b } from '#test/fixtures/layouts.ts'
 import { provisionerState } from '#services/shared/reference/provisioner.ts'
 import { InterferenceDetector } from './interference.ts'
-import type { ContainerEvent, FaultSnapshot } from '../proof/snapshot.ts'
+import type { ContainerEvent, FaultSnapshot } from '#protocol/fault-status.ts'
 import '#cli/stacks.ts'
 
 const second = 1_000_000_000n

@@ -1,16 +1,16 @@
 // Detects interference with a drill: faults injected by others, and Docker events that neither a fault nor the stack
 // explains. Does no I/O; the drill passes in its snapshots.
-import { regionInTarget } from '#protocol/fault-target.ts'
+import { parseOrDefault, regionInTarget, regionOf } from '#protocol/fault-target.ts'
 import { faultRecord, type FaultRecord } from '#protocol/journal.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { LedgerEntry, LedgerHistory } from '#protocol/wan.ts'
 import { listServices } from '#world/deployment.ts'
 import { targetName } from '#protocol/service.ts'
+import type { ContainerEvent, FaultSnapshot } from '#protocol/fault-status.ts'
 import { isolatedAreas } from '../affected-regions.ts'
 import { claimsOf } from '../conflicts.ts'
 import { faultHooksOf, type PlannedActivity } from '../fault-hooks.ts'
-import type { ContainerEvent, FaultSnapshot } from '../proof/snapshot.ts'
-import { containersOf, namespaceOwner, parseOrDefault, regionOf, servicesOf } from '../proof/targets.ts'
+import { containersOf, namespaceOwner, servicesOf } from '../proof/targets.ts'
 import { faultOf } from '../library.ts'
 import { faultSchema } from '../fault-schema.ts'
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import type { Command } from 'commander'
 import { defaultFuzzRate, generateSchedule } from '#lab/fuzz/schedule.ts'
-import { fuzzProfileOf } from '#lab/stack-lab.ts'
+import { fuzzProfileOf } from '#lab/fuzz/profile.ts'
 import { describeStack } from '#harness/registry.ts'
 import { topologyOptions } from '#world/topology-environment.ts'
 import { runFuzz } from '#lab/fuzz/run-fuzz.ts'
@@ -67,7 +67,7 @@ async function fuzz(options: FuzzCommandOptions, command: Command): Promise<void
   if (topology.regions.length < 2)
     throw new EnvironmentError('fuzz needs at least two regions; choose another --topology, or use --soak')
   const stated = await mergeTopologyOptions(options)
-  const { maxRunMs } = fuzzProfileOf(topology)
+  const maxRunMs = fuzzProfileOf(topology).within.run
   const runs =
     options.only === undefined ? Array.from({ length: options.runs }, (_, index) => index + 1) : [options.only]
   if (options.dryRun === true) {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
-import { containerFaultStatus } from '#chaos/proof/snapshot.ts'
+import { containerFaultStatus } from '#protocol/fault-status.ts'
 import { excuseHostLoss } from '#harness/measure/verdict/checks.ts'
 import { parseRunbook } from '#harness/runbook/validate.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'

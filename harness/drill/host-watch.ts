@@ -1,7 +1,7 @@
 // Monitors the remote hosts during a drill and records each loss as a fault. An unplanned loss ends the drill.
 import { claimsOfOtherFaults } from '#chaos/conflicts.ts'
 import { startStoppedContainers } from '#chaos/proof/containers.ts'
-import type { FaultSnapshot } from '#chaos/proof/snapshot.ts'
+import type { FaultSnapshot } from '#protocol/fault-status.ts'
 import { clockRequestIntervalMs, findShortLinks, maxSilenceMs, remoteHostsOf } from '#protocol/hosts.ts'
 import { type Check, faultRecord, type FaultRecord } from '#protocol/journal.ts'
 import { areasOf } from '#protocol/layout.ts'

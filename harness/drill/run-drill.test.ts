@@ -4,12 +4,12 @@ import { randomUUID } from 'node:crypto'
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { describe, test } from 'node:test'
+import { after, before, describe, test } from 'node:test'
 import { MockAgent } from 'undici'
 import { checkAllStoresRead } from '#harness/measure/verdict/checks.ts'
-import type { LoadedRunbook } from '#harness/runbook/validate.ts'
+import { type LoadedRunbook, parseRunbook } from '#harness/runbook/validate.ts'
 import type { Stack } from '#harness/stack.ts'
-import { registerStack } from '#harness/registry.ts'
+import { registerStack, stackOf } from '#harness/registry.ts'
 import type { Check } from '#protocol/journal.ts'
 import { areasOf } from '#protocol/layout.ts'
 import { type LoadPlan, type Operation, operation } from '#protocol/operation.ts'
@@ -22,6 +22,7 @@ import { plainStack, plainTopology } from '#test/fixtures/plain-stack.ts'
 import { liveFolder } from '#world/host/world-files.ts'
 import { redactor } from '#runtime/secrets.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import { maintenanceFlag } from '#test/fixtures/maintenance-flag.ts'
 import { renderPlan } from './plan.ts'
 import { type DrillOptions, runDrill } from './run-drill.ts'
 
@@ -153,13 +154,19 @@ async function drill(
   options: Partial<DrillOptions> = {},
 ) {
   const { world, fake, lost } = simulate(claimants, host, readStores)
+  const result = await drillIn(world, load(fields), options)
+  if (!host?.isDockerDown) assert.deepEqual([...fake.ledger, ...fake.links], [])
+  return { ...result, lost }
+}
+
+async function drillIn(world: RunningWorld, loaded: LoadedRunbook, options: Partial<DrillOptions> = {}) {
   const drillsFolder = await mkdtemp(join(tmpdir(), 'drills-'))
   await using cleanup = new AsyncDisposableStack()
   for (const path of [drillsFolder, liveFolder(world.name)])
     cleanup.defer(() => rm(path, { recursive: true, force: true }))
   const { journal, folder } = await runDrill({
     world,
-    loaded: load(fields),
+    loaded,
     drillsFolder,
     seed: 1,
     command: 'firedrill run redis.yaml --topology redis/ha.yaml --set login=redis',
@@ -168,11 +175,10 @@ async function drill(
     signal: new AbortController().signal,
     ...options,
   })
-  if (!host?.isDockerDown) assert.deepEqual([...fake.ledger, ...fake.links], [])
   for (const parent of [folder, liveFolder(world.name)])
     for (const file of await readdir(parent, { withFileTypes: true }))
       if (file.isFile()) assert.ok(!(await readFile(join(parent, file.name), 'utf8')).includes('s3cret'), file.name)
-  return { journal, lost, timeline: await readFile(join(folder, 'timeline.ndjson'), 'utf8') }
+  return { journal, timeline: await readFile(join(folder, 'timeline.ndjson'), 'utf8') }
 }
 
 const cut = { fault: { id: 'cut', kind: 'partition', target: 'region of primary' } }
@@ -371,4 +377,62 @@ void test('a dry run shows roles, expectations and skipped steps, but no passwor
   )
   assert.match(plan, /owner +SRE.*for example region us-east-1.*output contains "promoted".*skipped: unsupported/s)
   assert.doesNotMatch(plan, /s3cret/)
+})
+
+void describe('a fault kind of a plug-in', { concurrency: true }, () => {
+  const stack = stackOf(topology)
+  before(() => registerStack({ ...stack, faults: [maintenanceFlag] }))
+  after(() => registerStack(stack))
+
+  function loadFlagDrill(fields: string, on = topology): LoadedRunbook {
+    const text = `title: Maintenance
+load: { rate: 15/s, reads: 0 }
+steady-state-hypothesis: { success-rate: '>= 95%' }
+method:
+  - fault: { id: flag, target: a standby, ${fields} }
+  - hold: 2s
+  - heal: flag
+`
+    return {
+      name: 'flag',
+      file: 'flag.yaml',
+      runbook: parseRunbook('flag.yaml', text, { topology: on, set: [], canApprove: false }),
+    }
+  }
+
+  async function drillFlag({ isWritable }: { readonly isWritable: boolean }) {
+    const { world, fake } = simulate(['db1'])
+    const [files, changes] = [new Set<string>(), [] as string[]]
+    fake.onExec = (container, [program, path]) => {
+      const file = `${container}:${path}`
+      if (program === 'touch' || program === 'rm') changes.push(`${program} ${file}`)
+      if (program === 'touch' && isWritable) files.add(file)
+      if (program === 'rm') files.delete(file)
+      return program === 'ls' && files.has(file) ? file : ''
+    }
+    const { journal } = await drillIn(world, loadFlagDrill('kind: maintenance-flag'))
+    assert.deepEqual(fake.ledger, [])
+    return { journal, changes }
+  }
+
+  void test('is validated like a built-in kind', () => {
+    assert.throws(() => loadFlagDrill('kind: maintenance-flag, path: x'), /:5:\d+: .*path: expected an absolute path/)
+    assert.throws(() => loadFlagDrill('kind: maintenance-flag, paht: /x'), /did you mean "path"/)
+    assert.throws(() => loadFlagDrill('kind: maintenance-flog'), /did you mean "maintenance-flag"/)
+    assert.throws(() => loadFlagDrill('kind: maintenance-flag', plainTopology), /plain stack does not support/)
+  })
+
+  void test('is injected, verified and healed', async () => {
+    const { journal, changes } = await drillFlag({ isWritable: true })
+    assert.deepEqual(changes, ['touch db2.eu-central-1:/tmp/maintenance', 'rm db2.eu-central-1:/tmp/maintenance'])
+    assert.equal(journal.faults[0]?.proof, 'db2.eu-central-1 has the flag')
+    assert.match(journal.faults[0]?.healProof ?? '', /^no flag is left/)
+    assert.equal(journal.verdict, 'pass', JSON.stringify([...journal.checks, ...journal.objectives]))
+  })
+
+  void test('cannot pass if it has no effect', async () => {
+    const { journal } = await drillFlag({ isWritable: false })
+    assert.match(journal.steps.find(({ kind }) => kind === 'fault')?.failed ?? '', /has no flag/)
+    assert.notEqual(journal.verdict, 'pass')
+  })
 })

@@ -9,12 +9,12 @@ import type { DrillRecord } from '#harness/measure/record.ts'
 import type { FinalReads } from '#protocol/final-reads.ts'
 import { b, c, eu } from '#test/fixtures/layouts.ts'
 import { defaultTopology } from '#test/fixtures/reference-runbook.ts'
-import { fuzzProfileOf } from '../stack-lab.ts'
 import { coverageOf, renderCoverage } from './coverage.ts'
 import { type FuzzSchedule, generateSchedule } from './schedule.ts'
 import { evaluateRun, highestEpochOf } from './evaluate.ts'
 import type { FuzzRun } from './fuzz-run.ts'
 import { describeRun, formatFuzzSummary } from './format.ts'
+import { fuzzProfileOf } from './profile.ts'
 
 /** A record with the fuzzer's only objective: no acknowledged write is lost. */
 function fuzzed(change: Partial<DrillRecord> = {}): DrillRecord {
@@ -26,7 +26,8 @@ function violationsOf(record: DrillRecord, epochKnown: number | null = null): re
   return evaluateRun(measure(record), 20_000, epochKnown).violations
 }
 
-const { generators, maxRunMs } = fuzzProfileOf(defaultTopology)
+const { generators, within } = fuzzProfileOf(defaultTopology)
+const maxRunMs = within.run
 
 function readsWithout(lost: string): FinalReads {
   const { primary, ...others } = goodRecord().finalReads

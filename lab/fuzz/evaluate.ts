@@ -1,6 +1,6 @@
 // Extracts violations and inconclusive results from a fuzzed drill's journal. Recovery time is not evaluated.
 import type { Journal } from '#protocol/journal.ts'
-import { fuzzProfileOf } from '../stack-lab.ts'
+import { fuzzProfileOf } from './profile.ts'
 
 export interface FuzzFindings {
   readonly violations: readonly string[]
@@ -10,7 +10,7 @@ export interface FuzzFindings {
 
 /** @param epochKnown the highest epoch of earlier runs in the same world; null if there were none */
 export function evaluateRun(journal: Journal, tookMs: number, epochKnown: number | null): FuzzFindings {
-  const { maxRunMs } = fuzzProfileOf(journal.topology)
+  const maxRunMs = fuzzProfileOf(journal.topology).within.run
   const failedSteps = journal.steps.filter((step) => step.failed !== null && step.kind !== 'action')
   const failedRecoveries = failedSteps.filter((step) => step.kind === 'wait-for' || step.kind === 'heal')
   const first = journal.epochs[0]?.epoch ?? null

@@ -4,7 +4,7 @@ import type { Journal } from '#protocol/journal.ts'
 import { formatRequestCounts } from '#harness/report/format-metrics.ts'
 import type { PlannedFault, PlannedCommand } from './schedule.ts'
 import type { FuzzRun } from './fuzz-run.ts'
-import type { InvariantCheck } from './invariant.ts'
+import type { InvariantCheck } from '#protocol/fuzz.ts'
 
 function seconds(ms: number): string {
   return `${(ms / 1000).toFixed(1)}s`

@@ -1,7 +1,7 @@
 import type { Journal, Verdict } from '#protocol/journal.ts'
 import type { FuzzSchedule } from './schedule.ts'
 import type { FuzzFindings } from './evaluate.ts'
-import type { InvariantCheck } from './invariant.ts'
+import type { InvariantCheck } from '#protocol/fuzz.ts'
 
 /** The result of one fuzzing run. `folder` is null unless the drill was kept. */
 export interface FuzzRun extends FuzzFindings {

@@ -13,8 +13,8 @@ import { measure } from '#test/fixtures/measure.ts'
 import { DrillRefused } from '#harness/drill/preflight.ts'
 import { loadRunbook } from '#harness/runbook/validate.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
+import type { DataSetEvidence } from '#protocol/fuzz.ts'
 import { defaultFuzzRate, generateSchedule } from './schedule.ts'
-import type { DataSetEvidence } from './invariant.ts'
 import { type FuzzOptions, type FuzzPorts, type FuzzResult, runFuzz } from './run-fuzz.ts'
 
 function goodJournal(): Journal {
@@ -131,10 +131,11 @@ describe('a session', () => {
 
   test('fails if a request fails during a planned move', async () => {
     const topology = referenceTopology.parse({})
-    const moves = Array.from({ length: 9 }, (_, run) => generateSchedule({ seed: 5, run, topology }).moves)
-    const run = moves.findLastIndex((each) => each.length > 0)
+    const scripts = Array.from({ length: 9 }, (_, run) => generateSchedule({ seed: 5, run, topology }).script)
+    const run = scripts.findLastIndex((script) => script !== null)
+    const firstMove = scripts[run]?.steps.findIndex(({ action }) => action !== undefined)
     const step = { title: '', kind: '', fromNs: '0', toNs: '0', failed: null }
-    const steps = ['method[0]', moves[run]?.[0]?.at ?? ''].map((at) => Object.assign({ at }, step))
+    const steps = ['method[0]', `method[${firstMove}]`].map((at) => Object.assign({ at }, step))
     evidence = [{ journal: { ...goodJournal(), steps }, operations: goodRecord().operations }]
     assert.equal((await session([goodJournal()], { runs: [run] })).verdict, 'fail')
     assert.match(lines.join('\n'), /30 requests failed[^]*^a planned move fails no request: 1 checked/m)

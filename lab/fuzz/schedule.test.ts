@@ -11,7 +11,7 @@ import { faultOf } from '#chaos/library.ts'
 import { regionInTarget } from '#protocol/fault-target.ts'
 import { claimedContainers } from './faults.ts'
 import { type FuzzSchedule, generateSchedule, type ScheduleOptions } from './schedule.ts'
-import { scheduleEndMs } from '../stack-lab.ts'
+import { scheduleEndMs } from './profile.ts'
 import '#cli/stacks.ts'
 
 const anyOptions: Arbitrary<ScheduleOptions> = record({
@@ -29,7 +29,7 @@ function forEverySchedule(holds: (schedule: FuzzSchedule, options: ScheduleOptio
   check(
     property(anyOptions, (options) => {
       const schedule = generateSchedule(options)
-      if (schedule.moves.length === 0) holds(schedule, options)
+      if (schedule.script === null) holds(schedule, options)
     }),
     { numRuns: 100 },
   )
@@ -38,7 +38,7 @@ function forEverySchedule(holds: (schedule: FuzzSchedule, options: ScheduleOptio
 void test('the runbook is determined by the seed and the run number', () => {
   forEverySchedule((schedule, options) => assert.equal(generateSchedule(options).text, schedule.text))
   const texts = Array.from({ length: 50 }, (_, run) => generateSchedule({ seed: 1, run, topology: quorum })).flatMap(
-    ({ text, moves }) => (moves.length === 0 ? text : []),
+    ({ text, script }) => (script === null ? text : []),
   )
   const methods = new Set(texts.map((text) => text.replace(/^title.*$/m, '')))
   assert.equal(methods.size, texts.length)
@@ -85,8 +85,13 @@ void test('an app-only partition also cuts the clients, so that it can be verifi
 })
 
 void test('a hold is shortened by the duration of the previous step, so that the heal is on schedule', () => {
-  // This seed produces a single power loss.
-  const { faults, runbook } = generateSchedule({ seed: 311, run: 1, topology: async })
+  const schedules = Array.from({ length: 400 })
+    .keys()
+    .map((seed) => generateSchedule({ seed, run: 1, topology: async }))
+  const { faults, runbook } = schedules.find(
+    (schedule) =>
+      schedule.commands.length === 0 && schedule.faults.map(({ spec }) => spec.kind).join() === 'power-loss',
+  )!
   const [before, fault, lasts, heal] = runbook.method
   assert.deepEqual([before?.hold, fault?.fault?.kind, heal?.heal], [1000, 'power-loss', 'f1'])
   assert.equal(lasts?.hold, (faults[0]?.toMs ?? 0) - 1500)

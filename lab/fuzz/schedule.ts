@@ -10,10 +10,11 @@ import { SeededRandom } from '#runtime/seeded-random.ts'
 import { faultOf } from '#chaos/library.ts'
 import { regionInTarget } from '#protocol/fault-target.ts'
 import { expandLinks, linksOf } from '#chaos/proof/targets.ts'
-import { claimedContainers, type GeneratedFault, withRoleTarget } from './faults.ts'
-import type { ExpectedMove } from './planned-moves.ts'
-import { type FaultOpening, type MoveScript, type RunbookInput, shuffleDeck, type StepInput } from './scenario.ts'
-import { type FuzzProfile, fuzzProfileOf, scheduleEndMs } from '../stack-lab.ts'
+import type { FaultOpening, FuzzScript, GeneratedFault, RunbookInput, StepInput } from '#protocol/fuzz.ts'
+import type { FuzzProfile } from '#harness/fuzz-profile.ts'
+import { claimedContainers, withRoleTarget } from './faults.ts'
+import { shuffleDeck } from './scenario.ts'
+import { type CompleteProfile, fuzzProfileOf, generateFault, scheduleEndMs } from './profile.ts'
 
 export interface ScheduleOptions {
   readonly seed: number
@@ -43,8 +44,8 @@ export interface FuzzSchedule {
   /** Name of the drill, and of the file that replays it. */
   readonly name: string
   readonly scenario: string
-  /** A run has either checked moves, or random faults and commands. */
-  readonly moves: readonly ExpectedMove[]
+  /** A run has either a script, or random faults and commands. */
+  readonly script: FuzzScript | null
   readonly faults: readonly PlannedFault[]
   readonly commands: readonly PlannedCommand[]
   /** Whether service must come back before anything is healed. */
@@ -57,39 +58,29 @@ export interface FuzzSchedule {
 const triesPerFault = 100
 /** Limited because a region is slow to restart, especially on a busy machine. */
 const maxPowerLosses = 2
-/** Typical injection and heal times in ms, measured on two cores. They are subtracted from the holds between steps. */
-const takesMs: Partial<Record<string, { readonly inject: number; readonly heal: number }>> = {
-  'power-loss': { inject: 1500, heal: 6000 },
-  partition: { inject: 0, heal: 0 },
-  'region-freeze': { inject: 1000, heal: 200 },
-  'link-degrade': { inject: 0, heal: 0 },
-  'container-kill': { inject: 1000, heal: 1000 },
-  'clock-skew': { inject: 1500, heal: 1500 },
-  'disk-loss': { inject: 1000, heal: 2000 },
-}
 
-/** For the other kinds, which run one command in a container. */
+/** The time to run one command in a container. */
 const defaultTakesMs = { inject: 500, heal: 0 }
 
 /** Operations per second. */
 export const defaultFuzzRate = 60
 
-type Plan = Pick<FuzzSchedule, 'faults' | 'commands' | 'moves' | 'requiresService'> & {
+type Plan = Pick<FuzzSchedule, 'faults' | 'commands' | 'script' | 'requiresService'> & {
   readonly sections: Pick<RunbookInput, 'method' | 'rollback' | 'objectives'>
 }
 
-function planMoves({ steps, rollback }: MoveScript, profile: FuzzProfile): Plan {
-  const moves = steps.flatMap(({ move }, index) => (move === undefined ? [] : [{ ...move, at: `method[${index}]` }]))
-  // Keep the load running until the last move has finished scaling down.
-  const method = [
-    ...steps.map(({ move: _move, ...step }) => step),
-    waitFor('resynced', profile),
-    waitFor('steady', profile),
-  ]
-  return { faults: [], commands: [], moves, requiresService: false, sections: { method, rollback } }
+function planScript(script: FuzzScript, profile: FuzzProfile): Plan {
+  // Keep the load running until the last step has had its full effect.
+  const method = [...script.steps, waitFor('resynced', profile), waitFor('steady', profile)]
+  return { faults: [], commands: [], script, requiresService: false, sections: { method, rollback: script.rollback } }
 }
 
-function planFaults(random: SeededRandom, opening: FaultOpening, options: ScheduleOptions, profile: FuzzProfile): Plan {
+function planFaults(
+  random: SeededRandom,
+  opening: FaultOpening,
+  options: ScheduleOptions,
+  profile: CompleteProfile,
+): Plan {
   const { topology } = options
   const named = generateFaults(random, opening, options, profile)
   const commands = profile.commands.length > 0 ? generateCommands(topology, random, named, profile) : []
@@ -98,9 +89,9 @@ function planFaults(random: SeededRandom, opening: FaultOpening, options: Schedu
     canLastTogether(topology, named) &&
     random.withProbability(0.7)
   const faults = profile.usesRoles ? withLeadingRole(topology, named) : named
-  const method = methodOf(faults, commands, requiresService, profile)
+  const method = methodOf(topology, faults, commands, requiresService, profile)
   const sections = { method, ...(opening.mayLoseData === true && { objectives: {} }) }
-  return { faults, commands, moves: [], requiresService, sections }
+  return { faults, commands, script: null, requiresService, sections }
 }
 
 export function generateSchedule(options: ScheduleOptions): FuzzSchedule {
@@ -111,7 +102,7 @@ export function generateSchedule(options: ScheduleOptions): FuzzSchedule {
   const scenario = deck[options.run % deck.length]!
   const { sections, ...plan } =
     'script' in scenario
-      ? planMoves(scenario.script(random), profile)
+      ? planScript(scenario.script(random), profile)
       : planFaults(random, scenario.opening(random), options, profile)
   const name = `fuzz-${options.seed}-${options.run}`
   const isWhole: boolean = isWholeTopology(topology)
@@ -136,8 +127,9 @@ function generateFaults(
   random: SeededRandom,
   opening: FaultOpening,
   { seed, run, topology }: ScheduleOptions,
-  { generators, scenarios, timeScale }: FuzzProfile,
+  profile: CompleteProfile,
 ): readonly PlannedFault[] {
+  const { generators, scenarios, timeScale } = profile
   // The first random fault cycles through all kinds. Each round is shuffled, so that every kind meets every scenario.
   const deck = shuffleDeck(scenarios, seed)
   const earlier = Array.from({ length: run - 1 }, (_, index) => deck[(index + 1) % deck.length]!)
@@ -158,7 +150,9 @@ function generateFaults(
     const allowed = generators.filter(({ kind }) => powerLosses < maxPowerLosses || kind !== 'power-loss')
     const generator = index === 0 && lead !== undefined ? lead : random.pick(allowed)
     for (let attempt = 0; attempt < triesPerFault; attempt += 1) {
-      const fault = place(generator.generate(random, topology), planned.length === 0 ? 0 : randomStartMs(random))
+      const generated = generateFault(generator, random, topology, profile)
+      if (generated === null) continue
+      const fault = place(generated, planned.length === 0 ? 0 : randomStartMs(random))
       if (planned.some((other) => conflict(topology, fault, other)) || loseEverything(topology, [...planned, fault]))
         continue
       if (hasHiddenFault(topology, [...planned, fault])) continue
@@ -225,7 +219,7 @@ function generateCommands(
   { regions }: Layout,
   random: SeededRandom,
   faults: readonly PlannedFault[],
-  { commands }: FuzzProfile,
+  { commands }: CompleteProfile,
 ): readonly PlannedCommand[] {
   const turns = faults.flatMap(({ fromMs, toMs }) => [fromMs, toMs])
   const count = random.pick([0, 0, 1, 1, 2])
@@ -246,31 +240,29 @@ interface TimedStep {
   readonly step: StepInput
 }
 
-function waitFor(event: keyof FuzzProfile['within'], { within }: FuzzProfile): StepInput {
+function waitFor(event: 'steady' | 'resynced', { within }: FuzzProfile): StepInput {
   return { 'wait-for': { event, within: `${within[event] / 1000}s` } }
 }
 
 function methodOf(
+  topology: Topology,
   faults: readonly PlannedFault[],
   commands: readonly PlannedCommand[],
   requiresService: boolean,
-  profile: FuzzProfile,
+  profile: CompleteProfile,
 ): RunbookInput['method'] {
+  const takesMs = (kind: string) => faultOf(topology, kind).takesMs ?? defaultTakesMs
   const begins = [
     ...commands.map(({ atMs, action, to }): TimedStep => {
       const spec = { kind: action, wait: false, ...(to === null ? {} : { to }) }
       return { atMs, takesMs: 0, step: { action: spec } }
     }),
     ...faults.map(({ spec, id, fromMs }): TimedStep => {
-      return {
-        atMs: fromMs,
-        takesMs: (takesMs[spec.kind] ?? defaultTakesMs).inject,
-        step: { fault: { id, ...spec } },
-      }
+      return { atMs: fromMs, takesMs: takesMs(spec.kind).inject, step: { fault: { id, ...spec } } }
     }),
   ]
   const heals = faults.map(({ spec, id, toMs }): TimedStep => {
-    return { atMs: toMs, takesMs: (takesMs[spec.kind] ?? defaultTakesMs).heal, step: { heal: id } }
+    return { atMs: toMs, takesMs: takesMs(spec.kind).heal, step: { heal: id } }
   })
   // The steady-state check examines the preceding seconds, so hold until those are free of disturbances.
   const steady: readonly StepInput[] = [{ hold: '4s' }, waitFor('steady', profile)]

@@ -2,18 +2,16 @@
 import { stringify } from 'yaml'
 import { describeStack } from '#harness/registry.ts'
 import { isWholeTopology, withoutRunbookDefaults } from '#harness/runbook/topology-file.ts'
-import { parseFault } from '#chaos/fault-schema.ts'
 import type { Topology, TopologySettings } from '#protocol/topology.ts'
 import { maxDrillMs } from '#protocol/values.ts'
-import { faultSemanticProblems } from '#harness/runbook/semantics.ts'
 import { type LoadedRunbook, parseRunbook } from '#harness/runbook/validate.ts'
 import { SeededRandom } from '#runtime/seeded-random.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { listServices } from '#world/deployment.ts'
-import { type GeneratedFault, withRoleTarget } from '../fuzz/faults.ts'
-import type { StepInput } from '../fuzz/scenario.ts'
-import { type FuzzProfile, fuzzProfileOf, longRunHypothesis } from '../stack-lab.ts'
+import type { GeneratedFault, StepInput } from '#protocol/fuzz.ts'
+import { withRoleTarget } from '../fuzz/faults.ts'
+import { type CompleteProfile, fuzzProfileOf, generateFault, longRunHypothesis } from '../fuzz/profile.ts'
 
 export interface SoakPlan {
   readonly seed: number
@@ -119,16 +117,15 @@ function generateMethod({ seed, forMs, mtbfMs, mttrMs, topology }: SoakPlan): re
   ]
 }
 
-/** Retries until the fault is valid for the topology. For example, a single region cannot be cut off from other regions. */
 function generateValidFault(
   random: SeededRandom,
   topology: Topology,
-  { generators, usesRoles }: FuzzProfile,
+  profile: CompleteProfile,
 ): GeneratedFault['spec'] {
   for (;;) {
     // Generators favor the home region, but the primary moves during a soak. A random home removes that bias.
-    const named = random.pick(generators).generate(random, { ...topology, home: random.pick(topology.regions) }).spec
-    const spec = usesRoles ? withRoleTarget(topology, named) : named
-    if (faultSemanticProblems(topology, parseFault({ id: 'drawn', ...spec })).length === 0) return spec
+    const home = random.pick(topology.regions)
+    const fault = generateFault(random.pick(profile.generators), random, { ...topology, home }, profile)
+    if (fault !== null) return profile.usesRoles ? withRoleTarget(topology, fault.spec) : fault.spec
   }
 }

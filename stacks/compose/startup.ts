@@ -1,7 +1,6 @@
 // Starts a compose stack and waits until it is healthy and its workload works from every client.
 import type Dockerode from 'dockerode'
-import { proveWanPath } from '#chaos/proof/wan-path.ts'
-import { watchRivalPrimaries } from '#harness/plugin.ts'
+import { proveWanPath, watchRivalPrimaries } from '#harness/plugin.ts'
 import { finalReadReply, verifyReply, type VerifyRequest, type WrittenKey } from '#protocol/driver.ts'
 import { areasOf, sitesOf } from '#protocol/layout.ts'
 import type { Area } from '#protocol/sites.ts'

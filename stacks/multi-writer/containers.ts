@@ -36,6 +36,7 @@ function regionHosts(topology: MultiWriterTopology, region: Region): Hosts {
     redis: store('redis'),
     app: {
       readsKeys: 'batched',
+      hasControlApi: true,
       settings: { command: [...busyNode, 'services/multi-writer/main.ts'], environment: clock },
     },
     kafka: { ...store('kafka'), linkClass: 'replication', settings: { mem_limit: '1g', sysctls: walSysctls } },

@@ -1,6 +1,5 @@
 // The multi-writer stack: every region accepts every write, and merge rules resolve the conflicts.
-import { clockSkew } from '#chaos/faults/clock-skew.ts'
-import { servicesOf } from '#chaos/proof/targets.ts'
+import { clockSkew, type Fault, type StackDescription } from '#harness/plugin.ts'
 import { type Member, type Roles, singleDataSet } from '#protocol/data-set.ts'
 import type { Stack } from '#harness/stack.ts'
 import { areasOf, isRegion } from '#protocol/layout.ts'
@@ -15,7 +14,7 @@ import { composeKey } from '#world/docker/testbed.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { capacityBySite, fullSizeReservation } from '#world/reserved-capacity.ts'
 import { formatSettingValue } from '#world/topology-difference.ts'
-import type { StackDescription } from '#harness/plugin.ts'
+import { servicesInTarget } from '#protocol/fault-target.ts'
 import { containersOf, originsOf } from './containers.ts'
 import { beginDrill } from './final-state.ts'
 import { findProblems, readStatus, readStatuses, waitUntilReady, type World } from './health.ts'
@@ -96,6 +95,16 @@ async function readRoles(world: World): Promise<Roles> {
   return { members: await Promise.all(world.topology.regions.map(memberIn)) }
 }
 
+const appClockSkew: Fault = {
+  ...clockSkew,
+  // Logical clocks never go back, so they keep a jump.
+  outlastsHeal: true,
+  impossible: async ({ topology }, { target }) =>
+    servicesInTarget(target).some(({ service }) => service !== 'app')
+      ? `only the app's clock orders writes in this stack. Use a target such as app.${topology.home}`
+      : null,
+}
+
 export const multiWriterStack: Stack<MultiWriterTopology> = {
   deployment,
   describe,
@@ -106,13 +115,5 @@ export const multiWriterStack: Stack<MultiWriterTopology> = {
   schema,
   draft: draftTopology,
   inherit,
-  // Logical clocks never go back, so they keep a jump.
-  faults: [{ ...clockSkew, outlastsHeal: true }],
-  faultHooks: {
-    controlApiServices: ['app'],
-    refusal: async ({ topology }, { kind, target }) =>
-      kind === 'clock-skew' && servicesOf(topology, target).some(({ service }) => service !== 'app')
-        ? `only the app's clock orders writes in this stack. Use a target such as app.${topology.home}`
-        : null,
-  },
+  faults: [appClockSkew],
 }

@@ -3,7 +3,6 @@ import { type ReferenceTopology, referenceTopology } from '#services/shared/refe
 import type { Stack } from '#harness/plugin.ts'
 import { referenceDeployment } from './deployment/deployment.ts'
 import { describeReference } from './description.ts'
-import { referenceFaults } from './faults/handlers.ts'
 import { referenceFaultHooks } from './faults/hooks.ts'
 import { referenceFuzzProfile } from './lab/fuzz-profile.ts'
 import { validateRunbook } from './validation/rules.ts'
@@ -19,6 +18,7 @@ import {
   reset,
 } from './control/adapter.ts'
 import { analyzeReference } from './analysis/analysis.ts'
+import { referenceFaults } from './faults/faults.ts'
 
 export const referenceStack: Stack<ReferenceTopology> = {
   deployment: referenceDeployment,
@@ -36,8 +36,8 @@ export const referenceStack: Stack<ReferenceTopology> = {
   operate,
   reset,
   faults: referenceFaults,
-  faultHooks: referenceFaultHooks,
-  lab: { fuzzProfile: referenceFuzzProfile },
+  ...referenceFaultHooks,
+  fuzzProfile: referenceFuzzProfile,
   async commands(program, context) {
     const { registerMoves } = await import('./cli/move-primary.ts')
     const { registerBackup } = await import('./cli/backup.ts')

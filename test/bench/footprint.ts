@@ -13,7 +13,7 @@ import { renderTable, sum } from '#harness/report/distribution.ts'
 import { titleOf } from '#harness/runbook/titles.ts'
 import { areasOf } from '#protocol/layout.ts'
 import { pause } from '#runtime/wait.ts'
-import { longRunHypothesis } from '#lab/stack-lab.ts'
+import { longRunHypothesis } from '#lab/fuzz/profile.ts'
 import type { BenchOptions, BenchResult } from './bench.ts'
 import {
   containerUsage,

@@ -10,10 +10,8 @@ import type { DockerWorld } from '#world/docker/docker-world.ts'
 import type { FaultExample } from '#test/fixtures/fault-examples.ts'
 import { parseFault } from '#chaos/fault-schema.ts'
 import { faultOf } from '#chaos/library.ts'
+import { isMomentary } from '#chaos/fault.ts'
 import { eventually } from './rig.ts'
-
-/** These faults recover automatically, possibly before they are healed. */
-const selfHealing: readonly string[] = ['process-crash', 'postgres-crash', 'redis-empty']
 
 /** A Kafka that lost its disk is filled again before it is healed. */
 const healWithinMs = 120_000
@@ -51,7 +49,7 @@ export async function tryFault(
       throw error
     }),
   )
-  const early = selfHealing.includes(kind)
+  const early = isMomentary(faultOf(world.topology, kind))
     ? null
     : await faultOf(world.topology, kind)
         .isHealed(world, entry)

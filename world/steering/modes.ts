@@ -55,7 +55,13 @@ export const modes: Readonly<Record<SteeringMode, Mode>> = {
 export function steeringContainers(topology: Topology): readonly SteeringContainer[] {
   if (topology.steering === undefined) return []
   const { area, region } = modes[modeOf(topology.steering)]
-  const common = { kind: 'stack', role: 'steering', port: ports.steering, cpuShares: cpuShares.client } as const
+  const common = {
+    kind: 'stack',
+    role: 'steering',
+    isAuxiliary: true,
+    port: ports.steering,
+    cpuShares: cpuShares.client,
+  } as const
   return sitesOf(topology).flatMap((site) => {
     const own = isRemoteArea(topology, site) ? area : isRegion(topology, site) && region
     return own ? { ...common, ...own, site, hostname: `${own.service}.${site}` } : []

@@ -8,6 +8,7 @@ import { cpuShares } from '#world/docker/cpu-shares.ts'
 import type { SiteService } from '#world/docker/site-containers.ts'
 import type { FailoverRole } from '#world/failover-roles.ts'
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
+import type { Service } from '#protocol/service.ts'
 import { hasStandbySize } from '../control/sizes.ts'
 
 export type Host = RegionHost | AreaHost
@@ -22,20 +23,28 @@ const { serving } = cpuShares
 /** No client waits for these. */
 const background = 512
 
+/** For a program that cannot report its time. */
+const date = ['date', '+%s%3N']
+const redisTime = ['redis-cli', 'EVAL', "local now = redis.call('TIME') return now[1] * 1000 + now[2] / 1000", '0']
+const psql = 'psql -h /var/run/postgresql -U agent -d firedrill -Atc'.split(' ')
+const postgresTime = [...psql, 'SELECT extract(epoch FROM clock_timestamp()) * 1000']
+
+type HostFacts = Pick<Service, 'isAuxiliary' | 'hasControlApi' | 'clock'>
+
 /** In start order; Kafka takes longest. A host without `role` has the role of its region. */
-export const hosts: Readonly<Record<Host, { port: number; cpuShares: number; role?: FailoverRole }>> = {
-  etcd: { port: ports.etcd, cpuShares: critical, role: 'quorum-member' },
+export const hosts: Readonly<Record<Host, HostFacts & { port: number; cpuShares: number; role?: FailoverRole }>> = {
+  etcd: { port: ports.etcd, cpuShares: critical, role: 'quorum-member', clock: { httpPath: '/version' } },
   // Critical for the agent, which runs Postgres and bulk copies at a lower priority inside the container.
-  postgres: { port: ports.control, cpuShares: critical },
-  controller: { port: ports.control, cpuShares: critical, role: 'arbiter' },
-  redis: { port: ports.redis, cpuShares: serving },
-  app: { port: ports.app, cpuShares: serving },
+  postgres: { port: ports.control, cpuShares: critical, hasControlApi: true, clock: { command: postgresTime } },
+  controller: { port: ports.control, cpuShares: critical, role: 'arbiter', hasControlApi: true },
+  redis: { port: ports.redis, cpuShares: serving, isAuxiliary: true, clock: { command: redisTime } },
+  app: { port: ports.app, cpuShares: serving, clock: { command: date } },
   // Every write passes through one gate's single thread. With less, it cannot clear the backlog that a switchover leaves.
-  gate: { port: ports.control, cpuShares: 2 * critical },
-  bridge: { port: ports.control, cpuShares: background },
-  objects: { port: ports.control, cpuShares: serving / 2 },
+  gate: { port: ports.control, cpuShares: 2 * critical, hasControlApi: true },
+  bridge: { port: ports.control, cpuShares: background, hasControlApi: true, isAuxiliary: true },
+  objects: { port: ports.control, cpuShares: serving / 2, hasControlApi: true, isAuxiliary: true },
   client: { port: ports.control, cpuShares: critical, role: 'client' },
-  kafka: { port: ports.kafka, cpuShares: background },
+  kafka: { port: ports.kafka, cpuShares: background, isAuxiliary: true, clock: { command: date, isSensitive: true } },
 }
 
 /** `postgres` is the agent. Bridges and object stores are not timed, because they run at low priority by design. */

@@ -5,10 +5,8 @@ import { hostOfSite } from '#protocol/hosts.ts'
 import { isRegion } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { uplinkOf, wanTarget } from '#protocol/service.ts'
-import { checkContainersRunning, startStoppedContainers } from '#chaos/proof/containers.ts'
-import { type Fault, FaultUnproven } from '#chaos/fault.ts'
-import { claimOn, describeClaims, noClaims, unclaimedTargets } from '#chaos/claims.ts'
-import { regionsOfServices, servicesOf } from '#chaos/proof/targets.ts'
+import { type Fault, FaultUnproven, inspectContainers, servicesOf } from '#harness/plugin.ts'
+import { claimOn, describeClaims, noClaims, unclaimedTargets } from '#protocol/claims.ts'
 import { servicesTarget } from '#protocol/faults.ts'
 import { diskFolder } from '../deployment/compose-entries.ts'
 import { checkPostgresRecovered } from './postgres-status.ts'
@@ -43,7 +41,7 @@ export const diskFull: Fault<ReferenceTopology> = {
   expected: (_, spec) =>
     `${spec.target}: disk writes fail; a primary fails over, and a standby stops confirming commits`,
 
-  affectedRegions: regionsOfServices,
+  affectedRegions: regionsOf,
   checkTopology: ({ disk }) =>
     disk === null
       ? {
@@ -85,13 +83,13 @@ export const diskFull: Fault<ReferenceTopology> = {
 
   async heal(world, { target }, claimOwners = noClaims) {
     await Promise.all(regionsOf(world.topology, target).map(async (each) => onDisk(world, each, emptying)))
-    await startStoppedContainers(world, servicesOf(world.topology, target), claimOwners)
+    await world.start(unclaimedTargets(servicesOf(world.topology, target), 'dead', claimOwners))
   },
 
   async isHealed(world, { target }, claimOwners = noClaims) {
     const targets = servicesOf(world.topology, target)
     const free = unclaimedTargets(unclaimedTargets(targets, 'dead', claimOwners), 'paused', claimOwners)
-    if ((await checkContainersRunning(world, free)) !== null) return null
+    if ((await inspectContainers(world, free)).some(({ state }) => state !== 'running')) return null
     for (const region of regionsOf(world.topology, target)) {
       const output = await onDisk(world, region, statusScript)
       if (/free 0$/m.test(output) || !/^emptied$/m.test(output)) return null

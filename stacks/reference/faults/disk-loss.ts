@@ -2,18 +2,16 @@ import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { electorateOf, isElector, majorityOf } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { type Target, targetName } from '#protocol/service.ts'
-import { type Fault, FaultUnproven } from '#chaos/fault.ts'
-import { claimOn, describeRecovery, noClaims, unclaimedTargets } from '#chaos/claims.ts'
-import { containerFaultStatus } from '#chaos/proof/snapshot.ts'
-import { runningContainerNames } from '#chaos/proof/network-probes.ts'
-import { parseOrDefault, regionsOfServices, servicesOf } from '#chaos/proof/targets.ts'
+import { type Fault, FaultUnproven, runningContainerNames, servicesOf } from '#harness/plugin.ts'
 import { servicesTarget } from '#protocol/faults.ts'
+import { claimOn } from '#protocol/claims.ts'
+import { parseOrDefault } from '#protocol/fault-target.ts'
 import { type DataSetView, proveInEachDataSet, type ReferenceWorld } from '../control/data-set-view.ts'
 import { readObjectStoreStatus } from '../control/object-stores.ts'
 import { findPrimary, nodeStatus } from './postgres-status.ts'
-import { type LostDiskScripts, runShellScript, startAfterDiskLoss } from './lost-disk.ts'
+import type { LostDiskScripts } from './lost-disk.ts'
 import { checkMemberRecovered } from './etcd-loss.ts'
-import { runningTargets } from './stores.ts'
+import { storeLoss } from './stores.ts'
 
 const aside = 'lost'
 
@@ -28,6 +26,7 @@ function folderOf({ service }: Target): string {
 const putAside = (folder: string): string =>
   `set -e; cd ${folder}; rm -rf ${aside}; mkdir ${aside}; kill -s STOP -- -1; for each in *; do [ "$each" = ${aside} ] || mv "$each" ${aside}/; done`
 const scripts = (target: Target): LostDiskScripts => ({
+  putAside: putAside(folderOf(target)),
   hasData: `ls -A ${folderOf(target)} | grep -qv '^${aside}$'`,
   deleteOldData: `rm -rf ${folderOf(target)}/${aside}`,
 })
@@ -61,6 +60,7 @@ function targetsSeveralEtcdMembers(target: string): boolean {
 }
 
 export const diskLoss: Fault<ReferenceTopology> = {
+  ...storeLoss({ disk: scripts, checkRecovered: isBack }),
   kind: 'disk-loss',
   target: servicesTarget(['postgres', 'etcd', 'objects'], '"postgres.a", "postgres.*", "etcd.b" or "objects.a"').refine(
     (text) => !targetsSeveralEtcdMembers(text),
@@ -70,7 +70,6 @@ export const diskLoss: Fault<ReferenceTopology> = {
   summary: 'kill a Postgres node, etcd member or object store; healing restarts it with an empty disk',
   expected: (_, spec) =>
     `${spec.target} loses its data, and does not count toward a quorum until it is rebuilt from its peers`,
-  affectedRegions: regionsOfServices,
   // etcd can replace a member only if the remaining members form a majority.
   validate(topology, { target }) {
     const members = electorateOf(topology).length
@@ -85,14 +84,6 @@ export const diskLoss: Fault<ReferenceTopology> = {
     ...(servicesOf(topology, target).some(({ service }) => service === 'etcd') ? ['member:etcd' as const] : []),
   ],
 
-  async inject(world, entry) {
-    const targets = await runningTargets(world, entry.target)
-    return world.wan.time(async () => {
-      await Promise.all(targets.map((each) => runShellScript(world, each, putAside(folderOf(each)))))
-      await world.kill(targets)
-    })
-  },
-
   async prove(world, { target }) {
     const names = new Set(servicesOf(world.topology, target).map(targetName))
     const alive = [...(await runningContainerNames(world))].filter((each) => names.has(each))
@@ -100,19 +91,5 @@ export const diskLoss: Fault<ReferenceTopology> = {
     return `${[...names].join(', ')}: killed, and its data removed`
   },
 
-  endedIn: (topology, entry, snapshot) => containerFaultStatus(servicesOf(topology, entry.target), 'dead', snapshot),
-
-  async heal(world, entry, claimOwners = noClaims) {
-    const targets = unclaimedTargets(servicesOf(world.topology, entry.target), 'dead', claimOwners)
-    await startAfterDiskLoss(world, targets, scripts)
-  },
-
-  async isHealed(world, entry, claimOwners = noClaims) {
-    const running = await runningContainerNames(world)
-    const all = servicesOf(world.topology, entry.target)
-    const results = await Promise.all(
-      unclaimedTargets(all, 'dead', claimOwners).map((each) => isBack(world, each, running).catch(() => null)),
-    )
-    return describeRecovery(results, all, 'dead', claimOwners)
-  },
+  takesMs: { inject: 1000, heal: 2000 },
 }

@@ -1,27 +1,19 @@
 import { pollFor } from '#runtime/wait.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
-import { electorateOf, isElector, majorityOf } from '#protocol/layout.ts'
+import { electorateOf, majorityOf } from '#protocol/layout.ts'
 import { ports, type Region } from '#protocol/sites.ts'
-import type { Target } from '#protocol/service.ts'
-import { type Fault, FaultUnproven } from '#chaos/fault.ts'
-import { claimOn, describeRecovery, noClaims, unclaimedTargets } from '#chaos/claims.ts'
-import { containerFaultStatus } from '#chaos/proof/snapshot.ts'
-import { runningContainerNames } from '#chaos/proof/network-probes.ts'
-import { regionsOfServices, servicesOf } from '#chaos/proof/targets.ts'
+import { type Fault, FaultUnproven, runningContainerNames, servicesOf } from '#harness/plugin.ts'
 import { servicesTarget } from '#protocol/faults.ts'
-import { reachableRegions, runningTargets } from './stores.ts'
+import { regionsDependingOn } from '#protocol/fault-target.ts'
+import { reachableRegions, storeLoss } from './stores.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
 
 const requestTimeoutMs = 2000
 /** Electing a new leader takes 1 to 2 s, and longer on a busy machine. */
 const electionWithinMs = 15_000
 
-function membersIn(topology: ReferenceTopology, targets: readonly Target[]): readonly Region[] {
-  return targets.flatMap(({ site }) => (site !== null && isElector(topology, site) ? [site] : []))
-}
-
 function regionsOf(topology: ReferenceTopology, target: string): readonly Region[] {
-  return membersIn(topology, servicesOf(topology, target))
+  return regionsDependingOn(topology, servicesOf(topology, target))
 }
 
 /** Returns the leader ID that a member reports: null if it has no leader, undefined if it does not respond. */
@@ -70,6 +62,7 @@ export async function checkMemberRecovered(
 }
 
 export const etcdLoss: Fault<ReferenceTopology> = {
+  ...storeLoss({ checkRecovered: (world, { site }, running) => checkMemberRecovered(world, site as Region, running) }),
   kind: 'etcd-loss',
   target: servicesTarget(['etcd'], '"etcd.b"'),
   examples: [{ target: 'etcd.b' }],
@@ -80,13 +73,6 @@ export const etcdLoss: Fault<ReferenceTopology> = {
     return left >= majorityOf(topology)
       ? `${spec.target} is down; the other ${left} members form a quorum and elect a leader within 2 s, so failovers and permits still work`
       : `${spec.target} is down and ${left} of ${members} members cannot form a quorum; failovers and permit renewals stop until it recovers`
-  },
-  affectedRegions: regionsOfServices,
-  claims: (topology, target) => servicesOf(topology, target).map(claimOn('dead')),
-
-  async inject(world, entry) {
-    const targets = await runningTargets(world, entry.target)
-    return world.wan.time(() => world.kill(targets))
   },
 
   async prove(world, entry) {
@@ -100,21 +86,5 @@ export const etcdLoss: Fault<ReferenceTopology> = {
     )
     const names = lost.map((region) => `etcd.${region}`).join(' and ')
     return `${names}: no response; ${await describeSurvivors(world, others)}`
-  },
-
-  endedIn: (topology, entry, snapshot) => containerFaultStatus(servicesOf(topology, entry.target), 'dead', snapshot),
-
-  async heal(world, entry, claimOwners = noClaims) {
-    await world.start(unclaimedTargets(servicesOf(world.topology, entry.target), 'dead', claimOwners))
-  },
-
-  async isHealed(world, entry, claimOwners = noClaims) {
-    const running = await runningContainerNames(world)
-    const members = servicesOf(world.topology, entry.target)
-    const free = unclaimedTargets(members, 'dead', claimOwners)
-    const results = await Promise.all(
-      membersIn(world.topology, free).map((region) => checkMemberRecovered(world, region, running)),
-    )
-    return describeRecovery(results, members, 'dead', claimOwners)
   },
 }

@@ -1,8 +1,8 @@
 import { z } from 'zod'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { ports } from '#protocol/sites.ts'
-import { type Fault, FaultUnproven } from '#chaos/fault.ts'
-import { faultDurationMs } from '#chaos/lease.ts'
+import { type Fault, FaultUnproven } from '#harness/plugin.ts'
+import { faultDurationMs } from '#protocol/fault-lease.ts'
 import { namedTarget } from '#protocol/faults.ts'
 import { fenceBreak as breakOrder, fenceState } from '#services/shared/reference/fence.ts'
 import { deviceFaultStatus, probeDevice } from './wan-device.ts'
@@ -63,6 +63,8 @@ export const fenceBreak: Fault<ReferenceTopology, typeof options> = {
   async heal(world) {
     await repairFenceDevice(world)
   },
+
+  healUnrecorded: async (world) => ((await repairFenceDevice(world)) ? 'fence device repaired' : null),
 
   async isHealed(world) {
     if ((await readFence(world)).broken !== null) return null

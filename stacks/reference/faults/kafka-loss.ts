@@ -9,15 +9,12 @@ import { topicPrefixOf } from '#services/shared/reference/data-set.ts'
 import { ordersTopic } from '#services/shared/reference/order.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import { type Target, targetName } from '#protocol/service.ts'
-import { type Fault, FaultUnproven } from '#chaos/fault.ts'
-import { claimOn, describeRecovery, noClaims, unclaimedTargets } from '#chaos/claims.ts'
-import { containerFaultStatus } from '#chaos/proof/snapshot.ts'
-import { runningContainerNames } from '#chaos/proof/network-probes.ts'
-import { regionOf, servicesOf } from '#chaos/proof/targets.ts'
+import { type Fault, FaultUnproven, servicesOf } from '#harness/plugin.ts'
 import { servicesTarget } from '#protocol/faults.ts'
-import { runShellScript, startAfterDiskLoss } from './lost-disk.ts'
+import { regionOf } from '#protocol/fault-target.ts'
+import { runShellScript } from './lost-disk.ts'
 import { type DataSetView, proveInEachDataSet, type ReferenceWorld } from '../control/data-set-view.ts'
-import { reachableRegions, readOrdersEndOffsets, runningTargets } from './stores.ts'
+import { reachableRegions, readOrdersEndOffsets, storeLoss } from './stores.ts'
 
 const lossDetail = z.object({ data: z.enum(['kept', 'lost']) })
 const requestTimeoutMs = 2000
@@ -83,6 +80,11 @@ const options = {
 }
 
 export const kafkaLoss: Fault<ReferenceTopology, typeof options> = {
+  ...storeLoss({
+    disk: () => ({ putAside, hasData, deleteOldData }),
+    checkRecovered: (world, broker, running, { detail }) =>
+      proveInEachDataSet(world, broker.site, (view) => isBack(view, broker, lossDetail.parse(detail).data, running)),
+  }),
   kind: 'kafka-loss',
   target: servicesTarget(['kafka'], '"kafka.a"'),
   options,
@@ -92,16 +94,6 @@ export const kafkaLoss: Fault<ReferenceTopology, typeof options> = {
     spec.data === 'lost'
       ? `${spec.target} loses all events; writes continue, events wait in the outbox, and the broker is refilled from other regions`
       : `${spec.target} is down; writes continue, and events wait in the outbox until it restarts`,
-  claims: (topology, target) => servicesOf(topology, target).map(claimOn('dead')),
-
-  async inject(world, { target, detail }) {
-    const { data } = lossDetail.parse(detail)
-    const targets = await runningTargets(world, target)
-    return world.wan.time(async () => {
-      if (data === 'lost') await Promise.all(targets.map((each) => runShellScript(world, each, putAside)))
-      await world.kill(targets)
-    })
-  },
 
   async prove(world, { target }) {
     const targets = servicesOf(world.topology, target)
@@ -111,24 +103,5 @@ export const kafkaLoss: Fault<ReferenceTopology, typeof options> = {
     if (listening.flat().length > 0)
       throw new FaultUnproven(`could not kill ${target}; still accepting connections: ${listening.flat().join(', ')}`)
     return `nothing listens at port ${ports.kafka} of ${targets.map(targetName).join(', ')}`
-  },
-
-  endedIn: (topology, entry, snapshot) => containerFaultStatus(servicesOf(topology, entry.target), 'dead', snapshot),
-
-  async heal(world, entry, claimOwners = noClaims) {
-    const targets = unclaimedTargets(servicesOf(world.topology, entry.target), 'dead', claimOwners)
-    await startAfterDiskLoss(world, targets, () => ({ hasData, deleteOldData }))
-  },
-
-  async isHealed(world, { target, detail }, claimOwners = noClaims) {
-    const { data } = lossDetail.parse(detail)
-    const running = await runningContainerNames(world)
-    const brokers = servicesOf(world.topology, target)
-    const results = await Promise.all(
-      unclaimedTargets(brokers, 'dead', claimOwners).map((each) =>
-        proveInEachDataSet(world, each.site, (view) => isBack(view, each, data, running)).catch(() => null),
-      ),
-    )
-    return describeRecovery(results, brokers, 'dead', claimOwners)
   },
 }

@@ -1,8 +1,7 @@
 // Simulates disk loss by moving the data away just before the kill, because commands cannot run in a stopped container.
 // The container restarts without data, and the heal deletes the moved files.
 import { type Target, targetName } from '#protocol/service.ts'
-import { FaultUnproven } from '#chaos/fault.ts'
-import { runningContainerNames } from '#chaos/proof/network-probes.ts'
+import { FaultUnproven, runningContainerNames } from '#harness/plugin.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
 
 /** Runs a script in a container and returns its stdout. @throws FaultUnproven if it fails */
@@ -12,8 +11,9 @@ export async function runShellScript(world: ReferenceWorld, target: Target, scri
   return stdout
 }
 
-/** Shell scripts that test whether a container's data is in place, and delete the data that was moved away. */
+/** Shell scripts that move a container's data away, test whether it is in place, and delete the moved data. */
 export interface LostDiskScripts {
+  readonly putAside: string
   readonly hasData: string
   readonly deleteOldData: string
 }

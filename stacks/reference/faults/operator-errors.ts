@@ -3,7 +3,7 @@
 import { z } from 'zod'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { lsn } from '#services/shared/reference/epoch.ts'
-import { type Fault, FaultUnproven, NothingToBreak } from '#chaos/fault.ts'
+import { type Fault, FaultUnproven, NothingToBreak } from '#harness/plugin.ts'
 import { namedTarget } from '#protocol/faults.ts'
 import { primaryOf, runSql } from '../control/backups.ts'
 import { readRecoveryWindows } from '../control/recovery-windows.ts'

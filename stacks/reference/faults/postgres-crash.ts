@@ -3,10 +3,10 @@ import { z } from 'zod'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { pollFor } from '#runtime/wait.ts'
 import { regionName } from '#protocol/sites.ts'
-import { type Fault, FaultUnproven, NothingToBreak } from '#chaos/fault.ts'
-import { regionOf } from '#chaos/proof/targets.ts'
+import { type Fault, FaultUnproven, NothingToBreak } from '#harness/plugin.ts'
 import { readClockOffset } from '#world/host-clocks.ts'
 import { regionTarget } from '#protocol/faults.ts'
+import { regionOf } from '#protocol/fault-target.ts'
 import { checkPostgresRecovered } from './postgres-status.ts'
 import { queryAgent } from '../control/query-status.ts'
 import { dataSetViewsAt } from '../control/data-set-view.ts'
@@ -109,4 +109,14 @@ export const postgresCrash: Fault<ReferenceTopology, typeof options> = {
   async isHealed(world, entry) {
     return checkPostgresRecovered(world, crashDetail.parse(entry.detail).region)
   },
+
+  generate: (random, topology) => ({
+    // Optional, because a node with an interrupted rebuild has no postmaster to kill.
+    spec: {
+      kind: 'postgres-crash',
+      target: `region ${random.pickFavoring(topology.home, topology.regions)}`,
+      optional: true,
+    },
+    lastsMs: random.between(500, 4000, 500),
+  }),
 }

@@ -39,7 +39,10 @@ void test('a warm standby has a CPU quota and half its memory until it is scaled
   const world = await withStandby('warm-standby')
   const limits = () => world.limitsOf({ site: b, service: 'app' })
   assert.deepEqual([await limits(), await stopped(world)], [{ cpus: 0.1, memoryBytes: 256 * 2 ** 20 }, []])
-  await assert.rejects(injectFault(world, 'drill', fault('memory-limit', 'app.b')), /sized by the provisioner/)
+  await assert.rejects(
+    injectFault(world, 'drill', fault('memory-limit', 'app.b')),
+    /the provisioner sets the .* of app/,
+  )
   await executeProvisionRequest(world, { region: b, size: 'full' }, wanted)
   assert.deepEqual(await limits(), { cpus: null, memoryBytes: 512 * 2 ** 20 })
 })
@@ -62,10 +65,16 @@ void test('a fault on a resource that the provisioner claims is refused without 
   const [pilot, warm] = [await withStandby('pilot-light'), await withStandby('warm-standby')]
   await assert.rejects(
     injectFault(pilot, 'drill', fault('container-kill', 'app.*')),
-    /app\.b is dormant in pilot-light/,
+    /app\.b is dormant until the provisioner starts it/,
   )
-  await assert.rejects(injectFault(pilot, 'drill', fault('region-freeze', 'region b')), /is dormant in pilot-light/)
-  await assert.rejects(injectFault(warm, 'drill', fault('cpu-starvation', 'app.b')), /sized by the provisioner/)
+  await assert.rejects(
+    injectFault(pilot, 'drill', fault('region-freeze', 'region b')),
+    /is dormant until the provisioner starts it/,
+  )
+  await assert.rejects(
+    injectFault(warm, 'drill', fault('cpu-starvation', 'app.b')),
+    /the provisioner sets the .* of app/,
+  )
   assert.deepEqual([await stopped(pilot), await stopped(warm)], [dormant, []])
 })
 

@@ -3,11 +3,17 @@
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { redisKeys } from '#services/shared/reference/order.ts'
 import { type Target, targetName } from '#protocol/service.ts'
-import { type Fault, FaultUnproven, NothingToBreak } from '#chaos/fault.ts'
-import { findProcess, processesOf } from '#chaos/proof/processes.ts'
-import { runningContainerNames, runningServicesOf } from '#chaos/proof/network-probes.ts'
-import { regionOf, servicesOf } from '#chaos/proof/targets.ts'
+import {
+  ContainerProcesses,
+  type Fault,
+  FaultUnproven,
+  NothingToBreak,
+  runningContainerNames,
+  runningServicesOf,
+  servicesOf,
+} from '#harness/plugin.ts'
 import { servicesTarget } from '#protocol/faults.ts'
+import { regionOf } from '#protocol/fault-target.ts'
 import { type DataSetView, ordersView, proveInEachDataSet } from '../control/data-set-view.ts'
 import { readOrdersEndOffsets, runningTargets } from './stores.ts'
 
@@ -69,7 +75,7 @@ export const redisEmpty: Fault<ReferenceTopology> = {
   async survey(world, spec) {
     // A hung Redis would queue the command and lose its keys later, when it resumes.
     for (const target of await runningTargets(world, spec.target))
-      if (findProcess(await processesOf(world, target), 'redis-server')?.isStopped === true)
+      if ((await new ContainerProcesses(world, target).list()).some(({ isStopped }) => isStopped))
         throw new NothingToBreak(`cannot flush ${targetName(target)} because it is hung`)
     return {}
   },

@@ -5,25 +5,23 @@ import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { ports } from '#protocol/sites.ts'
 import { settleAllOrThrow } from '#runtime/all-done.ts'
 import { type ContainerFacts, type Target, targetName } from '#protocol/service.ts'
-import { type Fault, FaultUnproven } from '#chaos/fault.ts'
-import { claimOn, describeRecovery, noClaims, unclaimedTargets } from '#chaos/claims.ts'
-import { inspectContainers } from '#chaos/proof/containers.ts'
-import { runInside } from '#chaos/proof/network-probes.ts'
 import {
-  findTargetProcess,
-  processesOf,
-  processIdentity,
-  type ProcessIdentity,
-  signalProcess,
-} from '#chaos/proof/processes.ts'
-import { servicesOf } from '#chaos/proof/targets.ts'
+  ContainerProcesses,
+  type Fault,
+  FaultUnproven,
+  inspectContainers,
+  runInside,
+  servicesOf,
+} from '#harness/plugin.ts'
+import { claimOn, describeRecovery, noClaims, unclaimedTargets } from '#protocol/claims.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { servicesTarget } from '#protocol/faults.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
 
+const serverProcess = z.object({ pid: z.number(), startedTicks: z.number() })
 const hangDetail = z.object({
   /** The process to stop, by container name. */
-  servers: z.record(z.string(), processIdentity),
+  servers: z.record(z.string(), serverProcess),
 })
 
 /** Script that sends PING over a new connection. */
@@ -44,7 +42,7 @@ interface Server {
   readonly target: Target
   readonly name: string
   readonly state: ContainerFacts['state'] | 'gone'
-  readonly process: ProcessIdentity
+  readonly process: z.infer<typeof serverProcess>
 }
 
 /** The fault's servers, except those that another fault keeps hung. */
@@ -64,7 +62,7 @@ async function endOf(world: ReferenceWorld, { target, name, state, process }: Se
   // A paused container is equally unresponsive.
   if (state === 'paused') return null
   if (state !== 'running') return `container ${name} is ${state}`
-  const now = (await processesOf(world, target)).find(
+  const now = (await new ContainerProcesses(world, target).list()).find(
     ({ pid, startedTicks }) => pid === process.pid && startedTicks === process.startedTicks,
   )
   if (now === undefined) return `${name} was restarted`
@@ -89,7 +87,7 @@ export const redisHang: Fault<ReferenceTopology> = {
 
   async survey(world, spec) {
     const found = servicesOf(world.topology, spec.target).map(
-      async (target) => [targetName(target), await findTargetProcess(world, target, 'redis-server')] as const,
+      async (target) => [targetName(target), await new ContainerProcesses(world, target).find('redis-server')] as const,
     )
     return { servers: Object.fromEntries(await Promise.all(found)) }
   },
@@ -97,7 +95,9 @@ export const redisHang: Fault<ReferenceTopology> = {
   async inject(world, entry) {
     const affected = await serversOf(world, entry)
     return world.wan.time(() =>
-      settleAllOrThrow(affected.map(async (each) => signalProcess(world, each.target, each.process, 'STOP'))),
+      settleAllOrThrow(
+        affected.map(async (each) => new ContainerProcesses(world, each.target).signal(each.process, 'STOP')),
+      ),
     )
   },
 
@@ -129,7 +129,9 @@ export const redisHang: Fault<ReferenceTopology> = {
   async heal(world, entry, claimOwners = noClaims) {
     const free = await serversOf(world, entry, claimOwners)
     const running = free.filter(({ state }) => state === 'running')
-    await settleAllOrThrow(running.map(async (each) => signalProcess(world, each.target, each.process, 'CONT')))
+    await settleAllOrThrow(
+      running.map(async (each) => new ContainerProcesses(world, each.target).signal(each.process, 'CONT')),
+    )
   },
 
   async isHealed(world, entry, claimOwners = noClaims) {

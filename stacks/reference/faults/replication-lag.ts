@@ -7,12 +7,12 @@ import { lsnFromBigInt, lsnToBigInt } from '#services/shared/reference/epoch.ts'
 import { otherRegions } from '#protocol/layout.ts'
 import { type Region, regionName } from '#protocol/sites.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
-import { type Fault, FaultUnproven } from '#chaos/fault.ts'
-import { faultDurationMs } from '#chaos/lease.ts'
-import { linkFaultStatus } from '#chaos/proof/snapshot.ts'
-import { linkName, regionOf } from '#chaos/proof/targets.ts'
+import { type Fault, FaultUnproven } from '#harness/plugin.ts'
 import { bitsPerSecond, regionTarget } from '#protocol/faults.ts'
 import { pollFor } from '#runtime/wait.ts'
+import { faultDurationMs } from '#protocol/fault-lease.ts'
+import { linkFaultStatus } from '#protocol/fault-status.ts'
+import { regionOf } from '#protocol/fault-target.ts'
 import { findPrimary, nodeStatus } from './postgres-status.ts'
 import { ordersView, type ReferenceWorld } from '../control/data-set-view.ts'
 
@@ -110,7 +110,7 @@ export const replicationLag: Fault<ReferenceTopology, typeof options> = {
 
   touches(topology, spec) {
     const region = regionOf(topology, spec.target)
-    return otherRegions(topology, region).map((from) => linkName({ from, to: region }))
+    return otherRegions(topology, region).map((from) => `${from} -> ${region}`)
   },
 
   async impossible(world, spec) {

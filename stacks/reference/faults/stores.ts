@@ -1,13 +1,18 @@
-// Queries shared by the Kafka, Redis and etcd faults.
-import { runningServicesOf } from '#chaos/proof/network-probes.ts'
+// Queries and behavior shared by the Kafka, Redis and etcd faults.
+import { type Fault, NothingToBreak, runningContainerNames, runningServicesOf, servicesOf } from '#harness/plugin.ts'
 import { topicPrefixOf } from '#services/shared/reference/data-set.ts'
 import { otherElectors } from '#protocol/layout.ts'
 import { ordersTopic } from '#services/shared/reference/order.ts'
 import { type LinkClass, ports, type Region } from '#protocol/sites.ts'
 import { type KafkaSession, withTopicPrefix } from '#services/shared/clients/kafka.ts'
 import type { Target } from '#protocol/service.ts'
-import { NothingToBreak } from '#chaos/fault.ts'
+import type { LedgerEntry } from '#protocol/wan.ts'
+import { regionsDependingOn } from '#protocol/fault-target.ts'
+import { claimOn, describeRecovery, noClaims, unclaimedTargets } from '#protocol/claims.ts'
+import { containerFaultStatus } from '#protocol/fault-status.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import type { DataSetView, ReferenceWorld } from '../control/data-set-view.ts'
+import { type LostDiskScripts, runShellScript, startAfterDiskLoss } from './lost-disk.ts'
 
 export interface OpenSession extends AsyncDisposable {
   readonly session: KafkaSession
@@ -63,4 +68,48 @@ export async function reachableRegions(
         ((link.from === region && link.to === other) || (link.from === other && link.to === region)),
     )
   return otherElectors(world.topology, region).filter((other) => !fenced.includes(other) && !isCut(other))
+}
+
+interface StoreLoss {
+  /** Shell scripts for a fault that may destroy the disk. */
+  readonly disk?: (target: Target) => LostDiskScripts
+  /** Returns evidence that the restarted container has recovered; null until then. */
+  readonly checkRecovered: (
+    world: ReferenceWorld,
+    target: Target,
+    running: ReadonlySet<string>,
+    entry: LedgerEntry,
+  ) => Promise<string | null>
+}
+
+/** The behavior of a fault that kills stores, and restarts them in its heal. With `data: kept`, the disk survives. */
+export function storeLoss({ disk, checkRecovered }: StoreLoss) {
+  return {
+    affectedRegions: (topology, target) => regionsDependingOn(topology, servicesOf(topology, target)),
+    claims: (topology, target) => servicesOf(topology, target).map(claimOn('dead')),
+    endedIn: (topology, entry, snapshot) => containerFaultStatus(servicesOf(topology, entry.target), 'dead', snapshot),
+
+    async inject(world, entry) {
+      const targets = await runningTargets(world, entry.target)
+      return world.wan.time(async () => {
+        if (disk !== undefined && entry.detail['data'] !== 'kept')
+          await Promise.all(targets.map((target) => runShellScript(world, target, disk(target).putAside)))
+        await world.kill(targets)
+      })
+    },
+
+    heal(world, entry, claimOwners = noClaims) {
+      const targets = unclaimedTargets(servicesOf(world.topology, entry.target), 'dead', claimOwners)
+      return disk === undefined ? world.start(targets) : startAfterDiskLoss(world, targets, disk)
+    },
+
+    async isHealed(world, entry, claimOwners = noClaims) {
+      const running = await runningContainerNames(world)
+      const targets = servicesOf(world.topology, entry.target)
+      const evidence = unclaimedTargets(targets, 'dead', claimOwners).map((target) =>
+        checkRecovered(world, target, running, entry).catch(() => null),
+      )
+      return describeRecovery(await Promise.all(evidence), targets, 'dead', claimOwners)
+    },
+  } satisfies Partial<Fault<ReferenceTopology>>
 }

@@ -1,10 +1,9 @@
 // Probes the fence device or the provisioner from a controller's container, to verify that a fault has broken it.
-import { type FaultSnapshot, type FaultStatus, wanFaultStatus } from '#chaos/proof/snapshot.ts'
-import type { LedgerEntry } from '#protocol/wan.ts'
+import { type FaultSnapshot, type FaultStatus, wanFaultStatus } from '#protocol/fault-status.ts'
+import { effectiveLinkSetting, type LedgerEntry } from '#protocol/wan.ts'
 import { electorateOf, otherElectors } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
-import { runInside, runningContainerNames } from '#chaos/proof/network-probes.ts'
-import { effectiveLinkSetting } from '#chaos/proof/traffic.ts'
+import { runInside, runningContainerNames } from '#harness/plugin.ts'
 import { deviceFaultState } from '#services/shared/reference/device-fault.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
 

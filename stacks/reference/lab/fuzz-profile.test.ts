@@ -1,18 +1,24 @@
 // Generated runbooks are valid for every pattern, and eight runs cover every scenario and fault kind.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import '#cli/stacks.ts'
 import { generateSchedule } from '#lab/fuzz/schedule.ts'
 import { checkTopology } from '#harness/runbook/topology-file.ts'
 import { patternNames } from '#services/shared/reference/patterns/patterns.ts'
+import { SeededRandom } from '#runtime/seeded-random.ts'
+import { fuzzProfileOf, generateFault } from '#lab/fuzz/profile.ts'
+import { linkDegrade } from '#chaos/faults/link-degrade.ts'
+import type { DataSetEvidence } from '#protocol/fuzz.ts'
+import '#cli/stacks.ts'
 
 void test('a link between client areas is not degraded for a class that only regions send', () => {
   const stated = { pattern: 'pilot-light', backups: true }
   const { topology } = checkTopology(stated)
   assert.ok(topology)
-  const { faults } = generateSchedule({ seed: 3, run: 5, topology, stated, rate: 15 })
-  const degraded = faults.find(({ spec }) => spec.target === 'na -> ap')
-  assert.ok(degraded && !('class' in degraded.spec))
+  const [random, profile] = [new SeededRandom(1, 0), fuzzProfileOf(topology)]
+  const classes = Array.from({ length: 2000 }, () => generateFault(linkDegrade, random, topology, profile)?.spec)
+    .filter((spec) => /^(na|eu|ap) \S+ (na|eu|ap)$/.test(spec?.target ?? ''))
+    .map((spec) => spec?.class ?? 'app')
+  assert.deepEqual(new Set(classes), new Set(['app']))
 })
 
 for (const [index, pattern] of patternNames.entries())
@@ -36,14 +42,17 @@ for (const [index, pattern] of patternNames.entries())
         ),
         new Set(['+postgres', '-postgres', '+objects', '-objects']),
       )
-      assert.deepEqual(
-        new Set(runs.flatMap(({ moves }) => moves.map(({ variant }) => variant.replace(/ (early|late)/, '')))),
-        new Set(['clean', 'dead app', 'drain blocked', 'back-to-back']),
-      )
-      for (const { runbook, moves } of runs.filter((run) => run.moves.length > 0))
+      const variants = runs.flatMap(({ script, runbook }) => {
+        if (script === null) return []
+        const steps = runbook.method.map(({ action }, at) => ({ at: `method[${at}]`, toNs: '0', action }))
+        const evidence = { journal: { steps, epochs: [], requests: {} }, operations: [] }
+        const checks = script.check([evidence as unknown as DataSetEvidence])
         assert.deepEqual(
-          moves.map(({ at }) => at),
-          runbook.method.flatMap(({ action }, at) => (action === undefined ? [] : `method[${at}]`)),
+          checks.map(({ reason }) => reason.split(':')[0]),
+          steps.filter(({ action }) => action !== undefined).map(({ at }) => at),
         )
+        return checks.map(({ variant }) => variant.replace(/( early| late)?,.*/, ''))
+      })
+      assert.deepEqual(new Set(variants), new Set(['clean', 'dead app', 'drain blocked', 'back-to-back']))
     }
   })

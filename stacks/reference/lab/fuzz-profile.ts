@@ -1,7 +1,5 @@
 // Random faults for the reference stack: those that force its control plane to make a decision.
-import { regionOf, servicesOf } from '#chaos/proof/targets.ts'
-import { freeze, type GeneratedFault, linkDegrade, pickRegion, powerLoss } from '#lab/fuzz/faults.ts'
-import type { FaultGenerator, FuzzProfile } from '#lab/stack-lab.ts'
+import { conflictWithStack, type FuzzProfile, servicesOf } from '#harness/plugin.ts'
 import { isRemoteArea, majorityOf, otherRegions } from '#protocol/layout.ts'
 import { dataSetsOf } from '#services/shared/reference/data-set.ts'
 import { hasObjectStores, hostsOf } from '#services/shared/reference/hosts.ts'
@@ -10,10 +8,13 @@ import { type LinkClass, linkClasses, type Region } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { SeededRandom } from '#runtime/seeded-random.ts'
 import { steeringContainers } from '#world/steering/modes.ts'
+import { regionOf } from '#protocol/fault-target.ts'
+import type { GeneratedFault } from '#protocol/fuzz.ts'
 import { dormantTargets, hasStandbySize } from '../control/sizes.ts'
-import { standbyConflict } from '../faults/standby-claims.ts'
 import { referenceScenarios } from './fuzz-scenarios.ts'
 import { recoveryInvariants } from './recovery-invariants.ts'
+import { provisionerClaims } from '../faults/standby-claims.ts'
+import { moveInvariant } from './planned-moves.ts'
 
 /** Killing only these services must cause neither a failover nor an outage. */
 const harmlessServices = ['kafka', 'redis', 'bridge', 'dns'] as const
@@ -35,7 +36,7 @@ function classesOf(topology: Topology): readonly LinkClass[] {
 
 function partition(random: SeededRandom, topology: Topology): GeneratedFault {
   const linkClass = random.withProbability(0.4) ? random.pick(classesOf(topology)) : null
-  const target = `region ${pickRegion(random, topology)}`
+  const target = `region ${random.pickFavoring(topology.home, topology.regions)}`
   const clients = random.pick(['cut', 'stay'] as const)
   return {
     spec: {
@@ -51,18 +52,10 @@ function partition(random: SeededRandom, topology: Topology): GeneratedFault {
   }
 }
 
-function postgresCrash(random: SeededRandom, topology: Topology): GeneratedFault {
-  return {
-    // Optional, because a node with an interrupted rebuild has no postmaster to kill.
-    spec: { kind: 'postgres-crash', target: `region ${pickRegion(random, topology)}`, optional: true },
-    lastsMs: random.between(500, 4000, 500),
-  }
-}
-
 function containerKill(random: SeededRandom, topology: Topology): GeneratedFault {
   const signal = random.withProbability(0.75) ? 'kill' : 'stop'
   const lastsMs = random.between(1000, 7000, 500)
-  const site = pickRegion(random, topology)
+  const site = random.pickFavoring(topology.home, topology.regions)
   const hosts = servicesIn(topology, site)
   const harmless: readonly string[] = harmlessServices.filter((each) => hosts.includes(each))
   const vital = hosts.filter((each) => !harmless.includes(each))
@@ -112,46 +105,44 @@ function needsDormant(topology: ReferenceTopology, spec: GeneratedFault['spec'])
   const standbys = otherRegions(topology, topology.home)
   const dormant = dormantTargets(topology, standbys).map(({ service }) => service)
   if (spec.kind === 'postgres-crash') return dormant.includes('postgres') && spec.target !== `region ${topology.home}`
-  if ('class' in spec && spec.class !== undefined) return dormant.includes(senderOf(spec.class))
-  return standbyConflict(topology, standbys, spec) !== null
+  if (spec.class !== undefined) return dormant.includes(senderOf(spec.class))
+  return conflictWithStack(topology, provisionerClaims(topology, standbys), spec) !== null
 }
 
-function avoidingDormant(topology: ReferenceTopology, generator: FaultGenerator): FaultGenerator {
-  const generate: FaultGenerator['generate'] = (...args) => {
-    const fault = generator.generate(...args)
-    return needsDormant(topology, fault.spec) ? generate(...args) : fault
-  }
-  return { kind: generator.kind, generate }
+function withOwnTargets(fault: GeneratedFault, random: SeededRandom, topology: Topology): GeneratedFault {
+  const { kind, target } = fault.spec
+  if (kind === 'partition') return partition(random, topology)
+  if (kind === 'container-kill') return containerKill(random, topology)
+  if (kind === 'link-degrade' && target !== 'all' && random.withProbability(0.3))
+    return { ...fault, spec: { ...fault.spec, class: random.pick(classesOf(topology)) } }
+  return fault
+}
+
+function timeLimits(topology: ReferenceTopology): FuzzProfile['within'] {
+  if (hasStandbySize(topology)) return { steady: 90_000, resynced: 120_000, run: 240_000 }
+  const isLarge = hasObjectStores(topology) || dataSetsOf(topology).length > 1
+  return { steady: 40_000, resynced: 60_000, run: isLarge ? 150_000 : 60_000 }
 }
 
 export function referenceFuzzProfile(topology: ReferenceTopology): FuzzProfile {
   const { pattern, steering, commit, home } = topology
-  const isScaled = hasStandbySize(topology)
-  const isLarge = hasObjectStores(topology) || dataSetsOf(topology).length > 1
-  const generators: readonly FaultGenerator[] = [
-    { kind: 'power-loss', generate: powerLoss },
-    { kind: 'partition', generate: partition },
-    { kind: 'region-freeze', generate: freeze },
-    { kind: 'postgres-crash', generate: postgresCrash },
-    { kind: 'link-degrade', generate: (random) => linkDegrade(random, topology, classesOf(topology)) },
-    { kind: 'container-kill', generate: containerKill },
-  ]
+  const recovery = topology.backups ? recoveryInvariants() : { names: [] }
   return {
-    generators: generators.map((each) => avoidingDormant(topology, each)),
+    refine(generated, random, current) {
+      const fault = withOwnTargets(generated, random, current)
+      return needsDormant(topology, fault.spec) ? null : fault
+    },
     scenarios: referenceScenarios(topology),
     // A planned move would wait for a faulty region to scale up, and then stop the targets of later faults.
-    commands: isScaled ? ['failover'] : ['switchover', 'switchover', 'failback', 'failover'],
-    ...(topology.backups && { invariants: recoveryInvariants() }),
-    usesRoles: false,
-    timeScale: 1,
+    commands: hasStandbySize(topology) ? ['failover'] : ['switchover', 'switchover', 'failback', 'failover'],
+    invariants: { ...recovery, names: [moveInvariant, ...recovery.names] },
     settings: {
       topology: { pattern, steering, commit, home },
       objectives: commit === 'quorum' ? { rpo: '0s' } : {},
       'steady-state-hypothesis': { 'success-rate': '>= 95%', p99: '<= 3s' },
     },
     // Generous, because machines vary and fuzzing does not test recovery time.
-    within: isScaled ? { steady: 90_000, resynced: 120_000 } : { steady: 40_000, resynced: 60_000 },
-    maxRunMs: isScaled ? 240_000 : isLarge ? 150_000 : 60_000,
+    within: timeLimits(topology),
     mustSurvive: (faults) => commit === 'quorum' && isSurvivable(topology, faults),
   }
 }

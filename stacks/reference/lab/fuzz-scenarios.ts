@@ -1,13 +1,14 @@
 // Situations that random faults rarely produce: planned moves in a steady state, clock steps and lost store disks.
-import { pickRegion } from '#lab/fuzz/faults.ts'
-import type { FaultOpening, FuzzScenario, MoveScript, ScriptStep } from '#lab/fuzz/scenario.ts'
 import { type DataSet, dataSetsOf, portsOf } from '#services/shared/reference/data-set.ts'
 import { hasObjectStores } from '#services/shared/reference/hosts.ts'
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { SeededRandom } from '#runtime/seeded-random.ts'
+import type { FaultOpening, FuzzScript } from '#protocol/fuzz.ts'
+import type { FuzzProfile } from '#harness/plugin.ts'
 import { hasStandbySize } from '../control/sizes.ts'
+import { moveScript, type ScriptStep } from './planned-moves.ts'
 
 const waitFor = (event: 'steady' | 'resynced' | 'failover-complete'): ScriptStep => ({
   'wait-for': { event, within: '90s' },
@@ -22,7 +23,7 @@ function pickMove(random: SeededRandom, topology: ReferenceTopology): { dataSet:
   return { dataSet, standby: random.pick(dataSet.replicas.filter((region) => region !== dataSet.home)) }
 }
 
-function deadApp(random: SeededRandom, topology: ReferenceTopology): MoveScript {
+function deadApp(random: SeededRandom, topology: ReferenceTopology): FuzzScript {
   const { dataSet, standby } = pickMove(random, topology)
   // A dormant app cannot be killed, but a failover leaves the home region as a standby at full size.
   const isDormant = patterns[topology.pattern].standby?.stopped.includes('app') === true
@@ -45,14 +46,14 @@ function deadApp(random: SeededRandom, topology: ReferenceTopology): MoveScript 
     waitFor('resynced'),
     switchover(dataSet, to, { variant: 'clean', outcome: 'completed' }),
   ]
-  return { steps, rollback: [] }
+  return moveScript(steps)
 }
 
 /** Short write transactions pass a switchover's checks. The one that finds the drain's lock then stays open. */
 const blockLateSql = `DO 'BEGIN FOR attempt IN 1..400 LOOP PERFORM firedrill.begin_write(), pg_sleep(0.4);
 PERFORM pg_sleep(180) FROM pg_locks WHERE locktype = ''advisory'' AND mode = ''ExclusiveLock''; ROLLBACK; END LOOP; END'`
 
-function blockedDrain(random: SeededRandom, topology: ReferenceTopology): MoveScript {
+function blockedDrain(random: SeededRandom, topology: ReferenceTopology): FuzzScript {
   const { dataSet, standby } = pickMove(random, topology)
   const psql = `psql -XqAt -h /var/run/postgresql -p ${portsOf(dataSet).postgres} -d firedrill`
   const host = `postgres.${dataSet.home}`
@@ -77,11 +78,11 @@ function blockedDrain(random: SeededRandom, topology: ReferenceTopology): MoveSc
     ),
   ]
   // In a cold standby, the home region's Postgres is dormant if the last move was refused.
-  return { steps, rollback: [{ exec: { ...unblock.exec, in: dataSet.place === 0 ? 'primary' : host } }] }
+  return moveScript(steps, [{ exec: { ...unblock.exec, in: dataSet.place === 0 ? 'primary' : host } }])
 }
 
 function clockStep(random: SeededRandom, topology: ReferenceTopology, sign: '+' | '-'): FaultOpening {
-  const site = hasStandbySize(topology) ? topology.home : pickRegion(random, topology)
+  const site = hasStandbySize(topology) ? topology.home : random.pickFavoring(topology.home, topology.regions)
   // S3 rejects a request that was signed with a clock more than 15 minutes off.
   const sizes = ['5s', '30s', '20m']
   const skew = (target: string): FaultOpening['faults'][number] => ({
@@ -90,12 +91,12 @@ function clockStep(random: SeededRandom, topology: ReferenceTopology, sign: '+' 
     lastsMs: random.between(4000, 6000, 500),
   })
   const database = skew(`postgres.${site}, ${random.pick(['gate', 'controller'])}.${site}`)
-  const store = skew(`objects.${pickRegion(random, topology)}`)
+  const store = skew(`objects.${random.pickFavoring(topology.home, topology.regions)}`)
   return { faults: hasObjectStores(topology) ? [database, store] : [database] }
 }
 
 function lostStoreDisk(random: SeededRandom, topology: ReferenceTopology, isCut: boolean): FaultOpening {
-  const site = isCut ? topology.home : pickRegion(random, topology)
+  const site = isCut ? topology.home : random.pickFavoring(topology.home, topology.regions)
   // Longer than the archive interval, so that the store has WAL that no other store has.
   const fromMs = isCut ? random.between(3000, 5000, 500) : 0
   const cut = { kind: 'partition', target: `region ${site}`, class: 'objects', clients: 'stay' } as const
@@ -109,8 +110,8 @@ function lostStoreDisk(random: SeededRandom, topology: ReferenceTopology, isCut:
   }
 }
 
-export function referenceScenarios(topology: ReferenceTopology): readonly FuzzScenario[] {
-  const withStores: readonly FuzzScenario[] = [
+export function referenceScenarios(topology: ReferenceTopology): FuzzProfile['scenarios'] {
+  const withStores: FuzzProfile['scenarios'] = [
     { name: 'lost store disk', opening: (random) => lostStoreDisk(random, topology, false) },
     { name: 'lost store disk while cut off', opening: (random) => lostStoreDisk(random, topology, true) },
   ]

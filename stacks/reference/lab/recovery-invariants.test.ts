@@ -1,7 +1,7 @@
 // The restore oracle accepts a correct model of the archive and detects each planted fault.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { InvariantCheck } from '#lab/fuzz/invariant.ts'
+import type { InvariantCheck } from '#protocol/fuzz.ts'
 import { lsnFromBigInt, lsnToBigInt } from '#services/shared/reference/epoch.ts'
 import type { RecoveryRange, RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import { SeededRandom } from '#runtime/seeded-random.ts'

@@ -1,5 +1,5 @@
 // The fuzzer's checks of the recovery windows: each store covers the run, and a random point restores correctly.
-import type { DataSetEvidence, InvariantCheck, StackInvariants } from '#lab/fuzz/invariant.ts'
+import type { DataSetEvidence, InvariantCheck } from '#protocol/fuzz.ts'
 import { lsnFromBigInt } from '#services/shared/reference/epoch.ts'
 import { ambiguousTime, type RecoveryRange, type RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -7,6 +7,7 @@ import { messageOf } from '#runtime/message-of.ts'
 import type { SeededRandom } from '#runtime/seeded-random.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import type { FuzzProfile } from '#harness/plugin.ts'
 import { asReference, type DataSetView, dataSetViews } from '../control/data-set-view.ts'
 import { readRecoveryWindows } from '../control/recovery-windows.ts'
 import {
@@ -120,9 +121,9 @@ async function readRestoredKeys(
   return new Set(rows.map((row) => String(row['idempotency_key'])))
 }
 
-export function recoveryInvariants(): StackInvariants {
+export function recoveryInvariants(): FuzzProfile['invariants'] {
   const earlier = new WeakMap<RunningWorld, { runs: readonly (readonly RunHistory[])[]; hadClockStep: boolean }>()
-  const watch: StackInvariants['watch'] = async (world, signal) => {
+  const watch: FuzzProfile['invariants']['watch'] = async (world, signal) => {
     // The Postgres client is slow to load.
     const { sampleWal } = await import('./sample-wal.ts')
     const stop = new AbortController()

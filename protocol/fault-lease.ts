@@ -1,5 +1,5 @@
 // A fault lasts for its planned duration or, without one, for as long as its drill renews its lease.
-import type { FaultSpec } from '#protocol/faults.ts'
+import type { FaultSpec } from './faults.ts'
 
 /** The longest time that a fault without a duration can outlive its drill. */
 export const leaseMs = 60_000

@@ -1,7 +1,9 @@
 // The fault kinds that only the reference stack supports.
-import { clockSkew } from '#chaos/faults/clock-skew.ts'
-import type { Fault } from '#chaos/fault.ts'
+import { clockSkew, type Fault } from '#harness/plugin.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
+import { servicesTarget } from '#protocol/faults.ts'
+import { servicesInTarget } from '#protocol/fault-target.ts'
+import { regionHosts } from '#services/shared/reference/host-numbers.ts'
 import { backupsDeleted, badBackup } from './backup-faults.ts'
 import { badDelete, badDeploy } from './operator-errors.ts'
 import { diskFull } from './disk-full.ts'
@@ -15,12 +17,22 @@ import { redisEmpty } from './redis-empty.ts'
 import { redisHang } from './redis-hang.ts'
 import { replicationLag } from './replication-lag.ts'
 
+const referenceClockSkew: Fault<ReferenceTopology> = {
+  ...clockSkew,
+  // In `objects`, this affects replication and the catalog, but not the S3 gateway, which is a static Go binary.
+  target: servicesTarget(Object.keys(regionHosts), '"controller.a" or "app.*"'),
+  impossible: async ({ topology }, { target }) =>
+    topology.app !== null && servicesInTarget(target).some(({ service }) => service === 'app')
+      ? `the clock of image ${topology.app} cannot be changed. Target gate, controller or postgres instead`
+      : null,
+}
+
 export const referenceFaults: readonly Fault<ReferenceTopology>[] = [
   replicationLag,
   postgresCrash,
   diskFull,
   diskLoss,
-  clockSkew,
+  referenceClockSkew,
   redisEmpty,
   redisHang,
   kafkaLoss,

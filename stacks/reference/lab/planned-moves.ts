@@ -1,5 +1,5 @@
 // Checks that a planned move fails no request, whether it completes, is refused or is aborted. Pure.
-import type { DataSetEvidence, InvariantCheck } from './invariant.ts'
+import type { DataSetEvidence, FuzzScript, InvariantCheck, StepInput } from '#protocol/fuzz.ts'
 
 export const moveInvariant = 'a planned move fails no request'
 
@@ -53,4 +53,15 @@ export function checkPlannedMoves(
       return result('unknown', 'not all operations were collected')
     return result('pass', 'no request failed')
   })
+}
+
+export type ScriptStep = StepInput & { readonly move?: Omit<ExpectedMove, 'at'> }
+
+export function moveScript(steps: readonly ScriptStep[], rollback: FuzzScript['rollback'] = []): FuzzScript {
+  const moves = steps.flatMap(({ move }, index) => (move === undefined ? [] : [{ ...move, at: `method[${index}]` }]))
+  return {
+    steps: steps.map(({ move: _move, ...step }) => step),
+    rollback,
+    check: (dataSets) => checkPlannedMoves(moves, dataSets),
+  }
 }

@@ -1,5 +1,5 @@
 // Claims of faults on resources. A heal skips resources that another fault claims, so that it does not undo that fault too.
-import { type Target, targetName } from '#protocol/service.ts'
+import { type Target, targetName } from './service.ts'
 
 /** Claim types that several faults may have on one container at the same time. All other types are exclusive. */
 export type SharedClaimType = 'paused' | 'dead' | 'hung'

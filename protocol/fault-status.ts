@@ -1,7 +1,7 @@
 // A snapshot of a world, and pure functions that decide from it whether a fault is still active.
-import type { EndedFault, LedgerEntry, LedgerHistory } from '#protocol/wan.ts'
-import type { WanSnapshot } from '#protocol/wan-snapshot.ts'
-import { type ContainerFacts, type Target, targetName } from '#protocol/service.ts'
+import type { EndedFault, LedgerEntry, LedgerHistory } from './wan.ts'
+import type { WanSnapshot } from './wan-snapshot.ts'
+import { type ContainerFacts, type Target, targetName } from './service.ts'
 
 export interface ContainerEvent {
   readonly name: string

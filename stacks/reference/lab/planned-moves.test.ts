@@ -4,8 +4,8 @@ import { test } from 'node:test'
 import type { Operation } from '#protocol/operation.ts'
 import { goodRecord, ns, toOperation, write } from '#test/fixtures/histories.ts'
 import { b } from '#test/fixtures/layouts.ts'
-import { formatInvariantCounts } from './format.ts'
-import type { DataSetEvidence } from './invariant.ts'
+import { formatInvariantCounts } from '#lab/fuzz/format.ts'
+import type { DataSetEvidence } from '#protocol/fuzz.ts'
 import { checkPlannedMoves, type ExpectedMove, moveInvariant } from './planned-moves.ts'
 
 const moves: readonly ExpectedMove[] = [
