@@ -36,22 +36,11 @@ export type Site = z.infer<typeof siteName>
 /** TCP and UDP ports, the same in every site. */
 export const ports = {
   app: 8080,
-  /** The gates' readiness feed (readiness.ts), for all data sets. */
+  /** A region's readiness feed (readiness.ts), for all data sets. */
   readiness: 8079,
-  postgres: 5432,
-  redis: 6379,
-  kafka: 9092,
-  /** S3 over TLS. */
-  objects: 7070,
-  etcd: 2379,
-  etcdPeer: 2380,
   dns: 53,
-  /** The control listener of every Node service (bearer token `control`), the WAN's fence device included (token `fence`). */
+  /** The control listener of every Node service (bearer token `control`). */
   control: 9000,
-  /** UDP: heartbeats from controllers and agents to controllers. */
-  heartbeat: 9001,
-  /** On the WAN's address in each site that votes (bearer token `provisioner`). */
-  provisioner: 9002,
   /** The control listener of a steering agent. An edge router shares its address with a load client. */
   steering: 9003,
   /** UDP: the WAN's clock requests to an uplink. */

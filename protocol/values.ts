@@ -49,7 +49,7 @@ export function durationWithin<Bounds extends z.ZodType<number, number>>(
   return anyDurationText.pipe(integerMs).pipe(bounds)
 }
 
-const drillMs = z
+export const drillMs = z
   .number()
   .max(maxDrillMs, `expected a duration of at most ${maxDrillMs / 3_600_000}h (the maximum length of a drill)`)
 /** A duration from 0 to the maximum length of a drill. */
@@ -81,17 +81,6 @@ export const memoryLimitText = memorySize.pipe(
     .min(minMemoryBytes, "expected at least 6MiB (Docker's minimum)")
     .max(largestBytes, 'expected at most 64GiB'),
 )
-
-/** Space for two copies of a new cluster during a rebuild, plus retained WAL. */
-export const minDiskBytes = 256 * 2 ** 20
-/** The size of each Postgres disk, which is allocated in the host's memory. */
-export const diskBytes = z
-  .number()
-  .min(minDiskBytes, 'expected a disk of at least 256MiB')
-  .max(largestBytes, 'expected a disk of at most 64GiB (it is kept in memory)')
-
-/** Milliseconds of replication lag. 0: nothing may be lost. */
-export const maxLossMs = drillMs.min(0)
 
 /** Milliseconds, one way. */
 export const delayMs = z.number().min(0).max(60_000, 'expected a delay of at most 60s')

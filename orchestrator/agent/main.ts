@@ -2,11 +2,11 @@
 import { randomUUID } from 'node:crypto'
 import { type DataSet, dataSetsInRegion } from '#services/shared/reference/data-set.ts'
 import { electorateOf } from '#protocol/layout.ts'
-import { ports } from '#protocol/sites.ts'
 import { loadSecrets } from '#runtime/config.ts'
 import { HeartbeatSender } from '#services/shared/clients/heartbeat.ts'
 import { createLog } from '#runtime/log.ts'
 import { loadRegionConfig, referenceSecrets } from '#services/shared/reference/config.ts'
+import { servicePorts } from '#services/shared/ports.ts'
 import { type Agent, startAgent } from './agent.ts'
 import { findControllers } from './heartbeats.ts'
 import { raiseInitialTcpWindow } from './network.ts'
@@ -22,7 +22,7 @@ async function main(): Promise<void> {
   const sender = new HeartbeatSender({
     sender: { from: 'agent', region: config.site, incarnation },
     addresses: await findControllers(electorateOf(config), log),
-    port: ports.heartbeat,
+    port: servicePorts.heartbeat,
     key: secrets.control,
   })
   const agents: Agent[] = []

@@ -35,6 +35,7 @@ import { CallRefused, refusalReason } from '#runtime/call-refused.ts'
 import { type Call, call } from '#runtime/http.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { WarmConnections } from '#services/shared/clients/warm-connections.ts'
+import { servicePorts } from '#services/shared/ports.ts'
 import type { Failure, ProvisionOutcome } from './core/inputs.ts'
 import { callTimeouts, timings } from './core/settings.ts'
 
@@ -199,7 +200,7 @@ export class RemoteCalls {
     try {
       const { doneNs } = await call({
         method: 'POST',
-        authority: `wan:${ports.provisioner}`,
+        authority: `wan:${servicePorts.provisioner}`,
         path: '/provision',
         token: this.#options.provisionerToken,
         body: { region, size: 'full', epoch },

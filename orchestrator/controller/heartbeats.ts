@@ -2,9 +2,10 @@
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import type { Heartbeat } from '#services/shared/reference/heartbeat.ts'
-import { ports, type Region } from '#protocol/sites.ts'
+import type { Region } from '#protocol/sites.ts'
 import { decodeHeartbeats } from '#services/shared/clients/heartbeat.ts'
 import { hybridClock } from '#runtime/hybrid-clock.ts'
+import { servicePorts } from '#services/shared/ports.ts'
 import { HeartbeatOrder } from './core/heartbeat-order.ts'
 
 /**
@@ -25,7 +26,7 @@ export async function receiveHeartbeats(
       controllers.get(heartbeat.dataSet)?.received(heartbeat)
     }
   })
-  await once(socket.bind(ports.heartbeat), 'listening')
+  await once(socket.bind(servicePorts.heartbeat), 'listening')
   // A failed read is a lost heartbeat, and must not end the process.
   socket.on('error', () => undefined)
 }

@@ -5,7 +5,6 @@ import { successorsOf } from '#services/shared/reference/failover-policy.ts'
 import { electorateOf, otherElectors } from '#protocol/layout.ts'
 import { regionHosts } from '#services/shared/reference/host-numbers.ts'
 import { addressOf } from '#protocol/site-networks.ts'
-import { ports } from '#protocol/sites.ts'
 import { onBeat } from '#services/shared/clients/beat.ts'
 import { loadSecrets } from '#runtime/config.ts'
 import { monotonicMs } from '#runtime/clock.ts'
@@ -15,6 +14,7 @@ import { EventLog } from '#runtime/event-log.ts'
 import { createLog } from '#runtime/log.ts'
 import { loadElectorConfig, referenceSecrets } from '#services/shared/reference/config.ts'
 import { WarmConnections } from '#services/shared/clients/warm-connections.ts'
+import { servicePorts } from '#services/shared/ports.ts'
 import { dataSetSettings, type Settings } from './core/settings.ts'
 import { receiveHeartbeats } from './heartbeats.ts'
 import { createLocalProbes, noopProbes, watchStores } from './probes.ts'
@@ -29,12 +29,14 @@ const { site: region } = config
 const secrets = referenceSecrets.parse(await loadSecrets(config))
 const incarnation = randomUUID()
 // Try the local etcd member first.
-const members = new Map([region, ...otherElectors(config, region)].map((each) => [each, `etcd.${each}:${ports.etcd}`]))
+const members = new Map(
+  [region, ...otherElectors(config, region)].map((each) => [each, `etcd.${each}:${servicePorts.etcd}`]),
+)
 const etcd = new Etcd([...members.values()], monotonicMs)
 const heartbeats = new HeartbeatSender({
   sender: { from: 'controller', region, incarnation },
   addresses: otherElectors(config, region).map((each) => addressOf(config, region, each, regionHosts.controller)),
-  port: ports.heartbeat,
+  port: servicePorts.heartbeat,
   key: secrets.control,
 })
 const storesAlive = watchStores(config, region)

@@ -1,8 +1,9 @@
 // Replicates Kafka events into one region, with one copier per source region.
 import type { PositionsReply } from '#services/shared/bridge.ts'
-import { ports, type Region } from '#protocol/sites.ts'
+import type { Region } from '#protocol/sites.ts'
 import type { OpenKafka } from '#services/shared/clients/kafka.ts'
 import type { Log } from '#runtime/log.ts'
+import { servicePorts } from '#services/shared/ports.ts'
 import { Copier } from './copier.ts'
 import type { SharedCopyState } from './core/copy-steps.ts'
 import { BackfillIndex } from './backfill-index.ts'
@@ -27,7 +28,7 @@ export class Bridge {
   #running: Promise<unknown> = Promise.resolve()
 
   constructor(options: BridgeOptions) {
-    const kafka = options.kafka ?? ((region: Region) => `kafka.${region}:${ports.kafka}`)
+    const kafka = options.kafka ?? ((region: Region) => `kafka.${region}:${servicePorts.kafka}`)
     const held = new BackfillIndex()
     this.#region = options.region
     this.#copiers = options.sources.map(

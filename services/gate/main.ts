@@ -9,6 +9,7 @@ import { openKafka } from '#services/shared/clients/kafkajs-session.ts'
 import { createLog } from '#runtime/log.ts'
 import { Session } from '#services/shared/clients/postgres.ts'
 import { loadRegionConfig, referenceSecrets } from '#services/shared/reference/config.ts'
+import { servicePorts } from '#services/shared/ports.ts'
 import { Gate } from './gate.ts'
 import { ReadinessFeed } from './readiness-feed.ts'
 
@@ -45,8 +46,8 @@ async function startGate(dataSet: DataSet): Promise<void> {
         connectTimeoutMs: 1000,
       }),
     openKafka: withTopicPrefix(topicPrefixOf(dataSet), openKafka),
-    kafka: `kafka.${site}:${ports.kafka}`,
-    redis: regionsWith(config, 'redis').includes(site) ? `redis.${site}:${ports.redis}` : null,
+    kafka: `kafka.${site}:${servicePorts.kafka}`,
+    redis: regionsWith(config, 'redis').includes(site) ? `redis.${site}:${servicePorts.redis}` : null,
     bridge: (region) => `bridge.${region}:${own.control}`,
     gate: (region) => `gate.${region}:${own.app}`,
     app: `app.${site}:${own.app}`,

@@ -2,12 +2,13 @@
 import { bridgedPartitions, copiesPartition, eventHeaders, longPollMs } from '#services/shared/bridge.ts'
 import { otherRegions } from '#protocol/layout.ts'
 import type { MultiWriterTopology } from '#services/shared/multi-writer/topology.ts'
-import { ports, type Region } from '#protocol/sites.ts'
+import type { Region } from '#protocol/sites.ts'
 import type { KafkaSession, OpenKafka } from '#services/shared/clients/kafka.ts'
 import { openKafka } from '#services/shared/clients/kafkajs-session.ts'
 import type { Log } from '#runtime/log.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { pause } from '#runtime/wait.ts'
+import { servicePorts } from '#services/shared/ports.ts'
 
 export const changesTopic = 'changes'
 /** A region writes to one partition, which keeps its records in order. */
@@ -96,7 +97,7 @@ class KafkaChangeLog implements ChangeLog {
 
   async #connect(topic: string): Promise<KafkaSession> {
     const { open, region, topology } = this.#options
-    const session = await open(`kafka.${region}:${ports.kafka}`)
+    const session = await open(`kafka.${region}:${servicePorts.kafka}`)
     this.#sessions.add(session)
     try {
       if (this.#isClosed) throw new Error('the change log is closed')

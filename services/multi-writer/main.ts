@@ -8,6 +8,7 @@ import { createControlListener } from '#runtime/control-listener.ts'
 import { call } from '#runtime/http.ts'
 import { createLog } from '#runtime/log.ts'
 import { connectRedis } from '#services/shared/clients/redis.ts'
+import { servicePorts } from '#services/shared/ports.ts'
 import { createApp } from './app.ts'
 import { openChangeLog } from './change-log.ts'
 import { loadMultiWriterConfig } from './config.ts'
@@ -25,8 +26,8 @@ const app = await createApp({
   region,
   log,
   control,
-  postgres: { host: `postgres.${region}`, port: ports.postgres, user: 'agent', database: 'firedrill' },
-  redis: connectRedis(`redis.${region}:${ports.redis}`, 0, cacheTimeoutMs),
+  postgres: { host: `postgres.${region}`, port: servicePorts.postgres, user: 'agent', database: 'firedrill' },
+  redis: connectRedis(`redis.${region}:${servicePorts.redis}`, 0, cacheTimeoutMs),
   changes: openChangeLog({ topology, region, log }),
   readHome: (key, type) => call({ ...home, path: `/keys/${key}/${type}` }),
 })

@@ -20,6 +20,7 @@ import { storeCredentials, storeRegion } from '#services/shared/clients/pgbackre
 import { repeat } from '#runtime/repeat.ts'
 import { retryUntilSuccess } from '#runtime/wait.ts'
 import { loadRegionConfig } from '#services/shared/reference/config.ts'
+import { servicePorts } from '#services/shared/ports.ts'
 import { Attachments, createAppListener } from './attachments.ts'
 import { BucketFiles } from './bucket-files.ts'
 import { Catalog } from './catalog.ts'
@@ -73,7 +74,7 @@ function isFull(): boolean {
 function startVersity(): void {
   const [current, older] = [`${volume}/buckets`, `${volume}/versions`]
   for (const folder of [current, older]) mkdirSync(folder, { recursive: true })
-  const listening = ['--port', `:${ports.objects}`, '--cert', certificateFile, '--key', keyFile, '--keep-alive']
+  const listening = ['--port', `:${servicePorts.objects}`, '--cert', certificateFile, '--key', keyFile, '--keep-alive']
   const events = ['--event-webhook-url', `http://127.0.0.1:${eventsPort}/`]
   const env = { ROOT_ACCESS_KEY_ID: credentials.accessKeyId, ROOT_SECRET_ACCESS_KEY: credentials.secretAccessKey }
   const argv = [...listening, ...events, '--quiet', 'posix', '--versioning-dir', older, current]
@@ -112,7 +113,7 @@ async function listenForEvents(store: ObjectStore): Promise<void> {
 if (!existsSync(certificateFile)) createCertificate()
 const certificate = readFileSync(certificateFile, 'utf8')
 const s3 = new S3Client({
-  endpoint: `https://${host}:${ports.objects}`,
+  endpoint: `https://${host}:${servicePorts.objects}`,
   region: storeRegion,
   forcePathStyle: true,
   credentials,

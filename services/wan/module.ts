@@ -4,6 +4,7 @@ import { ports } from '#protocol/sites.ts'
 import { referenceSecrets, requireReference } from '#services/shared/reference/config.ts'
 import { wanAddress } from '#testbed/wan/addressing.ts'
 import type { WanContext, WanExtension } from '#testbed/wan/extension.ts'
+import { servicePorts } from '#services/shared/ports.ts'
 import { createFenceListener, FenceDevice } from './fence-device.ts'
 import { addIntentRoutes } from './intents.ts'
 import { createProvisionerListener, Provisioner } from './provisioner.ts'
@@ -25,7 +26,7 @@ export function createExtension({ config, links, stateFolder, log }: WanContext)
       }
       for (const site of electorateOf(layout)) {
         const listener = createProvisionerListener(provisioner, tokens.provisioner, () => links.isControlCut(site))
-        await listener.listen({ host: wanAddress(config.siteNetworks, site), port: ports.provisioner })
+        await listener.listen({ host: wanAddress(config.siteNetworks, site), port: servicePorts.provisioner })
       }
     },
     addRoutes(gateway, metrics) {

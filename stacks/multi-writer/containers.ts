@@ -8,13 +8,14 @@ import { steeringOf } from '#protocol/steering/settings.ts'
 import { cpuShares } from '#world/docker/cpu-shares.ts'
 import { busyNode, clock, type SiteContainer, walSysctls, withSteering } from '#world/docker/site-containers.ts'
 import { clientProcess } from '#world/docker/testbed.ts'
+import { servicePorts } from '#services/shared/ports.ts'
 import { maxCommitWaitMs } from './settings.ts'
 
 /** By service, in start order. By default, a container runs the `services` image and has a control listener. */
 type Hosts = Readonly<Record<string, Partial<SiteContainer>>>
 
 const busProcess = (name: string) => ({ command: ['node', `services/multi-writer/bus/${name}-main.ts`] })
-const store = (image: 'postgres' | 'redis' | 'kafka') => ({ image, port: ports[image], disk: {} })
+const store = (image: 'postgres' | 'redis' | 'kafka') => ({ image, port: servicePorts[image], disk: {} })
 
 function regionHosts(topology: MultiWriterTopology, region: Region): Hosts {
   const environment = { FIREDRILL_SOURCES: otherRegions(topology, region).join(' ') }

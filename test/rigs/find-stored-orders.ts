@@ -1,6 +1,6 @@
 import { Client } from 'pg'
-import { ports } from '#protocol/sites.ts'
 import { referenceSecrets } from '#services/shared/reference/config.ts'
+import { servicePorts } from '#services/shared/ports.ts'
 import { openWorld } from './open-world.ts'
 
 /** Returns the subset of `ids` stored in a region's Postgres. Independent of the drill's own final reads. */
@@ -10,7 +10,7 @@ export async function findStoredOrders(
   region: string,
 ): Promise<readonly string[]> {
   await using opened = await openWorld(world)
-  const forward = await opened.gateway.forward(`postgres.${region}`, ports.postgres)
+  const forward = await opened.gateway.forward(`postgres.${region}`, servicePorts.postgres)
   const client = new Client({
     host: '127.0.0.1',
     port: forward.port,

@@ -1,9 +1,9 @@
 // pgBackRest, on a repository in the object store of one region (https://pgbackrest.org/configuration.html).
 import { execFile } from 'node:child_process'
 import { createHmac } from 'node:crypto'
-import { backupBucket, repositoryOf } from '../reference/backups.ts'
-import { ports } from '#protocol/sites.ts'
 import type { Secrets } from '#runtime/config.ts'
+import { backupBucket, repositoryOf } from '../reference/backups.ts'
+import { servicePorts } from '../ports.ts'
 
 export const storeRegion = 'us-east-1'
 
@@ -38,7 +38,7 @@ export function repositoryOptions({ host, certificateFile, secrets, dataSet, epo
     'repo1-s3-uri-style': 'path',
     'repo1-s3-key': accessKeyId,
     'repo1-s3-key-secret': secretAccessKey,
-    'repo1-storage-port': String(ports.objects),
+    'repo1-storage-port': String(servicePorts.objects),
     'repo1-storage-ca-file': certificateFile,
     'compress-type': 'zst',
     'compress-level': '1',

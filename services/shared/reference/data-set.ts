@@ -1,8 +1,9 @@
 // A data set is the unit of failover: it has one primary at a time. All data sets of a world share the same hosts and
 // use different ports (docs/decisions/009).
 import { z } from 'zod'
-import type { Placement } from './placement.ts'
 import { ports, type Region } from '#protocol/sites.ts'
+import type { Placement } from './placement.ts'
+import { servicePorts } from '../ports.ts'
 
 export type DataSet = Readonly<{
   name: string
@@ -58,7 +59,7 @@ export function dataSetsInRegion(dataSets: readonly DataSet[], region: Region): 
   return dataSets.filter(({ replicas }) => replicas.includes(region))
 }
 
-export type Ports = Readonly<Record<keyof typeof ports, number>>
+export type Ports = Readonly<Record<keyof typeof ports | keyof typeof servicePorts, number>>
 
 const portStride = 100
 
@@ -67,8 +68,9 @@ export function portsOf({ place }: Pick<DataSet, 'place'>): Ports {
   const shift = portStride * place
   return {
     ...ports,
+    ...servicePorts,
     app: ports.app + shift,
-    postgres: ports.postgres + shift,
+    postgres: servicePorts.postgres + shift,
     control: ports.control + shift,
   }
 }

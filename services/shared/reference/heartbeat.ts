@@ -1,4 +1,4 @@
-// Heartbeats: sent by UDP to every controller's ports.heartbeat, periodically and at once on a change. Wire format: services/shared/clients/heartbeat.ts.
+// Heartbeats: sent by UDP to every controller's servicePorts.heartbeat, periodically and at once on a change. Wire format: services/shared/clients/heartbeat.ts.
 // Controllers and agents both send them, so that one stalled process is not mistaken for a lost region.
 import { z } from 'zod'
 import { agentStatus } from './agent.ts'

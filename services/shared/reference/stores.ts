@@ -3,6 +3,7 @@
 // implement its final reads in stacks/reference/final-reads/.
 import { ports } from '#protocol/sites.ts'
 import type { RegionHost } from './host-numbers.ts'
+import { servicePorts } from '../ports.ts'
 
 interface Store {
   /** Display name. */
@@ -31,7 +32,7 @@ const derived = {
     holds: 'event',
     // ApiVersions (kafka.apache.org/protocol): size 10, API key 18, version 0, correlation id 1, no client id. Any answer will do.
     probe: {
-      port: ports.kafka,
+      port: servicePorts.kafka,
       request: String.fromCodePoint(0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 1, 0xff, 0xff),
       ready: '',
     },
@@ -43,7 +44,7 @@ const derived = {
     hosts: ['redis'],
     holds: 'projection',
     // Redis returns an error instead while it is loading its data.
-    probe: { port: ports.redis, request: 'PING\r\n', ready: '+PONG' },
+    probe: { port: servicePorts.redis, request: 'PING\r\n', ready: '+PONG' },
   },
   objects: {
     label: 'Objects',

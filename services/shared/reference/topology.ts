@@ -12,7 +12,18 @@ import { type Region, regionName } from '#protocol/sites.ts'
 import { statedSteering } from '#protocol/steering/settings.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { mapStores, storeNames } from './stores.ts'
-import { diskBytes, durationWithin, maxLossMs, memorySize } from '#protocol/values.ts'
+import { drillMs, durationWithin, memorySize } from '#protocol/values.ts'
+
+/** Space for two copies of a new cluster during a rebuild, plus retained WAL. */
+export const minDiskBytes = 256 * 2 ** 20
+/** The size of each Postgres disk, which is allocated in the host's memory. */
+const diskBytes = z
+  .number()
+  .min(minDiskBytes, 'expected a disk of at least 256MiB')
+  .max(64 * 2 ** 30, 'expected a disk of at most 64GiB (it is kept in memory)')
+
+/** Milliseconds of replication lag. 0: nothing may be lost. */
+const maxLossMs = drillMs.min(0)
 
 export const commitModes = ['quorum', 'async'] as const
 export type CommitMode = (typeof commitModes)[number]

@@ -15,6 +15,7 @@ import {
   withSteering,
 } from '#world/docker/site-containers.ts'
 import { clientProcess, defaultMemoryMiB } from '#world/docker/testbed.ts'
+import { servicePorts } from '#services/shared/ports.ts'
 import { fullMemoryMiB } from './full-memory.ts'
 import { siteRole } from './roles.ts'
 import { type Host, type ReferenceService, referenceServices } from './services.ts'
@@ -45,7 +46,12 @@ function memoryLimit({ disk }: ReferenceTopology, ownMiB: number, diskCount: num
 }
 
 function appSettings(topology: ReferenceTopology, region: Region): Settings {
-  const database = { PGHOST: `postgres.${region}`, PGPORT: `${ports.postgres}`, PGUSER: 'app', PGDATABASE: 'firedrill' }
+  const database = {
+    PGHOST: `postgres.${region}`,
+    PGPORT: `${servicePorts.postgres}`,
+    PGUSER: 'app',
+    PGDATABASE: 'firedrill',
+  }
   const environment = { PORT: `${ports.app}`, ...database }
   if (topology.app !== null) return { image: topology.app, environment }
   const offsets = dataSetsInRegion(dataSetsOf(topology), region).map((dataSet) => portsOf(dataSet).app - ports.app)

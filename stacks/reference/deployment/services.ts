@@ -9,6 +9,7 @@ import type { SiteService } from '#world/docker/site-containers.ts'
 import type { FailoverRole } from '#world/failover-roles.ts'
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import type { Service } from '#protocol/service.ts'
+import { servicePorts } from '#services/shared/ports.ts'
 import { hasStandbySize } from '../control/sizes.ts'
 
 export type Host = RegionHost | AreaHost
@@ -33,18 +34,23 @@ type HostFacts = Pick<Service, 'isAuxiliary' | 'hasControlApi' | 'clock'>
 
 /** In start order; Kafka takes longest. A host without `role` has the role of its region. */
 export const hosts: Readonly<Record<Host, HostFacts & { port: number; cpuShares: number; role?: FailoverRole }>> = {
-  etcd: { port: ports.etcd, cpuShares: critical, role: 'quorum-member', clock: { httpPath: '/version' } },
+  etcd: { port: servicePorts.etcd, cpuShares: critical, role: 'quorum-member', clock: { httpPath: '/version' } },
   // Critical for the agent, which runs Postgres and bulk copies at a lower priority inside the container.
   postgres: { port: ports.control, cpuShares: critical, hasControlApi: true, clock: { command: postgresTime } },
   controller: { port: ports.control, cpuShares: critical, role: 'arbiter', hasControlApi: true },
-  redis: { port: ports.redis, cpuShares: serving, isAuxiliary: true, clock: { command: redisTime } },
+  redis: { port: servicePorts.redis, cpuShares: serving, isAuxiliary: true, clock: { command: redisTime } },
   app: { port: ports.app, cpuShares: serving, clock: { command: date } },
   // Every write passes through one gate's single thread. With less, it cannot clear the backlog that a switchover leaves.
   gate: { port: ports.control, cpuShares: 2 * critical, hasControlApi: true },
   bridge: { port: ports.control, cpuShares: background, hasControlApi: true, isAuxiliary: true },
   objects: { port: ports.control, cpuShares: serving / 2, hasControlApi: true, isAuxiliary: true },
   client: { port: ports.control, cpuShares: critical, role: 'client' },
-  kafka: { port: ports.kafka, cpuShares: background, isAuxiliary: true, clock: { command: date, isSensitive: true } },
+  kafka: {
+    port: servicePorts.kafka,
+    cpuShares: background,
+    isAuxiliary: true,
+    clock: { command: date, isSensitive: true },
+  },
 }
 
 /** `postgres` is the agent. Bridges and object stores are not timed, because they run at low priority by design. */

@@ -1,10 +1,11 @@
 import { pollFor } from '#runtime/wait.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { electorateOf, majorityOf } from '#protocol/layout.ts'
-import { ports, type Region } from '#protocol/sites.ts'
+import type { Region } from '#protocol/sites.ts'
 import { type Fault, FaultUnproven, runningContainerNames, servicesOf } from '#harness/plugin.ts'
 import { servicesTarget } from '#protocol/faults.ts'
 import { regionsDependingOn } from '#protocol/fault-target.ts'
+import { servicePorts } from '#services/shared/ports.ts'
 import { reachableRegions, storeLoss } from './stores.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
 
@@ -18,7 +19,7 @@ function regionsOf(topology: ReferenceTopology, target: string): readonly Region
 
 /** Returns the leader ID that a member reports: null if it has no leader, undefined if it does not respond. */
 async function queryLeader(world: ReferenceWorld, region: Region): Promise<string | null | undefined> {
-  const forward = await world.gateway.forward(`etcd.${region}`, ports.etcd)
+  const forward = await world.gateway.forward(`etcd.${region}`, servicePorts.etcd)
   // Imported lazily to keep CLI startup fast.
   const { Etcd } = await import('#services/shared/clients/etcd.ts')
   const etcd = new Etcd([`127.0.0.1:${forward.port}`], () => performance.now())

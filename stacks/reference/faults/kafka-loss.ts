@@ -7,11 +7,12 @@ import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { copiesPartition, positionsReply } from '#services/shared/bridge.ts'
 import { topicPrefixOf } from '#services/shared/reference/data-set.ts'
 import { ordersTopic } from '#services/shared/reference/order.ts'
-import { ports, type Region } from '#protocol/sites.ts'
+import type { Region } from '#protocol/sites.ts'
 import { type Target, targetName } from '#protocol/service.ts'
 import { type Fault, FaultUnproven, servicesOf } from '#harness/plugin.ts'
 import { servicesTarget } from '#protocol/faults.ts'
 import { regionOf } from '#protocol/fault-target.ts'
+import { servicePorts } from '#services/shared/ports.ts'
 import { runShellScript } from './lost-disk.ts'
 import { type DataSetView, proveInEachDataSet, type ReferenceWorld } from '../control/data-set-view.ts'
 import { reachableRegions, readOrdersEndOffsets, storeLoss } from './stores.ts'
@@ -29,7 +30,7 @@ const topicIds = ({ dataSet }: DataSetView): string =>
 
 async function listens(world: ReferenceWorld, target: Target): Promise<boolean> {
   try {
-    ;(await world.gateway.connect(targetName(target), ports.kafka, requestTimeoutMs)).destroy()
+    ;(await world.gateway.connect(targetName(target), servicePorts.kafka, requestTimeoutMs)).destroy()
     return true
   } catch {
     return false
@@ -102,6 +103,6 @@ export const kafkaLoss: Fault<ReferenceTopology, typeof options> = {
     )
     if (listening.flat().length > 0)
       throw new FaultUnproven(`could not kill ${target}; still accepting connections: ${listening.flat().join(', ')}`)
-    return `nothing listens at port ${ports.kafka} of ${targets.map(targetName).join(', ')}`
+    return `nothing listens at port ${servicePorts.kafka} of ${targets.map(targetName).join(', ')}`
   },
 }

@@ -2,7 +2,6 @@
 // scale up a region during a failover.
 import { z } from 'zod'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
-import { ports } from '#protocol/sites.ts'
 import { refusalReason } from '#runtime/call-refused.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
 import { type Fault, FaultUnproven } from '#harness/plugin.ts'
@@ -10,12 +9,13 @@ import { faultDurationMs } from '#protocol/fault-lease.ts'
 import { namedTarget } from '#protocol/faults.ts'
 import { faultTimeText } from '#protocol/values.ts'
 import { provisionerFailure, provisionerState } from '#services/shared/reference/provisioner.ts'
+import { servicePorts } from '#services/shared/ports.ts'
 import { deviceFaultStatus, probeDevice } from './wan-device.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
 import { readProvisioner, repairProvisioner } from '../control/device-calls.ts'
 
 const breakDetail = z.object({ failure: provisionerFailure, expiresInMs: z.number() })
-const device = { secret: 'provisioner', port: ports.provisioner, path: '/provision' }
+const device = { secret: 'provisioner', port: servicePorts.provisioner, path: '/provision' }
 
 /** @throws FaultUnproven */
 async function expectBrokenBy(world: ReferenceWorld, id: string): Promise<void> {

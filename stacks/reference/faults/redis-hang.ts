@@ -2,7 +2,6 @@
 // CLIENT PAUSE is unsuitable because it also blocks the CLIENT UNPAUSE that would end it.
 import { z } from 'zod'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
-import { ports } from '#protocol/sites.ts'
 import { settleAllOrThrow } from '#runtime/all-done.ts'
 import { type ContainerFacts, type Target, targetName } from '#protocol/service.ts'
 import {
@@ -16,6 +15,7 @@ import {
 import { claimOn, describeRecovery, noClaims, unclaimedTargets } from '#protocol/claims.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { servicesTarget } from '#protocol/faults.ts'
+import { servicePorts } from '#services/shared/ports.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
 
 const serverProcess = z.object({ pid: z.number(), startedTicks: z.number() })
@@ -34,7 +34,7 @@ IFS= read -r -t 1 answer <&3 && echo "$answer"
 
 /** Returns the response to PING, `silent` if none arrives within a second, or null if the connection fails. */
 async function ping(world: ReferenceWorld, target: Target): Promise<string | null> {
-  const [connected = '', answer = ''] = (await runInside(world, target, pinging, [ports.redis])).split('\n')
+  const [connected = '', answer = ''] = (await runInside(world, target, pinging, [servicePorts.redis])).split('\n')
   return connected === '' ? null : answer.trim() || 'silent'
 }
 

@@ -3,7 +3,7 @@ import { type Fault, NothingToBreak, runningContainerNames, runningServicesOf, s
 import { topicPrefixOf } from '#services/shared/reference/data-set.ts'
 import { otherElectors } from '#protocol/layout.ts'
 import { ordersTopic } from '#services/shared/reference/order.ts'
-import { type LinkClass, ports, type Region } from '#protocol/sites.ts'
+import type { LinkClass, Region } from '#protocol/sites.ts'
 import { type KafkaSession, withTopicPrefix } from '#services/shared/clients/kafka.ts'
 import type { Target } from '#protocol/service.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
@@ -11,6 +11,7 @@ import { regionsDependingOn } from '#protocol/fault-target.ts'
 import { claimOn, describeRecovery, noClaims, unclaimedTargets } from '#protocol/claims.ts'
 import { containerFaultStatus } from '#protocol/fault-status.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
+import { servicePorts } from '#services/shared/ports.ts'
 import type { DataSetView, ReferenceWorld } from '../control/data-set-view.ts'
 import { type LostDiskScripts, runShellScript, startAfterDiskLoss } from './lost-disk.ts'
 
@@ -28,7 +29,7 @@ export async function runningTargets(world: ReferenceWorld, target: string): Pro
 /** Opens a session to a region's Kafka through the gateway, scoped to the data set's topics. */
 export async function openRegionKafka({ world, dataSet }: DataSetView, region: Region): Promise<OpenSession> {
   await using open = new AsyncDisposableStack()
-  const forward = await world.gateway.forward(`kafka.${region}`, ports.kafka)
+  const forward = await world.gateway.forward(`kafka.${region}`, servicePorts.kafka)
   open.defer(() => forward.close())
   // Imported lazily to keep CLI startup fast.
   const { openKafka } = await import('#services/shared/clients/kafkajs-session.ts')

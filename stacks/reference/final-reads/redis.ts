@@ -1,7 +1,8 @@
 // Reads a region's Redis projection and its applied-event counters through the gateway.
 import { Redis } from 'ioredis'
 import { redisKeys } from '#services/shared/reference/order.ts'
-import { ports, type Region } from '#protocol/sites.ts'
+import type { Region } from '#protocol/sites.ts'
+import { servicePorts } from '#services/shared/ports.ts'
 import type { Entity, EntityStores } from './entity.ts'
 
 export interface AppliedEventCounts {
@@ -32,7 +33,7 @@ export class RegionRedis implements AsyncDisposable {
   }
 
   static async open({ dataSet, entity, world }: EntityStores, region: Region): Promise<RegionRedis> {
-    const forward = await world.gateway.forward(`redis.${region}`, ports.redis)
+    const forward = await world.gateway.forward(`redis.${region}`, servicePorts.redis)
     const redis = new Redis({
       host: '127.0.0.1',
       port: forward.port,

@@ -1,15 +1,13 @@
 // Checks the settings of a reference topology against each other, and derives the ones that a runbook omits.
 import { z } from 'zod'
-import type { Problem } from '#harness/plugin.ts'
+import type { Problem, TopologyDraft } from '#harness/plugin.ts'
 import { isRegion, isRemoteArea, regionAt, siteEntries, standardLayout } from '#protocol/layout.ts'
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
-import { type ReferenceTopology, referenceTopology } from '#services/shared/reference/topology.ts'
-import { minDiskBytes } from '#protocol/values.ts'
+import { minDiskBytes, type ReferenceTopology, referenceTopology } from '#services/shared/reference/topology.ts'
+import type { TopologySettings } from '#protocol/topology.ts'
 import { explicitLinks, explicitPlacement } from '../deployment/settings.ts'
 import { patternProblems, settingsImpliedByPattern } from './pattern-problems.ts'
 import { placementProblems, unknownRegion } from './placement-problems.ts'
-import type { TopologyDraft } from '#harness/plugin.ts'
-import type { TopologySettings } from '#protocol/topology.ts'
 
 /** Checks the home regions of additional data sets, and rejects settings that work with only one data set. */
 function dataSetProblems(topology: ReferenceTopology): readonly Problem[] {

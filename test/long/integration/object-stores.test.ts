@@ -16,6 +16,7 @@ import { call } from '#runtime/http.ts'
 import { storeCredentials, storeRegion } from '#services/shared/clients/pgbackrest.ts'
 import { eventually, Rig } from '#test/rigs/rig.ts'
 import { clock } from '#world/docker/site-containers.ts'
+import { servicePorts } from '#services/shared/ports.ts'
 
 const token = 'a-secret-for-all-purposes'
 const secrets = { control: token, fence: token, provisioner: token, postgres: token }
@@ -34,7 +35,7 @@ async function startStore(index: number) {
     .withEnvironment({ ...clock, LD_PRELOAD: clock.LD_PRELOAD.replace('$$', '$') })
     .withEnvironment({ FIREDRILL_SITE: topology.regions[index] ?? '', FIREDRILL_TOPOLOGY: JSON.stringify(topology) })
     .withCopyContentToContainer([{ content: JSON.stringify(secrets), target: '/run/firedrill/secrets.json' }])
-    .withExposedPorts(ports.control, ports.objects)
+    .withExposedPorts(ports.control, servicePorts.objects)
     .run()
   const request = async <Shape extends z.ZodType>(path: string, reply: Shape, body?: object) => {
     const method = body === undefined ? 'GET' : 'POST'
@@ -44,7 +45,7 @@ async function startStore(index: number) {
     request(`/${Bucket}/store`, storeStatus).catch(() => null),
   )
   const s3 = new S3({
-    endpoint: `https://${await container.at(ports.objects)}`,
+    endpoint: `https://${await container.at(servicePorts.objects)}`,
     region: storeRegion,
     forcePathStyle: true,
     credentials: storeCredentials(secrets),
