@@ -8,7 +8,7 @@ import type { Topology } from '#protocol/topology.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { plainStack, plainTopology } from '#test/fixtures/plain-stack.ts'
 import { skipPauses } from '#test/fixtures/skip-pauses.ts'
-import { listServices } from '#world/deployment.ts'
+import { listServices } from '#world/registry.ts'
 import type { Gateway } from '#world/gateway.ts'
 import { overrideGateway } from '#test/fixtures/override-gateway.ts'
 import { isolatedAreas } from './affected-regions.ts'
@@ -98,7 +98,7 @@ void test('probes that the WAN does not count fail the verification', async (con
 void test('a full heal does not restart jobs', async (context) => {
   const job = { service: 'init', site: null, kind: 'job', linkClass: 'app', role: 'job', port: null, hostname: 'init' }
   const services = [...listServices(plainTopology), job]
-  context.mock.method(plainStack.deployment, 'services', () => services)
+  context.mock.method(plainStack, 'services', () => services)
   const world = createFakeWorld({ ...plainTopology })
   world.setState(db1, 'exited')
   assert.deepEqual(await healAll(world), { healed: [`${db1} brought back`], left: [] })

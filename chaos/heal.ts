@@ -1,11 +1,11 @@
 // Heals a world using only its ledger, links and containers, so any process can do it. Idempotent and safe to run concurrently.
 import { pause, retryUntilSuccess } from '#runtime/wait.ts'
-import { dormantTargets } from '#world/deployment.ts'
 import { type ContainerFacts, includesTarget, targetName } from '#protocol/service.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { HostUnreachable, requireReachable } from '#world/swarm/host-client.ts'
 import { messageOf } from '#runtime/message-of.ts'
+import { dormantTargets } from '#world/registry.ts'
 import { type HealedFault, undoFault } from './inject.ts'
 import { hasPods, proveWanPath } from './proof/wan-path.ts'
 import { faultOf, supportedFaults } from './library.ts'

@@ -1,6 +1,6 @@
 import { totalmem } from 'node:os'
 import type { Topology } from '#protocol/topology.ts'
-import { deploymentOf } from '#world/deployment.ts'
+import { deploymentOf } from '#world/registry.ts'
 import { hostConfig } from './shared.ts'
 
 /** Returns a problem if the in-memory disks of the topology in `file` fit neither on this machine nor on the Docker host. */

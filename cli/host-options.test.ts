@@ -7,9 +7,9 @@ import { describeTopology } from '#harness/runbook/describe-topology.ts'
 import { loadTopology, parseTopology } from '#harness/runbook/topology-file.ts'
 import { inheritedTopology, loadRunbook, loadRunbooks } from '#harness/runbook/validate.ts'
 import { threeDatabases, threeRegions, writeProject } from '#test/fixtures/compose-project.ts'
-import { deploymentOf } from '#world/deployment.ts'
-import { topologyDifferences } from '#world/topology-difference.ts'
 import { describeStack } from '#harness/registry.ts'
+import { deploymentOf } from '#world/registry.ts'
+import { topologyDifferences } from '#protocol/topology-difference.ts'
 import { topologyFromOptions } from './topology-options.ts'
 
 const swarm = { hosts: [], underlayMtu: 1500, mtu: 1450 }

@@ -80,7 +80,7 @@ export async function createProgram(requested = ''): Promise<Command> {
 async function addStackCommands(program: Command): Promise<void> {
   const { commandContext } = await import('./command-context.ts')
   for (const stack of registeredStacks()) {
-    program.commandsGroup(`Commands of the ${stack.deployment.name} stack:`)
+    program.commandsGroup(`Commands of the ${stack.name} stack:`)
     await stack.commands?.(program, commandContext)
   }
 }

@@ -2,7 +2,7 @@
 import { dirname, join } from 'node:path'
 import { setsTopology } from '#harness/runbook/topology-overrides.ts'
 import { checkout } from '#world/host/checkout.ts'
-import { deploymentOf } from '#world/deployment.ts'
+import { deploymentOf } from '#world/registry.ts'
 import { siteSettings } from '#stacks/reference/deployment/settings.ts'
 import { shellQuote } from '#world/topology-environment.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'

@@ -7,7 +7,7 @@ import { loadRunbook, loadRunbooks } from '#harness/runbook/validate.ts'
 import { encodeLinks } from '#protocol/links.ts'
 import { loadDefinition } from '#stacks/compose/definition.ts'
 import { threeDatabases, threeRegions, writeProject } from '#test/fixtures/compose-project.ts'
-import { topologyDifferences } from '#world/topology-difference.ts'
+import { topologyDifferences } from '#protocol/topology-difference.ts'
 import { commandOf } from './run-settings.ts'
 import { topologyFromOptions } from './topology-options.ts'
 

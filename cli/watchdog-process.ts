@@ -8,9 +8,9 @@ import { messageOf } from '#runtime/message-of.ts'
 import { pause } from '#runtime/wait.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
-import { type WanLock, acquireWanLock } from '#world/locks/wan-lock.ts'
+import { acquireWanLock, type WanLock } from '#world/locks/wan-lock.ts'
 import { createLockOwner, describeLockOwner } from '#world/locks/lock-owner.ts'
-import { watchdogActivity, locateWan, inspectWorldLock, recordHealNotice, readLocks } from '#world/locks/lock-state.ts'
+import { inspectWorldLock, locateWan, readLocks, watchdogActivity } from '#world/locks/lock-state.ts'
 import { findCreationLockOwner } from '#world/locks/creation-lock.ts'
 import { startWan } from '#world/wan-start.ts'
 import { listContainers } from '#world/docker/world-containers.ts'
@@ -57,7 +57,7 @@ function createWatchdog(watchdogLock: WanLock): Watchdog {
     healWorld,
     endLoad,
     log,
-    noteHealed: recordHealNotice,
+    noteHealed: (opened, sentence) => opened.wan.recordHealNotice(sentence),
     nowMs: () => performance.now(),
   })
 }

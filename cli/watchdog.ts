@@ -9,7 +9,7 @@ import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { stopWatchdogIn } from '#world/stop-watchdog.ts'
 import { createLockOwner, describeLockOwner, ownerProcessState } from '#world/locks/lock-owner.ts'
-import { readLocks, takeHealNotices, watchdogActivity } from '#world/locks/lock-state.ts'
+import { readLocks, watchdogActivity } from '#world/locks/lock-state.ts'
 import { watchdogLogFile } from '#world/host/world-files.ts'
 import { listContainers } from '#world/docker/world-containers.ts'
 import { pollUntil } from '#runtime/wait.ts'
@@ -36,7 +36,7 @@ export async function ensureWatchdog(
   if (!(await isUp(engine, world))) return
   try {
     await using opened = await openWorldOn(engine.docker, world)
-    for (const sentence of await takeHealNotices(opened)) logHealed(world, sentence)
+    for (const sentence of await opened.wan.takeHealNotices()) logHealed(world, sentence)
     await startOrReplaceWatchdog(engine, opened, intent)
   } catch (error) {
     if (intent !== null) throw error
@@ -48,7 +48,7 @@ export async function ensureWatchdog(
 export async function reportHealedFaults(docker: Engine['docker'], world: string): Promise<void> {
   try {
     await using opened = await openWorldOn(docker, world)
-    for (const sentence of await takeHealNotices(opened)) logHealed(world, sentence)
+    for (const sentence of await opened.wan.takeHealNotices()) logHealed(world, sentence)
   } catch {
     // A missing or partly removed world has nothing to report.
   }

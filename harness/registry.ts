@@ -1,23 +1,23 @@
 // Finds the stack that a topology names. `cli/stacks.ts` registers the stacks.
 import type { Topology } from '#protocol/topology.ts'
-import { registerDeployment } from '#world/deployment.ts'
 import { registerFaults } from '#chaos/library.ts'
 import { registerFaultHooks } from '#chaos/fault-hooks.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import type { RunbookDefaults } from '#protocol/runbook.ts'
 import type { DataSets, Roles } from '#protocol/data-set.ts'
 import { labelledConditions } from '#runtime/wait.ts'
+import { registerDeployment } from '#world/registry.ts'
 import type { Stack, StackDescription } from './stack.ts'
 import type { Analysis, AnalysisInput } from './measure/analysis.ts'
 
 const stacks = new Map<string, Stack>()
 
 export function registerStack(stack: Stack): void {
-  const { deployment, faults = [] } = stack
-  stacks.set(deployment.name, stack)
-  registerDeployment(deployment)
-  registerFaults(deployment.name, faults)
-  registerFaultHooks(deployment.name, stack)
+  const { name, faults = [] } = stack
+  stacks.set(name, stack)
+  registerDeployment(stack)
+  registerFaults(name, faults)
+  registerFaultHooks(name, stack)
 }
 
 export function registeredStacks(): readonly Stack[] {

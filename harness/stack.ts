@@ -131,8 +131,7 @@ export interface CommandContext {
   readonly printNotice: (text: string) => void
 }
 
-export interface Stack<T extends Topology = Topology> extends FaultHooks<T> {
-  readonly deployment: Deployment<T>
+export interface Stack<T extends Topology = Topology> extends Deployment<T>, FaultHooks<T> {
   /** Pure. */
   describe(topology: T): StackDescription
   /** Pure. The first data set supplies the journal's top-level metrics. */

@@ -20,3 +20,8 @@ export function stringsIn(value: unknown): readonly { readonly text: string; rea
   })
   return found
 }
+
+/** Protects literal dollar signs from Compose's interpolation. */
+export function escapeDollars<Value>(value: Value): Value {
+  return mapStrings(value, (text) => text.split('$').join('$$'))
+}

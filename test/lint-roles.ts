@@ -4,19 +4,25 @@ import { join } from 'node:path'
 import { Command } from 'commander'
 import { LineCounter } from 'yaml'
 import { readText, readYaml, type YamlKind } from '#harness/runbook/read-yaml.ts'
-import { checkActualRole, observedRoles } from '#stacks/reference/deployment/roles.ts'
 import { checkout } from '#world/host/checkout.ts'
-import { readComposeRoles } from '#world/docker/compose-roles.ts'
 import { type Engine, probeEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { checkRoleLabel, type LocatedResource, type Resource, type RoleFinding } from '#world/failover-roles.ts'
-import { liveResources } from '#world/live-roles.ts'
 import { listWorlds } from '#world/docker/world-containers.ts'
-import { hostConfig, printEntry, printNotice, worldOption, formatWorldFlag } from '#cli/shared.ts'
+import { formatWorldFlag, hostConfig, printEntry, printNotice, worldOption } from '#cli/shared.ts'
 import { composeText } from '#cli/compose-text.ts'
 import { readStatus } from '#cli/read-status.ts'
 import { addTopologyFile, topologyFromOptions } from '#cli/topology-options.ts'
 import { runScript } from '#test/run-script.ts'
+import {
+  checkActualRole,
+  checkRoleLabel,
+  type LocatedResource,
+  observedRoles,
+  type Resource,
+  type RoleFinding,
+} from '#test/roles/failover-roles.ts'
+import { readComposeRoles } from '#test/roles/compose-roles.ts'
+import { liveResources } from '#test/roles/live-roles.ts'
 
 interface LintOptions {
   readonly world: string

@@ -1,11 +1,11 @@
 // Tests world removal against an in-memory Docker.
 import assert from 'node:assert/strict'
 import { afterEach, beforeEach, mock, test } from 'node:test'
-import type Dockerode from 'dockerode'
+import { EnvironmentError } from '#runtime/environment-error.ts'
+import { siteLabel } from '#protocol/labels.ts'
 import { freeProjectName } from './docker/compose.ts'
 import { removeWorld } from './down.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
-import { siteLabel } from './docker/world-containers.ts'
+import type Dockerode from 'dockerode'
 
 const endpointsError = 'error while removing network: network n has active endpoints'
 

@@ -3,9 +3,10 @@ import type Dockerode from 'dockerode'
 import { messageOf } from '#runtime/message-of.ts'
 import { removeChild } from '#runtime/remove-child.ts'
 import { pause } from '#runtime/wait.ts'
-import { worldsFolder } from './host/checkout.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { containersOf, ownNetworks, recordedHosts, siteLabel, worldFilter } from './docker/world-containers.ts'
+import { siteLabel } from '#protocol/labels.ts'
+import { worldsFolder } from './host/checkout.ts'
+import { containersOf, ownNetworks, recordedHosts, worldFilter } from './docker/world-containers.ts'
 import { dockerAt, readHost, requireHost } from './swarm/host-client.ts'
 
 const removalTimeoutMs = 60_000

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { planStartup, type ExistingWorld, describeNotReady } from './existing.ts'
+import { describeNotReady, type ExistingWorld, planStartup } from './existing.ts'
 
 const healthy: ExistingWorld = {
   name: 'x',
@@ -13,7 +13,6 @@ const healthy: ExistingWorld = {
   recreate: './firedrill up --recreate --world x',
   faults: [],
   records: 2003,
-  noun: 'order',
 }
 
 test('creates the world if it has no containers or volumes', () => {
@@ -42,7 +41,7 @@ test('removes a world with data only with consent', () => {
   ]) {
     const plan = planStartup(each, false)
     assert.equal(plan.does, 'refuse')
-    assert.match(plan.does === 'refuse' ? plan.why : '', /deletes .*orders.*: \.\/firedrill up --recreate --world x$/)
+    assert.match(plan.does === 'refuse' ? plan.why : '', /deletes .*records.*: \.\/firedrill up --recreate --world x$/)
     assert.equal(planStartup(each, true).does, 'create')
   }
 })
@@ -76,7 +75,7 @@ test('refuses a world with an active fault, and suggests both heal and recreate'
   assert.equal(plan.does, 'refuse')
   assert.match(
     plan.does === 'refuse' ? plan.why : '',
-    /^it has region-freeze of region c \(id manual\.f1\); heal it: \.\/firedrill fault heal --world x; or recreate it, which deletes 2003 orders and ends region-freeze/,
+    /^it has region-freeze of region c \(id manual\.f1\); heal it: \.\/firedrill fault heal --world x; or recreate it, which deletes 2003 records and ends region-freeze/,
   )
 })
 
@@ -84,7 +83,7 @@ test('states how many orders would be deleted', () => {
   const message = (records: number | null): string =>
     describeNotReady({ ...healthy, records }, 'not ready after 180 s: app.a')
   assert.match(message(1), /^not ready after 180 s: app\.a; try /)
-  assert.match(message(1), /which deletes 1 order:/)
-  assert.match(message(0), /which deletes 0 orders:/)
-  assert.match(message(null), /which deletes an unknown number of orders:/)
+  assert.match(message(1), /which deletes 1 record:/)
+  assert.match(message(0), /which deletes 0 records:/)
+  assert.match(message(null), /which deletes an unknown number of records:/)
 })

@@ -18,8 +18,6 @@ export interface ExistingWorld {
   readonly faults: readonly string[] | null
   /** Number of stored records, or null if unknown. */
   readonly records: number | null
-  /** The stack's word for one record. */
-  readonly noun: string
 }
 
 /** The world cannot recover without an operator's decision. The message gives the command to run. */
@@ -60,8 +58,8 @@ export function describeNotReady(world: ExistingWorld, reason: string): string {
 }
 
 /** Describes what removing the world would discard, e.g. "deletes 3 records". */
-export function describeDeletion({ records, noun, faults }: ExistingWorld): string {
-  const many = records === null ? `an unknown number of ${noun}s` : `${records} ${noun}${records === 1 ? '' : 's'}`
+export function describeDeletion({ records, faults }: ExistingWorld): string {
+  const many = records === null ? 'an unknown number of records' : `${records} record${records === 1 ? '' : 's'}`
   return `deletes ${many}${faults === null || faults.length === 0 ? '' : ` and ends ${faults.join(', ')}`}`
 }
 

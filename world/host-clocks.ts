@@ -3,7 +3,7 @@ import type { HostClock, HostEstimate } from '#protocol/hosts.ts'
 import { eventsReply } from '#protocol/timeline.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { targetName } from '#protocol/service.ts'
-import { hostOfTarget, listServices } from './deployment.ts'
+import { hostOfTarget, listServices } from './registry.ts'
 import type { RunningWorld } from './running-world.ts'
 
 type World = Pick<RunningWorld, 'gateway' | 'wan' | 'topology'>

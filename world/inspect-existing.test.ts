@@ -2,14 +2,15 @@
 import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type Dockerode from 'dockerode'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
-import { inspectExistingWorld } from './inspect-existing.ts'
-import { serviceLabel, siteLabel, targetsOf } from './docker/world-containers.ts'
+import { serviceLabel, siteLabel } from '#protocol/labels.ts'
 import { maxOrderCount } from '#stacks/reference/deployment/count-orders.ts'
 import { preparedReference } from '#stacks/reference/deployment/deployment.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
+import { inspectExistingWorld } from './inspect-existing.ts'
+import { targetsOf } from './docker/world-containers.ts'
 import { fingerprintLabel } from './docker/testbed.ts'
+import type Dockerode from 'dockerode'
 
 const topology = referenceTopology.parse({})
 const targets = targetsOf(topology)
@@ -55,7 +56,6 @@ test('a fully stopped world has unknown orders and faults', async () => {
       recreate: './firedrill up --recreate --world x',
       faults: null,
       records: null,
-      noun: 'order',
     },
   )
 })

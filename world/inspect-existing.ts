@@ -8,8 +8,9 @@ import type { ExistingWorld } from './existing.ts'
 import type { BuiltImages } from './images/build-images.ts'
 import { readTopology, recreateCommand } from './topology-environment.ts'
 import { missingContainers, readInventory, worldLabel } from './docker/world-containers.ts'
-import { type TopologyDifference, topologyDifferences } from './topology-difference.ts'
-import { deploymentOf, dormantTargets, jobsOf, type PreparedStack } from './deployment.ts'
+import { type TopologyDifference, topologyDifferences } from '#protocol/topology-difference.ts'
+import { deploymentOf, dormantTargets, jobsOf } from './registry.ts'
+import type { PreparedStack } from './deployment.ts'
 import { fingerprintLabel } from './docker/testbed.ts'
 
 const answersWithinMs = 5000
@@ -50,7 +51,6 @@ export async function inspectExistingWorld(
     recreate: recreateCommand(name, topology),
     faults: state?.faults ?? null,
     records: state?.records ?? null,
-    noun: deploymentOf(actual).records?.noun ?? 'record',
   }
 }
 
@@ -96,7 +96,7 @@ async function queryWorld(
     const { entries } = await world.gateway.wan(call)
     return {
       faults: entries.map(({ id, kind, target }) => `${kind} of ${target} (id ${id})`),
-      records: (await deploymentOf(world.topology).records?.count(world)) ?? null,
+      records: (await deploymentOf(world.topology).countRecords?.(world)) ?? null,
       dormant: await dormantTargets(world),
     }
   } catch {

@@ -11,8 +11,8 @@ import { canInstallPackages, findProgram } from './docker/docker-set-up.ts'
 import { requiredImages } from './images/build-images.ts'
 import { imageId } from './images/base.ts'
 import { listWorlds } from './docker/world-containers.ts'
-import { deploymentOf } from './deployment.ts'
 import { topologyOptions } from './topology-environment.ts'
+import { deploymentOf } from './registry.ts'
 
 /** The keys are part of the output of `doctor --json`. */
 export interface Finding {

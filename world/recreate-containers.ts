@@ -1,17 +1,19 @@
 // Recreates a world's missing containers, e.g. after `docker container prune`, reusing the remaining volumes.
 import { readFile } from 'node:fs/promises'
-import { LineCounter, parseDocument } from 'yaml'
+import { parse } from 'yaml'
+import { z } from 'zod'
 import type { Topology } from '#protocol/topology.ts'
 import type { HostConfig } from '#runtime/config.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { type ContainerFacts, includesTarget, targetName } from '#protocol/service.ts'
+import { composeKey } from '#protocol/compose-file.ts'
 import { ensureCompose, freeProjectName, saveComposeFile, savedComposePath } from './docker/compose.ts'
 import type { Engine } from './docker/docker-engine.ts'
 import { openWorldOn } from './docker/docker-world.ts'
 import { imageId } from './images/base.ts'
 import { buildImages } from './images/build-images.ts'
 import { waitForWan } from './reach-wan.ts'
-import { recreateCommand } from './topology-environment.ts'
+import { readTopology, recreateCommand } from './topology-environment.ts'
 import { isUnfinished } from './unfinished.ts'
 import { prepareHosts } from './swarm/compose-hosts.ts'
 import { allEngines, requireReachable } from './swarm/host-client.ts'
@@ -23,13 +25,15 @@ import {
   targetsOf,
   worldFilter,
 } from './docker/world-containers.ts'
-import { deploymentOf, dormantTargets, findService, listServices } from './deployment.ts'
-import { readComposeRoles } from './docker/compose-roles.ts'
-import { composeKey, fingerprintLabel, prefixesLabel, tagLabel, worldComposeFile } from './docker/testbed.ts'
+import { deploymentOf, dormantTargets, findService, listServices } from './registry.ts'
+import { fingerprintLabel, prefixesLabel, tagLabel, worldComposeFile } from './docker/testbed.ts'
 import type Dockerode from 'dockerode'
 
 const projectLabel = 'com.docker.compose.project'
 const volumeLabel = 'com.docker.compose.volume'
+const savedFile = z.object({
+  services: z.object({ wan: z.object({ environment: z.object({ FIREDRILL_TOPOLOGY: z.string() }) }) }),
+})
 
 export interface RecreatedContainer {
   /** `client.na` */
@@ -54,10 +58,10 @@ export async function hasVolumes(docker: Dockerode, world: string): Promise<bool
 
 /** Returns null if the saved compose file is missing or belongs to an earlier world. */
 async function readSavedTopology(world: string, creationId: string): Promise<Topology | null> {
-  const [file, lineCounter] = [savedComposePath(world), new LineCounter()]
-  const text = await readFile(file, 'utf8').catch(() => '')
+  const text = await readFile(savedComposePath(world), 'utf8').catch(() => '')
   if (creationId === '' || !text.includes(creationId)) return null
-  return readComposeRoles({ file, lineCounter, document: parseDocument(text, { lineCounter }) }).topology
+  const { wan } = savedFile.parse(parse(text, { merge: true, maxAliasCount: -1 })).services
+  return readTopology([`FIREDRILL_TOPOLOGY=${wan.environment.FIREDRILL_TOPOLOGY.replaceAll('$$', '$')}`])
 }
 
 export interface RecreateResult {

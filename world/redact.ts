@@ -2,7 +2,7 @@
 import type Dockerode from 'dockerode'
 import { z } from 'zod'
 import { type Redact, redactor } from '#runtime/secrets.ts'
-import { listServices } from './deployment.ts'
+import { listServices } from './registry.ts'
 import { findContainer, readInventory } from './docker/world-containers.ts'
 import { parseVariables } from './topology-environment.ts'
 

@@ -1,6 +1,6 @@
 // Reads a topology from a container's environment, and formats the options that select it.
 import { storedTopology, type Topology } from '#protocol/topology.ts'
-import { deploymentOf } from './deployment.ts'
+import { deploymentOf } from './registry.ts'
 
 /** @param variables a container's environment, `NAME=value` each */
 export function parseVariables(variables: readonly string[]): Readonly<Partial<Record<string, string>>> {

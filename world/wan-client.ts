@@ -16,6 +16,7 @@ import {
   renewReply,
 } from '#protocol/wan.ts'
 import { wanSnapshot, type WanSnapshot } from '#protocol/wan-snapshot.ts'
+import { healedReply } from '#protocol/locks.ts'
 import type { Gateway } from './gateway.ts'
 
 const timeoutMs = 3000
@@ -108,6 +109,17 @@ export class WanClient {
   /** Returns current and past ledger entries. */
   async readLedgerHistory(): Promise<LedgerHistory> {
     return this.#gateway.wan({ method: 'GET', path: '/ledger', reply: ledgerHistory, timeoutMs })
+  }
+
+  /** Stores a message about a heal, for the next command to print. */
+  async recordHealNotice(sentence: string): Promise<void> {
+    const body = { sentence: sentence.slice(0, 5000) }
+    await this.#gateway.wan({ method: 'POST', path: '/healed', body, reply: healedReply, timeoutMs })
+  }
+
+  /** Returns and clears the messages stored by `recordHealNotice`. */
+  async takeHealNotices(): Promise<readonly string[]> {
+    return (await this.#gateway.wan({ method: 'POST', path: '/healed/taken', reply: healedReply, timeoutMs })).sentences
   }
 
   readHostEstimates(): Promise<z.infer<typeof hostsReply>> {

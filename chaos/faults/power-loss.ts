@@ -1,6 +1,5 @@
 // A region loses power: its links are cut at one instant, its containers are frozen, and then they are killed. Volumes survive.
 // Its clients keep running, and so do its pods, so that the names of the dead services still resolve.
-import { listServices } from '#world/deployment.ts'
 import { type ContainerFacts, type Service, type Target, targetName } from '#protocol/service.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { RunningWorld } from '#world/running-world.ts'
@@ -11,6 +10,7 @@ import { claimOn, describeClaims, noClaims, unclaimedTargets } from '#protocol/c
 import { faultDurationMs } from '#protocol/fault-lease.ts'
 import { combineStatuses, containerFaultStatus, linkFaultStatus } from '#protocol/fault-status.ts'
 import { regionOf } from '#protocol/fault-target.ts'
+import { listServices } from '#world/registry.ts'
 import { checkContainersRunning, containersInState, inspectContainers } from '../proof/containers.ts'
 import { type Fault, FaultUnproven } from '../fault.ts'
 import { thaw } from '../proof/pausing.ts'

@@ -2,7 +2,7 @@
 import * as dnsPacket from 'dns-packet'
 import type { Packet, StringAnswer } from 'dns-packet'
 import type { Topology } from '#protocol/topology.ts'
-import { listServices } from '#world/deployment.ts'
+import { listServices } from '#world/registry.ts'
 import { type Service, type Target, targetName } from '#protocol/service.ts'
 import { type LinkClass, packetClass, ports, type Site } from '#protocol/sites.ts'
 import type { RunningWorld } from '#world/running-world.ts'

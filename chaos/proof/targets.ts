@@ -1,6 +1,6 @@
 // Resolves fault targets in runbook syntax to regions, containers and links.
 import type { Topology } from '#protocol/topology.ts'
-import { listServices } from '#world/deployment.ts'
+import { listServices } from '#world/registry.ts'
 import type { Service, Target } from '#protocol/service.ts'
 import { parseFaultTarget, regionOf, regionsDependingOn, servicesInTarget } from '#protocol/fault-target.ts'
 import { isElector, isRegion, isSite, type Layout, otherElectors, remoteAreasOf, sitesOf } from '#protocol/layout.ts'

@@ -3,7 +3,7 @@
 import { packetClass } from '#protocol/sites.ts'
 import { UserError } from '#runtime/user-error.ts'
 import { pollFor } from '#runtime/wait.ts'
-import { listServices } from '#world/deployment.ts'
+import { listServices } from '#world/registry.ts'
 import { type Service, targetName } from '#protocol/service.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { effectiveLinkSetting } from '#protocol/wan.ts'

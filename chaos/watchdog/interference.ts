@@ -4,7 +4,7 @@ import { parseOrDefault, regionInTarget, regionOf } from '#protocol/fault-target
 import { faultRecord, type FaultRecord } from '#protocol/journal.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { LedgerEntry, LedgerHistory } from '#protocol/wan.ts'
-import { listServices } from '#world/deployment.ts'
+import { listServices } from '#world/registry.ts'
 import { targetName } from '#protocol/service.ts'
 import type { ContainerEvent, FaultSnapshot } from '#protocol/fault-status.ts'
 import { isolatedAreas } from '../affected-regions.ts'

@@ -12,7 +12,7 @@ import { describePermanentLosses } from '#stacks/reference/deployment/lost-disks
 import { asReference, ordersView } from '#stacks/reference/control/data-set-view.ts'
 import { waitForWatchdogOperations } from '#stacks/reference/control/pending-operations.ts'
 import { reapplyStandbySize } from '#stacks/reference/control/scaling.ts'
-import { deploymentOf } from '#world/deployment.ts'
+import { deploymentOf } from '#world/registry.ts'
 import { DecisionNeeded } from '#world/existing.ts'
 import { markCreationFinished } from '#world/unfinished.ts'
 import { reconnect } from '#world/reconnect.ts'

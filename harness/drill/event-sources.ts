@@ -2,8 +2,8 @@
 import { dataSetsOf } from '#harness/registry.ts'
 import { targetName } from '#protocol/service.ts'
 import type { Topology } from '#protocol/topology.ts'
-import { listServices } from '#world/deployment.ts'
 import { steeringEventSources } from '#world/steering/agents.ts'
+import { listServices } from '#world/registry.ts'
 
 export interface EventSource {
   readonly host: string

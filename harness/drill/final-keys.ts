@@ -2,7 +2,7 @@
 import type { FinalReads } from '#protocol/final-reads.ts'
 import { checkAllStoresRead } from '#harness/measure/verdict/checks.ts'
 import type { FinalState, FinalStateContext } from '#harness/stack.ts'
-import type { Member } from '#protocol/data-set.ts'
+import type { DataSet, Member } from '#protocol/data-set.ts'
 import { finalReadReply } from '#protocol/driver.ts'
 import type { Check } from '#protocol/journal.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -12,9 +12,8 @@ import type { RunningWorld } from '#world/running-world.ts'
 import { describeStack, readRoles, stackOf } from '#harness/registry.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { type Service, targetName } from '#protocol/service.ts'
-import { listServices } from '#world/deployment.ts'
 import type { Operation } from '#protocol/operation.ts'
-import type { DataSet } from '#protocol/data-set.ts'
+import { listServices } from '#world/registry.ts'
 
 const intervalMs = 1000
 const batchSize = 500

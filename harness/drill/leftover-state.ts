@@ -2,7 +2,7 @@
 import { allLeaves } from '#protocol/runbook-steps.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { listServices } from '#world/deployment.ts'
+import { listServices } from '#world/registry.ts'
 import { faultOf } from '#chaos/library.ts'
 
 const wan = { site: null, service: 'wan' }

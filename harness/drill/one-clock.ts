@@ -1,7 +1,7 @@
 // Metrics compare timestamps from many processes. This is valid only if all of them read the WAN's clock, or
 // one with a known offset. Boot IDs cannot show that, because time namespaces share them.
 import type { Topology } from '#protocol/topology.ts'
-import { listServices } from '#world/deployment.ts'
+import { listServices } from '#world/registry.ts'
 import type { Check } from '#protocol/journal.ts'
 import { clockReply } from '#protocol/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'

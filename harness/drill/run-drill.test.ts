@@ -31,7 +31,7 @@ const areas = areasOf(topology)
 const adapters = new WeakMap<RunningWorld, Required<Pick<Stack, 'problems' | 'roles' | 'findWrites' | 'beginDrill'>>>()
 registerStack({
   ...plainStack,
-  deployment: { ...plainStack.deployment, name: topology.stack },
+  name: topology.stack,
   problems: (world, ...rest) => adapters.get(world)!.problems(world, ...rest),
   roles: (world, ...rest) => adapters.get(world)!.roles(world, ...rest),
   findWrites: (world, ...rest) => adapters.get(world)!.findWrites(world, ...rest),

@@ -7,7 +7,7 @@ import { isRegion } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { StackFacts } from '#protocol/stack-facts.ts'
 import type { Topology } from '#protocol/topology.ts'
-import { listServices } from '#world/deployment.ts'
+import { listServices } from '#world/registry.ts'
 
 export function stackFactsOf(topology: Topology): StackFacts {
   const { label, summary, stores, hasPrimary, hasEpochs, notCovered = [], capacity } = describeStack(topology)

@@ -7,9 +7,9 @@ import type { Runbook, SingleStep } from '#protocol/runbook.ts'
 import { applyCommand, noOverrides, type Overrides, type TrafficCommand } from '#protocol/steering/commands.ts'
 import { modeOf, type SteeringMode, steeringModes, steeringOf } from '#protocol/steering/settings.ts'
 import type { Topology } from '#protocol/topology.ts'
-import { listServices } from '#world/deployment.ts'
-import { modes } from '#world/steering/modes.ts'
 import { allLeaves, type Path, trafficCommandOf } from '#protocol/runbook-steps.ts'
+import { listServices } from '#world/registry.ts'
+import { modes } from '#protocol/steering/modes.ts'
 import type { Problem } from './problems.ts'
 
 interface Unsupported {

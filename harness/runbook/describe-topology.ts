@@ -1,7 +1,7 @@
 // Summarizes a topology in one line, for plans and reports.
 import { remoteAreasOf, standardLayout } from '#protocol/layout.ts'
 import type { Topology } from '#protocol/topology.ts'
-import { formatSettingValue } from '#world/topology-difference.ts'
+import { formatSettingValue } from '#protocol/topology-difference.ts'
 
 /** Omits the default sites. @param summary the stack's settings, as a journal stores them */
 export function describeTopology(topology: Topology, summary: string): string {

@@ -10,7 +10,7 @@ import type { TrafficCommand } from '#protocol/steering/commands.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
 import { UserError } from '#runtime/user-error.ts'
-import { listServices } from '#world/deployment.ts'
+import { listServices } from '#world/registry.ts'
 import { targetsServices } from '#chaos/library.ts'
 import { methodLeaves, rollbackLeaves, trafficCommandOf } from '#protocol/runbook-steps.ts'
 

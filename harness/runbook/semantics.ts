@@ -1,7 +1,6 @@
 // Semantic checks of a runbook: references between steps, steps without effect, and approvals that cannot be given.
 import { parseFaultTarget } from '#protocol/fault-target.ts'
 import { servicesOf } from '#chaos/proof/targets.ts'
-import { deploymentOf } from '#world/deployment.ts'
 import { targetName } from '#protocol/service.ts'
 import { stackOf } from '#harness/registry.ts'
 import { type FaultSpec, isPermanent } from '#protocol/faults.ts'
@@ -9,6 +8,7 @@ import type { ActionSpec, AwaitedEvent, Runbook, SingleStep } from '#protocol/ru
 import type { Topology } from '#protocol/topology.ts'
 import { faultOf } from '#chaos/library.ts'
 import { messageOf } from '#runtime/message-of.ts'
+import { deploymentOf } from '#world/registry.ts'
 import { unsupportedInFault } from './capabilities.ts'
 import { measurabilityProblems } from './measurability.ts'
 import { allLeaves, type LeafStep, mapSteps, mayDisturb, type Path, precedes } from '#protocol/runbook-steps.ts'

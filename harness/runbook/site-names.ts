@@ -15,11 +15,11 @@ import {
 } from '#protocol/layout.ts'
 import { areaNameRule, regionNameRule } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
-import { listServices } from '#world/deployment.ts'
-import { modes } from '#world/steering/modes.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { unsupportedBySteering } from './capabilities.ts'
 import { formatPath, type Path } from '#protocol/runbook-steps.ts'
+import { listServices } from '#world/registry.ts'
+import { modes } from '#protocol/steering/modes.ts'
+import { unsupportedBySteering } from './capabilities.ts'
 import type { Problem, SchemaProblem } from './problems.ts'
 import {
   chooseFirst,

@@ -9,7 +9,7 @@ import type { Problem } from './problems.ts'
  * @param isShipped a built-in runbook may have parts for a plug-in that has been removed
  */
 export function selectStack(document: Document, stack: string, isShipped = false): readonly Problem[] {
-  const names = registeredStacks().map(({ deployment }) => deployment.name)
+  const names = registeredStacks().map(({ name }) => name)
   const isKnown = (name: unknown): boolean => typeof name === 'string' && (isShipped || names.includes(name))
   const unknown = (path: Path, name: unknown): readonly Problem[] =>
     typeof name !== 'string' || isKnown(name)

@@ -25,7 +25,7 @@ const kind: OptionFile = {
 /** Whether this is a complete topology that a runbook cannot change, such as one from `Stack.load`. */
 export function isWholeTopology(settings: unknown): settings is Topology {
   const name = storedTopology.safeParse(settings).data?.stack
-  return registeredStacks().some(({ deployment, schema }) => deployment.name === name && schema === undefined)
+  return registeredStacks().some((stack) => stack.name === name && stack.schema === undefined)
 }
 
 /**
@@ -50,7 +50,7 @@ type SettingsSchema = z.ZodObject & z.ZodType<Topology>
 
 /** The stacks that a `topology` block can select, by name. The first is the default. */
 export function configurableStacks(): ReadonlyMap<string, SettingsSchema> {
-  return new Map(registeredStacks().flatMap(({ deployment, schema }) => (schema ? [[deployment.name, schema]] : [])))
+  return new Map(registeredStacks().flatMap(({ name, schema }) => (schema ? [[name, schema]] : [])))
 }
 
 const stackSetting = z.object({ stack: z.string() })
@@ -133,7 +133,7 @@ export async function shippedTopologies(): Promise<readonly string[]> {
 export async function loadTopology(nameOrPath: string): Promise<TopologySettings> {
   const { file, text } = await readOptionFile(nameOrPath, kind)
   const document = readYaml(file, text, new LineCounter(), kind)
-  const owner = registeredStacks().find((stack) => stack.load !== undefined && document.has(stack.deployment.name))
+  const owner = registeredStacks().find((stack) => stack.load !== undefined && document.has(stack.name))
   return (await owner?.load?.(nameOrPath, []))?.topology ?? parseTopology(file, text)
 }
 

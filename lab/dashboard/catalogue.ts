@@ -8,7 +8,7 @@ import {
   inheritedTopology,
   type ValidateOptions,
 } from '#harness/runbook/validate.ts'
-import { topologyDifferences } from '#world/topology-difference.ts'
+import { topologyDifferences } from '#protocol/topology-difference.ts'
 import type { RunbookEntry, RunbookParameter } from './model/catalogue.ts'
 
 export async function runbookCatalogue(topology: Topology): Promise<readonly RunbookEntry[]> {

@@ -6,7 +6,7 @@ import { counters, type LedgerEntry, ledgerReply, linksReply, type LinksReply } 
 import type { RunningWorld } from '#world/running-world.ts'
 import type { Target } from '#protocol/service.ts'
 import { fetchOperations } from '#harness/drill/load.ts'
-import { dormantTargets } from '#world/deployment.ts'
+import { dormantTargets } from '#world/registry.ts'
 import { HostClocks } from '#world/host-clocks.ts'
 
 export const probeTimeoutMs = 1500

@@ -14,8 +14,10 @@ import { readAgent, steeringAgents } from '#world/steering/agents.ts'
 import { readInventory } from '#world/docker/world-containers.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { dataSetsOf } from '#harness/registry.ts'
-import { hasSameSites } from '#world/topology-difference.ts'
 import { eventSourcesOf } from '#harness/drill/event-sources.ts'
+import { listServices } from '#world/registry.ts'
+import { targetName } from '#protocol/service.ts'
+import type { Topology } from '#protocol/topology.ts'
 import { DrillFiles } from './drill-files.ts'
 import { pollMs, slowPollMs, type WorldObservations } from './observed.ts'
 import { EventFollower, OperationFollower, probeLoad, probeWan, type WanObservation } from './probes.ts'
@@ -166,7 +168,7 @@ export class WorldWatcher {
     try {
       this.#world = await openWorldOn(this.#docker, this.observed.world)
       // Exit if the world was recreated with different sites. The next command starts a new dashboard for them.
-      if (!hasSameSites(this.#world.topology, this.observed.topology)) return this.stop()
+      if (layoutOf(this.#world.topology) !== layoutOf(this.observed.topology)) return this.stop()
       this.#wanId = wan.id
       this.#mustReopen = false
       this.observed.topology = this.#world.topology
@@ -287,4 +289,11 @@ export function trackFaults(
     else if (nowMs - healedMs > healedShownMs) faults.delete(id)
   }
   for (const entry of ledger) faults.set(entry.id, { entry, healedMs: null })
+}
+
+/** Identifies the sites, containers and data sets, for which the dashboard starts its polls only once. */
+function layoutOf(topology: Topology): string {
+  const { stack, areas, hosts, steering } = topology
+  const dataSets = dataSetsOf(topology).map((dataSet) => [dataSet.name, dataSet.topology.regions])
+  return JSON.stringify([stack, areas, hosts, steering, listServices(topology).map(targetName), dataSets])
 }

@@ -1,6 +1,6 @@
 // Gives every container a fixed address on each of the stack's networks. Stated subnets and static addresses are kept.
-import { parseNetwork } from '#world/docker/address-range.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
+import { parseNetwork } from '#runtime/parse-network.ts'
 import type { ComposeProject, ComposeService } from './compose-model.ts'
 
 export interface Network {

@@ -8,7 +8,7 @@ import { type Layout, regionAt, siteEntries, siteKeys } from '#protocol/layout.t
 import { mergeRunbookDefaults, type RunbookDefaults } from '#protocol/runbook.ts'
 import type { Area } from '#protocol/sites.ts'
 import { loadHostConfig } from '#runtime/config.ts'
-import { capacityBySite, parseBytes } from '#world/reserved-capacity.ts'
+import { capacityBySite, parseBytes } from '#protocol/capacity.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
 import { findSecrets } from '#runtime/secrets.ts'
 import { mapStrings } from '#runtime/json-strings.ts'

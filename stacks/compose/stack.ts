@@ -2,9 +2,9 @@
 import type { Stack } from '#harness/plugin.ts'
 import { modeOf } from '#protocol/steering/settings.ts'
 import { steeringProblems } from '#world/steering/agents.ts'
-import { steeringContainers } from '#world/steering/modes.ts'
-import { formatSettingValue, topologyDifferences } from '#world/topology-difference.ts'
 import { singleDataSet } from '#protocol/data-set.ts'
+import { steeringContainers } from '#protocol/steering/modes.ts'
+import { formatSettingValue, topologyDifferences } from '#protocol/topology-difference.ts'
 import { type Definition, loadDefinition } from './definition.ts'
 import { type ComposeWorld, findHealthProblems, readMembers } from './health.ts'
 import { checkHosts } from './hosts.ts'
@@ -52,23 +52,21 @@ async function definitionOf(topology: ComposeTopology): Promise<Definition> {
 
 export const composeStack: Stack<ComposeTopology> = {
   load: (file, overrides) => loadDefinition(file, undefined, overrides),
-  deployment: {
-    name: 'compose',
-    services: composeServices,
-    images: (topology) => [...new Set(['node', 'pod', ...steeringContainers(topology).map(({ image }) => image)])],
-    async prepare(topology, context) {
-      // The watchdog and most commands do not need the build tools.
-      const { prepareStack } = await import('./prepare.ts')
-      return prepareStack(await definitionOf(topology), context)
-    },
-    precheck: async (topology, docker) => topology.swarm && checkHosts(await definitionOf(topology), docker),
-    waitUntilReady: async (world, options) => waitUntilReady(world, await reload(world.topology), options),
-    commandOptions: ({ file, overrides = [] }) => [
-      '--topology',
-      displayPath(file),
-      ...overrides.flatMap((override) => ['--set', `topology.${override}`]),
-    ],
+  name: 'compose',
+  services: composeServices,
+  images: (topology) => [...new Set(['node', 'pod', ...steeringContainers(topology).map(({ image }) => image)])],
+  async prepare(topology, context) {
+    // The watchdog and most commands do not need the build tools.
+    const { prepareStack } = await import('./prepare.ts')
+    return prepareStack(await definitionOf(topology), context)
   },
+  precheck: async (topology, docker) => topology.swarm && checkHosts(await definitionOf(topology), docker),
+  waitUntilReady: async (world, options) => waitUntilReady(world, await reload(world.topology), options),
+  commandOptions: ({ file, overrides = [] }) => [
+    '--topology',
+    displayPath(file),
+    ...overrides.flatMap((override) => ['--set', `topology.${override}`]),
+  ],
   describe: (topology) => ({
     label: topology.label,
     summary: summarize(topology),

@@ -5,7 +5,7 @@ import type { Region } from '#protocol/sites.ts'
 import type { Origins } from '#protocol/steering/agent.ts'
 import { steeringOf } from '#protocol/steering/settings.ts'
 import { includesTarget } from '#protocol/service.ts'
-import { steeringContainers } from '#world/steering/modes.ts'
+import { steeringContainers } from '#protocol/steering/modes.ts'
 import type { ComposeTopology } from './topology.ts'
 
 export const dataSetName = 'database'

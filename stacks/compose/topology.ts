@@ -6,7 +6,7 @@ import { ports, type Region } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { WorkloadName } from '#protocol/workload.ts'
 import type { Service } from '#protocol/service.ts'
-import { steeringContainers } from '#world/steering/modes.ts'
+import { steeringContainers } from '#protocol/steering/modes.ts'
 
 /** One container of the user's compose file. */
 export interface Instance {

@@ -5,7 +5,7 @@ import type { MultiWriterTopology } from '#services/shared/multi-writer/topology
 import { type Area, ports, type Region } from '#protocol/sites.ts'
 import type { Origins } from '#protocol/steering/agent.ts'
 import { steeringOf } from '#protocol/steering/settings.ts'
-import { cpuShares } from '#world/docker/cpu-shares.ts'
+import { cpuShares } from '#protocol/capacity.ts'
 import { busyNode, clock, type SiteContainer, walSysctls, withSteering } from '#world/docker/site-containers.ts'
 import { clientProcess } from '#world/docker/testbed.ts'
 import { servicePorts } from '#services/shared/ports.ts'

@@ -11,8 +11,8 @@ import { loadRunbooks, shippedRunbooks } from '#harness/runbook/validate.ts'
 import type { MultiWriterTopology } from '#services/shared/multi-writer/topology.ts'
 import { defaultTopology } from '#test/fixtures/reference-runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
-import { deploymentOf } from '#world/deployment.ts'
-import { topologyDifferences } from '#world/topology-difference.ts'
+import { deploymentOf } from '#world/registry.ts'
+import { topologyDifferences } from '#protocol/topology-difference.ts'
 import { originsOf } from './containers.ts'
 
 const options = { set: [], canApprove: true }

@@ -2,20 +2,19 @@
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { z } from 'zod'
-import type { Problem } from '#harness/plugin.ts'
+import type { Problem, TopologyDraft } from '#harness/plugin.ts'
 import { hostSettings } from '#protocol/hosts.ts'
 import { layoutSchema, regionAt, standardLayout } from '#protocol/layout.ts'
 import { linksInText, linksText } from '#protocol/links.ts'
-import * as names from '#services/shared/multi-writer/topology.ts'
 import { totalRate } from '#protocol/runbook-load.ts'
 import { regionName } from '#protocol/sites.ts'
 import { statedSteering } from '#protocol/steering/settings.ts'
 import { durationWithin, positiveDurationText } from '#protocol/values.ts'
 import { workloadNames } from '#protocol/workload.ts'
 import { mapStrings } from '#runtime/json-strings.ts'
-import { topologyDifferences } from '#world/topology-difference.ts'
-import type { TopologyDraft } from '#harness/plugin.ts'
 import type { TopologySettings } from '#protocol/topology.ts'
+import { topologyDifferences } from '#protocol/topology-difference.ts'
+import * as names from '#services/shared/multi-writer/topology.ts'
 
 type Topology = names.MultiWriterTopology
 

@@ -8,13 +8,13 @@ import type { MultiWriterTopology } from '#services/shared/multi-writer/topology
 import { awaitedEvents, type RunbookDefaults } from '#protocol/runbook.ts'
 import type { Region, Site } from '#protocol/sites.ts'
 import { cacheLifetimeMs } from '#protocol/steering/settings.ts'
-import type { Deployment, StartContext } from '#world/deployment.ts'
-import { siteComposeFile } from '#world/docker/site-containers.ts'
-import { composeKey } from '#world/docker/testbed.ts'
+import type { StartContext } from '#world/deployment.ts'
+import { fullSizeReservation, siteComposeFile } from '#world/docker/site-containers.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { capacityBySite, fullSizeReservation } from '#world/reserved-capacity.ts'
-import { formatSettingValue } from '#world/topology-difference.ts'
 import { servicesInTarget } from '#protocol/fault-target.ts'
+import { composeKey } from '#protocol/compose-file.ts'
+import { capacityBySite } from '#protocol/capacity.ts'
+import { formatSettingValue } from '#protocol/topology-difference.ts'
 import { containersOf, originsOf } from './containers.ts'
 import { beginDrill } from './final-state.ts'
 import { findProblems, readStatus, readStatuses, waitUntilReady, type World } from './health.ts'
@@ -32,36 +32,6 @@ async function start(context: StartContext<MultiWriterTopology>): Promise<void> 
     if (check.exitCode !== 0) throw new EnvironmentError(check.stderr.trim() || 'a merge rule ended its process')
   }
   await context.up()
-}
-
-const deployment: Deployment<MultiWriterTopology> = {
-  name: 'multi-writer',
-  services: containersOf,
-  images: (topology) => [...new Set(containersOf(topology).map(({ image }) => image))],
-  async prepare(topology) {
-    const siteRole = (site: Site): string => (isRegion(topology, site) ? 'replica' : 'client')
-    const stack = { containers: containersOf(topology), origins: originsOf(topology), siteRole }
-    const networkCount = topology.regions.length + areasOf(topology).length
-    return {
-      fingerprint: '',
-      secrets: [],
-      networkCount,
-      start,
-      composeFile: (at) => siteComposeFile(topology, at, stack),
-    }
-  },
-  waitUntilReady,
-  commandOptions(topology) {
-    const format = (value: unknown): string => (typeof value === 'string' ? value : JSON.stringify(value))
-    const settings = changedSettings(topology).flatMap(([key, value]) => ['--set', `topology.${key}=${format(value)}`])
-    return ['--topology', topology.stack, ...settings]
-  },
-  memoryGiB: ({ regions, bridge }) => 1 + (bridge === 'mirrormaker' ? 0.8 : 0.4) * regions.length,
-  records: {
-    noun: 'write',
-    count: async (world) =>
-      (await readStatuses(world).catch(() => null))?.reduce((sum, { seq }) => sum + seq, 0) ?? null,
-  },
 }
 
 function describe(topology: MultiWriterTopology): StackDescription {
@@ -106,7 +76,30 @@ const appClockSkew: Fault = {
 }
 
 export const multiWriterStack: Stack<MultiWriterTopology> = {
-  deployment,
+  name: 'multi-writer',
+  services: containersOf,
+  images: (topology) => [...new Set(containersOf(topology).map(({ image }) => image))],
+  async prepare(topology) {
+    const siteRole = (site: Site): string => (isRegion(topology, site) ? 'replica' : 'client')
+    const stack = { containers: containersOf(topology), origins: originsOf(topology), siteRole }
+    const networkCount = topology.regions.length + areasOf(topology).length
+    return {
+      fingerprint: '',
+      secrets: [],
+      networkCount,
+      start,
+      composeFile: (at) => siteComposeFile(topology, at, stack),
+    }
+  },
+  waitUntilReady,
+  commandOptions(topology) {
+    const format = (value: unknown): string => (typeof value === 'string' ? value : JSON.stringify(value))
+    const settings = changedSettings(topology).flatMap(([key, value]) => ['--set', `topology.${key}=${format(value)}`])
+    return ['--topology', topology.stack, ...settings]
+  },
+  memoryGiB: ({ regions, bridge }) => 1 + (bridge === 'mirrormaker' ? 0.8 : 0.4) * regions.length,
+  countRecords: async (world) =>
+    (await readStatuses(world).catch(() => null))?.reduce((sum, { seq }) => sum + seq, 0) ?? null,
   describe,
   dataSets: (topology) => singleDataSet('keys', topology),
   problems: findProblems,

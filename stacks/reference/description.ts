@@ -10,10 +10,11 @@ import type { RunbookDefaults } from '#protocol/runbook.ts'
 import { cacheLifetimeMs, steeringOf } from '#protocol/steering/settings.ts'
 import { workloadNames } from '#protocol/workload.ts'
 import { memoize } from '#runtime/memoize.ts'
-import { capacityBySite, fullSizeReservation } from '#world/reserved-capacity.ts'
-import { formatSettingValue } from '#world/topology-difference.ts'
 import type { StackDescription } from '#harness/plugin.ts'
 import type { Capacity } from '#protocol/stack-facts.ts'
+import { capacityBySite } from '#protocol/capacity.ts'
+import { formatSettingValue } from '#protocol/topology-difference.ts'
+import { fullSizeReservation } from '#world/docker/site-containers.ts'
 import { containersOf } from './deployment/compose-entries.ts'
 
 const defaultsWith = (cacheMs: number, movesRoute: boolean): RunbookDefaults => ({

@@ -21,7 +21,7 @@ import { analyzeReference } from './analysis/analysis.ts'
 import { referenceFaults } from './faults/faults.ts'
 
 export const referenceStack: Stack<ReferenceTopology> = {
-  deployment: referenceDeployment,
+  ...referenceDeployment,
   describe: describeReference,
   schema: referenceTopology,
   draft: draftTopology,

@@ -2,24 +2,25 @@
 // rig carry one label, by which they are removed.
 import assert from 'node:assert/strict'
 import { randomInt } from 'node:crypto'
-import type Dockerode from 'dockerode'
 import {
+  type ExecResult,
   GenericContainer,
   getContainerRuntimeClient,
   PullPolicy,
   StartedNetwork,
-  Wait,
-  type ExecResult,
   type StartedTestContainer,
+  Wait,
 } from 'testcontainers'
-import { machineRanges, overlaps, parseNetwork } from '#world/docker/address-range.ts'
+import { machineRanges, overlaps } from '#world/docker/address-range.ts'
 import { hostConfig, printNotice } from '#cli/shared.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'
 import { buildImages } from '#world/images/build-images.ts'
 import { removeWorld } from '#world/down.ts'
 import { freeze, thaw } from '#world/docker/freeze.ts'
 import { worldLabel } from '#world/docker/world-containers.ts'
+import { parseNetwork } from '#runtime/parse-network.ts'
 import { testWorldName } from './world-name.ts'
+import type Dockerode from 'dockerode'
 
 // Cleanup uses the label. The reaper's image cannot be pulled in every environment.
 process.env['TESTCONTAINERS_RYUK_DISABLED'] = 'true'

@@ -1,18 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { array, assert as assertProperty, integer, property, record } from 'fast-check'
-import type Dockerode from 'dockerode'
-import {
-  type AddressRange,
-  firstFreeRange,
-  parseNetwork,
-  parseRoutes,
-  networkPrefixes,
-  requireFreeSubnets,
-  checkAddressRange,
-} from './address-range.ts'
+import { type AddressRange, parseNetwork } from '#runtime/parse-network.ts'
+import { checkAddressRange, firstFreeRange, networkPrefixes, parseRoutes, requireFreeSubnets } from './address-range.ts'
 import { worldLabel } from './world-containers.ts'
 import type { PreparedStack } from '../deployment.ts'
+import type Dockerode from 'dockerode'
 
 const base = parseNetwork('198.18.0.0/15')
 

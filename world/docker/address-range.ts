@@ -9,12 +9,7 @@ import { EnvironmentError } from '#runtime/environment-error.ts'
 import { tryLock } from '../host/process-lock.ts'
 import { worldLabel } from './world-containers.ts'
 import type { PreparedStack } from '../deployment.ts'
-
-/** Half-open range of IPv4 addresses as numbers. */
-export interface AddressRange {
-  readonly first: number
-  readonly end: number
-}
+import { type AddressRange, parseNetwork } from '#runtime/parse-network.ts'
 
 const siteSize = 2 ** 8
 /** A /21: the minimum size of a world and the unit of reservation. */
@@ -23,18 +18,6 @@ const unitSize = 8 * siteSize
 /** A world needs a /24 per network and one for the gateway: a /21 in total, or more with 8 or more networks. */
 function worldSize(networkCount: number): number {
   return Math.max(unitSize, siteSize * 2 ** Math.ceil(Math.log2(networkCount + 1)))
-}
-
-/** @throws RangeError if `text` is not in IPv4 CIDR notation */
-export function parseNetwork(text: string): AddressRange {
-  const match = /^(\d{1,3})\.(\d{1,3})\.(\d{1,3})\.(\d{1,3})\/(\d{1,2})$/.exec(text)
-  const numbers = (match ?? []).slice(1).map(Number)
-  const [a = 256, b = 256, c = 256, d = 256, length = 33] = numbers
-  if (Math.max(a, b, c, d) > 255 || length > 32)
-    throw new RangeError(`${JSON.stringify(text)} is not an IPv4 network such as 198.18.0.0/15`)
-  const size = 2 ** (32 - length)
-  const first = Math.floor((((a * 256 + b) * 256 + c) * 256 + d) / size) * size
-  return { first, end: first + size }
 }
 
 export function overlaps(range: AddressRange, taken: readonly AddressRange[]): boolean {

@@ -23,9 +23,9 @@ import { environmentOf, referenceComposeFile } from '#test/fixtures/compose-file
 import { loadWorldConfig } from '#services/shared/reference/config.ts'
 import { checkout } from '../host/checkout.ts'
 import { topologyOf } from '../topology-environment.ts'
-import { readComposeRoles } from './compose-roles.ts'
+import { readComposeRoles } from '#test/roles/compose-roles.ts'
 import { targetsOf } from './world-containers.ts'
-import { checkRoleLabel } from '../failover-roles.ts'
+import { checkRoleLabel } from '#test/roles/failover-roles.ts'
 import { composeYaml } from './compose-yaml.ts'
 
 interface Service {

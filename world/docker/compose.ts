@@ -1,18 +1,18 @@
 // Runs the installed Docker Compose (v2 or 1.29) on a world's compose file.
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type Dockerode from 'dockerode'
 import type { HostConfig } from '#runtime/config.ts'
-import { worldFolder } from '../host/checkout.ts'
 import { lastLines, runProcess } from '#runtime/child-process.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
+import type { ComposeFile } from '#protocol/compose-file.ts'
+import { worldFolder } from '../host/checkout.ts'
 import { cgroupParentFor } from './cpu-shares.ts'
 import { canInstallPackages, findProgram, installPackages } from './docker-set-up.ts'
 import { type Endpoint, publishAddress } from './docker-endpoint.ts'
 import type { Engine } from './docker-engine.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
-import type { ComposeFile } from '../deployment.ts'
 import { composeYaml } from './compose-yaml.ts'
 import { forwardOverSsh } from './ssh-forward.ts'
+import type Dockerode from 'dockerode'
 
 export interface Compose {
   readonly command: readonly [string, ...string[]]

@@ -1,8 +1,5 @@
 // CPU priorities of a world's containers, as Docker's `cpu_shares`. An ordinary process has 1024. They matter only while CPUs are contended.
 
-/** A delay in the first two would be measured as network latency. */
-export const cpuShares = { wan: 8192, client: 4096, serving: 2048 } as const
-
 /** For a container that is starting. */
 export const spareCpuShares = 128
 

@@ -4,11 +4,11 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
-import * as fc from 'fast-check'
 import { loadHostConfig } from '#runtime/config.ts'
-import { parseNetwork } from './address-range.ts'
-import { dockerFolder as settingsFolder, findEndpoint, publishAddress } from './docker-endpoint.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
+import { parseNetwork } from '#runtime/parse-network.ts'
+import { dockerFolder as settingsFolder, findEndpoint, publishAddress } from './docker-endpoint.ts'
+import * as fc from 'fast-check'
 
 function dockerFolder(
   context: { after(work: () => void): void },

@@ -4,11 +4,12 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { Readable } from 'node:stream'
 import { test } from 'node:test'
-import Dockerode from 'dockerode'
 import { standardLayout } from '#protocol/layout.ts'
+import { serviceLabel, siteLabel } from '#protocol/labels.ts'
 import { followEvents } from './docker-events.ts'
 import type { DockerEvent } from '../running-world.ts'
-import { serviceLabel, siteLabel, worldLabel } from './world-containers.ts'
+import { worldLabel } from './world-containers.ts'
+import Dockerode from 'dockerode'
 
 void test('delivers complete events and closes if Docker disconnects in the middle of a line', async (context) => {
   const event = {

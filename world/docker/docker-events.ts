@@ -4,8 +4,9 @@ import { z } from 'zod'
 import { isSite, type Layout } from '#protocol/layout.ts'
 import { onLines } from '#runtime/lines.ts'
 import type { Target } from '#protocol/service.ts'
+import { serviceLabel, siteLabel } from '#protocol/labels.ts'
 import type { DockerEvent, EventStream } from '../running-world.ts'
-import { serviceLabel, siteLabel, worldLabel } from './world-containers.ts'
+import { worldLabel } from './world-containers.ts'
 import type Dockerode from 'dockerode'
 
 const watchedActions = ['start', 'kill', 'die', 'pause', 'unpause', 'update', 'destroy', 'connect', 'disconnect']

@@ -48,7 +48,7 @@ import {
   worldLabel,
 } from './world-containers.ts'
 import { type EngineInfo, type UnsupportedFault, unsupportedFaults } from './fault-support.ts'
-import { findService, hostOfTarget, listServices } from '../deployment.ts'
+import { findService, hostOfTarget, listServices } from '../registry.ts'
 import { dockerAt, readHost } from '../swarm/host-client.ts'
 import { followHostEvents } from '../swarm/host-events.ts'
 import { redactorOf } from '../redact.ts'

@@ -5,10 +5,10 @@ import type { Site } from '#protocol/sites.ts'
 import type { Origins } from '#protocol/steering/agent.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { Service } from '#protocol/service.ts'
-import type { ComposeEntry, ComposeFile, WorldAllocation } from '../deployment.ts'
-import { roleLabel } from '../failover-roles.ts'
-import { originsVariable, steeringContainers } from '../steering/modes.ts'
-import { siteLabel } from './world-containers.ts'
+import { type ComposeEntry, type ComposeFile, composeKey, type WorldAllocation } from '#protocol/compose-file.ts'
+import { defaultMemoryMiB, parseBytes, type Reservation } from '#protocol/capacity.ts'
+import { roleLabel, siteLabel } from '#protocol/labels.ts'
+import { originsVariable, steeringContainers } from '#protocol/steering/modes.ts'
 import * as testbed from './testbed.ts'
 
 export interface SiteService extends Service {
@@ -77,7 +77,7 @@ function hostNames(plan: AddressPlan, services: readonly SiteService[], viewpoin
 
 function networkSettings(plan: AddressPlan, hosts: readonly string[] | undefined, own: SiteService): ComposeEntry {
   const { site, hostNumber, sharesNetworkWith: service } = own
-  if (service !== undefined) return { network_mode: `service:${testbed.composeKey({ site, service })}` }
+  if (service !== undefined) return { network_mode: `service:${composeKey({ site, service })}` }
   return {
     extra_hosts: hosts,
     // Keeps queries for other names inside the world (testbed/wan/dns-sink.ts).
@@ -111,7 +111,7 @@ export function siteComposeFile(
     const image = `firedrill-${each.image}:${allocation.tag}`
     const volumes = [
       ...(each.hasSecrets ? [testbed.secretsMount] : []),
-      ...(each.disk ? [`${testbed.composeKey(each)}:/var/lib/firedrill/${service}`] : []),
+      ...(each.disk ? [`${composeKey(each)}:/var/lib/firedrill/${service}`] : []),
     ]
     return {
       ...testbed.containerDefaults,
@@ -144,7 +144,7 @@ export function siteComposeFile(
       ...hosts,
     },
     services: {
-      ...Object.fromEntries(containers.map((each) => [testbed.composeKey(each), entryOf(each)])),
+      ...Object.fromEntries(containers.map((each) => [composeKey(each), entryOf(each)])),
       wan: {
         ...stack.wan,
         environment: { ...nets, FIREDRILL_HOSTS: JSON.stringify(hostTableOf(containers)), ...stack.wan?.environment },
@@ -160,8 +160,11 @@ export function siteComposeFile(
         config: [{ subnet: `${plan.nets[index]}.0/24`, gateway: addressOf(plan, site, site, siteHosts.bridge) }],
       },
     })),
-    volumes: Object.fromEntries(
-      containers.flatMap((each) => (each.disk ? [[testbed.composeKey(each), volumeOf(each)]] : [])),
-    ),
+    volumes: Object.fromEntries(containers.flatMap((each) => (each.disk ? [[composeKey(each), volumeOf(each)]] : []))),
   }
+}
+
+/** firedrill's own containers have no CPU limit at full size, and count as one core. */
+export function fullSizeReservation({ site, settings }: SiteContainer): Reservation {
+  return { site, cpus: 1, memoryBytes: parseBytes(settings['mem_limit'] ?? `${defaultMemoryMiB}m`) }
 }

@@ -2,13 +2,14 @@
 import { ports, type Site } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { wanSysctls } from '#protocol/wan.ts'
-import { mapStrings } from '#runtime/json-strings.ts'
-import type { Service, Target } from '#protocol/service.ts'
-import type { ComposeEntry, ComposeFile, PreparedStack, WorldAllocation } from '../deployment.ts'
-import { roleLabel } from '../failover-roles.ts'
+import { escapeDollars } from '#runtime/json-strings.ts'
+import type { Service } from '#protocol/service.ts'
+import type { ComposeEntry, ComposeFile, WorldAllocation } from '#protocol/compose-file.ts'
+import { cpuShares, defaultMemoryMiB } from '#protocol/capacity.ts'
+import { roleLabel, serviceLabel, siteLabel } from '#protocol/labels.ts'
+import type { PreparedStack } from '../deployment.ts'
 import { secretsVariable } from '../redact.ts'
-import { cpuShares } from './cpu-shares.ts'
-import { creationIdLabel, serviceLabel, siteLabel, worldLabel } from './world-containers.ts'
+import { creationIdLabel, worldLabel } from './world-containers.ts'
 
 type Variables = Readonly<Record<string, string>>
 
@@ -16,8 +17,6 @@ export const fingerprintLabel = 'firedrill.fingerprint'
 /** With these two, another installation can generate the world's compose file again. */
 export const tagLabel = 'firedrill.tag'
 export const prefixesLabel = 'firedrill.prefixes'
-
-export const defaultMemoryMiB = 512
 
 /** For firedrill's own images. Only a runaway process reaches the limits. */
 export const containerDefaults = {
@@ -41,15 +40,6 @@ export const nodeTuning = {
 
 /** The secrets that the WAN generates on its first start. */
 export const secretsMount = 'secrets:/run/firedrill:ro'
-
-/** Protects literal dollar signs from Compose's interpolation. */
-export function escapeDollars<Value>(value: Value): Value {
-  return mapStrings(value, (text) => text.split('$').join('$$'))
-}
-
-export function composeKey({ service, site }: Target): string {
-  return site === null ? service : `${service}-${site}`
-}
 
 export function serviceLabels({ site, service, role }: Pick<Service, 'site' | 'service' | 'role'>): Variables {
   return { ...(site === null ? {} : { [siteLabel]: site }), [serviceLabel]: service, [roleLabel]: role }

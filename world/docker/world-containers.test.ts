@@ -3,7 +3,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { targetName } from '#protocol/service.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
-import { listContainers, listWorlds, readInventory, serviceLabel, siteLabel, worldLabel } from './world-containers.ts'
+import { serviceLabel, siteLabel } from '#protocol/labels.ts'
+import { listContainers, listWorlds, readInventory, worldLabel } from './world-containers.ts'
 import type Dockerode from 'dockerode'
 
 const container = (service: string, site: string | null, Image = 'firedrill-node:0123456789ab') => ({

@@ -1,7 +1,6 @@
 // Reads the state of a world's locks from the WAN, or through Docker if the WAN is down.
 import type Dockerode from 'dockerode'
 import {
-  healedReply,
   type Lease,
   leaseDurationS,
   type LeaseReply,
@@ -67,17 +66,6 @@ export async function readLocks({ gateway }: Pick<RunningWorld, 'gateway'>): Pro
 /** Asks the watchdog with this ID to exit. A newer watchdog is not affected. */
 export async function requestWatchdogStop(world: RunningWorld, id: string, reason: string): Promise<void> {
   await callLease(world.gateway, 'watchdog', 'release', { id, reason })
-}
-
-/** Stores a message about a heal, for the next command to print. */
-export async function recordHealNotice(world: RunningWorld, sentence: string): Promise<void> {
-  const body = { sentence: sentence.slice(0, 5000) }
-  await world.gateway.wan({ method: 'POST', path: '/healed', body, reply: healedReply, timeoutMs })
-}
-
-/** Returns and clears the messages stored by `recordHealNotice`. */
-export async function takeHealNotices(world: RunningWorld): Promise<readonly string[]> {
-  return (await world.gateway.wan({ method: 'POST', path: '/healed/taken', reply: healedReply, timeoutMs })).sentences
 }
 
 export function locateWan(docker: Dockerode, world: string): LocateWan {

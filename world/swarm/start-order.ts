@@ -1,7 +1,7 @@
 // Implements `depends_on` across hosts, since each Compose process sees only its own.
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { type ContainerFacts, targetName } from '#protocol/service.ts'
-import { composeKey } from '../docker/testbed.ts'
+import { composeKey } from '#protocol/compose-file.ts'
 import type { ServiceEntry } from './split-file.ts'
 
 /**

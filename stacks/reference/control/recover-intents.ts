@@ -1,7 +1,6 @@
 // The watchdog completes or rolls back the operations that their commands have abandoned.
 import type { Intent } from '#services/shared/reference/intents.ts'
 import { pause } from '#runtime/wait.ts'
-import { recordHealNotice } from '#world/locks/lock-state.ts'
 import { ordersView, type ReferenceWorld } from './data-set-view.ts'
 import { describeIntent, readIntents, settleIntent } from './intents.ts'
 import { recoverScaling } from './scaling.ts'
@@ -15,7 +14,7 @@ export async function recoverIntents(world: ReferenceWorld, log: (line: string) 
     const outcome = await settleIntent(world.gateway, intent.id, recoverScaling(ordersView(world), intent))
     const message = `${outcome} the unfinished ${describeIntent(intent)}`
     log(message)
-    await recordHealNotice(world, message)
+    await world.wan.recordHealNotice(message)
   }
   for (;;) {
     const intents = await readIntents(world.gateway, longPollMs)

@@ -5,7 +5,6 @@ import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import type { Origins } from '#protocol/steering/agent.ts'
 import { steeringOf } from '#protocol/steering/settings.ts'
-import type { ComposeEntry, ComposeFile, WorldAllocation } from '#world/deployment.ts'
 import {
   busyNode,
   clock,
@@ -14,8 +13,10 @@ import {
   walSysctls,
   withSteering,
 } from '#world/docker/site-containers.ts'
-import { clientProcess, defaultMemoryMiB } from '#world/docker/testbed.ts'
+import { clientProcess } from '#world/docker/testbed.ts'
 import { servicePorts } from '#services/shared/ports.ts'
+import type { ComposeEntry, ComposeFile, WorldAllocation } from '#protocol/compose-file.ts'
+import { defaultMemoryMiB } from '#protocol/capacity.ts'
 import { fullMemoryMiB } from './full-memory.ts'
 import { siteRole } from './roles.ts'
 import { type Host, type ReferenceService, referenceServices } from './services.ts'

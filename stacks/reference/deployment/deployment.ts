@@ -4,15 +4,14 @@ import { sitesOf } from '#protocol/layout.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { memoize } from '#runtime/memoize.ts'
 import type { Deployment, PreparedStack } from '#world/deployment.ts'
-import { findImageLabelProblem } from '#world/docker/reserved-labels.ts'
+import { findImageLabelProblem } from '#protocol/labels.ts'
 import { withSteering } from '#world/docker/site-containers.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { imageId } from '#world/images/base.ts'
 import { readDormantTargets } from '../control/sizes.ts'
 import { imageOf, referenceEntries } from './compose-entries.ts'
-import { designedRole } from './roles.ts'
 import { referenceServices } from './services.ts'
-import { layoutSettings, settingsOf } from './settings.ts'
+import { settingsOf } from './settings.ts'
 
 /** Returns an empty string for the built-in app. */
 async function appImageId({ app }: ReferenceTopology, docker: Dockerode): Promise<string> {
@@ -49,11 +48,9 @@ export const referenceDeployment: Deployment<ReferenceTopology> = {
   waitUntilReady: async (world, options) => (await import('./ready.ts')).waitUntilReady(world, options),
   commandOptions: (topology) => settingsOf(topology).flatMap((setting) => ['--set', setting]),
   dormant: readDormantTargets,
-  designedRole,
-  layoutSettings,
   // Containers use 1.3 GiB with three regions, 1.9 GiB with a second data set and 2.6 GiB with five regions. The result
   // allows for machines of nominally 3 or 4 GiB reporting slightly less.
   memoryGiB: ({ regions, 'more-data-sets': more }) => 1.35 + (0.45 + 0.2 * Object.keys(more).length) * regions.length,
   tmpfsBytes: ({ regions, disk }) => regions.length * (disk ?? 0),
-  records: { noun: 'order', count: async (world) => (await import('./count-orders.ts')).countOrders(world) },
+  countRecords: async (world) => (await import('./count-orders.ts')).countOrders(world),
 }

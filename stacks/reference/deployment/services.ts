@@ -4,12 +4,12 @@ import type { AreaHost, RegionHost } from '#services/shared/reference/host-numbe
 import { hostClass, hostsOf } from '#services/shared/reference/hosts.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { ports, type Region } from '#protocol/sites.ts'
-import { cpuShares } from '#world/docker/cpu-shares.ts'
 import type { SiteService } from '#world/docker/site-containers.ts'
-import type { FailoverRole } from '#world/failover-roles.ts'
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import type { Service } from '#protocol/service.ts'
 import { servicePorts } from '#services/shared/ports.ts'
+import { cpuShares } from '#protocol/capacity.ts'
+import type { FailoverRole } from '#protocol/labels.ts'
 import { hasStandbySize } from '../control/sizes.ts'
 
 export type Host = RegionHost | AreaHost

@@ -4,9 +4,9 @@ import { type Layout, regionAt } from '#protocol/layout.ts'
 import { encodeLinks, linksText } from '#protocol/links.ts'
 import { encodePlacement, type Placement } from '#services/shared/reference/placement.ts'
 import { referenceTopology, type ReferenceTopology } from '#services/shared/reference/topology.ts'
-import { topologyDifferences } from '#world/topology-difference.ts'
+import { topologyDifferences } from '#protocol/topology-difference.ts'
 
-export const layoutSettings = [
+const layoutSettings = [
   'regions',
   'areas',
   'witness',

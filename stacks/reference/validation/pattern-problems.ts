@@ -4,7 +4,7 @@ import { patterns, defaultPattern } from '#services/shared/reference/patterns/pa
 import type { Runbook } from '#protocol/runbook.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { areasUsing } from '#services/shared/reference/users.ts'
-import { formatSettingValue } from '#world/topology-difference.ts'
+import { formatSettingValue } from '#protocol/topology-difference.ts'
 import { loadForHome } from '../home-load.ts'
 import { formatPath } from '#protocol/runbook-steps.ts'
 import type { Problem } from '#harness/plugin.ts'

@@ -4,7 +4,6 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { globSync } from 'node:fs'
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import http from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
@@ -23,8 +22,9 @@ import { findWorldLeftovers } from '#test/rigs/left-in-world.ts'
 import { runAndInterrupt } from '#test/rigs/run-and-interrupt.ts'
 import { DockerProxy } from '#test/rigs/docker-proxy.ts'
 import { cliEntryPoint, firedrill, firedrillWith } from '#test/rigs/firedrill.ts'
-import { countStuckNetworks, countLeftoverResources } from '#test/rigs/left-on-machine.ts'
+import { countLeftoverResources, countStuckNetworks } from '#test/rigs/left-on-machine.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
+import http from 'node:http'
 
 const docker = dockerOf(loadHostConfig())
 const name = testWorldName('world')
@@ -103,11 +103,11 @@ describe('a world', () => {
     test('does not change topology without --recreate', async () => {
       await untouched(
         ['up', '--set', 'topology.commit=async'],
-        /left unchanged: it was created with different settings \(commit quorum -> async\); recreate it, which deletes 1 order: \.\/firedrill up --recreate/,
+        /left unchanged: it was created with different settings \(commit quorum -> async\); recreate it, which deletes 1 record: \.\/firedrill up --recreate/,
       )
       await untouched(['run', 'region-loss', '--set', 'topology.commit=async'], /commit quorum -> async/)
       const dryRun = await firedrill('up', '--world', name, '--recreate', '--dry-run')
-      assert.match(dryRun.stdout, /would be recreated: this deletes 1 order; removed: 31 containers, 14 volumes/)
+      assert.match(dryRun.stdout, /would be recreated: this deletes 1 record; removed: 31 containers, 14 volumes/)
     })
 
     test('is not removed if its replacement cannot be created, or if up is interrupted early', async () => {
@@ -179,7 +179,7 @@ describe('a world', () => {
       const [first] = (await Promise.all(started)).toSorted((left, right) => left.atMs - right.atMs)
       assert.equal(first?.service, 'wan', 'the WAN must start first, or it can take over 20 s on a busy machine')
       const dryRun = await firedrill('up', '--world', name, '--recreate', '--dry-run')
-      assert.match(dryRun.stdout, /deletes 1 order/)
+      assert.match(dryRun.stdout, /deletes 1 record/)
     })
   })
 

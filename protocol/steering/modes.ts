@@ -1,12 +1,12 @@
 // The steering modes, and the containers that each adds to a world of any stack.
 import { isRegion, isRemoteArea, sitesOf } from '#protocol/layout.ts'
 import { ports, type Site } from '#protocol/sites.ts'
-import type { Origins } from '#protocol/steering/agent.ts'
-import { modeOf, type SteeringMode } from '#protocol/steering/settings.ts'
+import type { Origins } from './agent.ts'
+import { modeOf, type SteeringMode } from './settings.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { Service } from '#protocol/service.ts'
-import type { ComposeEntry } from '../deployment.ts'
-import { cpuShares } from '../docker/cpu-shares.ts'
+import type { ComposeEntry } from '#protocol/compose-file.ts'
+import { cpuShares } from '#protocol/capacity.ts'
 
 export interface SteeringContainer extends Service {
   readonly site: Site

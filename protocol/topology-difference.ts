@@ -1,8 +1,7 @@
 // Compares topologies setting by setting.
 import { z } from 'zod'
-import { encodeLinks } from '#protocol/links.ts'
-import { type Topology } from '#protocol/topology.ts'
-import { deploymentOf } from './deployment.ts'
+import { encodeLinks } from './links.ts'
+import { type Topology } from './topology.ts'
 
 /** Formats a setting as one token, e.g. `quorum`, `a,b,c` or `na:a,eu:b`. */
 export function formatSettingValue(value: unknown): string {
@@ -40,11 +39,4 @@ export function topologyDifferences(wanted: Topology, actual: Topology): readonl
   return (wanted.stack === actual.stack ? Object.keys({ ...wanted, ...actual }) : ['stack'])
     .map((name) => ({ name, wanted: formatSetting(wanted, name), actual: formatSetting(actual, name) }))
     .filter((each) => !['defaults', 'swarm'].includes(each.name) && each.wanted !== each.actual)
-}
-
-export function hasSameSites(left: Topology, right: Topology): boolean {
-  const { layoutSettings } = deploymentOf(left)
-  return topologyDifferences(left, right).every(
-    ({ name }) => name !== 'stack' && layoutSettings?.includes(name) === false,
-  )
 }

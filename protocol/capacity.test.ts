@@ -5,13 +5,14 @@ import { topologyFromOptions } from '#cli/topology-options.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { sum } from '#harness/report/distribution.ts'
 import { describeStack } from '#harness/registry.ts'
-import { electorateOf } from '#protocol/layout.ts'
+import { electorateOf } from './layout.ts'
 import { loadDefinition } from '#stacks/compose/definition.ts'
 import { threeRegions, writeProject } from '#test/fixtures/compose-project.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
 import { a } from '#test/fixtures/layouts.ts'
-import { deploymentOf, type PrepareContext } from './deployment.ts'
-import { defaultAllocation } from './docker/testbed.ts'
+import { deploymentOf } from '#world/registry.ts'
+import type { PrepareContext } from '#world/deployment.ts'
+import { defaultAllocation } from '#world/docker/testbed.ts'
 
 const size = (cpus: number, gibibytes: number) => ({ cpus, memoryBytes: gibibytes * 2 ** 30 })
 

@@ -1,23 +1,23 @@
 // Reads the `failover_role` label of every resource in a compose file, with its position, without Docker.
 import {
   type Alias,
+  type Document,
   isAlias,
   isMap,
   isNode,
   isScalar,
   isSeq,
-  visit,
-  type Document,
   type LineCounter,
   type Node,
   type Pair,
+  visit,
   type YAMLMap,
 } from 'yaml'
 import type { Topology } from '#protocol/topology.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { type LocatedResource, roleLabel } from '../failover-roles.ts'
-import { readTopology } from '../topology-environment.ts'
-import { serviceLabel, siteLabel } from './world-containers.ts'
+import { roleLabel, serviceLabel, siteLabel } from '#protocol/labels.ts'
+import type { LocatedResource } from './failover-roles.ts'
+import { readTopology } from '#world/topology-environment.ts'
 
 /** A parsed compose file. */
 export interface ComposeText {

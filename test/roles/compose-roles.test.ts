@@ -6,10 +6,10 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { LineCounter, parse, parseDocument } from 'yaml'
 import { topologyWith, wideLayout } from '#test/fixtures/layouts.ts'
-import { checkout } from '../host/checkout.ts'
+import { checkout } from '#world/host/checkout.ts'
 import { readComposeRoles } from './compose-roles.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
-import { checkRoleLabel } from '../failover-roles.ts'
+import { checkRoleLabel } from './failover-roles.ts'
 
 const shipped = readFileSync(join(checkout, 'docker-compose.yml'), 'utf8')
 

@@ -7,7 +7,7 @@ import { loadSteeringConfig } from '#runtime/config.ts'
 import { environmentOf, referenceComposeFile } from '#test/fixtures/compose-files.ts'
 import { witnessedLayout } from '#test/fixtures/layouts.ts'
 import { targetName } from '#protocol/service.ts'
-import { deploymentOf, listServices } from '../deployment.ts'
+import { deploymentOf, listServices } from '#world/registry.ts'
 import { steeringContainers } from './modes.ts'
 
 for (const [steering, image, names] of [

@@ -1,0 +1,30 @@
+// The compose file of a world, as a stack describes it.
+import type { Target } from './service.ts'
+
+export type ComposeEntry = Readonly<Record<string, unknown>>
+
+/** Compose interpolates the values, so a literal `$` must be written as `$$`. */
+export interface ComposeFile {
+  readonly services: Readonly<Record<string, ComposeEntry>>
+  readonly networks: Readonly<Record<string, ComposeEntry>>
+  readonly volumes: Readonly<Record<string, ComposeEntry>>
+  readonly secrets?: Readonly<Record<string, ComposeEntry>>
+  readonly configs?: Readonly<Record<string, ComposeEntry>>
+  /** Repeated values, by the name of the YAML anchor that abbreviates them. */
+  readonly fragments?: Readonly<Record<string, object>>
+}
+
+/** The resources that were allocated to a new world. */
+export interface WorldAllocation {
+  readonly world: string
+  /** Distinguishes this world from earlier ones with the same name. */
+  readonly creationId: string
+  /** The first three octets of each /24 that the stack requested, such as `198.18.0`. */
+  readonly prefixes: readonly string[]
+  /** The tag of firedrill's own images. */
+  readonly tag: string
+}
+
+export function composeKey({ service, site }: Target): string {
+  return site === null ? service : `${service}-${site}`
+}

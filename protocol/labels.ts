@@ -1,0 +1,33 @@
+// The labels of a world's containers, networks and volumes.
+
+export const siteLabel = 'firedrill.site'
+export const serviceLabel = 'firedrill.service'
+export const roleLabel = 'failover_role'
+
+/** The values of `roleLabel`. See docs/reference/failover-roles.md. */
+export const failoverRoles = [
+  'primary',
+  'standby',
+  'arbiter',
+  'quorum-member',
+  'steering',
+  'replica',
+  'service',
+  'job',
+  'client',
+  'wan',
+] as const
+export type FailoverRole = (typeof failoverRoles)[number]
+
+/**
+ * Worlds and locks are found by label, so a user's image or service could otherwise hide or disguise its containers.
+ * The exceptions describe firedrill's own images, on which a user's image may be based.
+ */
+export const isReservedLabel = (name: string): boolean => /^firedrill\.(?!(content|stage)$)/.test(name)
+
+/** Containers inherit the labels of their image. Returns null if the image has no reserved label. */
+export function findImageLabelProblem(reference: string, config?: { readonly Labels: object | null }): string | null {
+  const label = Object.keys(config?.Labels ?? {}).find(isReservedLabel)
+  if (label === undefined) return null
+  return `the image ${reference} has the reserved label ${JSON.stringify(label.slice(0, 80))}. Build it without "firedrill.*" labels, and not from a "docker commit" of a world's container.`
+}

@@ -1,0 +1,46 @@
+// Finds the deployment that a topology names, and its containers.
+import { hostOfSite, remoteHostsOf } from '#protocol/hosts.ts'
+import { type Service, type Target, uplinkOf } from '#protocol/service.ts'
+import type { Topology } from '#protocol/topology.ts'
+import type { Deployment } from './deployment.ts'
+import type { RunningWorld } from './running-world.ts'
+
+const deployments = new Map<string, Deployment>()
+
+export function registerDeployment(deployment: Deployment): void {
+  deployments.set(deployment.name, deployment)
+}
+
+/** @throws RangeError if no such stack is registered */
+export function deploymentOf({ stack }: Pick<Topology, 'stack'>): Deployment {
+  const found = deployments.get(stack)
+  if (found === undefined) throw new RangeError(`unknown stack ${JSON.stringify(stack)}`)
+  return found
+}
+
+/** Every container of a world except the WAN. */
+export function listServices(topology: Topology): readonly Service[] {
+  const own = deploymentOf(topology).services(topology)
+  return topology.swarm === undefined ? own : [...topology.swarm.hosts.map(({ name }) => uplinkOf(name)), ...own]
+}
+
+/** The remote host of a container, or undefined for the hub, which runs all load clients. */
+export function hostOfTarget(topology: Topology, target: Target): string | undefined {
+  const own = topology.swarm && findService(topology, target)
+  if (own?.kind === 'wan')
+    return remoteHostsOf(topology).find(({ name }) => uplinkOf(name).service === own.service)?.name
+  return own?.role === 'client' ? undefined : hostOfSite(topology, own?.runsWith ?? target.site)
+}
+
+export function findService(topology: Topology, { site, service }: Target): Service | undefined {
+  return listServices(topology).find((each) => each.site === site && each.service === service)
+}
+
+export function jobsOf(topology: Topology): readonly Target[] {
+  return listServices(topology).filter(({ kind }) => kind === 'job')
+}
+
+/** The containers that are not expected to run: jobs, and those that the stack has stopped on purpose. */
+export async function dormantTargets(world: RunningWorld): Promise<readonly Target[]> {
+  return [...jobsOf(world.topology), ...((await deploymentOf(world.topology).dormant?.(world)) ?? [])]
+}
