@@ -111,7 +111,7 @@ void test('reports a restarted client, its missing operations and an unresponsiv
 void test('estimates event times with an error bound when the gateway is unreachable', async (context) => {
   const { collector, world } = await createRig(context)
   const beforeNs = await collector.note('first', 'while it answers')
-  world.gateway.wan = () => Promise.reject(new Error('connect ECONNREFUSED'))
+  world.wan.clockNs = () => Promise.reject(new Error('connect ECONNREFUSED'))
   const afterNs = await collector.note('second', 'after it')
   assert.ok(afterNs > beforeNs)
   const [first, second] = collector.events.map(({ detail }) => Object.keys(detail ?? {}))

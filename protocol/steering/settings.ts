@@ -2,7 +2,6 @@
 import { z } from 'zod'
 import { areaName, regionName } from '../sites.ts'
 import { durationWithin } from '../values.ts'
-import type { Topology } from '../topology.ts'
 
 export const steeringModes = ['glb', 'dns', 'anycast', 'anycast-glb'] as const
 export type SteeringMode = (typeof steeringModes)[number]
@@ -142,6 +141,9 @@ export function cacheLifetimeMs(topology: Parameters<typeof steeringOf>[0]): num
 }
 
 /** Whether steering sends writes to the primary of the latest epoch, regardless of its policy and of traffic overrides. */
-export function routesWrites(topology: Topology, hasEpochs: boolean): boolean {
+export function routesWrites(
+  topology: { readonly steering?: StatedSteering | undefined },
+  hasEpochs: boolean,
+): boolean {
   return hasEpochs && steeringOf(topology)?.['health-check'].url === undefined
 }
