@@ -111,6 +111,8 @@ export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec> {
    * @throws RangeError if the target is invalid
    */
   affectedRegions?(topology: T, target: string): readonly Region[]
+  /** Set if the fault deletes data. Until its heal, a read that finds nothing counts as failed. */
+  readonly deletesData?: boolean
   /** Set if the fault takes down a whole region, by killing (`dead`) or pausing (`frozen`) all its containers. */
   readonly takesRegion?: 'dead' | 'frozen'
   /** Returns the topology requirement that is not met, or null if the topology supports the fault. */

@@ -10,7 +10,7 @@ import { findResult, readResult, type Result, type Run, runOf, writeResult } fro
 import { adoptRuns, nextTrial, randomizeRun, remainingMs, remainingRuns } from '#lab/experiment/schedule.ts'
 import { formatFileTimestamp } from '#harness/record/drill-folder.ts'
 import { sum } from '#harness/report/distribution.ts'
-import { formatCount } from '#harness/report/format.ts'
+import { formatCount } from '#protocol/values.ts'
 import { slugOf } from '#protocol/names.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'

@@ -1,6 +1,6 @@
 // Formats faults for `status` and `list faults`.
 import { type LedgerEntry, type LinkChange, manualDrill } from '#protocol/wan.ts'
-import { alignColumns } from '#harness/report/distribution.ts'
+import { alignColumns } from '#runtime/text-table.ts'
 import type { FaultDescription, FaultParameter } from '#chaos/fault-schema.ts'
 
 /** Left-aligns the rows in columns, and indents them below a heading. */

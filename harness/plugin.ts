@@ -12,6 +12,7 @@ export { readSourceFile, type SourceFile } from './runbook/source-file.ts'
 // Containers.
 
 // Drills.
+export { checkAllStoresRead } from './measure/verdict/checks.ts'
 export type { CommandWatcher, FinalStateContext, FinalStateReader, OperatorCommand } from './stack.ts'
 export { watchRivalPrimaries } from './drill/recovery-wait.ts'
 

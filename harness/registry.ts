@@ -3,10 +3,11 @@ import type { Topology } from '#protocol/topology.ts'
 import { registerFaults } from '#chaos/library.ts'
 import { registerFaultHooks } from '#chaos/fault-hooks.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import type { RunbookDefaults } from '#protocol/runbook.ts'
+import type { ActionSpec, RunbookDefaults } from '#protocol/runbook.ts'
 import type { DataSets, Roles } from '#protocol/data-set.ts'
 import { labelledConditions } from '#runtime/wait.ts'
 import { registerDeployment } from '#world/registry.ts'
+import { operatorCommands } from '#protocol/names.ts'
 import type { Stack, StackDescription } from './stack.ts'
 import type { Analysis, AnalysisInput } from './measure/analysis.ts'
 
@@ -56,4 +57,8 @@ export function readProblems(world: RunningWorld, options: { readonly atHome: bo
 /** The stack's default time limit for an event, but at least `minMs`. */
 export function waitLimitMs(topology: Topology, event: keyof RunbookDefaults['within'], minMs: number): number {
   return Math.max(minMs, describeStack(topology).defaults.within[event])
+}
+
+export function supportedCommands(topology: Topology): readonly ActionSpec['kind'][] {
+  return stackOf(topology).operate === undefined ? [] : operatorCommands
 }

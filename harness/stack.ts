@@ -45,14 +45,10 @@ export interface StackDescription {
   readonly hasPrimary: boolean
   /** Whether acknowledgements carry an epoch. */
   readonly hasEpochs: boolean
-  /** The regions to which steering can send clients. Default: all. */
-  readonly entryRegions?: readonly Region[]
   /** A sentence for each part of the stack that no drill of this topology tests. */
   readonly notCovered?: readonly string[]
   /** The resources that each region and the witness declare for normal operation (docs/explanation/cost.md). */
   readonly capacity?: Capacity | undefined
-  /** The supported operator commands. */
-  readonly commands: readonly ActionSpec['kind'][]
   /** Values for the settings that a runbook omits. */
   readonly defaults: RunbookDefaults
 }

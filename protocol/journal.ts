@@ -1,6 +1,6 @@
 // The schema of a drill's journal.json. The stable keys for scripts come first. `null` means "not measured", never zero.
 import { z } from 'zod'
-import { entryName } from './names.ts'
+import { entryName, operatorCommands } from './names.ts'
 import { consistency, resultTable } from './consistency.ts'
 import { areaName, regionName } from './sites.ts'
 import { trafficKinds } from './steering/commands.ts'
@@ -121,6 +121,8 @@ export const faultRecord = z.object({
   regions: z.array(regionName).optional(),
   /** The regions that the fault made unfit to be primary. Set when the drill is recorded. */
   affectedRegions: z.array(regionName).readonly().optional(),
+  /** Set if the fault deleted data, so that a read which found nothing counts as failed until the heal. */
+  deletesData: z.boolean().optional(),
   /** The local client areas that the fault took down or cut off together with their region. */
   isolatedAreas: z.array(areaName).default([]),
   background: z.boolean(),
@@ -161,7 +163,7 @@ export const stepRecord = z.object({
   /** The reason why an optional step was not executed. */
   skipped: z.string().optional(),
   /** The operator command of an `action` step, and the region that it named. */
-  command: z.object({ kind: z.enum(['switchover', 'failover', 'failback']), to: z.string().nullable() }).optional(),
+  command: z.object({ kind: z.enum(operatorCommands), to: z.string().nullable() }).optional(),
   /** The region that a traffic step named, and the percentage that it moves away: 100 for a drain, 0 for an undrain. */
   traffic: z.object({ region: regionName, percent: z.number() }).optional(),
 })

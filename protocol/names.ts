@@ -138,3 +138,5 @@ export const lineOfText = safeText(200)
   .refine((text) => !/[\n\t]/.test(text), 'expected one line of text')
 /** Text that may be empty, such as a parameter value. */
 export const anyText = safeText(2000)
+
+export const operatorCommands = ['switchover', 'failover', 'failback'] as const

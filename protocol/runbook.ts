@@ -2,7 +2,7 @@
 // reference and of runbooks/runbook.schema.json.
 import { z } from 'zod'
 import { anomalyKinds } from './consistency.ts'
-import { anyText, lineOfText, nonEmptyText } from './names.ts'
+import { anyText, lineOfText, nonEmptyText, operatorCommands } from './names.ts'
 import { regionName, regionNameRule } from './sites.ts'
 import { execSpec, httpSpec, probeSpec } from './custom-steps.ts'
 import { shiftSpec, trafficKinds, trafficRegion } from './steering/commands.ts'
@@ -48,7 +48,7 @@ export const awaitedEvents = [
 export type AwaitedEvent = (typeof awaitedEvents)[number]
 
 const actionMapping = z.strictObject({
-  kind: z.enum(['switchover', 'failover', 'failback']).meta({
+  kind: z.enum(operatorCommands).meta({
     description:
       '`switchover` moves the primary to `to` without data loss, `failback` does the same to the home region, and `failover` forces an immediate promotion.',
   }),

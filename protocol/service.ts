@@ -44,6 +44,8 @@ export interface Service extends Target {
   readonly hostname: string
   /** Set if it can have a deliberate CPU limit, so that its run-queue delay is no evidence of a busy machine. */
   readonly isThrottled?: boolean
+  /** Set if steering sends clients to it. If no service sets it, every region can receive clients. */
+  readonly isEntryPoint?: boolean
   /** The pod, in the same site, whose network namespace it uses. Assume that its own image has no shell or tools. */
   readonly pod?: string
   /** A container in the same site, other than a pod, whose network namespace it uses. */

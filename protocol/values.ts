@@ -154,3 +154,8 @@ export function formatMs(value: number | null): string {
 /** The limit on the text that aliases, parameters, repeats or variables expand to. */
 export const maxExpandedLength = 4 * 1024 * 1024
 export const expansionLimit = `${maxExpandedLength / 1024 / 1024} MiB`
+
+/** Examples: `1 drill`, `3 drills`. */
+export function formatCount(number: number, noun: string): string {
+  return `${number.toLocaleString('en-US')} ${noun}${number === 1 ? '' : 's'}`
+}

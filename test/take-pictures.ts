@@ -117,11 +117,6 @@ async function takePattern(browser: Browser, pattern: PatternName): Promise<void
   assert.equal(drill.exitCode, 0, drill.stdout + drill.stderr)
   await page.goto(pathToFileURL(join(checkout, 'drills', 'latest', 'report.html')).href)
   await takeAll(page, `${pattern}-report`, 1100, light)
-  if (!isWarm) return
-  await page.setViewportSize({ width: 1280, height: 1100 })
-  await page
-    .locator('section[aria-labelledby="capacity"]')
-    .screenshot({ path: join(folder, `${pattern}-capacity.png`) })
 }
 
 /** Captures the plot of the latest `compare KIND`. */

@@ -7,7 +7,7 @@ import { shippedTopologies, topologyOfDefaultStack } from '#harness/runbook/topo
 import { loadRunbook, shippedRunbooks } from '#harness/runbook/validate.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { alignColumns } from '#harness/report/distribution.ts'
+import { alignColumns } from '#runtime/text-table.ts'
 import { faultDurationParameter } from '#harness/runbook/manual-fault.ts'
 import { checkFaultKind } from '../fault-kind.ts'
 import { formatFaultDetails } from '../fault-screen.ts'

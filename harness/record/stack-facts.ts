@@ -8,6 +8,7 @@ import type { Region } from '#protocol/sites.ts'
 import type { StackFacts } from '#protocol/stack-facts.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { listServices } from '#world/registry.ts'
+import { faultOf, supportsFault } from '#chaos/library.ts'
 
 export function stackFactsOf(topology: Topology): StackFacts {
   const { label, summary, stores, hasPrimary, hasEpochs, notCovered = [], capacity } = describeStack(topology)
@@ -18,12 +19,13 @@ export function stackFactsOf(topology: Topology): StackFacts {
     if (isThrottled) throttled.add(service)
   }
   const throttledServices = [...throttled]
-  return { label, summary, stores, hasPrimary, hasEpochs, notCovered, capacity, hostRegions, throttledServices }
+  const facts = { label, summary, stores, hasPrimary, hasEpochs, notCovered, hostRegions, throttledServices }
+  return capacity === undefined ? facts : { ...facts, capacity }
 }
 
 function affectedRegionsOf(topology: Topology, fault: FaultRecord): readonly Region[] {
   try {
-    return regionsAffectedBy(topology, fault)
+    return [...new Set(regionsAffectedBy(topology, fault))]
   } catch (error) {
     // An external fault can have an unknown kind or target. It then explains no failover.
     if (error instanceof RangeError) return []
@@ -31,8 +33,14 @@ function affectedRegionsOf(topology: Topology, fault: FaultRecord): readonly Reg
   }
 }
 
+function withFaultFacts(topology: Topology, fault: FaultRecord): FaultRecord {
+  const described = { ...fault, affectedRegions: affectedRegionsOf(topology, fault) }
+  if (supportsFault(topology, fault.kind) && faultOf(topology, fault.kind).deletesData) described.deletesData = true
+  return described
+}
+
 export function withStackFacts(record: Omit<DrillRecord, 'stack'>): DrillRecord {
   const { topology } = record.runbook
-  const faults = record.faults.map((fault) => ({ ...fault, affectedRegions: affectedRegionsOf(topology, fault) }))
+  const faults = record.faults.map((fault) => withFaultFacts(topology, fault))
   return { ...record, faults, stack: stackFactsOf(topology) }
 }

@@ -1,6 +1,6 @@
 // The building blocks that the terminal, Markdown and HTML reports share. All text is plain; each renderer escapes it.
 import type { Check, ObjectiveResult } from '#protocol/journal.ts'
-import { renderTable } from './distribution.ts'
+import { renderTable } from '#runtime/text-table.ts'
 import type { FormattedMetric } from './format-metrics.ts'
 import { truncate } from './format.ts'
 

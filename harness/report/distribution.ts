@@ -1,5 +1,4 @@
 // Summary statistics: n, min, median and max. There are too few runs for meaningful percentiles.
-import { sanitizeLine } from '#protocol/names.ts'
 
 export interface Distribution {
   readonly n: number
@@ -21,16 +20,4 @@ export function distribution(values: readonly (number | null)[]): Distribution |
 
 export function sum(values: readonly number[]): number {
   return values.reduce((all, each) => all + each, 0)
-}
-
-/** Pads the cells so that the first `leftColumns` are left-aligned and the others right-aligned. */
-export function alignColumns(rows: readonly (readonly string[])[], leftColumns = Infinity): readonly string[] {
-  const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => (row[column] ?? '').length)))
-  const pad = (cell: string, column: number): string =>
-    column < leftColumns ? cell.padEnd(widths[column] ?? 0) : cell.padStart(widths[column] ?? 0)
-  return rows.map((row) => row.map(pad).join('  ').trimEnd())
-}
-
-export function renderTable(rows: readonly (readonly string[])[], leftColumns = 1): string {
-  return alignColumns(rows, leftColumns).map(sanitizeLine).join('\n')
 }

@@ -25,11 +25,6 @@ export function formatPercent(ratio: number | null, digits = 0): string {
   return ratio === null ? 'unknown' : `${(ratio * 100).toFixed(digits)} %`
 }
 
-/** Examples: `1 drill`, `3 drills`. */
-export function formatCount(number: number, noun: string): string {
-  return `${number.toLocaleString('en-US')} ${noun}${number === 1 ? '' : 's'}`
-}
-
 export const capitalize = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1)
 
 export function truncate(text: string, maxLength = 60): string {

@@ -1,6 +1,6 @@
 // Per-incident results, shared by the terminal, HTML and Markdown reports.
 import type { Incident, Journal } from '#protocol/journal.ts'
-import { formatMs } from '#protocol/values.ts'
+import { formatCount, formatMs } from '#protocol/values.ts'
 import { countsTowardsRto } from '#harness/measure/verdict/evaluate-objective.ts'
 import { stableRecoveryMs } from '#harness/measure/incidents/service.ts'
 import { clockOf } from './clock.ts'
@@ -13,7 +13,6 @@ import {
   formatRestored,
   recoveredWithoutFailover,
 } from './format-metrics.ts'
-import { formatCount } from './format.ts'
 import { formatUpperBound } from './uncertainty.ts'
 
 function incidentRow(journal: Journal, incident: Incident, path: string): readonly Value[] {

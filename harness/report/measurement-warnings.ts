@@ -2,10 +2,10 @@
 import type { AreaCollection, FaultRecord, Journal, Stall } from '#protocol/journal.ts'
 import { formatFaultPeriod } from '#harness/measure/uncertainty/excuses.ts'
 import { sinceMs } from '#protocol/nanoseconds.ts'
-import { formatMs } from '#protocol/values.ts'
+import { formatCount, formatMs } from '#protocol/values.ts'
 import { clockOf, type ReportClock } from './clock.ts'
 import type { Fact, ReportTable } from './content.ts'
-import { busyMachineWarning, formatCount } from './format.ts'
+import { busyMachineWarning } from './format.ts'
 
 const maxSpans = 3
 const maxStalls = 5

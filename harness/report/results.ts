@@ -2,7 +2,7 @@
 import type { Journal, Phases } from '#protocol/journal.ts'
 import { sinceMs } from '#protocol/nanoseconds.ts'
 import { formatErrorRate } from '#harness/measure/metrics/error-rate.ts'
-import { formatBytes, formatMs } from '#protocol/values.ts'
+import { formatBytes, formatCount, formatMs } from '#protocol/values.ts'
 import { conflictCaveat } from './consistency.ts'
 import type { Fact, ReportTable } from './content.ts'
 import { dataSetsTable } from './data-set-rows.ts'
@@ -19,7 +19,7 @@ import {
   groupUnknownMetrics,
   notApplicable,
 } from './format-metrics.ts'
-import { faultLabel, formatCount, phaseErrorSuffix, phaseNames } from './format.ts'
+import { faultLabel, phaseErrorSuffix, phaseNames } from './format.ts'
 import { areasTable, incidentsTable, recoveryScopeSuffix } from './incidents.ts'
 import { describeNotes } from './measurement-warnings.ts'
 

@@ -1,15 +1,16 @@
 // Summarizes a drill in a few sentences for the top of the report.
 import { commandKinds } from '#protocol/runbook.ts'
 import type { Incident, Journal } from '#protocol/journal.ts'
+import { formatCount } from '#protocol/values.ts'
 import {
-  formatMetric,
   firstWriteIncidentSuffix,
-  unknownReason,
+  formatFirstWriteTime,
+  formatMetric,
   formatRestored,
   storeLosses,
-  formatFirstWriteTime,
+  unknownReason,
 } from './format-metrics.ts'
-import { faultLabel, formatCount } from './format.ts'
+import { faultLabel } from './format.ts'
 import { formatUpperBound } from './uncertainty.ts'
 
 function opening({ faults, steps }: Journal): string {

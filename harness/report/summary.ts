@@ -39,12 +39,12 @@ function tilesOf(journal: Journal): readonly Tile[] {
   return [
     {
       name: 'RTO: first acknowledged write',
-      isNumber: rto.firstWriteRange?.highMs != null,
+      isNumber: rto.firstWriteRange?.highMs !== null,
       ...formatFirstWrite(journal),
     },
     {
       name: `RTO: service restored in the worst area${worst === '' ? '' : ` (${worst})`}`,
-      isNumber: rto.restoredRange?.highMs != null,
+      isNumber: rto.restoredMs !== null && rto.restoredRange?.highMs !== null,
       ...formatRestored(journal, 'rto', rto),
     },
     {

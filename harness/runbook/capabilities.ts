@@ -1,6 +1,6 @@
 // Finds the parts of a runbook that its stack does not support.
 import { supportsFault } from '#chaos/library.ts'
-import { describeStack } from '#harness/registry.ts'
+import { describeStack, supportedCommands } from '#harness/registry.ts'
 import { anomalyKindsOf } from '#protocol/consistency.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import type { Runbook, SingleStep } from '#protocol/runbook.ts'
@@ -10,6 +10,7 @@ import type { Topology } from '#protocol/topology.ts'
 import { allLeaves, type Path, trafficCommandOf } from '#protocol/runbook-steps.ts'
 import { listServices } from '#world/registry.ts'
 import { modes } from '#protocol/steering/modes.ts'
+import type { Region } from '#protocol/sites.ts'
 import type { Problem } from './problems.ts'
 
 interface Unsupported {
@@ -52,8 +53,8 @@ export function unsupportedInStep(topology: Topology, step: SingleStep): Unsuppo
   }
   const ofFault = fault === undefined ? null : unsupportedInFault(topology, fault)
   if (ofFault !== null) return { ...ofFault, path: ['fault', ...ofFault.path] }
-  const { commands, hasEpochs, hasPrimary } = describeStack(topology)
-  if (action !== undefined && !commands.includes(action.kind))
+  const { hasEpochs, hasPrimary } = describeStack(topology)
+  if (action !== undefined && !supportedCommands(topology).includes(action.kind))
     return { path: ['action'], message: `the ${topology.stack} stack has no ${action.kind} command` }
   const path = ['wait-for', 'event']
   if (awaited?.event === 'suspected' && !hasEpochs)
@@ -87,10 +88,16 @@ function* workloadProblems({ topology, load, objectives }: Runbook): Generator<P
       yield { path: ['objectives', 'anomalies', kind], message: 'this objective needs reads. Raise load.reads.' }
 }
 
+function entryRegionsOf(topology: Topology): readonly Region[] {
+  const entryPoints = listServices(topology).filter(({ isEntryPoint }) => isEntryPoint)
+  if (entryPoints.length === 0) return topology.regions
+  return topology.regions.filter((region) => entryPoints.some(({ site }) => site === region))
+}
+
 /** Returns why the command cannot follow the overrides `before`, or null if it can. */
 export function commandProblem(topology: Topology, before: Overrides, command: TrafficCommand): string | null {
   const { from, to, percent = 0 } = command
-  const { entryRegions = topology.regions } = describeStack(topology)
+  const entryRegions = entryRegionsOf(topology)
   const { drained, shifts } = applyCommand(before, command)
   const settings = steeringOf(topology)
   const absent = topology.regions.find((each) => [from, to].includes(each) && !entryRegions.includes(each))

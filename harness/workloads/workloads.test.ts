@@ -23,6 +23,7 @@ import { checkFolder } from '#test/checker/check-record.ts'
 import { goodRecord, ns } from '#test/fixtures/histories.ts'
 import { cutOffPrimary, cutPlan, europe, plainRecord, us } from '#test/fixtures/plain-histories.ts'
 import { plainStack, plainTopology } from '#test/fixtures/plain-stack.ts'
+import { withStackFacts } from '#harness/record/stack-facts.ts'
 
 /** Turns the writes of a `set` record into puts. The lost ones of each key overwrite each other on a discarded branch. */
 function asRegister(record: DrillRecord, targets: object = {}): DrillRecord {
@@ -44,7 +45,8 @@ function asRegister(record: DrillRecord, targets: object = {}): DrillRecord {
 }
 
 /** Also verifies the stored journal with `report --recompute` and with the independent checker. */
-async function verified(record: DrillRecord): Promise<Journal> {
+async function verified(handmade: DrillRecord): Promise<Journal> {
+  const record = withStackFacts(handmade)
   await using folder = await mkdtempDisposable(join(tmpdir(), 'firedrill-shared-'))
   const journal = measure(record)
   await writeRecord(folder.path, record, journal)

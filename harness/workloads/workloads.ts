@@ -8,7 +8,7 @@ import {
   toClientOperation,
 } from '#harness/measure/history/operations.ts'
 import { sinceMs } from '#protocol/nanoseconds.ts'
-import { faultEnds, faultSpans } from '#harness/measure/incidents/causes.ts'
+import { faultEnds, faultSpans } from '#harness/measure/history/fault-spans.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
 import { checkConsistency, type ConsistencyInput } from './check.ts'
 

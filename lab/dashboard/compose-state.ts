@@ -5,7 +5,7 @@ import type { Area } from '#protocol/sites.ts'
 import { describeOverrides } from '#protocol/steering/commands.ts'
 import { describeRoute } from '#world/steering/traffic.ts'
 import { describeHost, hostStatuses } from '#world/swarm/host-status.ts'
-import { describeStack } from '#harness/registry.ts'
+import { supportedCommands } from '#harness/registry.ts'
 import { type AreaState, type DashboardState, linkKey, type LinkState, type TimelineEntry } from './model/state.ts'
 import type { WorldObservations } from './observed.ts'
 import { dataSetShownFor, defaultStackState } from './stack-status.ts'
@@ -26,7 +26,7 @@ export function composeState(observed: WorldObservations, nowMs: number): Dashbo
     hosts: hosts.map((host) => `Host ${host.name} (${host.sites.join(', ')}): ${describeHost(host)}`),
     world: observed.world,
     home: observed.topology.home,
-    commands: describeStack(observed.topology).commands,
+    commands: supportedCommands(observed.topology),
     areas: mapSites(siteKeys(observed.loads), (area) => ({
       ...routeOf(observed, area, dataSetShownFor(observed, area)),
       load: loadOf(observed, area, nowMs),

@@ -1,6 +1,5 @@
 // The verdict of an experiment, and the statements that its runs support.
-import { formatCount } from '#harness/report/format.ts'
-import { formatMs } from '#protocol/values.ts'
+import { formatCount, formatMs } from '#protocol/values.ts'
 import { type Verdict, worstVerdict } from '#protocol/journal.ts'
 import { boundsOf, byRank, formatMeasurement, type Measurement, notApplicable, unknown } from './measurement.ts'
 import { metrics } from './metrics.ts'

@@ -1,7 +1,8 @@
 // Renders an experiment for the terminal, for a pull request and for CI.
 import { parse } from 'node:path'
 import { tableLines } from '#harness/report/content.ts'
-import { alignColumns, sum } from '#harness/report/distribution.ts'
+import { alignColumns } from '#runtime/text-table.ts'
+import { sum } from '#harness/report/distribution.ts'
 import { renderSuites } from '#harness/report/junit.ts'
 import { escapeParagraph, markdownTable } from '#harness/report/markdown.ts'
 import { sanitizeLine } from '#protocol/names.ts'

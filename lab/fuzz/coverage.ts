@@ -1,5 +1,5 @@
 // Coverage of a fuzzing session: how often each fault kind ran, and which kinds overlapped each other or an operator command.
-import { renderTable } from '#harness/report/distribution.ts'
+import { renderTable } from '#runtime/text-table.ts'
 import type { FuzzSchedule, PlannedFault } from './schedule.ts'
 
 /** Approximate duration of a switchover. */

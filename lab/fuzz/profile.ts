@@ -1,5 +1,5 @@
 // A stack's optional settings for fuzzing and soak tests, and their defaults.
-import { describeStack, stackOf } from '#harness/registry.ts'
+import { describeStack, stackOf, supportedCommands } from '#harness/registry.ts'
 import { sitesOf } from '#protocol/layout.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { SeededRandom } from '#runtime/seeded-random.ts'
@@ -22,7 +22,8 @@ export interface CompleteProfile extends FuzzProfile {
 }
 
 export function fuzzProfileOf(topology: Topology): CompleteProfile {
-  const { commands, defaults } = describeStack(topology)
+  const { defaults } = describeStack(topology)
+  const commands = supportedCommands(topology)
   const hasLinks = sitesOf(topology).length > 1
   const generators = supportedFaults(topology).filter(
     (fault) => fault.generate !== undefined && (hasLinks || fault.cuts === undefined),

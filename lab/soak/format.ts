@@ -1,9 +1,9 @@
 // Formats soak results for the terminal.
 import { sanitizeLine } from '#protocol/names.ts'
 import { formatExactPercent } from '#harness/report/format-metrics.ts'
-import { formatCount, formatPercent } from '#harness/report/format.ts'
-import { formatMs } from '#protocol/values.ts'
-import { alignColumns } from '#harness/report/distribution.ts'
+import { formatCount, formatMs } from '#protocol/values.ts'
+import { formatPercent } from '#harness/report/format.ts'
+import { alignColumns } from '#runtime/text-table.ts'
 import type { Estimate, NextNine } from './estimates.ts'
 import { isUnknown, type SoakMetrics, type UnknownSoakMetric } from './metrics.ts'
 import type { Outage } from './outages.ts'

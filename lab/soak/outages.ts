@@ -3,7 +3,7 @@ import { sinceMs, type Span } from '#protocol/nanoseconds.ts'
 import { coveredMs } from '#harness/measure/span.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { unknownReason } from '#harness/report/format-metrics.ts'
-import { formatCount } from '#harness/report/format.ts'
+import { formatCount } from '#protocol/values.ts'
 
 /** A client-visible outage, in ms since the load began. Overlapping incidents are merged into one outage. */
 export interface Outage extends Span {

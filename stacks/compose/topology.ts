@@ -94,7 +94,12 @@ export function composeServices(topology: ComposeTopology): readonly Service[] {
     pod: podOf(owner ?? own.service),
     hostname: clients.find(({ service, site }) => service === owner && site === own.site)?.hostname ?? own.hostname,
   }))
-  const services = [...topology.instances.map(serviceOf), ...clients, ...steering]
+  const entryHosts = Object.values(topology.entryPoints?.hosts ?? {})
+  const instances = topology.instances.map((instance) => ({
+    ...serviceOf(instance),
+    isEntryPoint: entryHosts.includes(instance.networkOwner),
+  }))
+  const services = [...instances, ...clients, ...steering]
   const pods = services.flatMap(({ pod, ...owner }): readonly Service[] =>
     pod === podOf(owner.service) ? [{ ...owner, service: pod, kind: 'pod', port: null }] : [],
   )

@@ -47,7 +47,6 @@ function describe(topology: MultiWriterTopology): StackDescription {
     hasPrimary: false,
     hasEpochs: false,
     capacity: capacityBySite(topology, containersOf(topology).map(fullSizeReservation)),
-    commands: [],
     defaults: {
       objectives: { rto: 8000 + waitMs + cacheMs, rpo: 0 },
       'steady-state-hypothesis': { 'success-rate': 0.999, p99: 500 + waitMs },

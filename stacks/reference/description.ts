@@ -90,7 +90,6 @@ export function describeReference(topology: ReferenceTopology): StackDescription
     get capacity() {
       return capacityOf(topology)
     },
-    commands: ['switchover', 'failover', 'failback'],
     defaults: defaultsWith(
       cacheLifetimeMs(topology),
       steeringOf(topology).mode === 'anycast' && ['pilot-light', 'cold-standby'].includes(topology.pattern),

@@ -1,9 +1,8 @@
 // Measures the bridges of a new world under a fixed load, and compares the two kinds.
 import { z } from 'zod'
-import type { BenchResult } from './bench.ts'
-import { containerUsage, footprintBetween } from './usage.ts'
 import { percentile } from '#harness/measure/incidents/service.ts'
-import { renderTable, sum } from '#harness/report/distribution.ts'
+import { renderTable } from '#runtime/text-table.ts'
+import { sum } from '#harness/report/distribution.ts'
 import { mapSites, otherRegions } from '#protocol/layout.ts'
 import { eventId } from '#services/shared/multi-writer/delivery.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -13,6 +12,8 @@ import { EnvironmentError } from '#runtime/environment-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { readClockOffset } from '#world/host-clocks.ts'
 import { countDelivery } from '#stacks/multi-writer/bus/delivery.ts'
+import type { BenchResult } from './bench.ts'
+import { containerUsage, footprintBetween } from './usage.ts'
 
 /** Not measured: both runtimes are still compiling code. */
 const warmUpS = 20

@@ -1,5 +1,5 @@
 // Times each checker on a simulated history with a partition, clock skew, caches and timeouts.
-import { renderTable } from '#harness/report/distribution.ts'
+import { renderTable } from '#runtime/text-table.ts'
 import { formatMs } from '#protocol/values.ts'
 import { checkConsistency } from '#harness/workloads/check.ts'
 import { sharedWorkloads } from '#test/consistency/audit.ts'

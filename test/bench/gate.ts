@@ -1,10 +1,10 @@
 // Measures the gate's overhead by sending the same requests to the app directly and through its gate.
 import { randomUUID } from 'node:crypto'
 import { z } from 'zod'
-import type { DeveloperBenchOptions } from './options.ts'
 import { ports } from '#protocol/sites.ts'
 import { percentile } from '#harness/measure/incidents/service.ts'
-import { renderTable } from '#harness/report/distribution.ts'
+import { renderTable } from '#runtime/text-table.ts'
+import type { DeveloperBenchOptions } from './options.ts'
 import type { BenchResult } from './bench.ts'
 import { runScript } from './run-script.ts'
 

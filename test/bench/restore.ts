@@ -2,7 +2,7 @@
 import { ordersView, type ReferenceWorld } from '#stacks/reference/control/data-set-view.ts'
 import { prepareWorld } from '#harness/drill/ready-world.ts'
 import { runDrill } from '#harness/drill/run-drill.ts'
-import { renderTable } from '#harness/report/distribution.ts'
+import { renderTable } from '#runtime/text-table.ts'
 import { formatMs } from '#protocol/values.ts'
 import { type LoadedRunbook, loadRunbook } from '#harness/runbook/validate.ts'
 import type { Verdict } from '#protocol/journal.ts'

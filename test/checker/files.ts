@@ -59,6 +59,7 @@ const fault = z.object({
   firstNs: monotonic,
   healBeganNs: monotonic.nullable(),
   endedNs: monotonic.nullable(),
+  deletesData: z.boolean().optional(),
   backNs: monotonic.nullable().optional(),
   lastNs: monotonic.optional(),
   healedNs: monotonic.nullish(),

@@ -125,7 +125,7 @@ export function generatePlainHistory(seed: number): PlainHistory {
       runbook: { ...record.runbook, topology: plainTopology },
       epochBefore: null,
       faults: record.faults.map((fault) =>
-        staleReads > 0 && seed % 2 === 1 ? { ...fault, kind: 'bad-delete' } : fault,
+        staleReads > 0 && seed % 2 === 1 ? { ...fault, kind: 'bad-delete', deletesData: true } : fault,
       ),
       events: random.chance(0.8) ? promotionsOf(plan, origin) : [],
       stackEvidence: undefined,

@@ -22,7 +22,7 @@ function withUnavailableRows({ files, causes }: Setting, operations: readonly Op
   const { faults, originNs } = files.record
   const origin = BigInt(originNs)
   const deletions = faults
-    .filter(({ kind }) => kind === 'bad-delete')
+    .filter(({ deletesData }) => deletesData)
     .map(({ firstNs, healedNs }) => ({
       from: nanoseconds(firstNs, origin),
       to: healedNs ? nanoseconds(healedNs, origin) : Infinity,

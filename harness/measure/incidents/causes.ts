@@ -1,6 +1,6 @@
-// Finds the start of each incident (consecutive faults or an operator command) and the end of each fault.
+// Finds the start of each incident (consecutive faults or an operator command).
 import type { FaultSpec } from '#protocol/faults.ts'
-import { type FaultRecord, type IncidentCause, isUnproven } from '#protocol/journal.ts'
+import type { FaultRecord, IncidentCause } from '#protocol/journal.ts'
 import type { Area } from '#protocol/sites.ts'
 import { trafficKinds } from '#protocol/steering/commands.ts'
 import { titleOf } from '#harness/runbook/titles.ts'
@@ -9,6 +9,7 @@ import { allLeaves, type LeafStep, methodLeaves } from '#protocol/runbook-steps.
 import type { History } from '../history/history.ts'
 import { isBadOperation, outcomeTimeMs } from '../history/operations.ts'
 import type { DrillRecord, ExecutedStep } from '../record.ts'
+import { faultEnds, faultSpans } from '../history/fault-spans.ts'
 
 /** Recovery work continues for this long after a heal: containers start and replicas catch up. */
 export const healAftermathMs = 30_000
@@ -142,53 +143,7 @@ export function causesOf(history: History): readonly Cause[] {
   return withUniqueIds(all.toSorted((left, right) => left.t0Ms - right.t0Ms))
 }
 
-export interface FaultEnd {
-  readonly fault: FaultRecord
-  /** Time at which the heal started or the fault expired. */
-  readonly fromMs: number
-  /** Time at which the end of the fault was verified. */
-  readonly toMs: number
-}
-
-export interface FaultSpan {
-  readonly fault: FaultRecord
-  /** Time at which the fault first took effect. */
-  readonly fromMs: number
-  /** Time at which the heal started or the fault expired; the end of the drill if neither was observed. */
-  readonly toMs: number
-}
-
-/** Active periods of faults, sorted by start time. @param background whether to include background faults */
-export function faultSpans(record: DrillRecord, background = false): readonly FaultSpan[] {
-  const ends = new Map(faultEnds(record).map(({ fault, fromMs }) => [fault, fromMs]))
-  return record.faults
-    .filter((fault) => background || !fault.background)
-    .map((fault) => ({
-      fault,
-      fromMs: sinceMs(record.originNs, fault.firstNs),
-      toMs: ends.get(fault) ?? sinceMs(record.originNs, record.endNs),
-    }))
-    .toSorted((left, right) => left.fromMs - right.fromMs)
-}
-
 /** The runbook's definition of a fault; undefined if no `fault` step caused it. */
 export function specOf({ runbook }: DrillRecord, { id, outside }: FaultRecord): FaultSpec | undefined {
   return outside ? undefined : methodLeaves(runbook).find(({ step }) => step.fault?.id === id)?.step.fault
-}
-
-/** Returns the end times of all faults that ended during the drill. */
-export function faultEnds(record: DrillRecord): readonly FaultEnd[] {
-  const leafOfHeal = new Map(
-    allLeaves(record.runbook).flatMap(({ at, step }) => (step.heal === undefined ? [] : [[step.heal, at] as const])),
-  )
-  const at = (ns: string): number => sinceMs(record.originNs, ns)
-  return record.faults.flatMap((fault) => {
-    if (fault.backNs !== null) return [{ fault, fromMs: at(fault.backNs), toMs: at(fault.backNs) }]
-    const step = record.steps.find((each) => each.at === leafOfHeal.get(fault.id))
-    const began = fault.healBeganNs ?? step?.fromNs ?? fault.healedNs
-    const ends = [began, isUnproven(fault) ? null : fault.endedNs].filter((ns) => ns !== null)
-    if (ends.length === 0) return []
-    const fromMs = Math.min(...ends.map(at))
-    return [{ fault, fromMs, toMs: Math.max(fromMs, fault.healedNs === null ? fromMs : at(fault.healedNs)) }]
-  })
 }

@@ -5,7 +5,8 @@ import type { History } from '../history/history.ts'
 import { type AckedWrite, ackedWrites, type ClientOperation } from '../history/operations.ts'
 import { increasing } from '../sorted.ts'
 import { type AreaService, observeService } from './area-service.ts'
-import { type Cause, causesOf, faultEnds, faultSpans, specOf } from './causes.ts'
+import { type Cause, causesOf, specOf } from './causes.ts'
+import { faultEnds, faultSpans } from '../history/fault-spans.ts'
 import { isExcluded, type Isolation, isolationsOf } from './isolation.ts'
 import { attributeLoss, type LossByCause, voidWrites } from './lost-writes.ts'
 import { type Thresholds, thresholdsOf } from './service.ts'
@@ -99,7 +100,7 @@ function serviceOutcomes(
   const reads = operations.filter(({ kind, outcome }) => kind === 'read' && outcome === 'ok')
   const blind = new Set([...Map.groupBy(reads, ({ area }) => area).values()].flatMap((own) => blindReads(own, causes)))
   const deletions = record.faults
-    .filter(({ kind }) => kind === 'bad-delete')
+    .filter(({ deletesData }) => deletesData)
     .map(({ firstNs, healedNs }) => spanSince(record.originNs, { fromNs: firstNs, toNs: healedNs ?? record.endNs }))
   return (operation: ClientOperation): ClientOperation => {
     if (voided.has(operation)) return { ...operation, outcome: 'unknown' }

@@ -1,9 +1,10 @@
 // Stage 2: divides a history into incidents, each with a cause, a start (t0) and a horizon.
 import type { History } from '../history/history.ts'
 import { breakdownIncidents } from './breakdowns.ts'
-import { faultEnds, faultSpans, withUniqueIds } from './causes.ts'
+import { faultEnds, faultSpans } from '../history/fault-spans.ts'
+import { withUniqueIds } from './causes.ts'
 import { createMeasurementContext, type MeasurementContext } from './context.ts'
-import { observeIncident, type ObservedIncident } from './recovery.ts'
+import { type ObservedIncident, observeIncident } from './recovery.ts'
 
 export interface Incidents {
   readonly context: MeasurementContext

@@ -3,7 +3,7 @@ import type { Area } from '#protocol/sites.ts'
 import type { Span } from '#protocol/nanoseconds.ts'
 import type { History } from '../history/history.ts'
 import type { ClientOperation } from '../history/operations.ts'
-import { faultSpans } from './causes.ts'
+import { faultSpans } from '../history/fault-spans.ts'
 import type { AreaService } from './area-service.ts'
 import { restoredTiming } from './service.ts'
 

@@ -1,7 +1,8 @@
 // Divides the writes that one cause lost into windows, and bounds each by the neighboring writes.
 import type { LossWindow } from '#protocol/journal.ts'
-import { isAcked, type AckedWrite, type ClientOperation } from '../history/operations.ts'
-import { faultEnds, healAftermathMs, type Cause, type FaultEnd } from '../incidents/causes.ts'
+import { type AckedWrite, type ClientOperation, isAcked } from '../history/operations.ts'
+import { type FaultEnd, faultEnds } from '../history/fault-spans.ts'
+import { type Cause, healAftermathMs } from '../incidents/causes.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
 
 /** A loss has stopped only if writes show that for at least this long. */

@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { busyMachineWarning } from '#harness/report/format.ts'
 import { goodRecord, ns, recordOf, regularOperations, starvedSamples, write } from '#test/fixtures/histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
+import { stackFactsOf } from '#harness/record/stack-facts.ts'
 import type { DrillRecord } from '../record.ts'
 import { Starvation } from './starvation.ts'
 
@@ -83,7 +84,7 @@ void test('the target of a fault is ignored until 30 s after the heal', () => {
 
 void test('a service with a CPU limit from the pattern is ignored', () => {
   const topology = { ...starved.runbook.topology, pattern: 'warm-standby' } as const
-  assert.equal(waitMs({ ...starved, runbook: { ...starved.runbook, topology } }), undefined)
+  assert.equal(waitMs({ ...starved, stack: stackFactsOf(topology) }), undefined)
 })
 
 void test('a slow operation is explained only if the delay covers its excess latency', () => {

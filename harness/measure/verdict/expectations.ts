@@ -86,8 +86,8 @@ export function evaluateExpectations({ context, excuses }: DrillMetrics): readon
       select: typeof failedIn,
     ): readonly ObjectiveResult[] => {
       if (limit === undefined) return []
-      const target = { name: `${stepName(leaf)}: ${metric}`, target: `at most ${limit} ${scope}`, incidents: [] }
-      if (skipped !== undefined) return [notApplicable(skipped)(target)]
+      const objective = { name: `${stepName(leaf)}: ${metric}`, target: `at most ${limit} ${scope}`, incidents: [] }
+      if (skipped !== undefined) return [notApplicable(skipped)(objective)]
       const isRelevant = ({ intendedMs, kind, outcome, shed }: ClientOperation): boolean =>
         span !== null &&
         intendedMs >= span.fromMs &&
@@ -111,7 +111,7 @@ export function evaluateExpectations({ context, excuses }: DrillMetrics): readon
         (span === null ? 'the hold step did not finish' : `no measurable ${noun} was attempted during the step`)
       return [
         {
-          ...target,
+          ...objective,
           measured:
             count === null || missing !== null
               ? `unknown: ${why}${count === null || count === 0 ? '' : `; at least ${count}`}`

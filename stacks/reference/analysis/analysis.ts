@@ -5,7 +5,6 @@ import { eventFedStores, storeLabels } from '#services/shared/reference/stores.t
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import type { AckedWrite, Analysis, AnalysisInput } from '#harness/plugin.ts'
 import { checkZeroCount, countAmongAcks, countOrLowerBound, type MeasuredCount } from '#protocol/counts.ts'
-import type { ResultTable } from '#protocol/consistency.ts'
 import { acceptedLoss } from './accepted-loss.ts'
 import { countDuplicateEvents } from './duplicates.ts'
 import { countFalseFailovers, epochsOf } from './epochs.ts'
@@ -53,11 +52,6 @@ function goneOrders(input: AnalysisInput<ReferenceTopology>, discarded: readonly
   return new Set([...markers, ...lost, ...discarded.flatMap(({ orderIds }) => orderIds)])
 }
 
-function patternTable(topology: ReferenceTopology): ResultTable {
-  const rows = [[topology.pattern, describeRecoveryLevel(topology)]]
-  return { title: 'Pattern', note: 'The disaster recovery design under test.', columns: ['pattern', 'level'], rows }
-}
-
 export function analyzeReference(input: AnalysisInput<ReferenceTopology>): Analysis {
   const { topology, record, acks } = input
   const epochs = epochsOf(topology, record)
@@ -70,7 +64,6 @@ export function analyzeReference(input: AnalysisInput<ReferenceTopology>): Analy
   const divergent = divergentWrites(record, acks)
   const exports = discardedByRewinds(record)
   const tables = [
-    patternTable(topology),
     patterns[topology.pattern].standby === null ? null : capacityTable(input, epochs),
     backupTable(record.events, record.load?.fromNs ?? record.originNs),
     divergentTable(divergent),
@@ -88,6 +81,6 @@ export function analyzeReference(input: AnalysisInput<ReferenceTopology>): Analy
     phases: phasesByIncident(input),
     tables: tables.filter((table) => table !== null).filter(({ rows }) => rows.length > 0),
     metrics: { epochs, falseFailovers, deliveredTwice, appliedTwice, phaseErrorMs: phaseErrorMs(record) },
-    details: { duplicated, divergent, exports },
+    details: { recoveryLevel: describeRecoveryLevel(topology), duplicated, divergent, exports },
   }
 }

@@ -3,15 +3,15 @@ import { exitCodes } from '#protocol/journal.ts'
 import { toPrintable } from '#protocol/names.ts'
 import type { RowRestoreReply } from '#services/shared/reference/point-in-time.ts'
 import type { RecoveryTarget } from '#services/shared/reference/recovery.ts'
-import { renderTable } from '#harness/report/distribution.ts'
-import { formatCount } from '#harness/report/format.ts'
+import { renderTable } from '#runtime/text-table.ts'
+import { formatCount } from '#protocol/values.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
+import type { CommandContext } from '#harness/plugin.ts'
 import { type DataSetView, dataSetViews } from '../control/data-set-view.ts'
 import { needsFullRestore, restoreDataSet } from '../control/disaster-recovery.ts'
 import { describePoint } from '../control/recovery-windows.ts'
 import { restoreRows } from '../control/restore.ts'
 import { parseRecoveryTarget } from './recovery-target.ts'
-import type { CommandContext } from '#harness/plugin.ts'
 
 interface Options {
   readonly world: string

@@ -1,5 +1,5 @@
 // The output and the exit code of `backup list` and `backup verify`.
-import { renderTable } from '#harness/report/distribution.ts'
+import { renderTable } from '#runtime/text-table.ts'
 import { exitCodes } from '#protocol/journal.ts'
 import type { BackupsReply } from '#services/shared/reference/backups.ts'
 import type { RecoveryWindow } from '#services/shared/reference/recovery.ts'

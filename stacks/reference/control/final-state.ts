@@ -1,5 +1,5 @@
 // Reads and compares one data set's stores after a drill.
-import { checkAllStoresRead } from '#harness/measure/verdict/checks.ts'
+import { checkAllStoresRead } from '#harness/plugin.ts'
 import type { FinalStateReader } from '#harness/plugin.ts'
 import { storeNames } from '#services/shared/reference/stores.ts'
 import { includesTarget } from '#protocol/service.ts'
