@@ -10,7 +10,6 @@ import type { WorkloadName } from '#protocol/workload.ts'
 import type { Failure } from '#runtime/failure.ts'
 import type { Deployment } from '#world/deployment.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import type { StackObserver } from '#lab/stack-observer.ts'
 import type { ContainerState, StackState } from '#protocol/stack-state.ts'
 import type { Fault } from '#chaos/fault.ts'
 import type { DataSet, DataSets, EpochState, Roles } from '#protocol/data-set.ts'
@@ -185,8 +184,6 @@ export interface Stack<T extends Topology = Topology> extends Deployment<T>, Fau
   commands?(program: Command, context: CommandContext): Promise<void>
   /** The state that the dashboard shows. Default: the containers, the members' roles and the health. */
   status?(world: RunningWorld<T>, context: StatusContext): Promise<StackState>
-  /** Loads the stack's additions to the dashboard, the Prometheus metrics and the traces. */
-  observer?(): Promise<StackObserver>
   /** The stack's own checks, phases and tables for one data set of a drill. Pure. */
   analyze?(input: AnalysisInput<T>): Analysis
 }

@@ -28,6 +28,13 @@ export interface ProgramClock {
   readonly isSensitive?: true
 }
 
+export interface MetricsEndpoint {
+  readonly dataSet: string
+  readonly port: number
+  /** Default: /metrics. */
+  readonly path?: string
+}
+
 /** The definition of a container. */
 export interface Service extends Target {
   /**
@@ -52,6 +59,8 @@ export interface Service extends Target {
   readonly sharesNetworkWith?: string
   /** Set if its control listener serves GET /events. Missing `required` events make some results unknown. */
   readonly events?: 'required' | 'optional' | undefined
+  /** The listeners that serve Prometheus metrics. */
+  readonly metrics?: readonly MetricsEndpoint[]
   /** True if it has no control listener for data sets other than the first. */
   readonly hasSingleListener?: boolean
   /** True if a drill checks its clock and CPU wait through its control listener, as it does for the load clients. */

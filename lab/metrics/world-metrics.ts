@@ -7,17 +7,17 @@ import type { RunningWorld } from '#world/running-world.ts'
 import { readLiveDrill } from '#harness/drill/live-drill.ts'
 import { areasOf } from '#protocol/layout.ts'
 import { ports } from '#protocol/sites.ts'
-import { dormantTargets } from '#world/registry.ts'
-import { includesTarget } from '#protocol/service.ts'
-import { dataSetsOf, stackOf } from '#harness/registry.ts'
+import { dormantTargets, listServices } from '#world/registry.ts'
+import { includesTarget, type MetricsEndpoint, type Target } from '#protocol/service.ts'
+import { dataSetsOf } from '#harness/registry.ts'
 import { createDrillMetrics, readPastDrills } from './drills.ts'
 import { type ExpositionSource, mergeExpositions } from './exposition.ts'
-import type { MetricSource } from '../stack-observer.ts'
 
 const timeoutMs = 2500
 /** This plus `timeoutMs` must stay below the 5 s scrape interval in docs/reference/metrics.md. */
 const dormantWithinMs = 2000
 
+type MetricSource = Target & MetricsEndpoint
 type ScrapedService = Omit<MetricSource, 'port'>
 
 /** Excludes dormant services. If the WAN cannot list them in time, all services are scraped. */
@@ -26,7 +26,9 @@ async function scrapeTargets(world: RunningWorld): Promise<readonly MetricSource
     dormantTargets(world).catch(() => []),
     sleep(dormantWithinMs, [], { ref: false }),
   ])
-  const own = (await stackOf(world.topology).observer?.())?.metricSources?.(world) ?? []
+  const own = listServices(world.topology).flatMap(({ site, service, metrics = [] }) =>
+    metrics.map((endpoint) => ({ site, service, ...endpoint })),
+  )
   const clients = dataSetsOf(world.topology).flatMap(({ name, controlPort: port }) =>
     areasOf(world.topology).map((site) => ({ service: 'client', site, dataSet: name, port })),
   )

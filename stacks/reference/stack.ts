@@ -45,6 +45,5 @@ export const referenceStack: Stack<ReferenceTopology> = {
     registerBackup(program, context)
   },
   status: async (world, context) => (await import('./observe/monitor.ts')).readReferenceState(world, context),
-  observer: async () => (await import('./observe/observer.ts')).referenceObserver,
   analyze: analyzeReference,
 }

@@ -3,13 +3,14 @@ import { sitesOf } from '#protocol/layout.ts'
 import type { AreaHost, RegionHost } from '#services/shared/reference/host-numbers.ts'
 import { hostClass, hostsOf } from '#services/shared/reference/hosts.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
-import { ports, type Region } from '#protocol/sites.ts'
+import { ports, type Region, type Site } from '#protocol/sites.ts'
 import type { SiteService } from '#world/docker/site-containers.ts'
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
-import type { Service } from '#protocol/service.ts'
+import type { MetricsEndpoint, Service } from '#protocol/service.ts'
 import { servicePorts } from '#services/shared/ports.ts'
 import { cpuShares } from '#protocol/capacity.ts'
 import type { FailoverRole } from '#protocol/labels.ts'
+import { dataSetsOf, portsOf } from '#services/shared/reference/data-set.ts'
 import { hasStandbySize } from '../control/sizes.ts'
 
 export type Host = RegionHost | AreaHost
@@ -80,10 +81,22 @@ export function referenceServices(topology: ReferenceTopology): readonly Referen
       const isThrottled = service in (patterns[topology.pattern].standby?.cpus ?? {})
       const facts = {
         ...drillFacts[service],
+        metrics: metricsEndpoints(topology, site, service),
         isThrottled,
         hasStandbySize: kind === 'stack' && hasStandbySize(topology),
       }
       return [{ service, site, kind, linkClass, hostNumber, hostname: `${service}.${site}`, role, ...own, ...facts }]
     })
+  })
+}
+
+function metricsEndpoints(topology: ReferenceTopology, site: Site, service: Host): readonly MetricsEndpoint[] {
+  return dataSetsOf(topology).flatMap((dataSet) => {
+    const { name, replicas } = dataSet
+    if (site !== topology.witness && !replicas.some((region) => region === site)) return []
+    if (service === 'controller' || service === 'postgres') return { dataSet: name, port: portsOf(dataSet).control }
+    if (service === 'gate') return { dataSet: name, port: portsOf(dataSet).app }
+    if (service === 'objects') return { dataSet: name, port: ports.control, path: `/metrics?dataSet=${name}` }
+    return []
   })
 }
