@@ -16,7 +16,7 @@ import { messageOf } from '#runtime/message-of.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { ensureCompose } from '#world/docker/compose.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'
-import { prepareInputs } from '#world/up.ts'
+import { prepareInputs } from '#world/prepare.ts'
 import { drillProgress } from './drill-progress.ts'
 import type { ExperimentOptions } from './experiment-options.ts'
 import { writeJunitError, writeOutput } from './output-file.ts'
@@ -64,10 +64,10 @@ interface Execution {
 class StackChanged extends EnvironmentError {}
 
 /** @returns a hash of the stack's files, variables and images. @throws StackChanged if an earlier run had others */
-async function verifyInputs({ loaded, series }: Trial, world: string, signal: AbortSignal): Promise<string> {
+async function verifyInputs({ loaded, series }: Trial, signal: AbortSignal): Promise<string> {
   const config = hostConfig()
   const [engine, compose] = [await connectEngine(config, printNotice), await ensureCompose(config, printNotice)]
-  const { images, stack } = await prepareInputs(loaded.runbook.topology, { engine, config, compose, world, signal })
+  const { images, stack } = await prepareInputs(loaded.runbook.topology, { engine, config, compose, signal })
   const inputs = hash('sha256', images.tag + stack.fingerprint).slice(0, 8)
   if (series.runs.every((run) => (run.inputs ?? inputs) === inputs)) return inputs
   throw new StackChanged(
@@ -89,7 +89,7 @@ async function runTrial(
   await withTemporaryWorld({ name, doing: 'an experiment', interrupted }, async (ready, signal, lost) => {
     let run: Omit<Run, 'durationMs'>
     try {
-      const inputs = await verifyInputs(trial, name, signal)
+      const inputs = await verifyInputs(trial, signal)
       const world = await ready(loaded.runbook)
       const { journal } = await runDrill({ ...drill, world, signal, lost, approve: () => Promise.resolve(true) })
       run = { ...runOf(journal, variant['write-path']), inputs }
@@ -133,7 +133,7 @@ export async function runExperiment(plan: Plan, options: ExperimentOptions): Pro
   const execution = { options, world, folder, interrupted, save, seed: options.seed ?? randomInt(2 ** 31) }
   await withTemporaryWorld({ name: world, doing: 'an experiment', interrupted, isOwnName: true }, async () => {
     // Finished variants are verified too, or their old runs could pass a stack that has since been broken.
-    for (const trial of trials) if (trial.series.runs.length > 0) await verifyInputs(trial, world, interrupted)
+    for (const trial of trials) if (trial.series.runs.length > 0) await verifyInputs(trial, interrupted)
     await save()
   })
   try {

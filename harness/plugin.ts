@@ -10,6 +10,14 @@ export { type Problem, RunbookInvalid } from './runbook/problems.ts'
 export { readSourceFile, type SourceFile } from './runbook/source-file.ts'
 
 // Containers.
+export type { DockerAt, PrepareContext, PreparedStack, ReadyOptions, StartContext } from '#world/deployment.ts'
+export { DecisionNeeded } from '#world/existing.ts'
+export type { Gateway, GatewayCall } from '#world/gateway.ts'
+export { readClockOffset } from '#world/host-clocks.ts'
+export type { RunningWorld } from '#world/running-world.ts'
+export { readAgents, steeringProblems, waitForSteering } from '#world/steering/agents.ts'
+export { HostUnreachable } from '#world/swarm/host-client.ts'
+export { recreateCommand } from '#world/topology-environment.ts'
 
 // Drills.
 export { checkAllStoresRead } from './measure/verdict/checks.ts'

@@ -5,14 +5,13 @@ import { topologyFromOptions } from '#cli/topology-options.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { sum } from '#harness/report/distribution.ts'
 import { describeStack } from '#harness/registry.ts'
-import { electorateOf } from './layout.ts'
 import { loadDefinition } from '#stacks/compose/definition.ts'
 import { threeRegions, writeProject } from '#test/fixtures/compose-project.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
 import { a } from '#test/fixtures/layouts.ts'
-import { deploymentOf } from '#world/registry.ts'
-import type { PrepareContext } from '#world/deployment.ts'
-import { defaultAllocation } from '#world/docker/testbed.ts'
+import { defaultAllocation, worldComposeFile } from '#world/docker/testbed.ts'
+import { prepareDeployment } from '#world/prepare.ts'
+import { electorateOf } from './layout.ts'
 
 const size = (cpus: number, gibibytes: number) => ({ cpus, memoryBytes: gibibytes * 2 ** 30 })
 
@@ -51,8 +50,8 @@ for (const options of [
 ])
   void test(`the memory of ${options.topology} equals the limits in its compose file`, async () => {
     const topology = await topologyFromOptions(options)
-    const stack = await deploymentOf(topology).prepare(topology, { engine: {} } as PrepareContext)
-    const file = stack.composeFile(defaultAllocation(stack.networkCount))
+    const stack = await prepareDeployment(topology, () => assert.fail('needs no Docker'))
+    const file = worldComposeFile(topology, stack, defaultAllocation(stack.networkCount))
     const expected = electorateOf(topology).map((site) => {
       const gibibytes = Object.entries(file.services)
         .filter(([name]) => name.endsWith(`-${site}`))

@@ -1,5 +1,6 @@
 // The compose file of a world, as a stack describes it.
 import type { Target } from './service.ts'
+import type { Origins } from './steering/agent.ts'
 
 export type ComposeEntry = Readonly<Record<string, unknown>>
 
@@ -13,6 +14,18 @@ export interface ComposeFile {
   /** Repeated values, by the name of the YAML anchor that abbreviates them. */
   readonly fragments?: Readonly<Record<string, object>>
 }
+
+/**
+ * A stack's part of the file. The testbed adds the labels of every container, the defaults of firedrill's images, the
+ * settings of load clients and steering containers, and the WAN, for which `services.wan` has only the stack's additions.
+ */
+export interface StackComposeFile extends ComposeFile {
+  /** The destinations of steered traffic. Required if the topology has steering. */
+  readonly origins?: Origins | null
+}
+
+/** The secrets that the WAN generates on its first start. */
+export const secretsMount = 'secrets:/run/firedrill:ro'
 
 /** The resources that were allocated to a new world. */
 export interface WorldAllocation {

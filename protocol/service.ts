@@ -1,5 +1,7 @@
 // The containers of a world: their names, their definitions and their observed state.
 import type { LinkClass, Region, Site } from './sites.ts'
+import type { Topology } from './topology.ts'
+import { hostOfSite } from './hosts.ts'
 
 /** One container of a world. `site` is null for the WAN and for containers outside all sites. */
 export interface Target {
@@ -73,6 +75,14 @@ export interface Service extends Target {
   readonly runsWith?: Region
   /** Its `cpu_shares`. Only a container that states them is started at a lower priority. */
   readonly cpuShares?: number
+  /** One of firedrill's images, such as `node`. Such a container gets the testbed's defaults and is never restarted. */
+  readonly image?: string
+  /** A user's local image that replaces `image`. Rebuilding it makes the world out of date. */
+  readonly userImage?: string
+  /** Its part of the memory that Docker must have beyond the testbed's 1 GiB. This is an estimate, not a limit. */
+  readonly memoryGiB?: number
+  /** The size of its in-memory disk. */
+  readonly tmpfsBytes?: number
   /** Set if its region can be the primary, and elect one, without it. */
   readonly isAuxiliary?: true
   /** Set if it answers GET /clock on the control port, which verifies a pause independently of Docker. */
@@ -101,4 +111,9 @@ export interface ContainerFacts extends Target {
   readonly failoverRole: string | null
   /** Names of the networks that it is attached to. */
   readonly networks: readonly string[]
+}
+
+/** The remote host of a stack's container, or undefined for the hub, which runs all load clients. */
+export function hostOfService(topology: Topology, { role, runsWith, site }: Service): string | undefined {
+  return role === 'client' ? undefined : hostOfSite(topology, runsWith ?? site)
 }

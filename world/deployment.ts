@@ -1,19 +1,35 @@
 // The part of a stack that `world/` needs in order to create, inspect and repair its containers.
 import type { Topology } from '#protocol/topology.ts'
-import type { HostConfig } from '#runtime/config.ts'
 import type { Service, Target } from '#protocol/service.ts'
-import type { ComposeFile, WorldAllocation } from '#protocol/compose-file.ts'
-import type { Compose } from './docker/compose.ts'
-import type { Engine } from './docker/docker-engine.ts'
+import type { StackComposeFile, WorldAllocation } from '#protocol/compose-file.ts'
+import type { ProcessResult, RunOptions } from '#runtime/child-process.ts'
+import type { Region } from '#protocol/sites.ts'
 import type { RunningWorld } from './running-world.ts'
+import type Dockerode from 'dockerode'
 
+/** Returns the Docker client of a remote host, or of the hub for undefined. */
+export type DockerAt = (host: string | undefined) => Dockerode
+
+/** Access to Docker and Docker Compose for a stack that brings its own files and images. */
 export interface PrepareContext {
-  readonly engine: Engine
-  readonly config: HostConfig
-  readonly compose: Compose
-  readonly world: string
-  readonly tag: string
-  readonly signal: AbortSignal
+  readonly dockerAt: DockerAt
+  /** Whether the hub is another machine, which cannot mount this machine's files. */
+  readonly isHubRemote: boolean
+  readonly composeVersion: string
+  /** Runs Docker Compose against the hub, with additional variables. Rejects only if it is interrupted. */
+  runCompose(
+    argv: readonly string[],
+    options: Pick<RunOptions, 'cwd' | 'environment' | 'onLine'>,
+  ): Promise<ProcessResult>
+  hasImage(reference: string): Promise<boolean>
+  /** Builds those of the images that are firedrill's own, such as `firedrill-postgres`. */
+  buildBundledImages(references: readonly string[]): Promise<void>
+  /** Displays the progress of long work. */
+  step(title: string, work: (note: (text: string) => void) => Promise<void>): Promise<void>
+  /** Registers strings that are removed from progress, logs and records. */
+  addSecrets(secrets: readonly string[]): void
+  /** Registers JSON values besides the topology on which the world depends. A world with other inputs is out of date. */
+  addInputs(inputs: readonly unknown[]): void
 }
 
 export interface StartContext<T extends Topology> {
@@ -29,21 +45,18 @@ export interface StartContext<T extends Topology> {
 }
 
 export interface PreparedStack<T extends Topology = Topology> {
-  /** A hash of the inputs other than the topology and firedrill's images. A world with another hash is out of date. */
-  readonly fingerprint: string
-  /** Names those inputs in the message "... has changed". */
-  readonly fingerprintOf?: string
-  /** Strings that `RunningWorld.redact` removes. */
-  readonly secrets: readonly string[]
-  /** The number of /24 networks to allocate. */
-  readonly networkCount: number
-  /**
-   * Pure. `services.wan` contains only the stack's additions to the WAN: `networks`, `environment`, `volumes` and limits.
-   * The testbed adds the rest of it, its out-of-band network, the `secrets` volume, and the world's labels on every entry.
-   */
-  composeFile(allocation: WorldAllocation): ComposeFile
+  /** Pure. Each of its networks is allocated one prefix. */
+  composeFile(allocation: WorldAllocation): StackComposeFile
   /** Starts the containers once the WAN is running. Default: `up()`. */
   start?(context: StartContext<T>): Promise<void>
+}
+
+/** A prepared stack, with the facts that `prepareWithDocker` has collected or derived. */
+export interface PreparedWorld extends PreparedStack {
+  /** Identifies the inputs other than the topology and firedrill's images; empty if there are none. */
+  readonly fingerprint: string
+  readonly secrets: readonly string[]
+  readonly networkCount: number
 }
 
 export interface ReadyOptions {
@@ -58,25 +71,24 @@ export interface Deployment<T extends Topology = Topology> {
   readonly name: string
   /** Every container except the WAN. Within a site, they start in this order. Pure. */
   services(topology: T): readonly Service[]
-  /** The names of the firedrill images that its containers run, such as `node` and `pod`. */
-  images(topology: T): readonly string[]
   /**
    * Validates the inputs and obtains other images. Creates no container, network or volume.
+   * @param connect starts to use Docker; a stack that has only firedrill's images does not need it
    * @throws UserError
    */
-  prepare(topology: T, context: PrepareContext): Promise<PreparedStack<T>>
-  /** Also reports containers that exit. @throws UserError if the world does not become healthy and writable in time */
-  waitUntilReady(world: RunningWorld<T>, options: ReadyOptions): Promise<void>
+  prepare(topology: T, connect: () => Promise<PrepareContext>): Promise<PreparedStack<T>>
+  /**
+   * The caller watches for exits of containers that have an `image`, and afterwards waits for steering.
+   * @returns the regions that must now pass the steering's health checks
+   * @throws UserError if the world does not become healthy and writable in time
+   */
+  waitUntilReady(world: RunningWorld<T>, options: ReadyOptions): Promise<readonly Region[]>
   /** The command-line arguments that select this topology, such as `['--topology', 'patroni.yaml']`. */
   commandOptions(topology: T): readonly string[]
   /** Containers that are stopped on purpose. Default: none. */
   dormant?(world: RunningWorld<T>): Promise<readonly Target[]>
   /** Quick checks that run before images are built, and in a dry run. @throws UserError */
-  precheck?(topology: T, docker: Engine['docker']): Promise<unknown>
-  /** The memory that Docker must have. Default: enough for the testbed. */
-  memoryGiB?(topology: T): number
-  /** The total size of the in-memory disks, in addition to `memoryGiB`. */
-  tmpfsBytes?(topology: T): number
+  precheck?(topology: T, dockerAt: DockerAt): Promise<unknown>
   /** Counts the data that deleting a world would discard; null if unknown. Only an empty world is replaced without consent. */
   countRecords?(world: RunningWorld<T>): Promise<number | null>
 }

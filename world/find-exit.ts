@@ -3,10 +3,12 @@ import { EnvironmentError } from '#runtime/environment-error.ts'
 import { includesTarget, type Target, targetName } from '#protocol/service.ts'
 import type { RunningWorld } from './running-world.ts'
 
-/** Containers are not restarted, so there is no point in waiting after an exit. @param among by default, all */
-export async function findExit(world: RunningWorld, among?: readonly Target[]): Promise<Error | null> {
+/** Containers are not restarted, so there is no point in waiting after an exit. */
+export async function findExit(world: RunningWorld, among: readonly Target[]): Promise<Error | null> {
   const all = await world.containers()
-  const ended = all.find((each) => ['exited', 'dead'].includes(each.state) && includesTarget(among ?? all, each))
+  const ended = all.find(
+    (container) => ['exited', 'dead'].includes(container.state) && includesTarget(among, container),
+  )
   if (ended === undefined) return null
   return new EnvironmentError(`${targetName(ended)} exited: ${lastLines(await world.logs(ended), 1).slice(0, 900)}`)
 }

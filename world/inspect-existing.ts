@@ -3,23 +3,16 @@ import type Dockerode from 'dockerode'
 import type { Topology } from '#protocol/topology.ts'
 import { ledgerReply } from '#protocol/wan.ts'
 import { type ContainerFacts, includesTarget, type Target, targetName } from '#protocol/service.ts'
+import { type TopologyDifference, topologyDifferences } from '#protocol/topology-difference.ts'
 import { openWorldOn } from './docker/docker-world.ts'
 import type { ExistingWorld } from './existing.ts'
-import type { BuiltImages } from './images/build-images.ts'
 import { readTopology, recreateCommand } from './topology-environment.ts'
 import { missingContainers, readInventory, worldLabel } from './docker/world-containers.ts'
-import { type TopologyDifference, topologyDifferences } from '#protocol/topology-difference.ts'
-import { deploymentOf, dormantTargets, jobsOf } from './registry.ts'
-import type { PreparedStack } from './deployment.ts'
+import { deploymentOf, dormantTargets, jobsOf, userImagesOf } from './registry.ts'
 import { fingerprintLabel } from './docker/testbed.ts'
+import type { WorldInputs } from './prepare.ts'
 
 const answersWithinMs = 5000
-
-/** The inputs of a world besides its topology. */
-export interface WorldInputs {
-  readonly images: BuiltImages
-  readonly stack: PreparedStack
-}
 
 /** @param inputs null to accept any */
 export async function inspectExistingWorld(
@@ -72,7 +65,8 @@ async function differenceOf(
   if (changed.length > 0) return changed.map(describeDifference).join(', ')
   const fingerprint = facts.Config.Labels[fingerprintLabel]
   if (inputs === null || fingerprint === undefined || fingerprint === inputs.stack.fingerprint) return null
-  return `${inputs.stack.fingerprintOf ?? 'a file, variable or image of the stack'} has changed`
+  const images = userImagesOf(topology).join(' or ')
+  return images === '' ? 'a file, variable or image of the stack has changed' : `the image ${images} has changed`
 }
 
 function describeDifference({ name, actual, wanted }: TopologyDifference): string {

@@ -12,7 +12,7 @@ import { requiredImages } from './images/build-images.ts'
 import { imageId } from './images/base.ts'
 import { listWorlds } from './docker/world-containers.ts'
 import { topologyOptions } from './topology-environment.ts'
-import { deploymentOf } from './registry.ts'
+import { imagesOf, listServices } from './registry.ts'
 
 /** The keys are part of the output of `doctor --json`. */
 export interface Finding {
@@ -27,7 +27,7 @@ export function finding(verdict: Finding['verdict'], description: string, fix: s
 }
 
 const gibibyte = 2 ** 30
-/** For the WAN and the load clients, if the stack has no estimate of its own. */
+/** For the WAN and the load clients. */
 const testbedMemoryGiB = 1
 /** For a remote host's uplink and a witness. */
 const remoteMemoryGiB = 0.5
@@ -121,12 +121,16 @@ function engineFindings({ product, version, endpoint }: Engine): readonly Findin
   return product.caveat === null ? [found] : [found, finding('warning', `${product.name}: ${product.caveat}`)]
 }
 
-export function checkMemory(memoryBytes: number, whole: Topology, sites = whole.regions, isHub = true): Finding {
-  const topology = { ...whole, regions: whole.regions.filter((each) => sites.includes(each)) }
-  const gibOf = (part: Topology): number => deploymentOf(part).memoryGiB?.(part) ?? testbedMemoryGiB
-  const hubOnlyGiB = isHub ? 0 : gibOf({ ...whole, regions: [] }) - remoteMemoryGiB
-  const processBytes = (gibOf(topology) - hubOnlyGiB) * gibibyte
-  const tmpfsBytes = deploymentOf(topology).tmpfsBytes?.(topology) ?? 0
+export function checkMemory(memoryBytes: number, topology: Topology, sites = topology.regions, isHub = true): Finding {
+  let processBytes = (isHub ? testbedMemoryGiB : remoteMemoryGiB) * gibibyte
+  let tmpfsBytes = 0
+  for (const service of listServices(topology)) {
+    const region = topology.regions.find((name) => name === service.site)
+    const isLocal = region === undefined ? isHub : sites.includes(region)
+    if (!isLocal) continue
+    processBytes += Math.ceil((service.memoryGiB ?? 0) * gibibyte)
+    tmpfsBytes += service.tmpfsBytes ?? 0
+  }
   // An untrusted runbook can size and fill these disks, so they get at most half of the memory.
   const neededMemory = Math.max(processBytes + tmpfsBytes, 2 * tmpfsBytes)
   const memoryFix = `${tmpfsBytes > 0 ? 'lower topology.disk, which is kept in memory, or ' : ''}give Docker or the machine more memory`
@@ -152,7 +156,7 @@ export function faultFindings({ unsupportedFaults }: Engine): readonly Finding[]
 }
 
 export async function missingImages(engine: Engine, topology: Topology): Promise<readonly string[]> {
-  const names = requiredImages(deploymentOf(topology).images(topology))
+  const names = requiredImages(imagesOf(topology))
   const present = await Promise.all(names.map(async (name) => imageId(engine.docker, `firedrill-${name}:latest`)))
   return names.filter((_, index) => present[index] === null)
 }

@@ -25,9 +25,10 @@ import {
   targetsOf,
   worldFilter,
 } from './docker/world-containers.ts'
-import { deploymentOf, dormantTargets, findService, listServices } from './registry.ts'
+import { dormantTargets, findService, imagesOf, listServices } from './registry.ts'
 import { fingerprintLabel, prefixesLabel, tagLabel, worldComposeFile } from './docker/testbed.ts'
 import type Dockerode from 'dockerode'
+import { prepareWithDocker } from './prepare.ts'
 
 const projectLabel = 'com.docker.compose.project'
 const volumeLabel = 'com.docker.compose.volume'
@@ -119,7 +120,7 @@ export async function recreateMissingContainers(options: RecreateOptions): Promi
     )
   const context = { compose: await ensureCompose(config, say), engine, config, world, signal: AbortSignal.any([]) }
   if (savedTopology === null) {
-    const stack = await deploymentOf(topology).prepare(topology, { ...context, tag })
+    const stack = await prepareWithDocker(topology, context)
     if (stack.fingerprint !== (labels[fingerprintLabel] ?? stack.fingerprint))
       throw refusal('was created by another installation from different inputs; heal it there, or')
     const allocation = { world, creationId, tag, prefixes: prefixes.split(',') }
@@ -167,7 +168,7 @@ async function prepareForCompose(docker: Dockerode, topology: Topology, all: rea
 
 /** Rebuilds missing images. @returns false if the current sources do not produce `tag` */
 async function ensureImages({ engine, config }: RecreateOptions, topology: Topology, tag: string): Promise<boolean> {
-  const names = ['node', ...deploymentOf(topology).images(topology)]
+  const names = ['node', ...imagesOf(topology)]
   const imageIds = await Promise.all(names.map((name) => imageId(engine.docker, `firedrill-${name}:${tag}`)))
   return !imageIds.includes(null) || (await buildImages(engine, config, names)).tag === tag
 }

@@ -1,6 +1,6 @@
 // Finds the deployment that a topology names, and its containers.
 import { hostOfSite, remoteHostsOf } from '#protocol/hosts.ts'
-import { type Service, type Target, uplinkOf } from '#protocol/service.ts'
+import { hostOfService, type Service, type Target, uplinkOf } from '#protocol/service.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { Deployment } from './deployment.ts'
 import type { RunningWorld } from './running-world.ts'
@@ -29,7 +29,7 @@ export function hostOfTarget(topology: Topology, target: Target): string | undef
   const own = topology.swarm && findService(topology, target)
   if (own?.kind === 'wan')
     return remoteHostsOf(topology).find(({ name }) => uplinkOf(name).service === own.service)?.name
-  return own?.role === 'client' ? undefined : hostOfSite(topology, own?.runsWith ?? target.site)
+  return own ? hostOfService(topology, own) : hostOfSite(topology, target.site)
 }
 
 export function findService(topology: Topology, { site, service }: Target): Service | undefined {
@@ -43,4 +43,17 @@ export function jobsOf(topology: Topology): readonly Target[] {
 /** The containers that are not expected to run: jobs, and those that the stack has stopped on purpose. */
 export async function dormantTargets(world: RunningWorld): Promise<readonly Target[]> {
   return [...jobsOf(world.topology), ...((await deploymentOf(world.topology).dormant?.(world)) ?? [])]
+}
+
+/** The names of the firedrill images that a world's containers run. */
+export function imagesOf(topology: Topology): readonly string[] {
+  return [...new Set(listServices(topology).flatMap(({ image }) => image ?? []))]
+}
+
+export function userImagesOf(topology: Topology): readonly string[] {
+  return [...new Set(listServices(topology).flatMap(({ userImage }) => userImage ?? []))]
+}
+
+export function hasTmpfsDisks(topology: Topology): boolean {
+  return listServices(topology).some(({ tmpfsBytes = 0 }) => tmpfsBytes > 0)
 }

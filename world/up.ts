@@ -10,6 +10,7 @@ import { messageOf } from '#runtime/message-of.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { type Target, targetName } from '#protocol/service.ts'
 import { type Redact, redactor } from '#runtime/secrets.ts'
+import { topologyDifferences } from '#protocol/topology-difference.ts'
 import {
   checkAddressRange,
   freeRangeHint,
@@ -34,8 +35,7 @@ import {
   planStartup,
   type StartupPlan,
 } from './existing.ts'
-import { buildImages } from './images/build-images.ts'
-import { inspectExistingWorld, type WorldInputs } from './inspect-existing.ts'
+import { inspectExistingWorld } from './inspect-existing.ts'
 import { type ProgressCallback, showSteps } from './host/progress.ts'
 import { waitForWan } from './reach-wan.ts'
 import { markCreationFinished, markCreationStarted } from './unfinished.ts'
@@ -45,10 +45,10 @@ import { prepareHosts } from './swarm/compose-hosts.ts'
 import { allEngines, dockerAt, requireReachable } from './swarm/host-client.ts'
 import { requireHosts } from './swarm/host-status.ts'
 import { placeWorld } from './swarm/placement.ts'
-import { topologyDifferences } from '#protocol/topology-difference.ts'
-import { deploymentOf } from './registry.ts'
-import type { PrepareContext, StartContext } from './deployment.ts'
+import type { StartContext } from './deployment.ts'
 import { worldComposeFile } from './docker/testbed.ts'
+import { precheck, prepareInputs, type WorldInputs } from './prepare.ts'
+import { waitForWorld } from './ready.ts'
 import type Dockerode from 'dockerode'
 
 /** Docker may still be processing requests that compose sent before it was interrupted. */
@@ -94,7 +94,7 @@ export async function bringUp(options: UpOptions): Promise<UpResult> {
   // Check prerequisites before spending minutes on building images.
   if (containers.length === 0) await requirePrerequisites(engine, topology)
   const compose = await ensureCompose(config, say)
-  const inputs = await prepareInputs(topology, { engine, config, compose, world, signal })
+  const inputs = await prepareInputs(topology, { engine, config, compose, signal })
   try {
     return await createOrResume({ ...options, topology }, inputs, compose)
   } catch (error) {
@@ -102,13 +102,6 @@ export async function bringUp(options: UpOptions): Promise<UpResult> {
     // The original error is not attached, because it contains a password.
     throw message === messageOf(error) ? error : new EnvironmentError(message)
   }
-}
-
-/** Builds firedrill's images first, because the stack's own may be based on them. */
-export async function prepareInputs(topology: Topology, context: Omit<PrepareContext, 'tag'>): Promise<WorldInputs> {
-  const deployment = deploymentOf(topology)
-  const images = await buildImages(context.engine, context.config, deployment.images(topology), context.signal)
-  return { images, stack: await deployment.prepare(topology, { ...context, tag: images.tag }) }
 }
 
 async function createOrResume(options: UpOptions, inputs: WorldInputs, compose: Compose): Promise<UpResult> {
@@ -145,7 +138,7 @@ async function requirePrerequisites(engine: Engine, topology: Topology): Promise
   const hasImages = (await missingImages(engine, topology)).length === 0
   const problems = checkHostResources(engine, topology, hasImages).filter(({ verdict }) => verdict === 'problem')
   if (problems.length > 0) throw new EnvironmentError(problems.map(({ what, fix }) => `${what}; ${fix}`).join('; '))
-  await deploymentOf(topology).precheck?.(topology, engine.docker)
+  await precheck(topology, engine.docker)
 }
 
 /** Describes what `bringUp` would do, without comparing images. @throws UserError if a precheck fails */
@@ -157,7 +150,7 @@ export async function planUp(
 ): Promise<string> {
   const existing = await inspectExistingWorld(docker, world, topology, null)
   const plan = planStartup(existing, mayDelete)
-  if (plan.does === 'create') await deploymentOf(topology).precheck?.(topology, docker)
+  if (plan.does === 'create') await precheck(topology, docker)
   return `world ${world} ${describePlan(plan, existing)}`
 }
 
@@ -200,7 +193,7 @@ async function resumeWorld(options: UpOptions, inputs: WorldInputs, found: Exist
     say(repairs.length === 0 ? `world ${name} is already running` : `world ${name} was repaired: ${repairs.join(', ')}`)
     await options.startWatchdog?.()
     await requireHosts(world, signal)
-    await deploymentOf(topology).waitUntilReady(world, { isNew: false, signal: AbortSignal.any([signal, lock.lost]) })
+    await waitForWorld(world, { isNew: false, signal: AbortSignal.any([signal, lock.lost]) })
     await markCreationFinished(name)
     return world
   } catch (error) {
@@ -260,7 +253,7 @@ async function start(options: UpOptions, { images, stack }: WorldInputs, compose
   const waitUntilReady = async (note: ProgressCallback): Promise<void> => {
     const signal = AbortSignal.any([options.signal, lock.lost])
     try {
-      if (running) await deploymentOf(topology).waitUntilReady(running, { isNew: true, signal, note })
+      if (running) await waitForWorld(running, { isNew: true, signal, note })
     } catch (error) {
       throw new EnvironmentError(`world ${world}: ${messageOf(error)}`, { cause: error })
     }

@@ -12,7 +12,6 @@ import { describePermanentLosses } from '#stacks/reference/deployment/lost-disks
 import { asReference, ordersView } from '#stacks/reference/control/data-set-view.ts'
 import { waitForWatchdogOperations } from '#stacks/reference/control/pending-operations.ts'
 import { reapplyStandbySize } from '#stacks/reference/control/scaling.ts'
-import { deploymentOf } from '#world/registry.ts'
 import { DecisionNeeded } from '#world/existing.ts'
 import { markCreationFinished } from '#world/unfinished.ts'
 import { reconnect } from '#world/reconnect.ts'
@@ -21,9 +20,10 @@ import { findContainer, listContainers } from '#world/docker/world-containers.ts
 import { convergeOverrides, newestOverrides, readAgents } from '#world/steering/traffic.ts'
 import { requireHosts } from '#world/swarm/host-status.ts'
 import { startWan } from '#world/wan-start.ts'
+import { repeat } from '#runtime/repeat.ts'
+import { waitForWorld } from '#world/ready.ts'
 import { ensureWatchdog } from '../watchdog.ts'
 import { hostConfig, printEntry, printNotice, worldOption } from '../shared.ts'
-import { repeat } from '#runtime/repeat.ts'
 
 const waitNoticeIntervalMs = 10_000
 
@@ -98,7 +98,7 @@ async function findReadinessProblems(world: DockerWorld): Promise<readonly strin
   try {
     const signal = AbortSignal.any([])
     await requireHosts(world, signal)
-    await deploymentOf(world.topology).waitUntilReady(world, { note, isNew: false, signal })
+    await waitForWorld(world, { note, isNew: false, signal })
     await markCreationFinished(world.name)
     return isReference(world.topology) ? await waitForWatchdogOperations(asReference(world), note) : []
   } catch (error) {

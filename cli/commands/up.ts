@@ -10,7 +10,7 @@ import type { Topology } from '#protocol/topology.ts'
 import { buildImages } from '#world/images/build-images.ts'
 import { removeOldImages } from '#world/images/old-images.ts'
 import { describeStack } from '#harness/registry.ts'
-import { deploymentOf } from '#world/registry.ts'
+import { imagesOf } from '#world/registry.ts'
 import { createInterruptSignal, formatWorldFlag, hostConfig, print, printNotice, worldOption } from '../shared.ts'
 import { readExistingTopology } from '../existing-topology.ts'
 import {
@@ -81,7 +81,7 @@ async function up(options: UpOptions): Promise<void> {
 async function build(topology: Topology): Promise<void> {
   const config = hostConfig()
   const engine = await connectEngine(config, printNotice)
-  const { tag, images } = await buildImages(engine, config, deploymentOf(topology).images(topology))
+  const { tag, images } = await buildImages(engine, config, imagesOf(topology))
   const built = images.filter((image) => image.built).length
   print(`${images.length} images, ${built} built now, tag ${tag}`)
   const removed = await removeOldImages(engine.docker, new Set(images.map(({ id }) => id)), Date.now())

@@ -8,10 +8,10 @@ import type { ActionSpec, AwaitedEvent, Runbook, SingleStep } from '#protocol/ru
 import type { Topology } from '#protocol/topology.ts'
 import { faultOf } from '#chaos/library.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { deploymentOf } from '#world/registry.ts'
+import { allLeaves, type LeafStep, mapSteps, mayDisturb, type Path, precedes } from '#protocol/runbook-steps.ts'
+import { hasTmpfsDisks } from '#world/registry.ts'
 import { unsupportedInFault } from './capabilities.ts'
 import { measurabilityProblems } from './measurability.ts'
-import { allLeaves, type LeafStep, mapSteps, mayDisturb, type Path, precedes } from '#protocol/runbook-steps.ts'
 import type { Problem } from './problems.ts'
 import { nominalTarget } from './role-targets.ts'
 
@@ -60,7 +60,7 @@ function stepProblems({ path, step }: LeafStep, topology: Topology, permissions:
     if (path[0] === 'rollback') refuse('a rollback cannot lose a host. Move this step to the method.')
     if (topology.hosts !== 'auto' && !Object.values(topology.hosts ?? {}).includes(host))
       refuse(`no region runs on ${host}. Use a Docker context from the topology's "hosts".`)
-    if (deploymentOf(topology).tmpfsBytes?.(topology))
+    if (hasTmpfsDisks(topology))
       refuse('losing the host would erase its database, because topology.disk is kept in memory. Remove "disk".')
   }
   if (step.fault !== undefined) {

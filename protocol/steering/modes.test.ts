@@ -7,7 +7,7 @@ import { loadSteeringConfig } from '#runtime/config.ts'
 import { environmentOf, referenceComposeFile } from '#test/fixtures/compose-files.ts'
 import { witnessedLayout } from '#test/fixtures/layouts.ts'
 import { targetName } from '#protocol/service.ts'
-import { deploymentOf, listServices } from '#world/registry.ts'
+import { imagesOf, listServices } from '#world/registry.ts'
 import { steeringContainers } from './modes.ts'
 
 for (const [steering, image, names] of [
@@ -21,7 +21,7 @@ for (const [steering, image, names] of [
       const topology = await topologyFromOptions({ topology: file, steering, set: [] })
       const services = listServices(topology).filter(({ role }) => role === 'steering')
       assert.equal(services.map(targetName).join(' '), names)
-      const images = deploymentOf(topology).images(topology)
+      const images = imagesOf(topology)
       assert.deepEqual(new Set(images).intersection(new Set(['glb', 'resolver', 'anycast'])), new Set([image]))
     }
   })

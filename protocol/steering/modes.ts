@@ -1,18 +1,17 @@
 // The steering modes, and the containers that each adds to a world of any stack.
 import { isRegion, isRemoteArea, sitesOf } from '#protocol/layout.ts'
 import { ports, type Site } from '#protocol/sites.ts'
-import type { Origins } from './agent.ts'
-import { modeOf, type SteeringMode } from './settings.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { Service } from '#protocol/service.ts'
 import type { ComposeEntry } from '#protocol/compose-file.ts'
 import { cpuShares } from '#protocol/capacity.ts'
+import { modeOf, type SteeringMode } from './settings.ts'
 
 export interface SteeringContainer extends Service {
   readonly site: Site
   /** One of firedrill's images. */
   readonly image: string
-  /** Additions to `containerDefaults`. The container also needs the secrets and `originsVariable`. */
+  /** The testbed adds these to the container's compose entry. A stack only connects it to a network. */
   readonly settings: ComposeEntry
 }
 
@@ -66,9 +65,4 @@ export function steeringContainers(topology: Topology): readonly SteeringContain
     const own = isRemoteArea(topology, site) ? area : isRegion(topology, site) && region
     return own ? { ...common, ...own, site, hostname: `${own.service}.${site}` } : []
   })
-}
-
-/** For the steering containers and the load clients of remote areas. */
-export function originsVariable(origins: Origins): Readonly<Record<string, string>> {
-  return { FIREDRILL_ORIGINS: JSON.stringify(origins) }
 }

@@ -2,15 +2,14 @@
 import type { Member } from '#protocol/data-set.ts'
 import { type Peers, rolesReply } from '#protocol/driver.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { type ContainerFacts, type Target, targetName } from '#protocol/service.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import { type ContainerFacts, type Target, targetName, wanTarget } from '#protocol/service.ts'
+import type { RunningWorld } from '#harness/plugin.ts'
 import { composeServices, type ComposeTopology, membersOf } from './topology.ts'
 
 export type ComposeWorld = RunningWorld<ComposeTopology>
 
 /** The `primary.exec` command as JSON, in the WAN container. It may contain a password, so it is not in the topology. */
 export const roleCommandFile = '/var/lib/firedrill/wan/role-command.json'
-export const wan: Target = { site: null, service: 'wan' }
 
 const probeTimeoutMs = 5000
 
@@ -28,7 +27,7 @@ const roleCommands = new WeakMap<ComposeWorld, readonly string[]>()
 
 async function execRoleCommand(world: ComposeWorld, member: Target): Promise<Pick<MemberStatus, 'role' | 'problem'>> {
   const command =
-    roleCommands.get(world) ?? (JSON.parse((await world.exec(wan, ['cat', roleCommandFile])).stdout) as string[])
+    roleCommands.get(world) ?? (JSON.parse((await world.exec(wanTarget, ['cat', roleCommandFile])).stdout) as string[])
   roleCommands.set(world, command)
   const { exitCode, stdout, stderr } = await world.exec(member, command, probeTimeoutMs)
   if (exitCode <= 1) return { role: exitCode === 0 ? 'primary' : 'standby', problem: null }

@@ -101,12 +101,12 @@ test('a system path must exist on the host of its service, and any other path mu
   const docker = { createContainer } as unknown as Dockerode
   const definition = await define(context, 'volumes: [./a:/a, /sys:/s:ro, /dev/absent:/d:ro]')
   await assert.rejects(
-    checkHosts(definition, docker, () => docker),
+    checkHosts(definition, () => docker),
     /compose.yml:7:5: .*\/dev\/absent on host lab-south/,
   )
   assert.equal(remove.mock.callCount(), 1)
   await assert.rejects(
-    checkHosts(await define(context, 'volumes: [/srv/only-there:/d:ro]'), docker, () => docker),
+    checkHosts(await define(context, 'volumes: [/srv/only-there:/d:ro]'), () => docker),
     /only-there exists only on host lab-south/,
   )
 })

@@ -1,11 +1,9 @@
 // Refuses compose settings that cannot work when a stack's regions are on different Docker hosts.
 import { existsSync } from 'node:fs'
 import { dirname, isAbsolute, resolve } from 'node:path'
-import type Dockerode from 'dockerode'
-import { RunbookInvalid } from '#harness/plugin.ts'
+import { type DockerAt, RunbookInvalid } from '#harness/plugin.ts'
 import { hostOfSite } from '#protocol/hosts.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { dockerAt } from '#world/swarm/host-client.ts'
 import { isWithin, systemPath } from './bind-mounts.ts'
 import { isDockerSocket, type Mount } from './compose-model.ts'
 import type { Definition } from './definition.ts'
@@ -41,7 +39,7 @@ export function refuseSharing({ topology, outline, settings }: Definition, servi
 }
 
 /** @throws RunbookInvalid also if a mounted path is missing on one machine. Only system paths are not copied. */
-export async function checkHosts(definition: Definition, hub: Dockerode, connect = dockerAt): Promise<void> {
+export async function checkHosts(definition: Definition, dockerAt: DockerAt): Promise<void> {
   const { topology, outline } = definition
   // Only Compose resolves relative paths from several folders, so `prepareStack` repeats this check.
   if (new Set(outline.files.map(({ path }) => dirname(path))).size === 1) refuseSharing(definition)
@@ -54,7 +52,7 @@ export async function checkHosts(definition: Definition, hub: Dockerode, connect
         throw new RunbookInvalid([outline.describe(service, ['volumes'], `${message}, or remove the mount.`)])
       }
       const HostConfig = { Mounts: [{ Type: 'bind' as const, Source, Target: '/mnt', ReadOnly: true }] }
-      const created = connect(hub, host).createContainer({ Image: 'firedrill-probe', Cmd: ['true'], HostConfig })
+      const created = dockerAt(host).createContainer({ Image: 'firedrill-probe', Cmd: ['true'], HostConfig })
       const container = await created.catch((error: unknown) =>
         isCopied
           ? null

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { threeDatabases, writeProject } from '#test/fixtures/compose-project.ts'
-import type { PrepareContext } from '#world/deployment.ts'
+import { createPrepareContext, type DockerTools } from '#world/prepare.ts'
 import { loadDefinition } from './definition.ts'
 import { obtainImages, resolveProject } from './project.ts'
 
@@ -17,12 +17,13 @@ async function resolveWith(context: TestContext, script: string) {
         ? Promise.reject(Object.assign(new Error(name), { statusCode: 404 }))
         : Promise.resolve({ Id: name, Config: { Labels: { [name]: 'x' } } }),
   })
-  const host = {
+  const tools = {
     compose: { command: [process.execPath, 'compose.js'] },
     config: { environment: { PWD: '/elsewhere' } },
     engine: { endpoint: { certificates: null, options: {} }, docker: { getImage } },
     signal: context.signal,
-  } as unknown as PrepareContext
+  } as unknown as DockerTools
+  const host = createPrepareContext(tools, [], [])
   return { folder, definition, host, project: await resolveProject(definition, host) }
 }
 

@@ -4,13 +4,9 @@ import { mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join, resolve } from 'node:path'
 import { parseDocument, visit } from 'yaml'
-import { RunbookInvalid } from '#harness/plugin.ts'
-import type { PrepareContext } from '#world/deployment.ts'
-import { composeEnvironment } from '#world/docker/compose.ts'
-import { lastLines, type ProcessResult, runProcess } from '#runtime/child-process.ts'
+import { type PrepareContext, RunbookInvalid } from '#harness/plugin.ts'
+import { lastLines, type ProcessResult } from '#runtime/child-process.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { showSteps } from '#world/host/progress.ts'
-import { imageId } from '#world/images/base.ts'
 import { redactor } from '#runtime/secrets.ts'
 import { escapeDollars, mapStrings, stringsIn } from '#runtime/json-strings.ts'
 import type { ComposeEntry } from '#protocol/compose-file.ts'
@@ -36,23 +32,13 @@ export interface Images {
 }
 
 async function runCompose(
-  { compose, config, engine, signal }: PrepareContext,
+  context: PrepareContext,
   { settings }: Definition,
   argv: readonly string[],
   onLine: (line: string) => void = () => {},
 ): Promise<ProcessResult> {
-  const { COMPOSE_PROFILES, COMPOSE_PROJECT_NAME } = config.environment
   const cwd = dirname(settings.compose[0] ?? '')
-  const environment = {
-    ...(await composeEnvironment(config.environment, engine.endpoint)),
-    COMPOSE_PROFILES,
-    COMPOSE_PROJECT_NAME,
-    PWD: cwd,
-    ...settings.environment,
-  }
-  const result = await runProcess([...compose.command, ...argv], { cwd, environment, signal, onLine })
-  signal.throwIfAborted()
-  return result
+  return context.runCompose(argv, { cwd, environment: { PWD: cwd, ...settings.environment }, onLine })
 }
 
 /**
@@ -80,7 +66,7 @@ export async function resolveProject(definition: Definition, context: PrepareCon
     }
   }
   const reason = lastLines(redactor(definition.secrets)(stderr), 3)
-  if (exitCode !== 0) reject(file, ['compose'], `Docker Compose ${context.compose.version} rejects the file: ${reason}`)
+  if (exitCode !== 0) reject(file, ['compose'], `Docker Compose ${context.composeVersion} rejects the file: ${reason}`)
 
   const document = parseDocument(stdout)
   // Compose 1.29 writes YAML 1.1, in which text such as 089 and 12e3 needs no quotes.
@@ -140,7 +126,7 @@ export async function obtainImages(
     settings: { workload },
     outline,
   } = definition
-  const { docker } = context.engine
+  const docker = context.dockerAt(undefined)
   const redact = redactor(definition.secrets)
   const built = new Set<string>()
   await using folder = await mkdtempDisposable(join(tmpdir(), 'firedrill-'))
@@ -156,7 +142,7 @@ export async function obtainImages(
         image !== undefined && each.build !== undefined && [each.image, ...(each.build.tags ?? [])].includes(image),
     )
     const build = service['build'] ?? builder?.build
-    const exists = image !== undefined && (await imageId(docker, image)) !== null
+    const exists = image !== undefined && (await context.hasImage(image))
     const reference =
       exists || build === undefined
         ? String(image)
@@ -182,7 +168,7 @@ export async function obtainImages(
             : locate('build', `the build failed:\n${lastLines(redact(stdout + stderr), 15)}`),
         )
       }
-      await showSteps([{ title: `${action} the image of ${name}`, work }], { redact })
+      await context.step(`${action} the image of ${name}`, work)
       built.add(reference)
     }
     return inspectImage(docker, reference, (message) => locate(image === undefined ? 'build' : 'image', message))

@@ -1,9 +1,7 @@
 // The compose stack: whatever a user's compose file runs, spread over regions by a topology file.
-import type { Stack } from '#harness/plugin.ts'
+import { type Stack, steeringProblems } from '#harness/plugin.ts'
 import { modeOf } from '#protocol/steering/settings.ts'
-import { steeringProblems } from '#world/steering/agents.ts'
 import { singleDataSet } from '#protocol/data-set.ts'
-import { steeringContainers } from '#protocol/steering/modes.ts'
 import { formatSettingValue, topologyDifferences } from '#protocol/topology-difference.ts'
 import { type Definition, loadDefinition } from './definition.ts'
 import { type ComposeWorld, findHealthProblems, readMembers } from './health.ts'
@@ -54,13 +52,12 @@ export const composeStack: Stack<ComposeTopology> = {
   load: (file, overrides) => loadDefinition(file, undefined, overrides),
   name: 'compose',
   services: composeServices,
-  images: (topology) => [...new Set(['node', 'pod', ...steeringContainers(topology).map(({ image }) => image)])],
-  async prepare(topology, context) {
+  async prepare(topology, connect) {
     // The watchdog and most commands do not need the build tools.
     const { prepareStack } = await import('./prepare.ts')
-    return prepareStack(await definitionOf(topology), context)
+    return prepareStack(await definitionOf(topology), await connect())
   },
-  precheck: async (topology, docker) => topology.swarm && checkHosts(await definitionOf(topology), docker),
+  precheck: async (topology, dockerAt) => topology.swarm && checkHosts(await definitionOf(topology), dockerAt),
   waitUntilReady: async (world, options) => waitUntilReady(world, await reload(world.topology), options),
   commandOptions: ({ file, overrides = [] }) => [
     '--topology',

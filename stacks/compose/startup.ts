@@ -1,28 +1,23 @@
 // Starts a compose stack and waits until it is healthy and its workload works from every client.
-import type Dockerode from 'dockerode'
-import { proveWanPath, watchRivalPrimaries } from '#harness/plugin.ts'
+import {
+  type DockerAt,
+  proveWanPath,
+  type ReadyOptions,
+  type StartContext,
+  watchRivalPrimaries,
+} from '#harness/plugin.ts'
 import { finalReadReply, verifyReply, type VerifyRequest, type WrittenKey } from '#protocol/driver.ts'
 import { areasOf, sitesOf } from '#protocol/layout.ts'
-import type { Area } from '#protocol/sites.ts'
+import type { Area, Region } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { waitUntil } from '#runtime/wait.ts'
-import type { ReadyOptions, StartContext } from '#world/deployment.ts'
-import { type Target, targetName, uplinkOf } from '#protocol/service.ts'
+import { type Target, targetName, uplinkOf, wanTarget } from '#protocol/service.ts'
 import { composeKey } from '#protocol/compose-file.ts'
 import { lastLines } from '#runtime/child-process.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { waitForSteering } from '#world/steering/agents.ts'
-import { dockerAt } from '#world/swarm/host-client.ts'
 import { type Copies, copyBindSources } from './bind-mounts.ts'
 import type { Definition } from './definition.ts'
-import {
-  type ComposeWorld,
-  findContainer,
-  findHealthProblems,
-  type HealthProblem,
-  roleCommandFile,
-  wan,
-} from './health.ts'
+import { type ComposeWorld, findContainer, findHealthProblems, type HealthProblem, roleCommandFile } from './health.ts'
 import { servingRegions } from './steering.ts'
 import { composeServices, type ComposeTopology } from './topology.ts'
 
@@ -38,7 +33,7 @@ export async function startStack(
   context: StartContext<ComposeTopology>,
   definition: Definition,
   copies: readonly Copies[],
-  docker: Dockerode,
+  dockerAt: DockerAt,
 ): Promise<void> {
   const { world, signal } = context
   const { primary, 'ready-within': withinMs } = definition.settings
@@ -46,12 +41,12 @@ export async function startStack(
   await world.wan.changeLinks([{ id: startupChange, from: sites, to: sites, set: { delayMs: 0 } }])
   for (const { host, paths } of copies.filter((each) => each.paths.size > 0)) {
     context.note(`copying mounted files${host === undefined ? '' : ` to ${host}`}`)
-    const receiver = findContainer(await world.containers(), host === undefined ? wan : uplinkOf(host))
-    await copyBindSources(dockerAt(docker, host).getContainer(receiver?.id ?? ''), paths)
+    const receiver = findContainer(await world.containers(), host === undefined ? wanTarget : uplinkOf(host))
+    await copyBindSources(dockerAt(host).getContainer(receiver?.id ?? ''), paths)
     context.note('')
   }
   if (typeof primary === 'object' && 'exec' in primary)
-    await world.writeFile(wan, roleCommandFile, JSON.stringify(primary.exec))
+    await world.writeFile(wanTarget, roleCommandFile, JSON.stringify(primary.exec))
   await context.up({
     services: composeServices(world.topology)
       .filter(({ kind }) => kind === 'pod')
@@ -68,7 +63,7 @@ export async function startStack(
     )
     let message = timeout.aborted ? `the stack did not start within ${withinMs / 1000} s` : messageOf(error)
     if (waiting !== undefined) {
-      const check = (await dockerAt(docker, waiting.host).getContainer(waiting.id).inspect()).State.Health?.Log?.at(-1)
+      const check = (await dockerAt(waiting.host).getContainer(waiting.id).inspect()).State.Health?.Log?.at(-1)
       message = `${targetName(waiting)} has not passed its health check (${world.redact(lastLines(check?.Output ?? '', 3)) || 'no output'})`
     }
     throw await explain(world, definition, { target: waiting, message })
@@ -193,7 +188,7 @@ export async function waitUntilReady(
   world: ComposeWorld,
   definition: Definition,
   options: ReadyOptions,
-): Promise<void> {
+): Promise<readonly Region[]> {
   if (options.isNew) await waitUntilUsable(world, definition, options)
   await world.wan.removeLinkChange(startupChange)
   await proveWanPath(world)
@@ -204,5 +199,5 @@ export async function waitUntilReady(
     const message = `the driver was refused: after ${Math.round(lagMs / 1000)} s, ${unshared}. A read must find any client's key in the store, without state in the driver's memory. If replication takes longer, raise "ready-within".`
     throw new EnvironmentError(definition.file.describe({ path: ['workload'], message }))
   }
-  await waitForSteering(world, servingRegions(world.topology), options)
+  return servingRegions(world.topology)
 }

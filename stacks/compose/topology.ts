@@ -86,7 +86,7 @@ export function composeServices(topology: ComposeTopology): readonly Service[] {
       hostname: `firedrill-client-${site}`,
       pod: podOf('client'),
     } as const
-    const client = { ...common, service: 'client', port: ports.control }
+    const client = { ...common, service: 'client', image: 'node', port: ports.control }
     return topology.driver === 'command' ? [{ ...common, service: 'driver', port: null }, client] : [client]
   })
   const steering = steeringContainers(topology).map(({ sharesNetworkWith: owner, ...own }) => ({
@@ -101,7 +101,7 @@ export function composeServices(topology: ComposeTopology): readonly Service[] {
   }))
   const services = [...instances, ...clients, ...steering]
   const pods = services.flatMap(({ pod, ...owner }): readonly Service[] =>
-    pod === podOf(owner.service) ? [{ ...owner, service: pod, kind: 'pod', port: null }] : [],
+    pod === podOf(owner.service) ? [{ ...owner, service: pod, kind: 'pod', image: 'pod', port: null }] : [],
   )
   return [...pods, ...services.map((service) => withClientFeatures(topology, service))]
 }

@@ -2,15 +2,13 @@
 // pod, which takes over its network settings and routes traffic for other sites through the WAN (docs/decisions/020).
 import { dirname } from 'node:path'
 import { driverCommandPort } from '#protocol/driver.ts'
-import { areasOf, isRemoteArea, nearestRegion, valueForSite } from '#protocol/layout.ts'
+import { areasOf, nearestRegion, valueForSite } from '#protocol/layout.ts'
 import type { SharedNetwork } from '#protocol/shared-network.ts'
 import type { Area } from '#protocol/sites.ts'
-import { type ComposeEntry, type ComposeFile, composeKey, type WorldAllocation } from '#protocol/compose-file.ts'
-import { hostOfTarget } from '#world/registry.ts'
-import { type Service, targetName } from '#protocol/service.ts'
-import { clientContainer, containerDefaults, serviceLabels } from '#world/docker/testbed.ts'
+import { type ComposeEntry, composeKey, type StackComposeFile, type WorldAllocation } from '#protocol/compose-file.ts'
+import { hostOfService, type Service, targetName } from '#protocol/service.ts'
 import { escapeDollars } from '#runtime/json-strings.ts'
-import { lowPorts, originsVariable, type SteeringContainer, steeringContainers } from '#protocol/steering/modes.ts'
+import { lowPorts } from '#protocol/steering/modes.ts'
 import { attachmentsOf, type Network, planNetworks } from './addresses.ts'
 import { type Copies, copiesFolder, driverFiles } from './bind-mounts.ts'
 import { type ComposeProject, type ComposeService, composeService } from './compose-model.ts'
@@ -52,9 +50,6 @@ const toolsFolder = '/opt/firedrill'
 /** Enough for a JVM. The stack's own services get no default, because many size their heap from the limit. */
 const driverLimits = { mem_limit: '1024m', pids_limit: 4096 }
 
-/** Logs must be readable and bounded, and all containers of a world must compete for the CPU as equals. */
-const hostSettings = { logging: containerDefaults.logging, cgroup_parent: containerDefaults.cgroup_parent }
-
 function filterKeys(entry: object, keep: (key: string) => boolean): ComposeEntry {
   return Object.fromEntries(Object.entries(entry).filter(([key]) => keep(key)))
 }
@@ -75,7 +70,6 @@ const stackKey = (name: string): string => `stack-${name}`
 
 class WorldFile {
   readonly #input: WorldFileInput
-  readonly #allocation: WorldAllocation
   readonly #networks: readonly Network[]
   readonly #services: readonly Service[]
   readonly #hosts: readonly Host[]
@@ -85,7 +79,6 @@ class WorldFile {
   constructor(input: WorldFileInput, allocation: WorldAllocation) {
     const { topology } = input.definition
     this.#input = input
-    this.#allocation = allocation
     this.#networks = planNetworks(input.project, allocation.prefixes)
     this.#services = composeServices(topology)
     this.#copiesVolume = `firedrill-${allocation.world}_copies`
@@ -98,7 +91,7 @@ class WorldFile {
     ].filter(({ interfaces }) => interfaces.length > 0)
   }
 
-  build(): ComposeFile {
+  build(): StackComposeFile {
     const {
       definition: { topology, settings },
       project,
@@ -107,10 +100,12 @@ class WorldFile {
       ['wan', this.#wan()],
       ...this.#hosts.filter(({ owner }) => owner.site !== null).map((host) => this.#pod(host)),
       ...topology.instances.map(
-        (each) => [composeKey(each), { ...escapeDollars(this.#container(each)), ...hostSettings }] as const,
+        (instance) => [composeKey(instance), escapeDollars(this.#container(instance))] as const,
       ),
       ...areasOf(topology).flatMap((area) => this.#clients(area)),
-      ...steeringContainers(topology).map((each) => [composeKey(each), this.#steering(each)] as const),
+      ...this.#services
+        .filter(({ kind, role }) => kind === 'stack' && role === 'steering')
+        .map((service) => [composeKey(service), { mem_limit: '1g', ...this.#joinNetwork(service) }] as const),
     ])
     // Without an address on the bridge, the host's other users cannot reach the stack (docs/decisions/003).
     const isolation = settings.allow.includes('internet')
@@ -122,6 +117,7 @@ class WorldFile {
     })
     return {
       services,
+      origins: originsOf(topology),
       networks: Object.fromEntries(networks),
       volumes: this.#volumes,
       ...escapeDollars({ secrets: project.secrets, configs: project.configs }),
@@ -222,15 +218,12 @@ class WorldFile {
       .map(({ address, network }) => `${address}=${network.wan}`)
     const providesTools = owner.kind === 'client' && this.#input.images.driver !== undefined
     const entry = {
-      ...containerDefaults,
       ...this.#networkSettings(host),
-      image: `firedrill-pod:${this.#allocation.tag}`,
       init: false,
       stop_signal: 'SIGKILL',
       cap_add: ['NET_ADMIN'],
       sysctls: filterKeys(settings.sysctls, (key) => key.startsWith('net.')),
       environment: { FIREDRILL_ROUTES: routes.join(' ') },
-      labels: serviceLabels(pod),
       volumes: providesTools ? [`${this.#volume(`tools-${owner.site}`, owner)}:${toolsFolder}`] : [],
     }
     return [composeKey(pod), entry]
@@ -244,7 +237,7 @@ class WorldFile {
 
   #copyOf(service: Service, source = ''): string | undefined {
     const { copies, definition } = this.#input
-    const { root, paths } = copies.find(({ host }) => host === hostOfTarget(definition.topology, service))!
+    const { root, paths } = copies.find(({ host }) => host === hostOfService(definition.topology, service))!
     return paths.has(source) ? `${root}/volumes/${this.#copiesVolume}/_data${paths.get(source)}` : undefined
   }
 
@@ -301,7 +294,6 @@ class WorldFile {
         ...(definition.settings.allow.includes('internet') ? {} : { NO_PROXY: '*', no_proxy: '*' }),
         ...settings.environment,
       },
-      labels: { ...settings.labels, ...serviceLabels(service) },
       deploy: filterKeys(settings.deploy, (key) => ['resources', 'restart_policy'].includes(key)),
       depends_on: Object.fromEntries(dependencies),
       volumes: this.#mounts(service, settings, image),
@@ -322,38 +314,17 @@ class WorldFile {
     }
   }
 
-  #origins(): Readonly<Record<string, string>> {
-    const origins = originsOf(this.#input.definition.topology)
-    return origins === null ? {} : originsVariable(origins)
-  }
-
-  #steering(container: SteeringContainer): ComposeEntry {
-    const base = clientContainer(this.#input.definition.topology, this.#allocation, container.site)
-    return {
-      ...base,
-      ...container.settings,
-      ...this.#joinNetwork(this.#services.find((each) => targetName(each) === targetName(container))!),
-      image: `firedrill-${container.image}:${this.#allocation.tag}`,
-      environment: { ...base.environment, ...this.#origins() },
-      labels: serviceLabels(container),
-    }
-  }
-
   #clients(area: Area): readonly (readonly [string, ComposeEntry])[] {
     const { definition, secrets } = this.#input
-    const base = clientContainer(definition.topology, this.#allocation, area)
     const settings = escapeDollars(JSON.stringify({ ...valueForSite(definition.clients, area), secrets }))
-    const steered = isRemoteArea(definition.topology, area) ? this.#origins() : {}
-    const client = { ...base, environment: { ...base.environment, ...steered, FIREDRILL_CLIENT: settings } }
+    const client = { environment: { FIREDRILL_CLIENT: settings } }
     return this.#services
       .filter(({ kind, site }) => kind === 'client' && site === area)
       .map((service) => [
         composeKey(service),
         {
           ...(service.service === 'client' ? client : this.#driver(service, area)),
-          ...hostSettings,
           ...this.#joinNetwork(service),
-          labels: serviceLabels(service),
         },
       ])
   }
@@ -385,6 +356,6 @@ class WorldFile {
 }
 
 /** Pure. @throws EnvironmentError if a stated subnet is too small */
-export function buildWorldFile(input: WorldFileInput, allocation: WorldAllocation): ComposeFile {
+export function buildWorldFile(input: WorldFileInput, allocation: WorldAllocation): StackComposeFile {
   return new WorldFile(input, allocation).build()
 }

@@ -6,8 +6,7 @@ import { type Area, ports, type Region } from '#protocol/sites.ts'
 import type { Origins } from '#protocol/steering/agent.ts'
 import { steeringOf } from '#protocol/steering/settings.ts'
 import { cpuShares } from '#protocol/capacity.ts'
-import { busyNode, clock, type SiteContainer, walSysctls, withSteering } from '#world/docker/site-containers.ts'
-import { clientProcess } from '#world/docker/testbed.ts'
+import { busyNode, clock, type SiteContainer, walSysctls, withSteering } from '#services/shared/site-containers.ts'
 import { servicePorts } from '#services/shared/ports.ts'
 import { maxCommitWaitMs } from './settings.ts'
 
@@ -24,6 +23,7 @@ function regionHosts(topology: MultiWriterTopology, region: Region): Hosts {
     mirrormaker: {
       image: 'mirrormaker',
       port: null,
+      memoryGiB: 0.4,
       settings: { environment, mem_limit: '768m', sysctls: walSysctls },
     },
   }
@@ -36,6 +36,8 @@ function regionHosts(topology: MultiWriterTopology, region: Region): Hosts {
     postgres: { ...store('postgres'), role: 'replica', settings: { ...postgres, stop_signal: 'SIGINT' } },
     redis: store('redis'),
     app: {
+      // The estimate covers the region's stores too.
+      memoryGiB: 0.4,
       readsKeys: 'batched',
       hasControlApi: true,
       settings: { command: [...busyNode, 'services/multi-writer/main.ts'], environment: clock },
@@ -47,7 +49,7 @@ function regionHosts(topology: MultiWriterTopology, region: Region): Hosts {
 }
 
 function areaHosts(topology: MultiWriterTopology, area: Area): Hosts {
-  const settings = { ...clientProcess, environment: { FIREDRILL_MODULE: 'services/drivers/multi-writer.ts' } }
+  const settings = { environment: { FIREDRILL_MODULE: 'services/drivers/multi-writer.ts' } }
   return {
     client: { kind: 'client', role: 'client', cpuShares: cpuShares.client, settings },
     ...(topology.consumers && sinkHost(topology) === `sink.${area}` && { sink: { settings: busProcess('sink') } }),

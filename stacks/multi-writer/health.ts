@@ -7,12 +7,10 @@ import type { MultiWriterTopology } from '#services/shared/multi-writer/topology
 import { type Area, ports, type Region } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { waitUntil } from '#runtime/wait.ts'
-import type { ReadyOptions } from '#world/deployment.ts'
-import { listNonRunningContainers } from '#world/docker/world-containers.ts'
-import { findExit } from '#world/find-exit.ts'
+import { type ReadyOptions, type RunningWorld, steeringProblems } from '#harness/plugin.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import type { RunningWorld } from '#world/running-world.ts'
-import { steeringProblems, waitForSteering } from '#world/steering/agents.ts'
+import { includesTarget, targetName, wanTarget } from '#protocol/service.ts'
+import { containersOf } from './containers.ts'
 
 export type World = RunningWorld<MultiWriterTopology>
 export type Status = z.infer<typeof statusReply> & { readonly region: Region }
@@ -77,8 +75,9 @@ async function areaProblems(world: World, area: Area): Promise<readonly string[]
 }
 
 async function stackProblems(world: World): Promise<readonly string[]> {
-  const stopped = listNonRunningContainers(world.topology, await world.containers())
-  if (stopped.length > 0) return stopped.map((name) => `${name} is not running`)
+  const running = (await world.containers()).filter(({ state }) => state === 'running')
+  const stopped = [wanTarget, ...containersOf(world.topology)].filter((target) => !includesTarget(running, target))
+  if (stopped.length > 0) return stopped.map((target) => `${targetName(target)} is not running`)
   const areas = areasOf(world.topology).map((area) => areaProblems(world, area))
   const checks = [replicationProblems(world), busProblems(world), ...areas]
   return (await Promise.all(checks.map((each) => each.catch(messageOf)))).flat()
@@ -89,15 +88,10 @@ export async function findProblems(world: World): Promise<readonly string[]> {
   return problems.length > 0 ? problems : steeringProblems(world, world.topology.regions)
 }
 
-/** @throws Error on timeout, or if a container exits */
-export async function waitUntilReady(world: World, options: ReadyOptions): Promise<void> {
-  const poll = async (): Promise<readonly string[]> => {
-    const exit = await findExit(world)
-    if (exit !== null) throw exit
-    return stackProblems(world)
-  }
-  const problems = await waitUntil(poll, readyWithinMs, options.signal, options.note, 1000)
+/** @throws Error on timeout */
+export async function waitUntilReady(world: World, options: ReadyOptions): Promise<readonly Region[]> {
+  const problems = await waitUntil(() => stackProblems(world), readyWithinMs, options.signal, options.note, 1000)
   if (problems.length > 0)
     throw new EnvironmentError(`not ready after ${readyWithinMs / 1000} s: ${problems.join('; ')}`)
-  await waitForSteering(world, world.topology.regions, options)
+  return world.topology.regions
 }

@@ -1,5 +1,5 @@
 // The multi-writer stack: every region accepts every write, and merge rules resolve the conflicts.
-import { clockSkew, type Fault, type StackDescription } from '#harness/plugin.ts'
+import { clockSkew, type Fault, type StackDescription, type StartContext } from '#harness/plugin.ts'
 import { type Member, type Roles, singleDataSet } from '#protocol/data-set.ts'
 import type { Stack } from '#harness/stack.ts'
 import { areasOf, isRegion } from '#protocol/layout.ts'
@@ -8,8 +8,7 @@ import type { MultiWriterTopology } from '#services/shared/multi-writer/topology
 import { awaitedEvents, type RunbookDefaults } from '#protocol/runbook.ts'
 import type { Region, Site } from '#protocol/sites.ts'
 import { cacheLifetimeMs } from '#protocol/steering/settings.ts'
-import type { StartContext } from '#world/deployment.ts'
-import { fullSizeReservation, siteComposeFile } from '#world/docker/site-containers.ts'
+import { fullSizeReservation, siteComposeFile } from '#services/shared/site-containers.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { servicesInTarget } from '#protocol/fault-target.ts'
 import { composeKey } from '#protocol/compose-file.ts'
@@ -77,18 +76,10 @@ const appClockSkew: Fault = {
 export const multiWriterStack: Stack<MultiWriterTopology> = {
   name: 'multi-writer',
   services: containersOf,
-  images: (topology) => [...new Set(containersOf(topology).map(({ image }) => image))],
   async prepare(topology) {
     const siteRole = (site: Site): string => (isRegion(topology, site) ? 'replica' : 'client')
     const stack = { containers: containersOf(topology), origins: originsOf(topology), siteRole }
-    const networkCount = topology.regions.length + areasOf(topology).length
-    return {
-      fingerprint: '',
-      secrets: [],
-      networkCount,
-      start,
-      composeFile: (at) => siteComposeFile(topology, at, stack),
-    }
+    return { start, composeFile: (allocation) => siteComposeFile(topology, allocation, stack) }
   },
   waitUntilReady,
   commandOptions(topology) {
@@ -96,7 +87,6 @@ export const multiWriterStack: Stack<MultiWriterTopology> = {
     const settings = changedSettings(topology).flatMap(([key, value]) => ['--set', `topology.${key}=${format(value)}`])
     return ['--topology', topology.stack, ...settings]
   },
-  memoryGiB: ({ regions, bridge }) => 1 + (bridge === 'mirrormaker' ? 0.8 : 0.4) * regions.length,
   countRecords: async (world) =>
     (await readStatuses(world).catch(() => null))?.reduce((sum, { seq }) => sum + seq, 0) ?? null,
   describe,

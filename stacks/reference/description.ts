@@ -14,7 +14,7 @@ import type { StackDescription } from '#harness/plugin.ts'
 import type { Capacity } from '#protocol/stack-facts.ts'
 import { capacityBySite } from '#protocol/capacity.ts'
 import { formatSettingValue } from '#protocol/topology-difference.ts'
-import { fullSizeReservation } from '#world/docker/site-containers.ts'
+import { fullSizeReservation } from '#services/shared/site-containers.ts'
 import { containersOf } from './deployment/compose-entries.ts'
 
 const defaultsWith = (cacheMs: number, movesRoute: boolean): RunbookDefaults => ({

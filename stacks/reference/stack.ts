@@ -1,7 +1,9 @@
 // The reference stack: an order service on Postgres, Redis and Kafka, with firedrill's own control plane.
 import { type ReferenceTopology, referenceTopology } from '#services/shared/reference/topology.ts'
 import type { Stack } from '#harness/plugin.ts'
-import { referenceDeployment } from './deployment/deployment.ts'
+import { memoize } from '#runtime/memoize.ts'
+import { containersOf, referenceEntries } from './deployment/compose-entries.ts'
+import { settingsOf } from './deployment/settings.ts'
 import { describeReference } from './description.ts'
 import { referenceFaultHooks } from './faults/hooks.ts'
 import { referenceFuzzProfile } from './lab/fuzz-profile.ts'
@@ -19,9 +21,18 @@ import {
 } from './control/adapter.ts'
 import { analyzeReference } from './analysis/analysis.ts'
 import { referenceFaults } from './faults/faults.ts'
+import { readDormantTargets } from './control/sizes.ts'
 
 export const referenceStack: Stack<ReferenceTopology> = {
-  ...referenceDeployment,
+  name: 'reference',
+  services: memoize(containersOf),
+  prepare: async (topology) => ({ composeFile: (allocation) => referenceEntries(topology, allocation) }),
+  // Modules that only some commands need are imported on demand, to keep the watchdog small.
+  waitUntilReady: async (world, options) =>
+    (await import('./control/readiness.ts')).waitUntilWorldReady(world, options),
+  commandOptions: (topology) => settingsOf(topology).flatMap((setting) => ['--set', setting]),
+  dormant: readDormantTargets,
+  countRecords: async (world) => (await import('./deployment/count-orders.ts')).countOrders(world),
   describe: describeReference,
   schema: referenceTopology,
   draft: draftTopology,

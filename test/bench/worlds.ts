@@ -3,7 +3,6 @@ import { exitCodes } from '#protocol/journal.ts'
 import { bridgeNames } from '#services/shared/multi-writer/topology.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { deploymentOf } from '#world/registry.ts'
 import { buildImages } from '#world/images/build-images.ts'
 import type { WorldLock } from '#world/locks/world-lock.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'
@@ -13,6 +12,7 @@ import { createInterruptSignal, hostConfig, integerParser, print, printNotice } 
 import { topologyFromOptions } from '#cli/topology-options.ts'
 import { withTemporaryWorld } from '#cli/temporary-world.ts'
 import { type RecreateOptions, WorldManager } from '#cli/world-manager.ts'
+import { imagesOf } from '#world/registry.ts'
 import type { BenchOptions, BenchResult } from './bench.ts'
 import { formatScaleRow, measureLoaded, measureUsage, scaleHeader, type ScaleRow } from './scale.ts'
 import { describeCapacity, measureCapacity, type WanCapacity } from './wan-capacity.ts'
@@ -62,7 +62,7 @@ export async function benchScale({ world: name, regions, set, rate, json }: Kind
   const result = { rate, rows: [] as ScaleRow[], wan: null as WanCapacity | null }
   for (const topology of topologies)
     await withTemporaryWorld({ name, doing: 'bench scale', interrupted }, async (ready, signal) => {
-      await buildImages(engine, hostConfig(), deploymentOf(topology).images(topology), signal)
+      await buildImages(engine, hostConfig(), imagesOf(topology), signal)
       const row: ScaleRow = { regions: topology.regions.length }
       const startMs = performance.now()
       try {

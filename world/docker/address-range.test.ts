@@ -4,7 +4,7 @@ import { array, assert as assertProperty, integer, property, record } from 'fast
 import { type AddressRange, parseNetwork } from '#runtime/parse-network.ts'
 import { checkAddressRange, firstFreeRange, networkPrefixes, parseRoutes, requireFreeSubnets } from './address-range.ts'
 import { worldLabel } from './world-containers.ts'
-import type { PreparedStack } from '../deployment.ts'
+import type { PreparedWorld } from '../deployment.ts'
 import type Dockerode from 'dockerode'
 
 const base = parseNetwork('198.18.0.0/15')
@@ -94,7 +94,7 @@ test('a free range overlaps none of those taken', () => {
 
 test('a stated subnet must not overlap a network of anything but the same world', async () => {
   const network = (subnet: string) => ({ ipam: { config: [{ subnet }] } })
-  const stack = (subnet: string): PreparedStack => ({
+  const stack = (subnet: string): PreparedWorld => ({
     fingerprint: '',
     secrets: [],
     networkCount: 1,

@@ -8,7 +8,7 @@ import { machineFolder } from '../host/checkout.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { tryLock } from '../host/process-lock.ts'
 import { worldLabel } from './world-containers.ts'
-import type { PreparedStack } from '../deployment.ts'
+import type { PreparedWorld } from '../deployment.ts'
 import { type AddressRange, parseNetwork } from '#runtime/parse-network.ts'
 
 const siteSize = 2 ** 8
@@ -76,7 +76,7 @@ export const freeRangeHint =
   'bring a world down (./firedrill down --world NAME) or set FIREDRILL_NETWORK_BASE to a free network'
 
 /** The IPv4 subnets that a stack specifies itself instead of using allocated prefixes. */
-function statedSubnets(stack: PreparedStack): readonly { readonly network: string; readonly subnet: string }[] {
+function statedSubnets(stack: PreparedWorld): readonly { readonly network: string; readonly subnet: string }[] {
   const prefixes = Array.from({ length: stack.networkCount }, (_, index) => `0.0.${index}`)
   const { networks } = stack.composeFile({ world: 'default', creationId: '', tag: 'latest', prefixes })
   return Object.entries<{ ipam?: { config?: { subnet?: string }[] } }>(networks).flatMap(([network, { ipam }]) =>
@@ -85,7 +85,7 @@ function statedSubnets(stack: PreparedStack): readonly { readonly network: strin
 }
 
 /** @throws EnvironmentError if a subnet of the stack overlaps a Docker network that does not belong to `world` */
-export async function requireFreeSubnets(docker: Dockerode, stack: PreparedStack, world: string): Promise<void> {
+export async function requireFreeSubnets(docker: Dockerode, stack: PreparedWorld, world: string): Promise<void> {
   const others = (await docker.listNetworks()).filter(({ Labels }) => Labels?.[worldLabel] !== world)
   for (const { network, subnet } of statedSubnets(stack)) {
     const other = others.find((each) => overlaps(parseNetwork(subnet), rangesOf(each)))
@@ -118,7 +118,7 @@ async function lockRange({ first, end }: AddressRange): Promise<AsyncDisposable 
 export async function reserveRange(
   engines: readonly Dockerode[],
   networkBase: string,
-  stack: PreparedStack,
+  stack: PreparedWorld,
 ): Promise<{ readonly range: AddressRange; readonly hold: AsyncDisposable }> {
   const base = parseNetwork(networkBase)
   const { networkCount } = stack

@@ -18,15 +18,15 @@ import {
 } from '#test/fixtures/layouts.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { composeText } from '#cli/compose-text.ts'
-import { referenceDeployment } from '#stacks/reference/deployment/deployment.ts'
 import { environmentOf, referenceComposeFile } from '#test/fixtures/compose-files.ts'
 import { loadWorldConfig } from '#services/shared/reference/config.ts'
+import { readComposeRoles } from '#test/roles/compose-roles.ts'
+import { checkRoleLabel } from '#test/roles/failover-roles.ts'
 import { checkout } from '../host/checkout.ts'
 import { topologyOf } from '../topology-environment.ts'
-import { readComposeRoles } from '#test/roles/compose-roles.ts'
 import { targetsOf } from './world-containers.ts'
-import { checkRoleLabel } from '#test/roles/failover-roles.ts'
 import { composeYaml } from './compose-yaml.ts'
+import { imagesOf } from '../registry.ts'
 
 interface Service {
   readonly image: string
@@ -62,7 +62,7 @@ function readComposeFile(text = readFileSync(join(checkout, 'docker-compose.yml'
   return parse(text.replaceAll(/\$\{\w+:-([^}]*)\}/g, '$1'), { merge: true, maxAliasCount: -1 }) as ComposeFile
 }
 
-const worldImages = (settings: object) => referenceDeployment.images(referenceTopology.parse(settings))
+const worldImages = (settings: object) => imagesOf(referenceTopology.parse(settings))
 
 const file = readComposeFile()
 const sites = sitesOf(standardLayout)

@@ -1,15 +1,24 @@
 // The parts of a compose file that every world has: the WAN, the load clients, container defaults and labels.
-import { ports, type Site } from '#protocol/sites.ts'
+import { ports } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { wanSysctls } from '#protocol/wan.ts'
 import { escapeDollars } from '#runtime/json-strings.ts'
-import type { Service } from '#protocol/service.ts'
-import type { ComposeEntry, ComposeFile, WorldAllocation } from '#protocol/compose-file.ts'
+import { type Service, targetName } from '#protocol/service.ts'
+import {
+  type ComposeEntry,
+  type ComposeFile,
+  composeKey,
+  secretsMount,
+  type WorldAllocation,
+} from '#protocol/compose-file.ts'
 import { cpuShares, defaultMemoryMiB } from '#protocol/capacity.ts'
 import { roleLabel, serviceLabel, siteLabel } from '#protocol/labels.ts'
-import type { PreparedStack } from '../deployment.ts'
+import { steeringContainers } from '#protocol/steering/modes.ts'
+import { isRemoteArea } from '#protocol/layout.ts'
+import type { PreparedWorld } from '../deployment.ts'
 import { secretsVariable } from '../redact.ts'
 import { creationIdLabel, worldLabel } from './world-containers.ts'
+import { deploymentOf } from '../registry.ts'
 
 type Variables = Readonly<Record<string, string>>
 
@@ -19,7 +28,7 @@ export const tagLabel = 'firedrill.tag'
 export const prefixesLabel = 'firedrill.prefixes'
 
 /** For firedrill's own images. Only a runaway process reaches the limits. */
-export const containerDefaults = {
+const containerDefaults = {
   init: true,
   restart: 'no',
   stop_grace_period: '2s',
@@ -32,20 +41,17 @@ export const containerDefaults = {
 } as const
 
 /** For many small processes: young generations of 1 MiB, one allocator arena, few helper threads. */
-export const nodeTuning = {
+const nodeTuning = {
   NODE_OPTIONS: '--max-semi-space-size=1 --max-old-space-size=128 --v8-pool-size=1',
   UV_THREADPOOL_SIZE: '2',
   MALLOC_ARENA_MAX: '1',
 }
 
-/** The secrets that the WAN generates on its first start. */
-export const secretsMount = 'secrets:/run/firedrill:ro'
-
 export function serviceLabels({ site, service, role }: Pick<Service, 'site' | 'service' | 'role'>): Variables {
   return { ...(site === null ? {} : { [siteLabel]: site }), [serviceLabel]: service, [roleLabel]: role }
 }
 
-export function worldEnvironment(topology: Topology, world: string): Variables {
+function worldEnvironment(topology: Topology, world: string): Variables {
   return {
     FIREDRILL_WORLD: world,
     FIREDRILL_TOPOLOGY: escapeDollars(JSON.stringify(topology)),
@@ -56,23 +62,39 @@ export function worldEnvironment(topology: Topology, world: string): Variables {
   }
 }
 
-export const clientProcess = { command: ['node', 'testbed/client/main.ts'], mem_limit: '1g' }
+const clientSettings = { command: ['node', 'testbed/client/main.ts'], mem_limit: '1g', cpu_shares: cpuShares.client }
 
-/** A site's load client, without network settings. */
-export function clientContainer(
+type ContainerEntry = ComposeEntry & { readonly environment?: Variables; readonly labels?: Variables }
+
+/** Completes a stack's entry for one container. @param origins the variable with the destinations of steered traffic */
+function completeEntry(
   topology: Topology,
-  { world, tag }: WorldAllocation,
-  site: Site,
-): ComposeEntry & { readonly environment: Variables } {
-  return {
-    ...containerDefaults,
-    image: `firedrill-node:${tag}`,
-    ...clientProcess,
-    cpu_shares: cpuShares.client,
-    environment: { ...worldEnvironment(topology, world), ...nodeTuning, FIREDRILL_SITE: site },
-    labels: serviceLabels({ site, service: 'client', role: 'client' }),
-    volumes: [secretsMount],
+  allocation: WorldAllocation,
+  origins: Variables,
+  service: Service,
+  entry: ContainerEntry,
+): ComposeEntry {
+  const { kind, site, image, userImage } = service
+  const labels = { ...entry.labels, ...serviceLabels(service) }
+  // Logs must be readable and bounded, and all containers of a world must compete for the CPU as equals.
+  const { logging, cgroup_parent } = containerDefaults
+  if (image === undefined) return { ...entry, labels, logging, cgroup_parent }
+
+  const defaults = { ...containerDefaults, image: userImage ?? `firedrill-${image}:${allocation.tag}` }
+  if (kind === 'pod') return { ...defaults, ...entry, labels }
+
+  const settings = { cpu_shares: service.cpuShares }
+  const environment = { ...worldEnvironment(topology, allocation.world), FIREDRILL_SITE: site }
+  if (userImage === undefined) Object.assign(environment, nodeTuning)
+  const steering = steeringContainers(topology).find((container) => targetName(container) === targetName(service))
+  if (steering !== undefined) {
+    Object.assign(settings, steering.settings, { volumes: [secretsMount] })
+    Object.assign(environment, origins)
+  } else if (kind === 'client') {
+    Object.assign(settings, clientSettings, { volumes: [secretsMount] })
+    if (site !== null && isRemoteArea(topology, site)) Object.assign(environment, origins)
   }
+  return { ...defaults, ...settings, ...entry, environment: { ...environment, ...entry.environment }, labels }
 }
 
 /** The allocation for a file that is run with compose directly. */
@@ -89,13 +111,19 @@ export function defaultAllocation(networkCount: number): WorldAllocation {
  */
 export function worldComposeFile(
   topology: Topology,
-  stack: PreparedStack,
+  stack: PreparedWorld,
   allocation: WorldAllocation,
   port: number | null = null,
 ): ComposeFile {
   const { world, creationId, prefixes, tag } = allocation
-  const file = stack.composeFile({ ...allocation, prefixes: prefixes.slice(0, -1) })
+  const { origins: destinations, ...file } = stack.composeFile({ ...allocation, prefixes: prefixes.slice(0, -1) })
   const settings = worldEnvironment(topology, world)
+  const origins: Variables = destinations ? { FIREDRILL_ORIGINS: JSON.stringify(destinations) } : {}
+  const services = { ...file.services }
+  for (const service of deploymentOf(topology).services(topology)) {
+    const key = composeKey(service)
+    services[key] = completeEntry(topology, allocation, origins, service, services[key] ?? {})
+  }
   const added: { environment?: Variables; networks?: object; volumes?: readonly string[] } = file.services['wan'] ?? {}
   const wan = {
     ...containerDefaults,
@@ -125,11 +153,13 @@ export function worldComposeFile(
     Object.fromEntries(
       Object.entries(entries).map(([key, each]) => [key, { ...each, labels: { ...each.labels, ...labels } }]),
     )
+  const fragments = { container: containerDefaults, settings, 'node-tuning': nodeTuning, labels }
+  if (destinations) Object.assign(fragments, { origins })
   const ofWan = { labels: { [roleLabel]: 'wan' } }
   return {
     ...file,
-    fragments: { container: containerDefaults, settings, 'node-tuning': nodeTuning, labels, ...file.fragments },
-    services: labelled({ ...file.services, wan }),
+    fragments: { ...fragments, ...file.fragments },
+    services: labelled({ ...services, wan }),
     networks: labelled({
       ...file.networks,
       oob: { ...ofWan, ipam: { config: [{ subnet: `${prefixes.at(-1)}.0/24` }] } },

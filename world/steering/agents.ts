@@ -43,13 +43,18 @@ export function readAgent(world: RunningWorld, target: Target): Promise<AgentSta
   return callAgent(world, target, { method: 'GET', path: '/status' })
 }
 
+/** In the order of `steeringAgents`. Null stands for an agent that does not respond. */
+export function readAgents(world: RunningWorld): Promise<readonly (AgentStatus | null)[]> {
+  return Promise.all(steeringAgents(world.topology).map((agent) => readAgent(world, agent).catch(() => null)))
+}
+
 /**
  * Lists failed health checks first, because they cause other problems such as missing routes. Never rejects.
  * @param serving the regions that must pass their health checks
  */
 export async function steeringProblems(world: RunningWorld, serving: readonly Region[]): Promise<readonly string[]> {
   const agents = steeringAgents(world.topology)
-  const statuses = await Promise.all(agents.map((each) => readAgent(world, each).catch(() => null)))
+  const statuses = await readAgents(world)
   const describe = (list: (status: AgentStatus | null) => readonly string[]): readonly string[] =>
     agents.flatMap((each, index) => list(statuses[index] ?? null).map((text) => `${targetName(each)}: ${text}`))
   const failedChecks = (status: AgentStatus | null): readonly string[] =>

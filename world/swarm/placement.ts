@@ -4,7 +4,6 @@ import type { Topology } from '#protocol/topology.ts'
 import type { HostConfig } from '#runtime/config.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { deploymentOf } from '../registry.ts'
 import { createDocker, dockerTimeouts } from '../docker/docker-client.ts'
 import { findEndpoint, listContexts } from '../docker/docker-endpoint.ts'
 import { type Engine, probeEngine, requireEngine } from '../docker/docker-engine.ts'
@@ -15,6 +14,7 @@ import { assignHosts, type Host, openPorts, type SwarmNode } from './assign-host
 import { withContext } from './host-client.ts'
 import { probeOverlay, readUnderlayMtu, toolsImage } from './probe.ts'
 import { probeImage, sendImages } from './send-images.ts'
+import { precheck } from '../prepare.ts'
 
 type Request = Readonly<{ engine: Engine; config: HostConfig; topology: Topology; signal: AbortSignal }>
 
@@ -38,7 +38,7 @@ export async function checkHosts(config: HostConfig, topology: Topology, signal:
   const hub = await probeEngine(config)
   if (hub.state !== 'ready') return findings
   await place({ engine: hub.engine, config, topology, signal }, findings, true)
-    .then((placed) => placed?.swarm && deploymentOf(placed).precheck?.(placed, hub.engine.docker))
+    .then((placed) => placed?.swarm && precheck(placed, hub.engine.docker))
     .catch((error: unknown) => findings.push(finding('problem', messageOf(error))))
   return findings
 }

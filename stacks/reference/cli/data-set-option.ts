@@ -1,6 +1,6 @@
 import { toPrintable } from '#protocol/names.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { RunningWorld } from '#harness/plugin.ts'
 import { asReference, type DataSetView, dataSetViews } from '../control/data-set-view.ts'
 
 /** Returns a view of the named data set, or of each if `name` is undefined. @throws EnvironmentError if it is unknown */

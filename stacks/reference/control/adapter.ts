@@ -1,6 +1,12 @@
 // Implements the harness's interfaces for a running reference world.
 import { z } from 'zod'
-import type { CommandWatcher, FinalStateReader, OperatorCommand } from '#harness/plugin.ts'
+import {
+  type CommandWatcher,
+  type FinalStateReader,
+  type OperatorCommand,
+  steeringProblems,
+  waitForSteering,
+} from '#harness/plugin.ts'
 import type { DataSet, DataSets, EpochState, Member, Roles } from '#protocol/data-set.ts'
 import { type AgentStatus, type ExportedTail, exportedTail } from '#services/shared/reference/agent.ts'
 import { dataSetsOf, homesOf, portsOf } from '#services/shared/reference/data-set.ts'
@@ -9,7 +15,6 @@ import { type ReferenceTopology, topologyForDataSet } from '#services/shared/ref
 import type { Sample } from '#protocol/sample.ts'
 import type { Region } from '#protocol/sites.ts'
 import { includesTarget } from '#protocol/service.ts'
-import { steeringProblems, waitForSteering } from '#world/steering/agents.ts'
 import { areasUsing } from '#services/shared/reference/users.ts'
 import type { Operation } from '#protocol/operation.ts'
 import { describeNearlyFullStores, readWorldCapacity } from './capacity.ts'

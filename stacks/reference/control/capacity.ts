@@ -2,7 +2,7 @@
 import { busReply } from '#services/shared/reference/bus.ts'
 import { type DiskCapacity, diskCapacity, type RedisMemoryUsage } from '#services/shared/reference/capacity.ts'
 import type { Region } from '#protocol/sites.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { RunningWorld } from '#harness/plugin.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { formatMegabytes } from '#protocol/values.ts'
 

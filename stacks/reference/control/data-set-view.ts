@@ -4,8 +4,7 @@ import { isReference, type ReferenceTopology, topologyForDataSet } from '#servic
 import type { Site } from '#protocol/sites.ts'
 import { UserError } from '#runtime/user-error.ts'
 import { labelledConditions } from '#runtime/wait.ts'
-import type { Gateway } from '#world/gateway.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { Gateway, RunningWorld } from '#harness/plugin.ts'
 
 export type ReferenceWorld = RunningWorld<ReferenceTopology>
 

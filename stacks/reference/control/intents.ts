@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { leaseRenewalMs } from '#protocol/locks.ts'
 import { type Intent, intentsReply, type Scaling } from '#services/shared/reference/intents.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import type { Gateway } from '#world/gateway.ts'
+import type { Gateway } from '#harness/plugin.ts'
 import { repeat } from '#runtime/repeat.ts'
 
 export type IntentStore = Pick<Gateway, 'wan'>

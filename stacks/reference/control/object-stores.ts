@@ -3,7 +3,7 @@ import type { z } from 'zod'
 import { attachmentBucket } from '#services/shared/reference/attachments.ts'
 import { backupBucket, storeStatus, type StoreStatus } from '#services/shared/reference/backups.ts'
 import { ports, type Region } from '#protocol/sites.ts'
-import type { GatewayCall } from '#world/gateway.ts'
+import type { GatewayCall } from '#harness/plugin.ts'
 import type { ReferenceWorld } from './data-set-view.ts'
 
 type WithGateway = Pick<ReferenceWorld, 'gateway'>

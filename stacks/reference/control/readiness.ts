@@ -1,4 +1,4 @@
-// A world is ready when it is healthy, accepts a write and its steering works. Docker health checks are not used.
+// A world is ready when it is healthy and accepts a write. Docker health checks are not used.
 import { randomUUID } from 'node:crypto'
 import { orderReply } from '#services/shared/reference/order.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -8,14 +8,21 @@ import { steeringOf } from '#protocol/steering/settings.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import { includesTarget } from '#protocol/service.ts'
-import type { ReadyOptions } from '#world/deployment.ts'
-import { waitForSteering } from '#world/steering/agents.ts'
-import { type DataSetView, ordersView, type ReferenceWorld, unmetConditionsAcrossDataSets } from './data-set-view.ts'
+import { DecisionNeeded, type ReadyOptions } from '#harness/plugin.ts'
+import { isCold } from '#services/shared/reference/patterns/patterns.ts'
+import {
+  type DataSetView,
+  dataSetViews,
+  ordersView,
+  type ReferenceWorld,
+  unmetConditionsAcrossDataSets,
+} from './data-set-view.ts'
 import { checkAppContract } from './app-contract.ts'
 import { currentPrimary, unmetHealthConditions } from './conditions.ts'
 import { readDormantTargets } from './sizes.ts'
 import { tryFailback } from './step-home.ts'
 import { readControllersView, readWorldView } from './view-world.ts'
+import { describeDiskLoss, readDisks } from './disk-loss.ts'
 
 const writeTimeoutMs = 2500
 /** Timeout per region, counting at least three. A slow machine needs half of it to start all containers. */
@@ -23,20 +30,33 @@ const readyWithinMs = 60_000
 
 /**
  * A new world also fails back, since another region becomes primary if home starts late.
- * @throws Error with the unmet conditions on timeout, or if the app violates its contract; Interrupted
+ * @throws Error with the unmet conditions on timeout, or if the app violates its contract; DecisionNeeded; Interrupted
  */
-export async function waitUntilWorldReady(world: ReferenceWorld, options: ReadyOptions): Promise<void> {
+export async function waitUntilWorldReady(world: ReferenceWorld, options: ReadyOptions): Promise<readonly Region[]> {
   const { isNew, signal, note } = options
   if (isNew && world.topology.app !== null) await checkAppContract(world, signal)
   const withinMs = readyWithinMs * Math.max(3, world.topology.regions.length)
-  const missing = await waitUntil(
-    () => unmetConditionsAcrossDataSets(world, (view) => missingForUse(view, isNew)),
-    withinMs,
-    signal,
-    note,
-  )
+  const poll = async (): Promise<readonly string[]> => {
+    const unmet = await unmetConditionsAcrossDataSets(world, (view) => missingForUse(view, isNew))
+    if (unmet.length === 0 || isNew) return unmet
+    const loss = await findDiskLoss(world).catch(() => null)
+    if (loss !== null) throw new DecisionNeeded(loss)
+    return unmet
+  }
+  const missing = await waitUntil(poll, withinMs, signal, note)
   if (missing.length > 0) throw new Error(`not ready after ${withinMs / 1000} s: ${missing.join('; ')}`)
-  await waitForSteering(world, await servingRegions(world), options)
+  return servingRegions(world)
+}
+
+/** Describes the loss of most Postgres disks, from which only cold standby recovers automatically. */
+async function findDiskLoss(world: ReferenceWorld): Promise<string | null> {
+  if (isCold(world.topology.pattern)) return null
+  for (const view of dataSetViews(world)) {
+    const disks = await readDisks(view)
+    const message = disks.unreachable.length === 0 ? await describeDiskLoss(view, disks) : null
+    if (message !== null) return message
+  }
+  return null
 }
 
 /** The regions that must pass the steering's checks. A user's URL, such as /readyz?for=writes, may select the primary. */

@@ -5,7 +5,7 @@ import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import type { Region } from '#protocol/sites.ts'
 import { steeringOf } from '#protocol/steering/settings.ts'
 import { waitUntil } from '#runtime/wait.ts'
-import { readAgent, steeringAgents } from '#world/steering/agents.ts'
+import { readAgents } from '#harness/plugin.ts'
 import type { DataSetView } from './data-set-view.ts'
 import { readObjectStoreStatus } from './object-stores.ts'
 
@@ -36,7 +36,7 @@ export async function targetProblem(
   if (check.url !== undefined) return null
   const gate = { name: `gate.${to}`, authority: `gate.${to}:${portsOf(dataSet).app}`, timeoutMs }
   const poll = async (): Promise<readonly string[]> => {
-    const agents = await Promise.all(steeringAgents(topology).map((each) => readAgent(world, each).catch(() => null)))
+    const agents = await readAgents(world)
     const reasons = agents.flatMap((each) => each?.unhealthy[to] ?? [])
     if (reasons.length === 0) return []
     // If the region itself is unhealthy, its controller gives the more precise reason.

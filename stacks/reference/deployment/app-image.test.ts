@@ -1,20 +1,21 @@
+import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type Dockerode from 'dockerode'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
-import { referenceDeployment } from './deployment.ts'
+import { precheck } from '#world/prepare.ts'
 
-async function precheck(Labels: object | null): Promise<unknown> {
+async function checkLabels(Labels: object | null): Promise<unknown> {
   const docker = { getImage: () => ({ inspect: async () => ({ Id: 'id', Config: { Labels } }) }) }
-  return referenceDeployment.precheck?.(referenceTopology.parse({ app: 'mine' }), docker as unknown as Dockerode)
+  return precheck(referenceTopology.parse({ app: 'mine' }), docker as unknown as Dockerode)
 }
 
 test('refuses an app image with a reserved label', async () => {
   for (const label of ['firedrill.world', 'firedrill.maker'])
-    await assert.rejects(precheck({ [label]: '' }), /the image mine has the reserved label/)
+    await assert.rejects(checkLabels({ [label]: '' }), /the image mine has the reserved label/)
 })
 
 test("accepts an app image that Compose built from one of firedrill's images", async () => {
-  await precheck({ 'firedrill.content': 'x', 'com.docker.compose.project': 'x' })
-  await precheck(null)
+  await checkLabels({ 'firedrill.content': 'x', 'com.docker.compose.project': 'x' })
+  await checkLabels(null)
 })

@@ -1,5 +1,5 @@
 // The services, networks and volumes of the reference stack. docker-compose.yml is the result for the default topology.
-import { mapSites } from '#protocol/layout.ts'
+import { areasOf, mapSites } from '#protocol/layout.ts'
 import { dataSetsInRegion, dataSetsOf, portsOf } from '#services/shared/reference/data-set.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { ports, type Region } from '#protocol/sites.ts'
@@ -12,10 +12,9 @@ import {
   type SiteContainer,
   walSysctls,
   withSteering,
-} from '#world/docker/site-containers.ts'
-import { clientProcess } from '#world/docker/testbed.ts'
+} from '#services/shared/site-containers.ts'
 import { servicePorts } from '#services/shared/ports.ts'
-import type { ComposeEntry, ComposeFile, WorldAllocation } from '#protocol/compose-file.ts'
+import type { ComposeEntry, StackComposeFile, WorldAllocation } from '#protocol/compose-file.ts'
 import { defaultMemoryMiB } from '#protocol/capacity.ts'
 import { fullMemoryMiB } from './full-memory.ts'
 import { siteRole } from './roles.ts'
@@ -26,7 +25,7 @@ type Settings = SiteContainer['settings']
 const withDisk: readonly Host[] = ['postgres', 'redis', 'kafka', 'objects', 'etcd']
 const withSecrets: readonly Host[] = ['postgres', 'objects', 'controller', 'gate', 'bridge', 'client']
 
-export function imageOf(host: Host): string {
+function imageOf(host: Host): string {
   return withDisk.includes(host) ? host : 'services'
 }
 
@@ -54,7 +53,7 @@ function appSettings(topology: ReferenceTopology, region: Region): Settings {
     PGDATABASE: 'firedrill',
   }
   const environment = { PORT: `${ports.app}`, ...database }
-  if (topology.app !== null) return { image: topology.app, environment }
+  if (topology.app !== null) return { environment }
   const offsets = dataSetsInRegion(dataSetsOf(topology), region).map((dataSet) => portsOf(dataSet).app - ports.app)
   const objects = topology.attachments ? { OBJECTS: `objects.${region}` } : {}
   return {
@@ -65,8 +64,7 @@ function appSettings(topology: ReferenceTopology, region: Region): Settings {
 
 function hostSettings(topology: ReferenceTopology, { service, site }: ReferenceService): Settings {
   if (service === 'app') return appSettings(topology, site as Region)
-  if (service === 'client')
-    return { ...clientProcess, environment: { FIREDRILL_MODULE: 'services/drivers/orders/clients.ts' } }
+  if (service === 'client') return { environment: { FIREDRILL_MODULE: 'services/drivers/orders/clients.ts' } }
   const members = { FIREDRILL_REGIONS: topology.regions.join(','), FIREDRILL_WITNESS: topology.witness ?? '' }
   return {
     gate: { command: [...busyNode, 'services/gate/main.ts'], environment: clock },
@@ -89,16 +87,30 @@ function hostSettings(topology: ReferenceTopology, { service, site }: ReferenceS
   }[service]
 }
 
-function container(topology: ReferenceTopology, each: ReferenceService): SiteContainer {
-  const { service } = each
-  const tmpfs = { driver_opts: { type: 'tmpfs', device: 'tmpfs', o: `size=${topology.disk},mode=0755` } }
-  return {
-    ...each,
+/**
+ * Containers use 1.3 GiB with three regions, 1.9 GiB with a second data set and 2.6 GiB with five regions. The total
+ * allows for machines of nominally 3 or 4 GiB reporting slightly less. A gate accounts for its whole region.
+ */
+function memoryGiB(topology: ReferenceTopology, host: Host): number {
+  if (host === 'client') return 0.35 / areasOf(topology).length
+  return host === 'gate' ? 0.45 + 0.2 * Object.keys(topology['more-data-sets']).length : 0
+}
+
+function container(topology: ReferenceTopology, definition: ReferenceService): SiteContainer {
+  const { service } = definition
+  const common = {
+    ...definition,
     image: imageOf(service),
-    settings: hostSettings(topology, each),
+    settings: hostSettings(topology, definition),
     hasSecrets: withSecrets.includes(service),
-    ...(withDisk.includes(service) && { disk: service === 'postgres' && topology.disk !== null ? tmpfs : {} }),
+    memoryGiB: memoryGiB(topology, service),
   }
+  if (service === 'app' && topology.app !== null) return { ...common, userImage: topology.app }
+  if (service === 'postgres' && topology.disk !== null) {
+    const disk = { driver_opts: { type: 'tmpfs', device: 'tmpfs', o: `size=${topology.disk},mode=0755` } }
+    return { ...common, disk, tmpfsBytes: topology.disk }
+  }
+  return withDisk.includes(service) ? { ...common, disk: {} } : common
 }
 
 export function containersOf(topology: ReferenceTopology): readonly SiteContainer[] {
@@ -118,7 +130,7 @@ export function originsOf(topology: ReferenceTopology): Origins {
   }
 }
 
-export function referenceEntries(topology: ReferenceTopology, allocation: WorldAllocation): ComposeFile {
+export function referenceEntries(topology: ReferenceTopology, allocation: WorldAllocation): StackComposeFile {
   const disks = topology.disk === null ? [] : topology.regions
   return siteComposeFile(topology, allocation, {
     containers: containersOf(topology),

@@ -7,7 +7,7 @@ import type { Region } from '#protocol/sites.ts'
 import { type ReferenceTopology, writeQuorumSize } from '#services/shared/reference/topology.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { RecreatedContainer } from '#world/recreate-containers.ts'
-import { recreateCommand } from '#world/topology-environment.ts'
+import { recreateCommand } from '#harness/plugin.ts'
 import { latestAgents } from './roles.ts'
 
 const receivedWithinMs = 2000

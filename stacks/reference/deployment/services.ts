@@ -4,13 +4,13 @@ import type { AreaHost, RegionHost } from '#services/shared/reference/host-numbe
 import { hostClass, hostsOf } from '#services/shared/reference/hosts.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { ports, type Region, type Site } from '#protocol/sites.ts'
-import type { SiteService } from '#world/docker/site-containers.ts'
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import type { MetricsEndpoint, Service } from '#protocol/service.ts'
 import { servicePorts } from '#services/shared/ports.ts'
 import { cpuShares } from '#protocol/capacity.ts'
 import type { FailoverRole } from '#protocol/labels.ts'
 import { dataSetsOf, portsOf } from '#services/shared/reference/data-set.ts'
+import type { SiteService } from '#services/shared/site-containers.ts'
 import { hasStandbySize } from '../control/sizes.ts'
 
 export type Host = RegionHost | AreaHost

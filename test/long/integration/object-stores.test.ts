@@ -15,7 +15,7 @@ import { clockReply } from '#protocol/wan.ts'
 import { call } from '#runtime/http.ts'
 import { storeCredentials, storeRegion } from '#services/shared/clients/pgbackrest.ts'
 import { eventually, Rig } from '#test/rigs/rig.ts'
-import { clock } from '#world/docker/site-containers.ts'
+import { clock } from '#services/shared/site-containers.ts'
 import { servicePorts } from '#services/shared/ports.ts'
 
 const token = 'a-secret-for-all-purposes'

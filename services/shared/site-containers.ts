@@ -5,11 +5,16 @@ import type { Site } from '#protocol/sites.ts'
 import type { Origins } from '#protocol/steering/agent.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { Service } from '#protocol/service.ts'
-import { type ComposeEntry, type ComposeFile, composeKey, type WorldAllocation } from '#protocol/compose-file.ts'
+import {
+  type ComposeEntry,
+  composeKey,
+  secretsMount,
+  type StackComposeFile,
+  type WorldAllocation,
+} from '#protocol/compose-file.ts'
 import { defaultMemoryMiB, parseBytes, type Reservation } from '#protocol/capacity.ts'
 import { roleLabel, siteLabel } from '#protocol/labels.ts'
-import { originsVariable, steeringContainers } from '#protocol/steering/modes.ts'
-import * as testbed from './testbed.ts'
+import { steeringContainers } from '#protocol/steering/modes.ts'
 
 export interface SiteService extends Service {
   readonly site: Site
@@ -20,8 +25,8 @@ export interface SiteService extends Service {
 export interface SiteContainer extends SiteService {
   /** One of firedrill's images, such as `node`. */
   readonly image: string
-  /** Overrides the defaults. A user's own `image` gets no Node tuning. */
-  readonly settings: ComposeEntry & { readonly image?: string; readonly environment?: Readonly<Record<string, string>> }
+  /** Overrides the defaults. */
+  readonly settings: ComposeEntry & { readonly environment?: Readonly<Record<string, string>> }
   readonly hasSecrets: boolean
   /** The settings of its volume, which is mounted at /var/lib/firedrill/SERVICE. */
   readonly disk?: ComposeEntry
@@ -53,9 +58,9 @@ export function withSteering<Own extends SiteService>(
   topology: Topology,
   own: readonly Own[],
 ): (Own | SiteContainer)[] {
-  const added = steeringContainers(topology).map((each) => {
-    const owner = own.find(({ site, service }) => site === each.site && service === each.sharesNetworkWith)
-    return { ...each, hostNumber: owner?.hostNumber ?? siteHosts.steering, hasSecrets: true }
+  const added = steeringContainers(topology).map((container) => {
+    const owner = own.find(({ site, service }) => site === container.site && service === container.sharesNetworkWith)
+    return { ...container, hostNumber: owner?.hostNumber ?? siteHosts.steering, hasSecrets: true }
   })
   return [...own, ...added]
 }
@@ -98,53 +103,35 @@ export function siteComposeFile(
     siteRole(site: Site): string
     wan?: SiteContainer['settings']
   }>,
-): ComposeFile {
+): StackComposeFile {
   const { containers } = stack
   const plan = { ...topology, nets: allocation.prefixes }
   const nets = { FIREDRILL_NETS: plan.nets.join(',') }
-  const origins = originsVariable(stack.origins)
   const bySite = <Value>(prefix: string, valueOf: (site: Site, index: number) => Value): Record<string, Value> =>
     Object.fromEntries(sitesOf(plan).map((site, index) => [`${prefix}-${site}`, valueOf(site, index)]))
   const hosts = bySite('hosts', (site) => hostNames(plan, containers, site))
-  const entryOf = (each: SiteContainer): ComposeEntry => {
-    const { service, site, settings } = each
-    const image = `firedrill-${each.image}:${allocation.tag}`
-    const volumes = [
-      ...(each.hasSecrets ? [testbed.secretsMount] : []),
-      ...(each.disk ? [`${composeKey(each)}:/var/lib/firedrill/${service}`] : []),
-    ]
-    return {
-      ...testbed.containerDefaults,
-      image,
-      ...settings,
-      environment: {
-        ...testbed.worldEnvironment(topology, allocation.world),
-        ...((settings.image ?? image) === image && testbed.nodeTuning),
-        ...nets,
-        ...(['client', 'steering'].includes(each.role) && origins),
-        FIREDRILL_SITE: site,
-        ...settings.environment,
-      },
-      labels: testbed.serviceLabels(each),
-      cpu_shares: each.cpuShares,
-      ...networkSettings(plan, hosts[`hosts-${site}`], each),
-      ...(volumes.length > 0 && { volumes }),
-    }
+  const entryOf = (container: SiteContainer): ComposeEntry => {
+    const { service, site, settings } = container
+    const environment = { ...nets, ...settings.environment }
+    const entry = { ...settings, environment, ...networkSettings(plan, hosts[`hosts-${site}`], container) }
+    const volumes = container.hasSecrets ? [secretsMount] : []
+    if (container.disk) volumes.push(`${composeKey(container)}:/var/lib/firedrill/${service}`)
+    return volumes.length > 0 ? { ...entry, volumes } : entry
   }
   const volumeOf = ({ site, role, disk }: SiteContainer) => ({
     labels: { [siteLabel]: site, [roleLabel]: role },
     ...disk,
   })
   return {
+    origins: stack.origins,
     fragments: {
       nets,
-      origins,
       clock,
       'wal-sysctls': walSysctls,
       ...hosts,
     },
     services: {
-      ...Object.fromEntries(containers.map((each) => [composeKey(each), entryOf(each)])),
+      ...Object.fromEntries(containers.map((container) => [composeKey(container), entryOf(container)])),
       wan: {
         ...stack.wan,
         environment: { ...nets, FIREDRILL_HOSTS: JSON.stringify(hostTableOf(containers)), ...stack.wan?.environment },
@@ -160,7 +147,9 @@ export function siteComposeFile(
         config: [{ subnet: `${plan.nets[index]}.0/24`, gateway: addressOf(plan, site, site, siteHosts.bridge) }],
       },
     })),
-    volumes: Object.fromEntries(containers.flatMap((each) => (each.disk ? [[composeKey(each), volumeOf(each)]] : []))),
+    volumes: Object.fromEntries(
+      containers.flatMap((container) => (container.disk ? [[composeKey(container), volumeOf(container)]] : [])),
+    ),
   }
 }
 

@@ -1,0 +1,34 @@
+import { wanTarget } from '#protocol/service.ts'
+import { repeat } from '#runtime/repeat.ts'
+import type { ReadyOptions } from './deployment.ts'
+import { findExit } from './find-exit.ts'
+import { deploymentOf, listServices } from './registry.ts'
+import type { RunningWorld } from './running-world.ts'
+import { waitForSteering } from './steering/agents.ts'
+
+const pollIntervalMs = 2000
+
+/** Waits for the stack, and then for steering. @throws Error on timeout, or as soon as one of firedrill's containers exits */
+export async function waitForWorld(world: RunningWorld, options: ReadyOptions): Promise<void> {
+  const deployment = deploymentOf(world.topology)
+  const watched = [wanTarget, ...listServices(world.topology).filter(({ image }) => image !== undefined)]
+  const over = new AbortController()
+  const signal = AbortSignal.any([options.signal, over.signal])
+  const exit = Promise.withResolvers<never>()
+  const poll = async (): Promise<void> => {
+    const error = await findExit(world, watched)
+    if (error !== null) exit.reject(error)
+  }
+  const wait = async (): Promise<void> => {
+    const serving = await deployment.waitUntilReady(world, { ...options, signal })
+    await waitForSteering(world, serving, { ...options, signal })
+  }
+  // In an existing world, the stack may be stopping or starting its dormant containers.
+  if (options.isNew || deployment.dormant === undefined)
+    repeat({ everyMs: pollIntervalMs, immediate: true, signal }, poll)
+  try {
+    await Promise.race([wait(), exit.promise])
+  } finally {
+    over.abort()
+  }
+}
