@@ -14,8 +14,6 @@ const refusals: readonly (readonly [string, RegExp])[] = [
   ['--dry-run --slo 100%', /^--slo must be a percentage/],
   ['--dry-run --slo 0.999', /^--slo must be a percentage/],
   ['--dry-run --soak 1h --mtbf 5s', /^this soak would inject about 240 faults, but the limit is 150/],
-  ['--dry-run --soak 1h --rate 1000', /makes \d+ writes, but Redis can hold only \d+/],
-  ['--dry-run --soak 1h --rate 1000/s', /makes \d+ writes, but Redis can hold only \d+/],
   ['--dry-run --rate 50/m', /^--rate must be an integer from 1 to 1000, not "50\/m"/],
   ['--dry-run --set pattern=pilot-light', /^a soak test cannot use pilot-light/],
   ['--dry-run --steering dns --set steering=glb', /^--steering dns conflicts with --set/],

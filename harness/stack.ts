@@ -3,7 +3,7 @@ import type { Command, Option } from 'commander'
 import type { z } from 'zod'
 import type { FaultHooks } from '#chaos/fault-hooks.ts'
 import type { Operation } from '#protocol/operation.ts'
-import type { ActionSpec, Runbook, RunbookDefaults } from '#protocol/runbook.ts'
+import type { ActionSpec, RunbookDefaults } from '#protocol/runbook.ts'
 import type { Region, Site } from '#protocol/sites.ts'
 import type { Topology, TopologySettings } from '#protocol/topology.ts'
 import type { WorkloadName } from '#protocol/workload.ts'
@@ -174,8 +174,6 @@ export interface Stack<T extends Topology = Topology> extends Deployment<T>, Fau
    * @throws RunbookInvalid with the file and line of each problem
    */
   load?(file: string, overrides: readonly string[]): Promise<{ topology: T; secrets: readonly string[] }>
-  /** @param checkLoad the checks of the minimum rate. Apply them to each part of the load that is measured separately. */
-  validate?(runbook: Runbook<T>, checkLoad: (part: Runbook['load']) => readonly Problem[]): readonly Problem[]
   /** Fault kinds in addition to those that fit any stack. */
   readonly faults?: readonly Fault<T>[]
   /** Without it, `fuzz` and `soak` generate faults as for any stack. */

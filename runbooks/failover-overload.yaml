@@ -3,10 +3,14 @@
 title: Overload the surviving regions
 description: Expected to fail. The failover overloads one region after another.
 tags: [steering, expected-to-fail]
+parameters:
+  capacity:
+    default: 28/s
+    description: The requests that each region can serve. The drill passes with 60/s.
 topology:
   stack: multi-writer
   steering: glb
-  capacity: 28/s
+  capacity: '${capacity}'
 objectives: { rto: 8s, rpo: 0s }
 # Probe writes would use up the capacity that this drill is about.
 load: { rate: 60/s, reads: 0.5, probe-writes: false }

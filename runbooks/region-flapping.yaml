@@ -3,9 +3,13 @@
 title: Return traffic to a flapping region
 description: Expected to fail. Traffic returns to the region just before each new failure.
 tags: [steering, expected-to-fail]
+parameters:
+  hold-down:
+    default: 0s
+    description: How long a region must be healthy before it receives traffic again. The drill passes with 10s.
 topology:
   stack: multi-writer
-  steering: { mode: glb, health-check: { hold-down: 0s } }
+  steering: { mode: glb, health-check: { hold-down: '${hold-down}' } }
 objectives: { rto: 8s, rpo: 0s }
 load: { rate: 45/s, reads: 0.5 }
 steady-state-hypothesis: { success-rate: '>= 99%', p99: '<= 1s' }

@@ -8,7 +8,7 @@ import type { TimelineEvent } from '#protocol/timeline.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import { liveFolder } from '#world/host/world-files.ts'
-import { referenceRunbook } from '#test/fixtures/reference-runbook.ts'
+import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
 import { Collector } from './collector.ts'
 import { executeDrill, type ExecutionResult } from './conduct.ts'
 import { LiveDrillFile } from './live-drill.ts'
@@ -57,7 +57,7 @@ async function run(
   spoil: (world: FakeWorld) => void = () => {},
   lost?: AbortSignal,
 ): Promise<Ended> {
-  const testRunbook = referenceRunbook.parse({
+  const testRunbook = referenceRunbookSchema.parse({
     title: 'A drill',
     load: { rate: '10/s', from: ['na'] },
     'steady-state-hypothesis': { 'success-rate': '>= 95%', p99: '<= 3s' },

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { referenceRunbook } from '#test/fixtures/reference-runbook.ts'
+import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
 import { expectsHomePrimary } from './home-again.ts'
 import type { ExecutedStep } from '#harness/measure/record.ts'
 
 const outage = { fault: { id: 'outage', kind: 'power-loss', target: 'region a' } }
-const loaded = referenceRunbook.parse({
+const loaded = referenceRunbookSchema.parse({
   title: 'Home twice',
   topology: { pattern: 'active-passive' },
   load: { rate: '10/s' },

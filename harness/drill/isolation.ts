@@ -1,7 +1,7 @@
 // Tracks the client areas that a fault has cut off together with their region, until they recover after its heal.
 import { toClientOperation } from '#harness/measure/history/operations.ts'
 import { meetsThresholds, thresholdsOf } from '#harness/measure/incidents/service.ts'
-import { steadyWindow } from '#protocol/runbook-duration.ts'
+import { steadyWindow } from '#harness/runbook/duration.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { Area } from '#protocol/sites.ts'
 import type { Collector } from './collector.ts'

@@ -21,7 +21,7 @@ for (const [stack, name, set, leavesState] of [
   ['standard', 'region-loss', [], false],
   ['standard', 'region-loss', [script], true],
   ['multi-writer', 'region-loss', [], false],
-  ['multi-writer', 'clock-hlc', [], true],
+  ['multi-writer', 'write-order', [], true],
   ['examples/etcd/topology.yaml', 'region-loss', [], true],
 ] as const)
   test(`${name} on ${stack} ${leavesState ? 'needs a new world afterwards' : 'leaves the world reusable'}`, async () => {

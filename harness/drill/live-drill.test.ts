@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { liveDrill, type LiveDrill } from '#protocol/live-drill.ts'
-import { referenceRunbook } from '#test/fixtures/reference-runbook.ts'
+import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
 import { liveFolder } from '#world/host/world-files.ts'
 import { LiveDrillFile } from './live-drill.ts'
 
@@ -14,7 +14,7 @@ const world = `test-live-${randomBytes(3).toString('hex')}`
 const folder = liveFolder(world)
 after(() => rm(folder, { recursive: true, force: true }))
 
-const testRunbook = referenceRunbook.parse({
+const testRunbook = referenceRunbookSchema.parse({
   title: 'A drill',
   load: { rate: '10/s' },
   'steady-state-hypothesis': { 'success-rate': '>= 95%', p99: '<= 3s' },

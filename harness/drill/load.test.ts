@@ -5,7 +5,7 @@ import http from 'node:http'
 import { connect, type AddressInfo } from 'node:net'
 import { test, type TestContext } from 'node:test'
 import type { LoadStatus } from '#protocol/operation.ts'
-import { referenceRunbook } from '#test/fixtures/reference-runbook.ts'
+import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
 import { createPoolWithConnector } from '#runtime/http.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import type { RunningWorld } from '#world/running-world.ts'
@@ -71,7 +71,7 @@ void test('rejects a truncated or incomplete response', async (context) => {
 
 void test('the in-flight limit exceeds rate times timeout, so a hung service causes no load shedding', () => {
   const limit = (rate: string, timeout: string): number => {
-    const testRunbook = referenceRunbook.parse({
+    const testRunbook = referenceRunbookSchema.parse({
       title: 'A drill',
       load: { rate, timeout, from: ['na'] },
       'steady-state-hypothesis': { 'success-rate': '>= 95%', p99: '<= 3s' },

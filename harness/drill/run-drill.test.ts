@@ -13,7 +13,7 @@ import { registerStack, stackOf } from '#harness/registry.ts'
 import type { Check } from '#protocol/journal.ts'
 import { areasOf } from '#protocol/layout.ts'
 import { type LoadPlan, type Operation, operation } from '#protocol/operation.ts'
-import { referenceRunbook } from '#test/fixtures/reference-runbook.ts'
+import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
 import { arrivals } from '#runtime/arrivals.ts'
 import { FakeHost, withRemoteHost } from '#test/fixtures/fake-host.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
@@ -40,7 +40,7 @@ registerStack({
 
 function load(fields: object): LoadedRunbook {
   const hypothesis = { 'success-rate': '>= 95%', p99: '<= 1s' }
-  const parsed = referenceRunbook.parse({
+  const parsed = referenceRunbookSchema.parse({
     title: 'A drill',
     load: { rate: '15/s', reads: 0, from: areas },
     'steady-state-hypothesis': hypothesis,

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Operation } from '#protocol/operation.ts'
-import { referenceRunbook } from '#test/fixtures/reference-runbook.ts'
+import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
 import { toOperation, write } from '#test/fixtures/histories.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import { unmetSteadyStateConditions } from './steadiness.ts'
 
 const runbookWith = (p99: string) =>
-  referenceRunbook.parse({
+  referenceRunbookSchema.parse({
     title: 'A drill',
     load: { rate: '10/s', reads: 0, from: ['na'] },
     'steady-state-hypothesis': { 'success-rate': '>= 95%', p99 },

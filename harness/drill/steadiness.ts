@@ -9,7 +9,7 @@ import { minWindowOperations, percentile, stableRecoveryMs } from '#harness/meas
 import { takeSample } from '#harness/measure/metrics/error-rate.ts'
 import { lowestRate, sampleSize } from '#harness/runbook/load-sample.ts'
 import { describeStack } from '#harness/registry.ts'
-import { steadyWindow } from '#protocol/runbook-duration.ts'
+import { steadyWindow } from '#harness/runbook/duration.ts'
 
 const { lengthMs: windowMs, inFlightMs } = steadyWindow
 

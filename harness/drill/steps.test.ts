@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { dataSetsOf } from '#harness/registry.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { Runbook } from '#protocol/runbook.ts'
-import { referenceRunbook } from '#test/fixtures/reference-runbook.ts'
+import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
 import { a, b, c, na } from '#test/fixtures/layouts.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
@@ -45,7 +45,7 @@ function runbookInput(method: readonly unknown[]): Record<string, unknown> {
 }
 
 function runbookWith(method: readonly unknown[]): Runbook {
-  return referenceRunbook.parse(runbookInput(method))
+  return referenceRunbookSchema.parse(runbookInput(method))
 }
 
 const noPostmaster: Awaited<ReturnType<RunningWorld['exec']>> = { exitCode: 3, stdout: '', stderr: 'no postmaster ran' }
@@ -259,7 +259,7 @@ const reasonsOf = (failures: readonly Failure[]): readonly string[] => failures.
 
 void test('a rollback runs after an interruption, attempts every step and skips unnecessary ones', async () => {
   const controller = new AbortController()
-  const testRunbook = referenceRunbook.parse({
+  const testRunbook = referenceRunbookSchema.parse({
     ...runbookInput([{ fault: slow }, { fault: { ...slow, id: 'later' } }]),
     rollback: [
       { 'wait-for': { event: 'home-primary', within: '1ms' } },
@@ -293,7 +293,7 @@ void test('a rollback runs after an interruption, attempts every step and skips 
 void test('write-acked ignores writes acked during the injection, including in a rollback', async () => {
   const stdout = JSON.stringify({ pid: 7, firstNs: '1', lastNs: '2' })
   const acked = { 'wait-for': { event: 'write-acked', within: '1ms' } }
-  const testRunbook = referenceRunbook.parse({ ...runbookInput([{ fault: crash }, acked]), rollback: [acked] })
+  const testRunbook = referenceRunbookSchema.parse({ ...runbookInput([{ fault: crash }, acked]), rollback: [acked] })
   const { steps, fake } = createRig(testRunbook, { exitCode: 0, stdout, stderr: '' })
   fake.responses.set('postgres.a', [fakeAgentStatus(a, b, {})])
   // The injection takes ten seconds, during which the last write is acked.
@@ -312,7 +312,7 @@ void test('write-acked ignores writes acked during the injection, including in a
 void test('timestamps a command after finding a responsive controller, and sends none after losing the lock', async () => {
   const command = { action: { kind: 'failover', to: 'b', wait: false } }
   const { steps, requests, fake } = createRig(
-    referenceRunbook.parse({ ...runbookInput([command]), rollback: [command] }),
+    referenceRunbookSchema.parse({ ...runbookInput([command]), rollback: [command] }),
   )
   // `b` does not answer.
   fake.responses.set('controller.c', [fakeControllerStatus(c, 1)])

@@ -2,7 +2,7 @@ import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { loadPlan } from '#protocol/operation.ts'
-import { referenceRunbook } from '#test/fixtures/reference-runbook.ts'
+import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
 import { expectedOperations, load } from '#protocol/runbook-load.ts'
 import { countArrivalsBefore } from '#runtime/arrivals.ts'
 import { na } from '#test/fixtures/layouts.ts'
@@ -13,7 +13,7 @@ for (const [from, rate, counts] of [
   ['1500/s', '300/s', [4000, 6000, 7000]],
 ] as const)
   void test(`each of three areas follows a ramp from ${from} to ${rate}, and then keeps the rate`, () => {
-    const parsed = referenceRunbook.parse({
+    const parsed = referenceRunbookSchema.parse({
       title: 'x',
       'steady-state-hypothesis': { 'success-rate': '>= 99%', p99: '<= 1s' },
       load: { rate, ramp: { from, over: '20s' } },

@@ -6,7 +6,7 @@ import { formatMs, maxAreaRate, maxDrillMs, maxTotalRate } from '#protocol/value
 import { formatExactMs } from '#runtime/exact-ms.ts'
 import { allLeaves, type LeafStep, mayDisturb, precedes, type Path, trafficCommandOf } from '#protocol/runbook-steps.ts'
 import type { Problem } from './problems.ts'
-import { durationOf, watchedMs } from '#protocol/runbook-duration.ts'
+import { durationOf, watchedMs } from './duration.ts'
 
 /** A target must span this many mean gaps between operations, which limits the uncertainty to a third of the target. */
 const minGapsPerTarget = 3

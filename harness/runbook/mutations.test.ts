@@ -37,8 +37,7 @@ rollback:
 }
 
 async function validRunbooks(): Promise<readonly RunbookSource[]> {
-  // A twin repeats the text of its outage.
-  const names = (await shippedRunbooks()).filter((name) => !name.endsWith('-fixed'))
+  const names = await shippedRunbooks()
   const shipped = names.map(async (name) => ({
     name,
     text: await readFile(join(checkout, 'runbooks', `${name}.yaml`), 'utf8'),

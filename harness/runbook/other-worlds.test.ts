@@ -3,12 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { expandLinks, linkName, parseCutTarget } from '#chaos/proof/targets.ts'
 import { witnessedLayout } from '#test/fixtures/layouts.ts'
-import {
-  assertRunbookRejected,
-  powerLossStepYaml,
-  problems,
-  type RunbookParts,
-} from '#test/fixtures/runbook-validation.ts'
+import { assertRunbookRejected, powerLossStepYaml, problems, type RunbookParts } from '#test/fixtures/runbook-validation.ts'
 import type { TopologySettings } from '#protocol/topology.ts'
 import { parseRunbook } from './validate.ts'
 
@@ -21,7 +16,6 @@ const worldOf = (count: number, more: TopologySettings = {}): TopologySettings =
 const one = worldOf(1)
 const two = worldOf(2)
 const problemsIn = (parts: RunbookParts, world: TopologySettings): readonly string[] => problems(parts, [], world)
-const wait = (event: string): string => `wait-for: { event: ${event}, within: 30s }`
 const split = (groups: string): string => `fault: { id: f, kind: partition, target: '${groups}' }`
 
 void test('etcd disk loss requires the remaining members to form a majority', () => {
@@ -29,34 +23,6 @@ void test('etcd disk loss requires the remaining members to form a majority', ()
   for (const world of [one, two])
     assertRunbookRejected({ method }, /target: expected three members at least for a lost disk of etcd/, world)
   for (const count of [3, 4, 7]) assert.deepEqual(problemsIn({ method }, worldOf(count)), [])
-})
-
-void test('rejects waits that need a majority during a partition without one', () => {
-  for (const event of ['failover-complete', 'write-acked'])
-    assertRunbookRejected(
-      { method: [split('a,b|c,d'), wait(event)] },
-      /needs three .*, but a, b, c, d are unavailable/,
-      worldOf(4),
-    )
-  assertRunbookRejected(
-    { method: [split('a,b|c,d,e'), wait('resynced')] },
-    /needs every Postgres node, but a, b are unavailable/,
-    worldOf(5),
-  )
-  assert.deepEqual(problemsIn({ method: [split('a,b|c,d,e'), wait('failover-complete')] }, worldOf(5)), [])
-  // Regions a and b cannot reach each other, but both can follow c.
-  assert.deepEqual(problemsIn({ method: [split('a|b'), 'hold: 9s', 'heal: f', wait('resynced')] }, worldOf(3)), [])
-})
-
-void test('commit: async still needs a Postgres node and an etcd majority to write', () => {
-  const kill = 'fault: { id: f, kind: container-kill, target: postgres.a }'
-  assertRunbookRejected({ method: [kill, wait('write-acked')] }, /needs a Postgres node, but a is unavailable/, one)
-  assertRunbookRejected(
-    { method: [powerLossStepYaml('b'), wait('steady')] },
-    /two members of etcd to renew the write permit, but b is unavailable/,
-    two,
-  )
-  assert.deepEqual(problemsIn({ method: [powerLossStepYaml('b'), 'hold: 9s', 'heal: b', wait('steady')] }, two), [])
 })
 
 void test('a partition that has no link to cut is refused', () => {

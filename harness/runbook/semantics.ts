@@ -10,10 +10,12 @@ import { faultOf } from '#chaos/library.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { allLeaves, type LeafStep, mapSteps, mayDisturb, type Path, precedes } from '#protocol/runbook-steps.ts'
 import { hasTmpfsDisks } from '#world/registry.ts'
+import { loadFromAreas } from '#protocol/data-set.ts'
 import { unsupportedInFault } from './capabilities.ts'
 import { measurabilityProblems } from './measurability.ts'
 import type { Problem } from './problems.ts'
 import { nominalTarget } from './role-targets.ts'
+import { unknownAmong } from './site-names.ts'
 
 /** Maximum number of IDs to list in an error message. */
 const maxListedIds = 20
@@ -32,13 +34,30 @@ export function semanticProblems(loaded: Runbook, permissions: Permissions): rea
     rollback: loaded.rollback.map(unlessSkipped),
   }
   const leaves = allLeaves(runbook)
-  const checkLoad = (part: Runbook['load']) => measurabilityProblems({ ...runbook, load: part }, runbook.load)
   return [
     ...leaves.flatMap((leaf) => stepProblems(leaf, runbook.topology, permissions)),
     ...idProblems(leaves),
     ...uncausedStepProblems(leaves, runbook),
-    ...(stackOf(runbook.topology).validate?.(runbook, checkLoad) ?? checkLoad(runbook.load)),
+    ...loadProblems(runbook),
   ]
+}
+
+/** Each data set is measured separately, so its own part of the load must suffice. */
+function loadProblems(runbook: Runbook): readonly Problem[] {
+  const { topology, load } = runbook
+  for (const { name, areas } of stackOf(topology).dataSets(topology)) {
+    const part = loadFromAreas(load, areas)
+    if (part.from.length === 0) {
+      const message = `data set ${name} gets no load from ${load.from.join(', ')}. Add ${areas.join(' or ')} to the list.`
+      return [{ path: ['load', 'from'], message }]
+    }
+    const problems = measurabilityProblems({ ...runbook, load: part }, load)
+    if (problems.length === 0) continue
+    if (part.rate === load.rate) return problems
+    const note = `data set ${name} gets ${Number(part.rate.toPrecision(3))}/s of the load`
+    return problems.map((problem) => ({ ...problem, note }))
+  }
+  return []
 }
 
 /** Checks a fault outside a runbook. Problem paths are relative to the fault. */
@@ -97,8 +116,14 @@ function targetProblems(topology: Topology, path: Path, target: string): readonl
   }
 }
 
-function actionProblems(path: Path, action: ActionSpec, { regions }: Topology): readonly Problem[] {
-  const { kind, to } = action
+function actionProblems(path: Path, action: ActionSpec, topology: Topology): readonly Problem[] {
+  const { regions } = topology
+  const { kind, to, 'data-set': dataSet } = action
+  const names = stackOf(topology)
+    .dataSets(topology)
+    .map(({ name }) => name)
+  const unknown = dataSet === undefined ? null : unknownAmong(names, dataSet)
+  if (unknown !== null) return [{ path: [...path, 'data-set'], ...unknown }]
   // A rollback skips a switchover to the current primary, so it is valid even with one region.
   if (kind === 'switchover' && regions.length === 1 && path[0] !== 'rollback')
     return [{ path, message: 'a switchover needs at least two regions. Add a region, or remove this step.' }]

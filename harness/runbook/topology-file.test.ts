@@ -255,15 +255,6 @@ test('link delays are stored in the world, compared between topologies and inher
   assert.deepEqual(valid[0]?.runbook.topology.links, world.links)
 })
 
-test('rejects a p99 below the configured link latency', async () => {
-  const topology = await loadTopology('three-continents')
-  const set = ['steady-state-hypothesis.p99=<= 220ms']
-  await assert.rejects(
-    loadRunbook('region-loss', { topology, set, canApprove: true }),
-    /network latency of a write from ap\. Use more than 230 ms/,
-  )
-})
-
 test('--set changes a single link', async () => {
   const options = {
     topology: await loadTopology('three-continents'),

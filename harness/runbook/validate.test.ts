@@ -7,7 +7,7 @@ import { loadRunbook, loadRunbooks, parseRunbook, shippedRunbooks } from './vali
 
 void test('every built-in runbook is valid, and needs a terminal only if it has approvals', async () => {
   const names = await shippedRunbooks()
-  for (const expected of ['region-loss', 'region-loss-lagging', 'control-plane-loss', 'control-cut'])
+  for (const expected of ['region-loss', 'region-loss-lagging', 'control-plane-loss'])
     assert.ok(names.includes(expected), expected)
   for (const name of names) {
     const needsApproval = name === 'quarterly-game-day'
@@ -236,10 +236,10 @@ const subtle: readonly (readonly [string, string, string, RegExp])[] = [
     /outcomes: .*wait: false/,
   ],
   [
-    'accept-data-loss with quorum commit',
+    'accept-data-loss on a failback',
     'heal: outage',
-    'action: { kind: failover, accept-data-loss: true }',
-    /8:49: .*accept-data-loss: this failover with commit: quorum cannot lose data\. Use accept-data-loss only on a failover with commit: async/,
+    'action: { kind: failback, accept-data-loss: true }',
+    /8:49: .*accept-data-loss: a failback cannot lose data/,
   ],
 ]
 for (const [label, from, to, expected] of subtle)

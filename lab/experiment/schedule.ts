@@ -1,7 +1,7 @@
 // The order, seeds and expected duration of the runs that an experiment still needs.
 import { crc32 } from 'node:zlib'
 import { sum } from '#harness/report/distribution.ts'
-import { durationOf } from '#protocol/runbook-duration.ts'
+import { durationOf } from '#harness/runbook/duration.ts'
 import { createRandom } from '#runtime/random.ts'
 import type { Plan, Trial } from './plan.ts'
 import type { Result, Run } from './result.ts'

@@ -75,9 +75,9 @@ test('the command options reproduce a topology', async () => {
 
 test('a runbook inherits all settings, only the sites if it names the stack, and nothing from another stack', async () => {
   assert.deepEqual(topologyDifferences(await topologyIn(custom, 'region-loss'), custom), [])
-  const { regions, cache, clock } = await topologyIn(custom, 'clock-wall')
-  assert.deepEqual([regions, cache, clock], [['x', 'y'], 'none', 'wall'])
-  assert.deepEqual(await topologyIn(defaultTopology, 'clock-hlc'), await topologyWith())
+  const { regions, cache, clock } = await topologyIn(custom, 'write-order')
+  assert.deepEqual([regions, cache, clock], [['x', 'y'], 'none', 'truetime'])
+  assert.deepEqual(await topologyIn(defaultTopology, 'write-order'), await topologyWith('clock=truetime', 'clock-error=1s'))
 })
 
 test('every any-stack runbook is valid', async () => {

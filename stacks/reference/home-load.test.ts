@@ -3,14 +3,15 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { homesOf } from '#services/shared/reference/data-set.ts'
 import { referenceRunbook } from '#test/fixtures/valid-runbook.ts'
-import { loadForHome } from './home-load.ts'
+import { loadFromAreas } from '#protocol/data-set.ts'
+import { stackOf } from '#harness/registry.ts'
 import { loadRunbook } from '#harness/runbook/validate.ts'
 
 async function shares(...set: readonly string[]): Promise<readonly string[]> {
   const loaded = await loadRunbook('region-loss', { set: ['load.rate=60/s', ...set], canApprove: false })
-  const runbook = referenceRunbook(loaded.runbook)
-  return homesOf(runbook.topology).map((home) => {
-    const { rate, from } = loadForHome(runbook, home)
+  const { topology, load } = loaded.runbook
+  return stackOf(topology).dataSets(topology).map(({ areas, topology: { home } }) => {
+    const { rate, from } = loadFromAreas(load, areas)
     return `${home}: ${rate} from ${from.join()}`
   })
 }
@@ -28,7 +29,7 @@ void test('in active-active each home gets the load of the areas near it, and th
     /load\.from.*gets no load from na, eu\. Add ap to the list/,
   )
   // The total load would be enough to measure this objective.
-  await assert.rejects(shares(active, 'objectives.rto-first-write=200ms'), /region a gets 20\/s of the load/)
+  await assert.rejects(shares(active, 'objectives.rto-first-write=200ms'), /data set orders gets 20\/s of the load/)
   await shares('objectives.rto-first-write=200ms')
 })
 

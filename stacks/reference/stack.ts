@@ -7,7 +7,6 @@ import { settingsOf } from './deployment/settings.ts'
 import { describeReference } from './description.ts'
 import { referenceFaultHooks } from './faults/hooks.ts'
 import { referenceFuzzProfile } from './lab/fuzz-profile.ts'
-import { validateRunbook } from './validation/rules.ts'
 import { draftTopology, inherit } from './validation/topology-settings.ts'
 import {
   beginDrill,
@@ -37,7 +36,6 @@ export const referenceStack: Stack<ReferenceTopology> = {
   schema: referenceTopology,
   draft: draftTopology,
   inherit,
-  validate: validateRunbook,
   dataSets: listDataSets,
   problems: findProblems,
   roles: readRoles,

@@ -8,22 +8,15 @@ import type { Progress } from '#harness/drill/progress.ts'
 import { runDrill } from '#harness/drill/run-drill.ts'
 import type { Verdict } from '#protocol/journal.ts'
 import type { Runbook } from '#protocol/runbook.ts'
-import { referenceRunbook } from '#test/fixtures/reference-runbook.ts'
 import { renderTable } from '#runtime/text-table.ts'
 import { sum } from '#harness/report/distribution.ts'
 import { titleOf } from '#harness/runbook/titles.ts'
 import { areasOf } from '#protocol/layout.ts'
 import { pause } from '#runtime/wait.ts'
 import { longRunHypothesis } from '#lab/fuzz/profile.ts'
+import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
 import type { BenchOptions, BenchResult } from './bench.ts'
-import {
-  containerUsage,
-  type Footprint,
-  footprintBetween,
-  hostComponents,
-  hostUsage,
-  type ResourceUsage,
-} from './usage.ts'
+import { containerUsage, type Footprint, footprintBetween, hostComponents, hostUsage, type ResourceUsage } from './usage.ts'
 
 /** Not measured: new processes are still compiling code and opening connections. */
 const warmUpMs = 20_000
@@ -89,7 +82,7 @@ export async function footprintDuring<Result>(
 }
 
 export function steadyRunbook(world: RunningWorld, rate: number): Runbook {
-  const parsed = referenceRunbook.parse({
+  const parsed = referenceRunbookSchema.parse({
     title: `Steady load of ${rate} operations/s`,
     load: {
       rate: `${rate}/s`,

@@ -1,6 +1,6 @@
 // Measures growth under sustained writes: storage per order, memory per service, and failover time afterwards.
 import { ordersView, type ReferenceWorld } from '#stacks/reference/control/data-set-view.ts'
-import { referenceRunbook } from '#test/fixtures/reference-runbook.ts'
+import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
 import { type Layout, valueForSite } from '#protocol/layout.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { readWorldCapacity } from '#stacks/reference/control/capacity.ts'
@@ -101,7 +101,7 @@ export async function sampleDuring<Result>(
 
 export async function benchGrowth(options: DeveloperBenchOptions): Promise<BenchResult> {
   const { world, durationMs, rate } = options
-  const parsed = referenceRunbook.parse({
+  const parsed = referenceRunbookSchema.parse({
     title: `Write for ${formatMs(durationMs)}, then lose the primary region`,
     objectives: { rto: '10s', rpo: '0s' },
     load: { rate: `${rate}/s` },

@@ -1,6 +1,6 @@
 // Counts false failovers under steady load over degraded links.
 import { areasOf } from '#protocol/layout.ts'
-import { referenceRunbook } from '#test/fixtures/reference-runbook.ts'
+import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
 import { formatMs } from '#protocol/values.ts'
 import { formatMetric, formatRequestCounts, groupUnknownMetrics } from '#harness/report/format-metrics.ts'
 import { runDrill } from '#harness/drill/run-drill.ts'
@@ -8,7 +8,7 @@ import type { BenchOptions, BenchResult } from './bench.ts'
 
 export async function benchSteady(options: BenchOptions & { readonly durationMs: number }): Promise<BenchResult> {
   const { topology } = options.world
-  const parsed = referenceRunbook.parse({
+  const parsed = referenceRunbookSchema.parse({
     title: 'Steady load with 10 % jitter and 1 % loss on every link',
     load: { rate: '100/s', from: areasOf(options.world.topology) },
     'steady-state-hypothesis': { 'success-rate': '>= 99%', p99: '<= 1s' },

@@ -1,7 +1,7 @@
 // Measures the accuracy of the WAN's delay under load, and the throughput of one link in an idle world.
 import { z } from 'zod'
 import type { ReferenceWorld } from '#stacks/reference/control/data-set-view.ts'
-import { referenceRunbook } from '#test/fixtures/reference-runbook.ts'
+import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
 import { areasOf, regionAt, roundTripMs } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { startLoad, stopLoad } from '#harness/drill/load.ts'
@@ -82,7 +82,7 @@ export async function benchWan(options: DeveloperBenchOptions): Promise<BenchRes
   const bitsPerSecond = await progress.step('Throughput of one link, idle world', () =>
     measureThroughput(world, signal),
   )
-  const parsed = referenceRunbook.parse({
+  const parsed = referenceRunbookSchema.parse({
     title: 'Load for the WAN bench',
     load: { rate: '100/s', from: areasOf(world.topology) },
     'steady-state-hypothesis': { 'success-rate': '>= 99%', p99: '<= 1s' },

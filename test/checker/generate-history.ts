@@ -7,7 +7,7 @@ import type { TimelineEvent } from '#protocol/timeline.ts'
 import type { DrillRecord, ExecutedStep } from '#harness/measure/record.ts'
 import type { FinalReads } from '#protocol/final-reads.ts'
 import { stackFactsOf } from '#harness/record/stack-facts.ts'
-import { referenceRunbook } from '#test/fixtures/reference-runbook.ts'
+import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
 import { methodLeaves } from '#protocol/runbook-steps.ts'
 import { passingChecks } from '../fixtures/histories.ts'
 import {
@@ -101,7 +101,7 @@ function runbookOf(plan: HistoryPlan, attachments: boolean): Runbook {
   const method = plan.isParallel
     ? [...methodOf(own), { parallel: branches.map((branch) => [...methodOf(branch), { hold: '1s' }]) }]
     : methodOf([...own, ...branches.flat()])
-  return referenceRunbook.parse({
+  return referenceRunbookSchema.parse({
     title: `History ${plan.seed}`,
     topology: { attachments, commit: plan.seed % 3 === 0 ? 'async' : 'quorum' },
     objectives: { rto: '10s', rpo: '0s', 'longest-gap': '12s' },

@@ -1,4 +1,4 @@
-// Runs an outage runbook and its twin. All pairs together would exceed the time limit of one test file.
+// Runs an outage runbook without and with its cure. All pairs together would exceed the time limit of one test file.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { readLines } from '#harness/report/read-lines.ts'
@@ -14,6 +14,14 @@ import { testWorldName } from './world-name.ts'
 
 export type Drill = Journal & { readonly timeline: readonly TimelineEvent[] }
 
+export const cures = {
+  'backbone-loss': 'fail-open=true',
+  'blind-checker': 'quorum=true',
+  'empty-record': 'negative-ttl=1s',
+  'failover-overload': 'capacity=60/s',
+  'region-flapping': 'hold-down=10s',
+}
+
 const world = testWorldName('outage')
 
 export async function drillInNewWorld(runbook: string, ...options: readonly string[]): Promise<Drill> {
@@ -28,13 +36,13 @@ export async function drillInNewWorld(runbook: string, ...options: readonly stri
   }
 }
 
-/** Asserts that the outage misses its RTO and shows its cause, and that the twin passes without that symptom. */
-export async function assertCured(name: string, hasSymptom: (drill: Drill) => boolean): Promise<void> {
+/** Asserts that the outage misses its RTO and shows its cause, and that its cure passes without that symptom. */
+export async function assertCured(name: keyof typeof cures, hasSymptom: (drill: Drill) => boolean): Promise<void> {
   const outage = await drillInNewWorld(name)
   assert.equal(outage.interruption, null)
   assert.equal(outage.objectives.find((each) => each.name === 'rto')?.status, 'missed')
   assert.ok(hasSymptom(outage), `${outage.drill} failed for another reason`)
-  const fixed = await drillInNewWorld(`${name}-fixed`)
+  const fixed = await drillInNewWorld(name, '--set', cures[name])
   assertPassed(fixed)
   assert.ok(!hasSymptom(fixed), `${fixed.drill} still has the symptom`)
 }

@@ -1,12 +1,9 @@
-// Checks that a pattern is compatible with the rest of the topology and with the load.
+// Checks that a pattern is compatible with the rest of the topology.
 import { homesOf, maxAdditionalDataSets } from '#services/shared/reference/data-set.ts'
-import { patterns, defaultPattern } from '#services/shared/reference/patterns/patterns.ts'
-import type { Runbook } from '#protocol/runbook.ts'
+import { defaultPattern, patterns } from '#services/shared/reference/patterns/patterns.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { areasUsing } from '#services/shared/reference/users.ts'
 import { formatSettingValue } from '#protocol/topology-difference.ts'
-import { loadForHome } from '../home-load.ts'
-import { formatPath } from '#protocol/runbook-steps.ts'
 import type { Problem } from '#harness/plugin.ts'
 
 type PatternTopology = Pick<
@@ -62,36 +59,4 @@ export function patternProblems(topology: PatternTopology): readonly Problem[] {
       ? []
       : [{ path: [key], message: `pattern ${pattern} requires ${wanted}, not ${found || 'none'}. Omit ${key}.` }]
   })
-}
-
-/** Rejects a load that leaves a data set without traffic, because that data set could not be measured. */
-export function unloadedHomeProblems({ topology, load }: Runbook<ReferenceTopology>): readonly Problem[] {
-  return homesOf(topology).flatMap((home, _, homes) => {
-    const areas = areasUsing(topology, home, homes)
-    if (areas.some((area) => load.from.includes(area))) return []
-    return [
-      {
-        path: ['load', 'from'],
-        message: `with ${topology.pattern}, region ${home} gets no load from ${load.from.join(', ')}. Add ${areas.join(' or ')} to the list.`,
-      },
-    ]
-  })
-}
-
-/** If the pattern splits the load by home region, checks each part separately. Reports one problem per path. */
-export function checkEachHome(
-  runbook: Runbook<ReferenceTopology>,
-  checkLoad: (part: Runbook['load']) => readonly Problem[],
-): readonly Problem[] {
-  const { topology } = runbook
-  if (patterns[topology.pattern].usersHaveHomes !== true) return checkLoad(runbook.load)
-  if (unloadedHomeProblems(runbook).length > 0) return []
-  const all = homesOf(topology).flatMap((home) => {
-    const load = loadForHome(runbook, home)
-    const note = `region ${home} gets ${Number(load.rate.toPrecision(3))}/s of the load`
-    return checkLoad(load).map((problem) => ({ ...problem, note }))
-  })
-  return all.filter(
-    ({ path }, index) => all.findIndex((other) => formatPath(other.path) === formatPath(path)) === index,
-  )
 }

@@ -1,4 +1,4 @@
-# yaml-language-server: $schema=./runbook.schema.json
+# yaml-language-server: $schema=../../runbooks/runbook.schema.json
 # See standby-behind.md.
 title: Crash the primary while one standby is behind
 description: The up-to-date standby must be promoted.

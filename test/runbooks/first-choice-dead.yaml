@@ -1,4 +1,4 @@
-# yaml-language-server: $schema=./runbook.schema.json
+# yaml-language-server: $schema=../../runbooks/runbook.schema.json
 # See first-choice-dead.md.
 title: Lose the primary region while the preferred standby is down
 description: The next region in failover-region takes over.

@@ -1,4 +1,4 @@
-# yaml-language-server: $schema=./runbook.schema.json
+# yaml-language-server: $schema=../../runbooks/runbook.schema.json
 # See controller-freeze.md.
 title: Freeze the leading controller
 description: The leader is paused and later resumes with outdated state.

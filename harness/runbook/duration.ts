@@ -1,5 +1,5 @@
 // Lower and upper bounds on the duration of runbook steps.
-import type { Runbook, Step } from './runbook.ts'
+import type { Runbook, Step } from '#protocol/runbook.ts'
 
 /** The drill's timeouts for healing, operator commands, the initial steady state, injection and final checks. */
 const maxHealMs = 60_000

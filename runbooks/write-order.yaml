@@ -1,12 +1,16 @@
 # yaml-language-server: $schema=./runbook.schema.json
-# See clock-truetime.md.
-title: Order writes in real time with commit wait
-description: An earlier write never wins while the clocks stay within the stated bound, but every write waits.
+# See write-order.md.
+title: Order writes while the clocks are skewed
+description: Checks that an earlier write never beats a later one. Commit wait passes; wall and logical clocks fail.
 parameters:
+  clock:
+    default: truetime
+    one-of: [wall, hlc, lamport, vector, truetime]
+    description: The clock that orders the writes.
   bound:
     default: 1s
-    description: The stated bound on each clock's error. The real error is 1s, so 50ms fails.
-topology: { stack: multi-writer, clock: truetime, clock-error: '${bound}' }
+    description: For truetime, the stated bound on each clock's error. The real error is 1s, so 50ms fails.
+topology: { stack: multi-writer, clock: '${clock}', clock-error: '${bound}' }
 objectives:
   anomalies: { earlier-write-won: 0, causal-order-violated: 0 }
 load: { workload: register, rate: 60/s, reads: 0.5 }

@@ -1,4 +1,4 @@
-# yaml-language-server: $schema=./runbook.schema.json
+# yaml-language-server: $schema=../../runbooks/runbook.schema.json
 # See control-cut.md.
 title: Partition the primary region's control plane
 description: The controller is cut off and killed while the app and Postgres keep running.
