@@ -14,6 +14,7 @@ import type { ContainerState, StackState } from '#protocol/stack-state.ts'
 import type { Fault } from '#chaos/fault.ts'
 import type { DataSet, DataSets, EpochState, Roles } from '#protocol/data-set.ts'
 import type { Capacity, Store } from '#protocol/stack-facts.ts'
+import type { ClaimOwners } from '#protocol/claims.ts'
 import type { Note, Progress } from './drill/progress.ts'
 import type { Analysis, AnalysisInput } from './measure/analysis.ts'
 import type { DrillRecord } from './measure/record.ts'
@@ -174,6 +175,8 @@ export interface Stack<T extends Topology = Topology> extends Deployment<T>, Fau
    * @throws RunbookInvalid with the file and line of each problem
    */
   load?(file: string, overrides: readonly string[]): Promise<{ topology: T; secrets: readonly string[] }>
+  /** The stack's own claims while the home region is primary. A runbook whose faults conflict with them is invalid. */
+  initialClaims?(topology: T): ClaimOwners
   /** Fault kinds in addition to those that fit any stack. */
   readonly faults?: readonly Fault<T>[]
   /** Without it, `fuzz` and `soak` generate faults as for any stack. */

@@ -14,7 +14,16 @@ import { EnvironmentError } from '#runtime/environment-error.ts'
 import type { Redact } from '#runtime/secrets.ts'
 import type { Job, RunningWorld } from '#world/running-world.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { createDrillFolder, type DrillFolder, drillName, openDrillFolder, restoreLineFiles, writeLines, writeRecord, writeWorldFiles } from '#harness/record/drill-folder.ts'
+import {
+  createDrillFolder,
+  type DrillFolder,
+  drillName,
+  openDrillFolder,
+  restoreLineFiles,
+  writeLines,
+  writeRecord,
+  writeWorldFiles,
+} from '#harness/record/drill-folder.ts'
 import { checkManifest, writeManifest } from '#harness/record/drill-manifest.ts'
 import { describeEnvironment } from '#harness/record/environment.ts'
 import { summarizeDataSet } from '#harness/measure/verdict/data-sets.ts'
@@ -34,7 +43,14 @@ import { durationOf } from '#harness/runbook/duration.ts'
 import { inspectFinalState } from './final-state.ts'
 import { type DataSetBaseline, DrillRefused, readWanTraffic, runPreflight } from './preflight.ts'
 import { Collector } from './collector.ts'
-import { dataSetSeed, describeInterruption, executeDrill, type ExecutionContext, type ExecutionResult, returnLostRegions } from './conduct.ts'
+import {
+  dataSetSeed,
+  describeInterruption,
+  executeDrill,
+  type ExecutionContext,
+  type ExecutionResult,
+  returnLostRegions,
+} from './conduct.ts'
 import { recordLeftoverState } from './leftover-state.ts'
 import { type ConfirmPrompt, LiveDrillFile } from './live-drill.ts'
 import { AbortWatch, type AbortWatchOptions } from './abort-watch.ts'

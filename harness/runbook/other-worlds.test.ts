@@ -3,7 +3,12 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { expandLinks, linkName, parseCutTarget } from '#chaos/proof/targets.ts'
 import { witnessedLayout } from '#test/fixtures/layouts.ts'
-import { assertRunbookRejected, powerLossStepYaml, problems, type RunbookParts } from '#test/fixtures/runbook-validation.ts'
+import {
+  assertRunbookRejected,
+  powerLossStepYaml,
+  problems,
+  type RunbookParts,
+} from '#test/fixtures/runbook-validation.ts'
 import type { TopologySettings } from '#protocol/topology.ts'
 import { parseRunbook } from './validate.ts'
 
@@ -41,11 +46,13 @@ void test('isolating a region also cuts its links to the witness', () => {
   ])
 })
 
-void test('with one region, a failback is valid but a switchover is not', () => {
+void test('with one region, a failback is valid but a switchover or failover is not', () => {
   assert.deepEqual(problemsIn({ method: ['hold: 9s'], rollback: ['action: failback'] }, one), [])
   assert.deepEqual(problemsIn({ method: ['hold: 9s', 'action: failback'] }, one), [])
   const move = 'action: { kind: switchover, to: a }'
   assertRunbookRejected({ method: ['hold: 9s', move] }, /a switchover needs at least two regions/, one)
+  const failover = [powerLossStepYaml('a'), 'wait-for: { event: failover-complete }']
+  assertRunbookRejected({ method: failover }, /a failover needs at least two regions/, one)
 })
 
 const text = (topology: string, parameters = ''): string =>
@@ -81,7 +88,7 @@ void test('rejects faults on stopped or scaled-down standby services, unless the
   ]
   assertRunbookRejected(
     { method: hit('redis-empty', 'redis.b') },
-    /target: .*redis\.b is dormant.*Choose a target at full size/,
+    /target: .*redis\.b is dormant.*Choose another target/,
     pilot,
   )
   assertRunbookRejected(

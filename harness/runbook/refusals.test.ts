@@ -2,13 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { renderPlan } from '#harness/drill/plan.ts'
-import {
-  buildRunbookYaml,
-  partitionStep,
-  powerLossStepYaml,
-  problems,
-  assertRunbookRejected,
-} from '#test/fixtures/runbook-validation.ts'
+import { assertRunbookRejected, buildRunbookYaml, partitionStep, problems } from '#test/fixtures/runbook-validation.ts'
 import { parseRunbook, RunbookInvalid } from './validate.ts'
 
 void test('rejects values that a container or the WAN would reject, and accepts a max-loss of zero', () => {
@@ -66,10 +60,7 @@ void test('the dry run shows the measurement resolution', () => {
 })
 
 for (const [stop, expected] of [
-  [
-    'p99: "> 3s for 9s"',
-    /abort-when\.p99: a limit of 3\.00 s is not below .* less than 3\.00 s .*\.$/,
-  ],
+  ['p99: "> 3s for 9s"', /abort-when\.p99: a limit of 3\.00 s is not below .* less than 3\.00 s .*\.$/],
   ['success-rate: "< 50% for 7s"', /abort-when\.success-rate: the window .* to cover 5 .* at least 7\.50 s/],
 ] as const)
   void test(`rejects an abort condition that is ineffective: ${stop}`, () => {

@@ -2,7 +2,7 @@
 import { parseFaultTarget } from '#protocol/fault-target.ts'
 import { servicesOf } from '#chaos/proof/targets.ts'
 import { targetName } from '#protocol/service.ts'
-import { stackOf } from '#harness/registry.ts'
+import { describeStack, stackOf } from '#harness/registry.ts'
 import { type FaultSpec, isPermanent } from '#protocol/faults.ts'
 import type { ActionSpec, AwaitedEvent, Runbook, SingleStep } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
@@ -11,6 +11,8 @@ import { messageOf } from '#runtime/message-of.ts'
 import { allLeaves, type LeafStep, mapSteps, mayDisturb, type Path, precedes } from '#protocol/runbook-steps.ts'
 import { hasTmpfsDisks } from '#world/registry.ts'
 import { loadFromAreas } from '#protocol/data-set.ts'
+import { noClaims } from '#protocol/claims.ts'
+import { conflictWithStack } from '#chaos/conflicts.ts'
 import { unsupportedInFault } from './capabilities.ts'
 import { measurabilityProblems } from './measurability.ts'
 import type { Problem } from './problems.ts'
@@ -37,6 +39,7 @@ export function semanticProblems(loaded: Runbook, permissions: Permissions): rea
   return [
     ...leaves.flatMap((leaf) => stepProblems(leaf, runbook.topology, permissions)),
     ...idProblems(leaves),
+    ...misfitProblems(leaves, runbook.topology),
     ...uncausedStepProblems(leaves, runbook),
     ...loadProblems(runbook),
   ]
@@ -183,6 +186,27 @@ function* idProblems(leaves: readonly LeafStep[]): Generator<Problem> {
     if (healed.has(heal) && path[0] !== 'rollback')
       yield { path, message: `${heal} is already healed. Remove this step.` }
     healed.add(heal)
+  }
+}
+
+/** Rejects the steps that do not fit the topology, so that `list` and `run --all` omit their runbooks. */
+function* misfitProblems(leaves: readonly LeafStep[], topology: Topology): Generator<Problem> {
+  const claims = stackOf(topology).initialClaims?.(topology) ?? noClaims
+  // A stack without epochs may fail over between the members of one region.
+  const canFailOver = topology.regions.length > 1 || !describeStack(topology).hasEpochs
+  let hasMoved = false
+  for (const { path, step } of leaves) {
+    const event = step['wait-for']?.event
+    if (!canFailOver && (event === 'failover-complete' || event === 'suspected')) {
+      const message = `a failover needs at least two regions, but ${topology.home} is the only one. Add a region, or see the region-restart runbook.`
+      yield { path: [...path, 'wait-for', 'event'], message }
+    }
+    if (step.action !== undefined) hasMoved = step.action.kind !== 'failback'
+    if (step.fault === undefined || hasMoved) continue
+    const conflict = conflictWithStack(topology, claims, nominalTarget(topology, step.fault))
+    if (conflict === null) continue
+    const message = `${JSON.stringify(step.fault.target)} cannot be targeted: ${conflict}. Choose another target or topology.`
+    yield { path: [...path, 'fault', 'target'], message }
   }
 }
 

@@ -77,7 +77,10 @@ test('a runbook inherits all settings, only the sites if it names the stack, and
   assert.deepEqual(topologyDifferences(await topologyIn(custom, 'region-loss'), custom), [])
   const { regions, cache, clock } = await topologyIn(custom, 'write-order')
   assert.deepEqual([regions, cache, clock], [['x', 'y'], 'none', 'truetime'])
-  assert.deepEqual(await topologyIn(defaultTopology, 'write-order'), await topologyWith('clock=truetime', 'clock-error=1s'))
+  assert.deepEqual(
+    await topologyIn(defaultTopology, 'write-order'),
+    await topologyWith('clock=truetime', 'clock-error=1s'),
+  )
 })
 
 test('every any-stack runbook is valid', async () => {

@@ -1,8 +1,6 @@
 import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { homesOf } from '#services/shared/reference/data-set.ts'
-import { referenceRunbook } from '#test/fixtures/valid-runbook.ts'
 import { loadFromAreas } from '#protocol/data-set.ts'
 import { stackOf } from '#harness/registry.ts'
 import { loadRunbook } from '#harness/runbook/validate.ts'
@@ -10,10 +8,12 @@ import { loadRunbook } from '#harness/runbook/validate.ts'
 async function shares(...set: readonly string[]): Promise<readonly string[]> {
   const loaded = await loadRunbook('region-loss', { set: ['load.rate=60/s', ...set], canApprove: false })
   const { topology, load } = loaded.runbook
-  return stackOf(topology).dataSets(topology).map(({ areas, topology: { home } }) => {
-    const { rate, from } = loadFromAreas(load, areas)
-    return `${home}: ${rate} from ${from.join()}`
-  })
+  return stackOf(topology)
+    .dataSets(topology)
+    .map(({ areas, topology: { home } }) => {
+      const { rate, from } = loadFromAreas(load, areas)
+      return `${home}: ${rate} from ${from.join()}`
+    })
 }
 
 void test('in active-active each home gets the load of the areas near it, and the sum is the rate', async () => {

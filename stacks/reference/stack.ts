@@ -2,6 +2,7 @@
 import { type ReferenceTopology, referenceTopology } from '#services/shared/reference/topology.ts'
 import type { Stack } from '#harness/plugin.ts'
 import { memoize } from '#runtime/memoize.ts'
+import { otherRegions } from '#protocol/layout.ts'
 import { containersOf, referenceEntries } from './deployment/compose-entries.ts'
 import { settingsOf } from './deployment/settings.ts'
 import { describeReference } from './description.ts'
@@ -21,6 +22,7 @@ import {
 import { analyzeReference } from './analysis/analysis.ts'
 import { referenceFaults } from './faults/faults.ts'
 import { readDormantTargets } from './control/sizes.ts'
+import { provisionerClaims } from './faults/standby-claims.ts'
 
 export const referenceStack: Stack<ReferenceTopology> = {
   name: 'reference',
@@ -36,6 +38,7 @@ export const referenceStack: Stack<ReferenceTopology> = {
   schema: referenceTopology,
   draft: draftTopology,
   inherit,
+  initialClaims: (topology) => provisionerClaims(topology, otherRegions(topology, topology.home)),
   dataSets: listDataSets,
   problems: findProblems,
   roles: readRoles,

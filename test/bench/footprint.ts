@@ -16,7 +16,14 @@ import { pause } from '#runtime/wait.ts'
 import { longRunHypothesis } from '#lab/fuzz/profile.ts'
 import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
 import type { BenchOptions, BenchResult } from './bench.ts'
-import { containerUsage, type Footprint, footprintBetween, hostComponents, hostUsage, type ResourceUsage } from './usage.ts'
+import {
+  containerUsage,
+  type Footprint,
+  footprintBetween,
+  hostComponents,
+  hostUsage,
+  type ResourceUsage,
+} from './usage.ts'
 
 /** Not measured: new processes are still compiling code and opening connections. */
 const warmUpMs = 20_000
