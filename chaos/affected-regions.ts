@@ -40,8 +40,8 @@ export function isolatedAreas(topology: Topology, spec: FaultSpec): Area[] {
   const local = areasOf(topology).filter((area): boolean => !isRemoteArea(topology, area))
   if (local.length === 0) return []
   const handler = faultOf(topology, spec.kind)
-  // Flapping links isolate the clients in every down phase.
-  const cut = handler.cuts?.(topology, { ...spec, flap: undefined }, 'app') ?? []
+  if ((spec.class ?? 'app') !== 'app') return []
+  const cut = handler.cuts?.(topology, spec) ?? []
   if (cut.length === 0 && handler.takesRegion === undefined) return []
   const region = regionInTarget(spec.target)
   if (region !== null) return local.filter((area) => area === region)

@@ -2,7 +2,7 @@
 import type { z } from 'zod'
 import type { Topology } from '#protocol/topology.ts'
 import type { FaultSettings, FaultSpec } from '#protocol/faults.ts'
-import type { LinkClass, Region } from '#protocol/sites.ts'
+import type { Region } from '#protocol/sites.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { UserError } from '#runtime/user-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
@@ -103,6 +103,8 @@ export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec> {
   readonly sparesProcesses?: true
   /** Set if the fault may change the stack in a way that neither its heal nor a reset undoes. */
   readonly outlastsHeal?: true
+  /** Set if the fault deletes data until it is healed. Meanwhile, a read that finds nothing counts as failed. */
+  readonly deletesData?: true
   /** Runs the option checks that the schema cannot express. */
   validate?(topology: T, spec: Spec): readonly FaultOptionError[]
   /**
@@ -111,14 +113,12 @@ export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec> {
    * @throws RangeError if the target is invalid
    */
   affectedRegions?(topology: T, target: string): readonly Region[]
-  /** Set if the fault deletes data. Until its heal, a read that finds nothing counts as failed. */
-  readonly deletesData?: boolean
-  /** Set if the fault takes down a whole region, by killing (`dead`) or pausing (`frozen`) all its containers. */
-  readonly takesRegion?: 'dead' | 'frozen'
-  /** Returns the topology requirement that is not met, or null if the topology supports the fault. */
-  checkTopology?(topology: T): Omit<FaultOptionError, 'key'> | null
-  /** Links on which the fault blocks all traffic of the given class. Default: none. */
-  cuts?(topology: T, spec: Spec, linkClass: LinkClass): readonly Link[]
+  /** Set if the fault takes down a whole region, by killing or pausing all its containers. */
+  readonly takesRegion?: true
+  /** Returns the setting that the topology lacks, such as `backups: true`, or null. */
+  missingSetting?(topology: T): string | null
+  /** Links on which the fault blocks all traffic of its class, at least intermittently. Default: none. */
+  cuts?(topology: T, spec: Spec): readonly Link[]
   /** An optional fault is skipped if its target is not running, and other heals do not wait for it. Default: false. */
   isOptional?(spec: Spec): boolean
   /** Returns the reason why this world or machine does not support the fault, or null if it does. */

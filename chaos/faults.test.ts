@@ -157,7 +157,7 @@ void test('a fault stays in the ledger if both its injection and its rollback fa
   const broken = (): Promise<never> => Promise.reject(new Error('Docker failed'))
   const refusing = { ...world, kill: broken, start: broken }
   const spec = parseFault({ id: 'x', kind: 'power-loss', target: 'region a' })
-  await assert.rejects(injectFault(refusing, 'drill', spec), /the rollback also failed .*firedrill heal/)
+  await assert.rejects(injectFault(refusing, 'drill', spec), /the rollback also failed .*firedrill fault heal/)
   assert.equal(world.ledger.length, 1)
 })
 

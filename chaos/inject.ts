@@ -24,8 +24,11 @@ export interface InjectedFault {
 export async function unsupportedReason(world: RunningWorld, spec: FaultSpec): Promise<string | null> {
   if (!supportsFault(world.topology, spec.kind))
     return `a ${world.topology.stack} stack does not support this fault kind`
+  const fault = faultOf(world.topology, spec.kind)
+  const setting = fault.missingSetting?.(world.topology) ?? null
+  if (setting !== null) return `this world's topology lacks a setting. Recreate the world with ${setting}`
   const unsupported = (await world.unsupportedFaults()).find(({ kind }) => kind === spec.kind)
-  return unsupported?.reason ?? (await faultOf(world.topology, spec.kind).impossible?.(world, spec)) ?? null
+  return unsupported?.reason ?? (await fault.impossible?.(world, spec)) ?? null
 }
 
 /** How long to wait for an expired fault to be healed, which normally takes seconds. */

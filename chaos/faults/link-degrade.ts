@@ -170,9 +170,8 @@ export const linkDegrade: Fault<Topology, typeof options> = {
       : expandLinks(linksOf(topology, spec.target)).map(linkName),
 
   validate,
+  cuts: (topology, spec) => (spec.loss === 1 ? expandLinks(linksOf(topology, spec.target)) : []),
   affectedRegions: (topology, target) => regionsOfLinks(topology, expandLinks(linksOf(topology, target))),
-  cuts: (topology, spec, linkClass) =>
-    spec.loss === 1 && (spec.class ?? linkClass) === linkClass ? expandLinks(linksOf(topology, spec.target)) : [],
 
   detail(_, spec) {
     const set: LinkSetting = {

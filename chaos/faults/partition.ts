@@ -16,7 +16,11 @@ import { faultDurationMs } from '#protocol/fault-lease.ts'
 import { linkFaultStatus } from '#protocol/fault-status.ts'
 import type { Fault, FaultOptionError, SpecWith } from '../fault.ts'
 import { cutChanges, proveCut, verifyDelivery } from '../proof/cut.ts'
-import { expandLinks, linkName, parseCutTarget, regionsOfLinks } from '../proof/targets.ts'
+import { expandLinks, type Link, linkName, parseCutTarget, regionsOfLinks } from '../proof/targets.ts'
+
+function cuts(topology: Topology, { target, clients = 'cut' }: SpecWith<typeof options>): readonly Link[] {
+  return parseOrDefault(() => expandLinks(parseCutTarget(topology, target, clients).cut), [])
+}
 
 function validate(topology: Topology, fault: SpecWith<typeof options>): readonly FaultOptionError[] {
   const { target, clients, flap } = fault
@@ -106,16 +110,11 @@ export const partition: Fault<Topology, typeof options> = {
     return `${packets} are dropped silently${when}: open connections hang, nothing is refused.${stay}`
   },
 
-  touches: (topology, spec) =>
-    expandLinks(parseCutTarget(topology, spec.target, spec.clients ?? 'cut').cut).map(linkName),
-
+  touches: (topology, spec) => cuts(topology, spec).map(linkName),
+  cuts,
   validate,
   affectedRegions: (topology, target) =>
     regionsOfLinks(topology, expandLinks(parseCutTarget(topology, target, 'cut').cut)),
-  cuts: (topology, spec, linkClass) =>
-    spec.flap === undefined && (spec.class ?? linkClass) === linkClass
-      ? parseOrDefault(() => expandLinks(parseCutTarget(topology, spec.target, spec.clients ?? 'cut').cut), [])
-      : [],
 
   detail: (topology, spec) => ({
     ...parseCutTarget(topology, spec.target, spec.clients ?? 'cut'),

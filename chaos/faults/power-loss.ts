@@ -87,7 +87,7 @@ export const powerLoss: Fault<Topology, typeof options> = {
       ? [{ key: 'permanent', expected: 'expected a runbook fault without "for"', found: 'a fault that expires' }]
       : [],
   affectedRegions: (topology, target) => [regionOf(topology, target)],
-  takesRegion: 'dead',
+  takesRegion: true,
   claims: (topology, target) => containersOf(topology, regionOf(topology, target)).map(claimOn('dead')),
 
   detail: (topology, spec) => ({

@@ -17,7 +17,7 @@ export const regionFreeze: Fault = {
   expected: (_, spec) =>
     `${spec.target} freezes with its connections open; if it was the primary, another region takes over (if there is one), which it discovers on resuming`,
   affectedRegions: (topology, target) => [regionOf(topology, target)],
-  takesRegion: 'frozen',
+  takesRegion: true,
 
   generate: (random, topology) => ({
     spec: { kind: 'region-freeze', target: `region ${random.pickFavoring(topology.home, topology.regions)}` },

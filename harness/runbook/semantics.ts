@@ -87,8 +87,12 @@ function stepProblems({ path, step }: LeafStep, topology: Topology, permissions:
   }
   if (step.fault !== undefined) {
     problems.push(...faultProblems(topology, [...path, 'fault'], nominalTarget(topology, step.fault)))
-    const topologyProblem = faultOf(topology, step.fault.kind).checkTopology?.(topology) ?? null
-    if (topologyProblem !== null) problems.push({ path: [...path, 'fault', 'kind'], ...topologyProblem })
+    const setting = faultOf(topology, step.fault.kind).missingSetting?.(topology) ?? null
+    if (setting !== null)
+      problems.push({
+        path: [...path, 'fault', 'kind'],
+        message: `${step.fault.kind} needs a topology with ${setting}.`,
+      })
   }
   if (step.action !== undefined) problems.push(...actionProblems([...path, 'action'], step.action, topology))
   if (step.approve !== undefined && !permissions.canApprove)

@@ -71,7 +71,7 @@ const mistakes: readonly (readonly [string, string, string, string])[] = [
     'disk-full without a disk size',
     'kind: power-loss, target: region a',
     'kind: disk-full, target: postgres.a',
-    'book.yaml:7:32: method[1].fault.kind: expected a topology that gives each Postgres a disk of its own for disk-full, such as disk: 512MiB, found none',
+    'book.yaml:7:32: method[1].fault.kind: disk-full needs a topology with a disk size, such as disk: 512MiB.',
   ],
   [
     'a heal of an unknown fault',

@@ -24,16 +24,7 @@ const deletedWithinMs = 30 * 60_000
 const volume = '/var/lib/firedrill/objects'
 const aside = `${volume}/original`
 
-export const needsBackups = {
-  checkTopology: ({ backups }) =>
-    backups ? null : { expected: 'expected topology.backups: true', found: 'no backups' },
-  impossible: ({ topology }) =>
-    Promise.resolve(topology.backups ? null : 'this world has no backups. Recreate it with --set backups=true'),
-} satisfies Partial<Fault<ReferenceTopology>>
-
-const storeFaultDefaults = {
-  ...needsBackups,
-} satisfies Partial<Fault<ReferenceTopology>>
+export const needsBackups = ({ backups }: ReferenceTopology): string | null => (backups ? null : 'backups: true')
 
 const targetRegions = ({ topology }: ReferenceWorld, target: string): readonly Region[] =>
   servicesOf(topology, target).map(({ site }) => regionOf(topology, site ?? ''))
@@ -87,7 +78,7 @@ export const badBackup: Fault<ReferenceTopology> = {
   kind: 'bad-backup',
   target: servicesTarget(['objects'], '"objects.b" or "objects.*"'),
   examples: [{ target: 'objects.b' }],
-  ...storeFaultDefaults,
+  missingSetting: needsBackups,
   summary: 'take a backup and corrupt it on the disks of the target object stores',
   expected: (_, spec) => `the damage in ${spec.target} is detected, and repaired if another store has an intact copy`,
   claims: (topology, target) => servicesOf(topology, target).map(claimOn('disk')),
@@ -160,7 +151,7 @@ export const backupsDeleted: Fault<ReferenceTopology> = {
   kind: 'backups-deleted',
   target: servicesTarget(['objects'], '"objects.a"'),
   examples: [{ target: 'objects.a' }],
-  ...storeFaultDefaults,
+  missingSetting: needsBackups,
   summary: 'delete every object in a store, as ransomware would; healing restores the locked versions',
   expected: (_, spec) =>
     `${spec.target} refuses to remove any version; the deletes are copied, and no store lists an earlier backup`,

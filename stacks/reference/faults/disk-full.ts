@@ -42,21 +42,8 @@ export const diskFull: Fault<ReferenceTopology> = {
     `${spec.target}: disk writes fail; a primary fails over, and a standby stops confirming commits`,
 
   affectedRegions: regionsOf,
-  checkTopology: ({ disk }) =>
-    disk === null
-      ? {
-          expected:
-            'expected a topology that gives each Postgres a disk of its own for disk-full, such as disk: 512MiB',
-          found: 'none',
-        }
-      : null,
+  missingSetting: ({ disk }) => (disk === null ? 'a disk size, such as disk: 512MiB' : null),
   claims: (topology, target) => servicesOf(topology, target).map(claimOn('disk')),
-
-  async impossible(world) {
-    return world.topology.disk === null
-      ? 'Postgres has no dedicated disk in this world. Recreate the world with a disk size, such as disk: 512MiB'
-      : null
-  },
 
   inject(world, { target }) {
     return world.wan.time(() =>

@@ -38,7 +38,7 @@ interface OperatorError {
 
 function handlerFor({ damage, effect }: OperatorError) {
   return {
-    ...needsBackups,
+    missingSetting: needsBackups,
     claims: () => ['broken:table orders'],
 
     async survey(world) {

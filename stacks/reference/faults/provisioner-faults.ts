@@ -1,21 +1,25 @@
 // Failures of the cloud's control plane: an outage, or a lack of capacity. They affect only patterns that must start or
 // scale up a region during a failover.
-import { z } from 'zod'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { refusalReason } from '#runtime/call-refused.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
 import { type Fault, FaultUnproven } from '#harness/plugin.ts'
 import { faultDurationMs } from '#protocol/fault-lease.ts'
-import { namedTarget } from '#protocol/faults.ts'
 import { faultTimeText } from '#protocol/values.ts'
-import { provisionerFailure, provisionerState } from '#services/shared/reference/provisioner.ts'
+import { provisionerFailure } from '#services/shared/reference/provisioner.ts'
 import { servicePorts } from '#services/shared/ports.ts'
-import { deviceFaultStatus, probeDevice } from './wan-device.ts'
+import { deviceFault, probeDevice } from './wan-device.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
 import { readProvisioner, repairProvisioner } from '../control/device-calls.ts'
 
-const breakDetail = z.object({ failure: provisionerFailure, expiresInMs: z.number() })
-const device = { secret: 'provisioner', port: servicePorts.provisioner, path: '/provision' }
+const device = {
+  name: 'provisioner',
+  key: 'provisioner',
+  read: readProvisioner,
+  repair: repairProvisioner,
+  port: servicePorts.provisioner,
+  path: '/provision',
+}
 
 /** @throws FaultUnproven */
 async function expectBrokenBy(world: ReferenceWorld, id: string): Promise<void> {
@@ -25,39 +29,17 @@ async function expectBrokenBy(world: ReferenceWorld, id: string): Promise<void> 
 }
 
 const common = {
-  endsBy: 'the WAN',
-  claims: () => ['broken:provisioner'],
-
+  ...deviceFault(device),
   // Without a responding provisioner, the ledger entry could never be healed.
   impossible: (world) =>
     readProvisioner(world).then(
       () => null,
       (error: unknown) => `this world's provisioner does not respond (${refusalReason(error)}). Recreate the world`,
     ),
-
-  inject(world, entry) {
-    const body = { id: entry.id, ...breakDetail.parse(entry.detail) }
-    const call = { method: 'POST', path: '/provisioner/break', body, reply: provisionerState, timeoutMs: 3000 } as const
-    return world.wan.time(() => world.gateway.wan(call))
-  },
-
-  endedIn: (_, entry, snapshot) => deviceFaultStatus('provisioner', entry, snapshot),
-
-  async heal(world) {
-    await repairProvisioner(world)
-  },
-
-  async isHealed(world) {
-    if ((await readProvisioner(world)).broken !== null) return null
-    const answer = await probeDevice(world, device)
-    if (answer === null) return 'the provisioner reports that it works; no site is available to probe it from'
-    return answer.status === '400' ? `the provisioner responds to region ${answer.region}` : null
-  },
 } satisfies Partial<Fault<ReferenceTopology>>
 
 export const provisionerDown: Fault<ReferenceTopology> = {
   kind: 'provisioner-down',
-  target: namedTarget('provisioner'),
   examples: [{ target: 'provisioner' }],
   ...common,
   summary: "take the cloud's control plane down, so that nothing can be started, stopped or scaled",
@@ -88,7 +70,6 @@ const options = {
 
 export const noCapacity: Fault<ReferenceTopology, typeof options> = {
   kind: 'no-capacity',
-  target: namedTarget('provisioner'),
   options,
   examples: [{ target: 'provisioner' }, { target: 'provisioner', delay: '20s' }],
   ...common,
@@ -99,6 +80,6 @@ export const noCapacity: Fault<ReferenceTopology, typeof options> = {
   // A real scaling request would be stronger evidence, but would change the world under test.
   async prove(world, entry) {
     await expectBrokenBy(world, entry.id)
-    return `the provisioner reports that it ${describeScaling(breakDetail.parse(entry.detail).failure.delayMs)}`
+    return `the provisioner reports that it ${describeScaling(provisionerFailure.parse(entry.detail['failure']).delayMs)}`
   },
 }

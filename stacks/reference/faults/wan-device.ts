@@ -1,22 +1,29 @@
 // Probes the fence device or the provisioner from a controller's container, to verify that a fault has broken it.
-import { type FaultSnapshot, type FaultStatus, wanFaultStatus } from '#protocol/fault-status.ts'
-import { effectiveLinkSetting, type LedgerEntry } from '#protocol/wan.ts'
+import { z } from 'zod'
+import { wanFaultStatus } from '#protocol/fault-status.ts'
+import { effectiveLinkSetting } from '#protocol/wan.ts'
 import { electorateOf, otherElectors } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
-import { runInside, runningContainerNames } from '#harness/plugin.ts'
+import { type Fault, runInside, runningContainerNames } from '#harness/plugin.ts'
 import { deviceFaultState } from '#services/shared/reference/device-fault.ts'
+import { namedTarget } from '#protocol/faults.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
 
 export interface WanDevice {
-  /** Key of the device's token in the secrets file. */
-  readonly secret: string
+  /** The fault's target. */
+  readonly name: string
+  /** Its key in the secrets file, in the WAN's snapshot and in the WAN's control API. */
+  readonly key: string
+  readonly read: (world: ReferenceWorld) => Promise<{ readonly broken: unknown }>
+  readonly repair: (world: ReferenceWorld) => Promise<unknown>
   readonly port: number
   readonly path: string
 }
 
 // Sends an empty request, which a working device rejects with 400 and without side effects. Prints the HTTP status, if any.
-const probeScript = ({ secret, port, path }: WanDevice): string => `
-[[ $(</run/firedrill/secrets.json) =~ \\"${secret}\\":\\ *\\"([^\\"]+)\\" ]] || exit
+const probeScript = ({ key, port, path }: WanDevice): string => `
+[[ $(</run/firedrill/secrets.json) =~ \\"${key}\\":\\ *\\"([^\\"]+)\\" ]] || exit
 exec 3<>/dev/tcp/wan/${port} || exit
 printf 'POST ${path} HTTP/1.1\\r\\nhost: wan\\r\\nauthorization: Bearer %s\\r\\ncontent-type: application/json\\r\\n' "\${BASH_REMATCH[1]}" >&3
 printf 'content-length: 2\\r\\nconnection: close\\r\\n\\r\\n{}' >&3
@@ -49,14 +56,34 @@ export async function probeDevice(
   }
 }
 
-export function deviceFaultStatus(
-  device: 'fence' | 'provisioner',
-  entry: LedgerEntry,
-  snapshot: FaultSnapshot,
-): FaultStatus {
-  const what = `${device === 'fence' ? 'fence device' : device} failure`
-  return wanFaultStatus(entry, snapshot, (wan) => {
-    const { brokenBy, ended } = deviceFaultState.parse(wan[device])
-    return { isThere: brokenBy === entry.id, ended, what }
-  })
+/** The behavior of a fault that breaks the device. The fault's `detail` is the body of that request. */
+export function deviceFault(device: WanDevice) {
+  const { name, key } = device
+  return {
+    target: namedTarget(name),
+    endsBy: 'the WAN',
+    claims: () => [`broken:${name}`],
+
+    inject(world, { id, detail }) {
+      const call = { method: 'POST', path: `/${key}/break`, reply: z.unknown(), timeoutMs: 3000 } as const
+      return world.wan.time(() => world.gateway.wan({ ...call, body: { id, ...detail } }))
+    },
+
+    endedIn: (_, entry, snapshot) =>
+      wanFaultStatus(entry, snapshot, (wan) => {
+        const { brokenBy, ended } = deviceFaultState.parse(wan[key])
+        return { isThere: brokenBy === entry.id, ended, what: `${name} failure` }
+      }),
+
+    async heal(world) {
+      await device.repair(world)
+    },
+
+    async isHealed(world) {
+      if ((await device.read(world)).broken !== null) return null
+      const answer = await probeDevice(world, device)
+      if (answer === null) return `the ${name} reports that it works; no site is available to probe it from`
+      return answer.status === '400' ? `the ${name} responds to region ${answer.region} again` : null
+    },
+  } satisfies Partial<Fault<ReferenceTopology>>
 }
