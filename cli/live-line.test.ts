@@ -16,12 +16,18 @@ for (const [second, step, reachable, expected] of [
     context.mock.timers.enable({ apis: ['setInterval'] })
     const now = context.mock.method(performance, 'now', () => 0)
     const operations = toNumberedOperations(goodOperations().filter(({ doneMs }) => doneMs <= second * 1000))
-    const readStatus = trackStepStatus(step, {
-      operations,
-      samples: goodSamples().slice(0, second + 1),
-      endedSince: (ns) => operations.filter(({ doneNs }) => BigInt(doneNs) >= ns),
-      areasRead: () => reachable,
-    })
+    const readStatus = trackStepStatus(
+      step,
+      {
+        operations: [...operations],
+        endedSince: (ns) => operations.filter(({ doneNs }) => BigInt(doneNs) >= ns),
+        areasRead: () => reachable,
+      },
+      () =>
+        goodSamples()
+          .slice(0, second + 1)
+          .at(-1),
+    )
     const titles: string[] = []
     {
       using _line = showLiveLine('Step', readStatus, (title) => void titles.push(title))

@@ -56,3 +56,8 @@ export interface EpochState {
   /** The regions that report that they accept writes. */
   readonly writableRegions: readonly Region[]
 }
+
+/** Selects the operations, events or samples of a data set. One that names no data set belongs to all of them. */
+export function belongsTo(name: string): (entry: { readonly dataSet?: string | undefined }) => boolean {
+  return ({ dataSet }) => dataSet === undefined || dataSet === name
+}

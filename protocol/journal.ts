@@ -341,7 +341,18 @@ const clientResults = z.object({
   duringFault: z.object({ ok: z.int(), total: z.int() }).nullable(),
 })
 
-const metrics = {
+const anyTopology: z.ZodType<Topology> = storedTopology
+
+const dataSetJournal = z.object({
+  schemaVersion: z.literal(1),
+  verdict: z.enum(verdicts),
+  exitCode: z.number(),
+  runbook: z.string(),
+  seed: z.number(),
+  world: z.string(),
+  /** The data set that the metrics describe. */
+  dataSet: entryName,
+  objectives: z.array(objectiveResult),
   /** At the top level, this includes the findings of all data sets. */
   findings: z.array(finding).default([]),
   epochs: z.array(observedEpoch),
@@ -394,31 +405,6 @@ const metrics = {
   unverified: z.record(z.string(), z.string()).optional(),
   /** Lower bounds of unknown metrics, by path. */
   atLeast: z.record(z.string(), z.number()).default({}),
-} as const
-
-/** The results of one data set. Its full journal is in the subfolder named after it. */
-export const dataSetMetrics = z.object({
-  verdict: z.enum(verdicts),
-  home: regionName,
-  /** A message for each objective or check that did not pass. */
-  problems: z.array(z.string()),
-  ...metrics,
-})
-export type DataSetMetrics = z.infer<typeof dataSetMetrics>
-
-const anyTopology: z.ZodType<Topology> = storedTopology
-
-export const journal = z.object({
-  schemaVersion: z.literal(1),
-  verdict: z.enum(verdicts),
-  exitCode: z.number(),
-  runbook: z.string(),
-  seed: z.number(),
-  world: z.string(),
-  objectives: z.array(objectiveResult),
-  ...metrics,
-  /** Results by data set; absent if there is only one. The top-level metrics describe the first. */
-  dataSets: z.record(entryName, dataSetMetrics).optional(),
   collection: z.record(areaName, areaCollection).default({}),
   stalls: z.array(stall).default([]),
   /** The first unexpected exit of each container, and its number of exits. Absent if there was none. */
@@ -476,7 +462,17 @@ export const journal = z.object({
   /** Why the verdict is `unknown`, or what ended the drill early. */
   interruption: z.string().nullable(),
 })
+
+/** The metrics describe the first data set. The verdict, the checks and the findings cover all of them. */
+export const journal = dataSetJournal.extend({
+  /** The results of each data set alone; absent if there is only one. */
+  dataSets: z.record(entryName, dataSetJournal).optional(),
+})
 export type Journal = z.infer<typeof journal>
+
+export function dataSetJournals(whole: Journal): readonly Journal[] {
+  return whole.dataSets === undefined ? [whole] : Object.values(whole.dataSets)
+}
 
 /** Counts requests that failed or had an unknown outcome; null if operation records are missing. */
 export function countUnsuccessfulRequests({ requests }: Pick<Journal, 'requests'>): number | null {

@@ -77,6 +77,8 @@ export type LoadStatus = z.infer<typeof loadStatus>
  * 410 and an N above it 400, both with `x-first` and `x-run`.
  */
 export const operation = z.object({
+  /** Added by the harness. */
+  dataSet: z.string().optional(),
   area: areaName,
   /** Number of the arrival in its plan, from 0. */
   seq: z.number().int(),

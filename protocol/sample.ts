@@ -8,6 +8,7 @@ import { regionName, siteName } from './sites.ts'
 export const sample = z.object({
   /** Monotonic nanoseconds. */
   atNs: signedNanoseconds,
+  dataSet: z.string().optional(),
   /** The database of each region that responded. A region with several members has the highest role among them. */
   nodes: z.record(
     regionName,

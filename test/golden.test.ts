@@ -9,6 +9,7 @@ import { test } from 'node:test'
 import { gunzipSync } from 'node:zlib'
 import { journalText } from '#harness/record/drill-folder.ts'
 import { recomputeDrill, reportDrill } from '#harness/report/past-drill.ts'
+import { checkFolder } from './checker/check-record.ts'
 
 const recordings = join(import.meta.dirname, 'golden')
 
@@ -26,6 +27,7 @@ for (const name of readdirSync(recordings))
     context.assert.fileSnapshot(journal, join(recordings, name, 'journal.json'), { serializers: [journalText] })
 
     writeFileSync(join(folder.path, 'journal.json'), journalText(journal))
+    assert.deepEqual((await checkFolder(folder.path)).differences, [])
     const { summary } = await reportDrill(folder.path, '.')
     assert.match(summary, new RegExp(journal.verdict, 'i'))
   })

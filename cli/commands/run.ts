@@ -14,7 +14,7 @@ import { reportDrill } from '#harness/report/past-drill.ts'
 import type { DrillResult } from '#harness/drill/run-drill.ts'
 import { type LoadedRunbook, loadRunbooks, RunbookInvalid, shippedRunbooks } from '#harness/runbook/validate.ts'
 import { loadTopology, reloadTopology, selectedStack } from '#harness/runbook/topology-file.ts'
-import type { Journal } from '#protocol/journal.ts'
+import { dataSetJournals, type Journal } from '#protocol/journal.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'
@@ -232,14 +232,13 @@ async function printResult({ journal, folder }: DrillResult, options: RunOptions
 }
 
 /** Describes the state that a drill left behind, with the commands to clean it up. */
-function cleanupHints({ world, faults, epochs, topology, dataSets }: Journal): readonly string[] {
+function cleanupHints(journal: Journal): readonly string[] {
+  const { world, faults } = journal
   const where = formatWorldFlag(world)
-  const all = Object.entries<{ readonly epochs: Journal['epochs']; readonly home: string }>(
-    dataSets ?? { '': { epochs, home: topology.home } },
-  )
-  const away = all.flatMap(([name, own]) => {
-    const primary = own.epochs.findLast((each) => each.region !== null)?.region ?? own.home
-    return primary === own.home ? [] : [`region ${primary} is primary${name === '' ? '' : ` of ${name}`}`]
+  const away = dataSetJournals(journal).flatMap(({ dataSet, epochs, topology: { home } }) => {
+    const primary = epochs.findLast(({ region }) => region !== null)?.region ?? home
+    if (primary === home) return []
+    return `region ${primary} is primary${journal.dataSets === undefined ? '' : ` of ${dataSet}`}`
   })
   return [
     ...faults

@@ -3,11 +3,16 @@ import { test } from 'node:test'
 import { recordOf } from '#test/fixtures/histories.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
-import { AwaitedEvents, type Lane } from './awaited-events.ts'
+import { AwaitedEvents } from './awaited-events.ts'
+import type { Collector } from './collector.ts'
 
 void test('a sample that is never completed makes the drill unknown', async ({ mock }) => {
   const runbook = { ...recordOf([[0, { hold: '5s' }]], []).runbook, topology: plainTopology }
-  const events = new AwaitedEvents(createFakeWorld(plainTopology), [{ runbook } as unknown as Lane], (areas) => areas)
+  const events = new AwaitedEvents(
+    createFakeWorld(plainTopology),
+    { loads: [{ runbook }] } as unknown as Collector,
+    (areas) => areas,
+  )
   let nowMs = 0
   mock.method(performance, 'now', () => nowMs)
   mock.method(events, 'missingForSteadyState', async () => {

@@ -2,7 +2,7 @@
 import { stableRecoveryMs } from '#harness/measure/incidents/service.ts'
 import type { Check } from '#protocol/journal.ts'
 import { describeStack, readProblems, stackOf, waitLimitMs } from '#harness/registry.ts'
-import type { AwaitedEvent, Runbook } from '#protocol/runbook.ts'
+import type { AwaitedEvent } from '#protocol/runbook.ts'
 import { labelledConditions, waitUntil } from '#runtime/wait.ts'
 import { targetName } from '#protocol/service.ts'
 import type { DataSet } from '#protocol/data-set.ts'
@@ -13,16 +13,6 @@ import type { CountedAreas } from './isolation.ts'
 import type { Note } from './progress.ts'
 import { sampleDurationMs, unmetSampleConditions, unmetSteadyStateConditions } from './steadiness.ts'
 import { readPrimaries, readPrimaryRegions } from './primaries.ts'
-
-/** A drill's state for one data set. */
-export interface Lane {
-  readonly dataSet: DataSet
-  /** The runbook without passwords, and with only this data set's part of the load. */
-  readonly runbook: Runbook
-  readonly collector: Collector
-  /** Epoch at the start of the drill, or 0 if there is none. */
-  readonly epochBefore: number
-}
 
 /** The state from which a failover is counted. */
 export interface Baseline {
@@ -39,36 +29,37 @@ type Unmet = Promise<readonly string[]>
 
 export class AwaitedEvents {
   readonly #world: RunningWorld
-  readonly #lanes: readonly [Lane, ...Lane[]]
+  readonly #collector: Collector
   readonly #counted: CountedAreas
   #lastPrimaries: readonly string[] = []
 
-  constructor(world: RunningWorld, lanes: readonly [Lane, ...Lane[]], counted: CountedAreas) {
+  constructor(world: RunningWorld, collector: Collector, counted: CountedAreas) {
     this.#world = world
-    this.#lanes = lanes
+    this.#collector = collector
     this.#counted = counted
   }
 
   async readBaseline(previous: Baseline): Promise<Baseline> {
-    const [{ runbook, collector }] = this.#lanes
+    const [{ runbook }] = this.#collector.loads
     // Query the stack only if needed, because it takes seconds when a region is down.
     const isNeeded = allLeaves(runbook).some(({ step }) => step['wait-for']?.event === 'failover-complete')
     const epochs = await Promise.all(
-      this.#lanes.map(async ({ dataSet, collector: { events } }, index) => {
+      this.#collector.loads.map(async ({ dataSet }, index) => {
         // Fall back on collected events if the stack does not respond.
+        const events = this.#collector.eventsOf(dataSet)
         const taken = events.flatMap(({ kind, epoch = 0 }) => (kind === 'epoch-taken' ? [epoch] : []))
         const current = isNeeded ? await stackOf(runbook.topology).epoch?.(this.#world, dataSet) : null
         return Math.max(previous.epochs[index] ?? 0, current?.epoch ?? 0, ...taken)
       }),
     )
     if (isNeeded && !describeStack(runbook.topology).hasEpochs) await this.#primaries()
-    return { epochs, primaries: this.#lastPrimaries, atNs: (await collector.clock.now()).atNs }
+    return { epochs, primaries: this.#lastPrimaries, atNs: (await this.#collector.clock.now()).atNs }
   }
 
   /** Returns a function to poll, which lists the unmet conditions. */
   checkFor(event: AwaitedEvent, before: Baseline, disturbedNs: bigint): () => Unmet {
-    const dataSets = this.#lanes.map(({ dataSet }) => dataSet)
-    const { hasEpochs, hasPrimary } = describeStack(this.#lanes[0].runbook.topology)
+    const dataSets = this.#collector.loads.map(({ dataSet }) => dataSet)
+    const { hasEpochs, hasPrimary } = describeStack(this.#world.topology)
     let promotedNs: bigint | null = null
     const checks: Readonly<Record<AwaitedEvent, () => Unmet>> = {
       'failover-complete': async () => {
@@ -77,12 +68,12 @@ export class AwaitedEvents {
         // An old primary that is cut off may still claim the role.
         if ((await this.#primaries()).every((each) => before.primaries.includes(each)))
           return [`no member has taken over from ${before.primaries.join(', ') || 'the previous primary'}`]
-        promotedNs ??= (await this.#lanes[0].collector.clock.now()).atNs
+        promotedNs ??= (await this.#collector.clock.now()).atNs
         return this.#missingAck(promotedNs)
       },
       suspected: async () => {
-        await this.#catchUp()
-        const events = this.#lanes.flatMap(({ collector }) => collector.events)
+        await this.#collector.catchUp()
+        const { events } = this.#collector
         const isSuspected = events.some(({ kind, atNs }) => kind === 'suspect' && BigInt(atNs) >= before.atNs)
         return isSuspected ? [] : ['the primary is not suspected']
       },
@@ -95,20 +86,19 @@ export class AwaitedEvents {
   }
 
   async missingForSteadyState(disturbedNs: bigint | null, conditions = unmetSteadyStateConditions): Unmet {
-    const missing = this.#lanes.map(async ({ collector, runbook }) => {
-      // Read the time first. Catching up takes seconds when hosts are down, and misses operations completed meanwhile.
-      const { atNs: nowNs } = await collector.clock.now()
-      await collector.catchUp()
-      return conditions({
-        endedSince: (ns) => collector.endedSince(ns),
-        hangingIn: (...span) => collector.hangingIn(...span),
-        areas: this.#counted(runbook.load.from),
-        runbook,
+    // Read the time first. Catching up takes seconds when hosts are down, and misses operations completed meanwhile.
+    const { atNs: nowNs } = await this.#collector.clock.now()
+    await this.#collector.catchUp()
+    return this.#collector.loads.flatMap((load) =>
+      conditions({
+        endedSince: (ns) => load.endedSince(ns),
+        hangingIn: (...span) => load.hangingIn(...span),
+        areas: this.#counted(load.runbook.load.from),
+        runbook: load.runbook,
         nowNs,
         disturbedNs,
-      })
-    })
-    return (await Promise.all(missing)).flat()
+      }),
+    )
   }
 
   /**
@@ -116,7 +106,7 @@ export class AwaitedEvents {
    * @returns an `unknown` check after a timeout. The operations decide whether the drill fails.
    */
   async waitForSample(changesNs: readonly bigint[], signal: AbortSignal, note: Note): Promise<readonly Check[]> {
-    const [{ runbook }] = this.#lanes
+    const [{ runbook }] = this.#collector.loads
     if (expectsFinalOutage(runbook)) return []
     const sinceNs = changesNs.reduce((latest, ns) => (ns > latest ? ns : latest))
     const sampleMs = sampleDurationMs(runbook, this.#counted(runbook.load.from).length)
@@ -131,24 +121,20 @@ export class AwaitedEvents {
   }
 
   async #primaries(): Promise<readonly string[]> {
-    const members = await Promise.all(this.#lanes.map(({ dataSet }) => readPrimaries(this.#world, dataSet)))
+    const members = await Promise.all(this.#collector.loads.map(({ dataSet }) => readPrimaries(this.#world, dataSet)))
     const names = members.flat().map(targetName)
     if (names.length > 0) this.#lastPrimaries = names
     return names
   }
 
   async #missingAck(sinceNs: bigint): Unmet {
-    await this.#catchUp()
-    const isAcked = this.#lanes.every(({ collector, runbook }) => {
-      const areas = this.#counted(runbook.load.from, sinceNs)
-      const acks = collector.endedSince(sinceNs).filter(({ kind, outcome }) => kind === 'write' && outcome === 'ok')
+    await this.#collector.catchUp()
+    const isAcked = this.#collector.loads.every((load) => {
+      const areas = this.#counted(load.runbook.load.from, sinceNs)
+      const acks = load.endedSince(sinceNs).filter(({ kind, outcome }) => kind === 'write' && outcome === 'ok')
       return acks.some(({ area, sentNs }) => areas.includes(area) && sentNs !== null && BigInt(sentNs) > sinceNs)
     })
     return isAcked ? [] : ['no new write has been acked']
-  }
-
-  async #catchUp(): Promise<void> {
-    await Promise.all(this.#lanes.map(({ collector }) => collector.catchUp()))
   }
 }
 

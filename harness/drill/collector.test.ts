@@ -12,6 +12,7 @@ import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { countArrivalsBefore } from '#runtime/arrivals.ts'
 import { createPoolWithConnector } from '#runtime/http.ts'
 import { FakeClient, fakePlan } from '#test/fixtures/fake-client.ts'
+import { goodRecord } from '#test/fixtures/histories.ts'
 import { Collector } from './collector.ts'
 import http from 'node:http'
 import '#cli/stacks.ts'
@@ -48,7 +49,7 @@ async function createRig(context: TestContext): Promise<Rig> {
       tunnels: createPoolWithConnector(() => Promise.resolve(connect(port, '127.0.0.1')), 4),
       control: async (host, call) => {
         if (host !== 'client.na') return fake.gateway.control(host, call)
-        if (call.method === 'POST')
+        if (call.path === '/load/end')
           await client.endAt(fakePlan.drill, BigInt((call.body as { untilNs: string }).untilNs))
         return call.reply.parse(await client.status())
       },
@@ -61,7 +62,13 @@ async function createRig(context: TestContext): Promise<Rig> {
     operations: (batch: readonly Operation[]) => void written.push(...batch.map(({ seq }) => seq)),
     sample: () => {},
   }
-  const collector = new Collector(world, dataSetsOf(world.topology)[0], [na], files, { operations: 300, events: 300 })
+  const { runbook } = goodRecord()
+  const part = {
+    dataSet: dataSetsOf(world.topology)[0],
+    runbook: { ...runbook, load: { ...runbook.load, from: [na] } },
+    seed: 1,
+  }
+  const collector = new Collector(world, [part], files)
   return { client, collector, written, logged, world }
 }
 
@@ -71,7 +78,7 @@ const planned = countArrivalsBefore(standardLayout, fakePlan, na, untilNs)
 void test('records each operation once despite concurrent reads', async (context) => {
   const { client, collector, written } = await createRig(context)
   collector.start(0n)
-  collector.loadBegins(fakePlan)
+  await collector.loads[0].start(fakePlan)
   const catching: Promise<void>[] = []
   for (let seq = 0; seq < planned; seq += 1) {
     client.end(seq)
@@ -79,11 +86,13 @@ void test('records each operation once despite concurrent reads', async (context
     if (seq % 20 === 0) await collector.catchUp()
   }
   await Promise.all(catching)
-  const areas = await collector.finish({ plan: fakePlan, untilNs })
+  await collector.loads[0].end(untilNs)
+  await collector.finish([], 300)
+  const areas = collector.loads[0].result?.areas
   assert.deepEqual(areas, { na: { planned, sent: planned, reason: null } })
   assert.deepEqual(written, [...Array(planned).keys()])
   assert.deepEqual(
-    collector.operations.map(({ seq }) => seq),
+    collector.loads[0].operations.map(({ seq }) => seq),
     written,
   )
   assert.equal(client.endedAtNs, untilNs)
@@ -93,18 +102,20 @@ void test('records each operation once despite concurrent reads', async (context
 void test('reports a restarted client, its missing operations and an unresponsive controller', async (context) => {
   const { client, collector, logged } = await createRig(context)
   collector.start(0n)
-  collector.loadBegins(fakePlan)
+  await collector.loads[0].start(fakePlan)
   client.end(0, 1, 2)
   await collector.catchUp()
   client.restart(1500)
   await collector.catchUp()
-  const loads = await collector.finish({ plan: fakePlan, untilNs })
+  await collector.loads[0].end(untilNs)
+  await collector.finish([], 300)
+  const loads = collector.loads[0].result?.areas
   const why = 'client.na was restarted 1.50 s into the load'
   const reason = `${why}: operations 3 to ${planned - 1} were never collected`
-  assert.deepEqual(loads[na], { planned, sent: null, reason })
+  assert.deepEqual(loads?.[na], { planned, sent: null, reason })
   assert.deepEqual(logged, [`client-lost: ${why}`])
   assert.deepEqual(collector.eventErrors, [
-    'controller.b is not responding (controller.b of the fake world does not answer)',
+    { dataSet: 'orders', reason: 'controller.b is not responding (controller.b of the fake world does not answer)' },
   ])
 })
 

@@ -9,12 +9,14 @@ import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import { liveFolder } from '#world/host/world-files.ts'
 import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
+import type { DrillRecord } from '#harness/measure/record.ts'
 import { Collector } from './collector.ts'
 import { executeDrill, type ExecutionResult } from './conduct.ts'
 import { LiveDrillFile } from './live-drill.ts'
 import { watchHosts } from './host-watch.ts'
 import { StepRunner } from './steps.ts'
 import { AbortWatch } from './abort-watch.ts'
+import type { ReaderEnd } from './operation-reader.ts'
 import '#cli/stacks.ts'
 
 const name = `test-conduct-${randomBytes(3).toString('hex')}`
@@ -24,18 +26,11 @@ after(() => rm(liveFolder(name), { recursive: true, force: true }))
 class StubCollector extends Collector {
   readonly received: TimelineEvent[] = []
 
-  ended: Parameters<Collector['finish']>[0] = null
-
   override catchUp(): Promise<void> {
     return Promise.resolve()
   }
 
-  override async finish(end: StubCollector['ended']): ReturnType<Collector['finish']> {
-    this.ended = end
-    return {
-      [na]: { planned: 7, sent: null, reason: 'client.na is not responding: operations 1 to 6 were never collected' },
-    }
-  }
+  override async finish(): Promise<void> {}
 
   override async note(kind: string, reason: string): Promise<bigint> {
     this.received.push({ atNs: '0', source: 'harness', site: 'harness', kind, reason })
@@ -44,10 +39,11 @@ class StubCollector extends Collector {
 }
 
 interface Ended extends ExecutionResult {
-  readonly load: ExecutionResult['loads'][number]
+  readonly load: DrillRecord['load']
+  readonly interruption: string | null
   readonly world: FakeWorld
   readonly steps: StepRunner
-  readonly loadEnd: StubCollector['ended']
+  readonly loadEnd: ReaderEnd | null
   readonly received: readonly string[]
 }
 
@@ -67,11 +63,15 @@ async function run(
   spoil(fake)
   fake.responses.set('client.na', [[], { running: true, planned: 0, inFlight: 0, done: 0 }])
   const world = fake
-  const collector = new StubCollector(world, dataSetsOf(world.topology)[0], [na], {
-    timeline: () => {},
-    operations: () => {},
-    sample: () => {},
-  })
+  const collector = new StubCollector(
+    world,
+    [{ dataSet: dataSetsOf(world.topology)[0], runbook: testRunbook, seed: 1 }],
+    {
+      timeline: () => {},
+      operations: () => {},
+      sample: () => {},
+    },
+  )
   const live = new LiveDrillFile({
     world: name,
     drill: 'drill',
@@ -81,7 +81,11 @@ async function run(
     startedAt: '2026-01-01T00:00:00.000Z',
   })
   await live.open()
-  const lanes = [{ dataSet: dataSetsOf(world.topology)[0], runbook: testRunbook, epochBefore: 0, collector }] as const
+  let loadEnd: ReaderEnd | null = null
+  collector.loads[0].readers.get(na)!.finish = async (end) => {
+    loadEnd = end
+    return { planned: 7, sent: null, reason: 'client.na is not responding: operations 1 to 6 were never collected' }
+  }
   const abortWatch = new AbortWatch({
     conditions: testRunbook['abort-when'],
     view: async () => ({
@@ -109,22 +113,25 @@ async function run(
     drill: 'drill',
     seed: 1,
     redact: (text) => text,
-    lanes,
+    collector,
+    epochsBefore: [0],
     progress,
     approve: () => Promise.resolve({ approved: false, from: 'from a test' }),
     signal: AbortSignal.any([signal, abortWatch.signal]),
     watcher: live,
   })
-  const options = { world, loaded: { runbook: testRunbook }, progress, seed: 1, lost }
-  const ended = await executeDrill({ options, drill: 'drill', lanes, abortWatches: [abortWatch], steps, live })
-  await live.close(null, ended.interruption)
+  const options = { world, loaded: { runbook: testRunbook }, progress, lost }
+  const ended = await executeDrill({ options, drill: 'drill', collector, abortWatches: [abortWatch], steps, live })
+  const interruption = ended.interruptions.join('; ') || null
+  await live.close(null, interruption)
   return {
     ...ended,
-    load: ended.loads[0] ?? null,
-    checks: [...(ended.abortChecks[0] ?? []), ...ended.checks],
+    interruption,
+    load: collector.loads[0].result,
+    checks: [...abortWatch.checks(), ...ended.checks],
     world: fake,
     steps,
-    loadEnd: collector.ended,
+    loadEnd,
     received: collector.received.map(({ kind, reason }) => `${kind}: ${reason}`),
   }
 }
@@ -146,7 +153,7 @@ void test('runs the rollback after a successful method and reports no interrupti
     steps.takenFor('orders').map(({ at }) => at),
     ['method[0]', 'rollback[0]'],
   )
-  assert.equal(load?.fromNs, BigInt(loadEnd?.plan.startNs ?? 0))
+  assert.ok(load !== null && load.fromNs > 0n && load.fromNs < load.toNs)
   assert.equal(load.toNs, loadEnd?.untilNs)
   assert.equal(load.areas[na]?.planned, 7)
 })

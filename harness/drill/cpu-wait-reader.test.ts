@@ -1,7 +1,6 @@
 // The reader against a real control listener.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { dataSetsOf } from '#harness/registry.ts'
 import { createControlListener } from '#runtime/control-listener.ts'
 import { CpuWaitRecorder } from '#runtime/cpu-wait.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
@@ -21,11 +20,7 @@ void test('fetches each interval once, and catches up after a host was unreachab
     if (!reachable.includes(host)) throw new Error('unreachable')
     return reply.parse((await server.inject({ url: path, headers: { authorization: 'Bearer token' } })).json())
   }
-  const reader = new CpuWaitReader(
-    { ...world, gateway: { ...world.gateway, control } },
-    dataSetsOf(world.topology)[0],
-    new HostClocks(),
-  )
+  const reader = new CpuWaitReader({ ...world, gateway: { ...world.gateway, control } }, new HostClocks())
   for (reachable of [['gate.b', 'bridge.b'], [], ['gate.b']]) await reader.fetch(100n)
   assert.deepEqual(reader.take(), {
     'gate.b': [
@@ -41,7 +36,7 @@ void test("keeps each interval of a remote host once, on the hub's clock", async
   const { world, state } = worldWithRemoteClock((_, path) =>
     intervals.filter(({ fromNs }) => Number(fromNs) >= Number(path.split('=')[1])),
   )
-  const reader = new CpuWaitReader(world, dataSetsOf(world.topology)[0], new HostClocks())
+  const reader = new CpuWaitReader(world, new HostClocks())
   for (state.offsetNs of [-500, -650]) await reader.fetch(650n)
   assert.deepEqual(reader.take()['gate.b'], [{ fromNs: '700', toNs: '800', waitMs: 1 }])
 })

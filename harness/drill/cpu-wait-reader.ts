@@ -1,36 +1,32 @@
 // Fetches the run-queue delay that the processes on the request and failover paths have recorded.
-import { cpuWaitIntervals, type CpuWaitInterval } from '#protocol/cpu-wait.ts'
+import { type CpuWaitInterval, cpuWaitIntervals } from '#protocol/cpu-wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { type HostClocks, remoteHostOf } from '#world/host-clocks.ts'
 import { timedHosts } from './one-clock.ts'
-import type { DataSet } from '#protocol/data-set.ts'
 
 const timeoutMs = 900
 
 export class CpuWaitReader {
   readonly #world: RunningWorld
-  readonly #dataSet: DataSet
   readonly #clocks: HostClocks
   /** The cursor is a time rather than an index, so it stays valid when a process restarts. */
   readonly #cursors = new Map<string, string>()
   #fetched: Record<string, CpuWaitInterval[]> = {}
 
-  constructor(world: RunningWorld, dataSet: DataSet, clocks: HostClocks) {
+  constructor(world: RunningWorld, clocks: HostClocks) {
     this.#clocks = clocks
-    this.#dataSet = dataSet
     this.#world = world
   }
 
   /** Fetches new intervals from `sinceNs` on. Never rejects: the next call catches up with a host that did not answer. */
   async fetch(sinceNs: bigint): Promise<void> {
-    const { gateway } = this.#world
-    const { topology, controlPort: port } = this.#dataSet
+    const { gateway, topology } = this.#world
     await Promise.allSettled(
       timedHosts(topology).map(async (host) => {
         const [afterNs, remote] = [BigInt(this.#cursors.get(host) ?? sinceNs), remoteHostOf(this.#world, host)]
         // The cursor is on the hub's clock, so a remote process cannot apply it.
         const path = `/cpu-wait?afterNs=${remote === undefined ? afterNs : 0}`
-        let intervals = await gateway.control(host, { method: 'GET', port, path, reply: cpuWaitIntervals, timeoutMs })
+        let intervals = await gateway.control(host, { method: 'GET', path, reply: cpuWaitIntervals, timeoutMs })
         if (remote !== undefined) {
           const toHub = await this.#clocks.converter(this.#world, remote, `${host} cpu-wait`)
           intervals = intervals

@@ -1,16 +1,16 @@
 // Checks one data set after the load has ended: verifies that the world has recovered and reads the stores.
 import { checkAllStoresRead, checkWorldIsFresh, type WorldDifferences } from '#harness/measure/verdict/checks.ts'
 import { describeStack, stackOf, waitLimitMs } from '#harness/registry.ts'
-import type { FinalState, FinalStateContext } from '#harness/stack.ts'
+import type { FinalState, FinalStateContext, FinalStateReader } from '#harness/stack.ts'
 import type { Check } from '#protocol/journal.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import { dormantTargets, listServices } from '#world/registry.ts'
 import { listNonRunningContainers } from '#world/docker/world-containers.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import type { Lane } from './awaited-events.ts'
+import type { Collector } from './collector.ts'
+import type { DataSetLoad } from './data-set-load.ts'
 import { readFinalValues } from './final-values.ts'
 import { expectsHomePrimary } from './home-again.ts'
-import type { DataSetBaseline } from './preflight.ts'
 import { watchRivalPrimaries } from './recovery-wait.ts'
 import type { Note } from './progress.ts'
 import type { StepRunner } from './steps.ts'
@@ -24,26 +24,28 @@ interface Inspection extends Pick<
   FinalStateContext,
   'drill' | 'progress' | 'signal' | 'isInterrupted' | 'lostRegions'
 > {
-  readonly markers: FinalStateContext['operations']
+  readonly collector: Collector
+  readonly readFinalState: FinalStateReader | undefined
   readonly world: RunningWorld
   readonly steps: StepRunner
 }
 
 /** @throws Interrupted, or Error if the world is unreachable */
-export async function inspectFinalState(lane: Lane & DataSetBaseline, context: Inspection): Promise<FinalState> {
-  const { operations, events, clock } = lane.collector
+export async function inspectFinalState(load: DataSetLoad, context: Inspection): Promise<FinalState> {
+  const { dataSet, operations, markers = [] } = load
+  const { collector } = context
   const fresh = await context.progress.step('Verify that the world has recovered', (note) =>
-    context.lostRegions.length > 0 ? checkSurvivors(lane, context) : checkFresh(lane, context, note),
+    context.lostRegions.length > 0 ? checkSurvivors(load, context) : checkFresh(load, context, note),
   )
-  const shared = await readSharedKeys(lane, context, fresh)
+  const shared = await readSharedKeys(load, context, fresh)
   const reading: KeyContext = {
     ...context,
-    operations: shared === null ? [...context.markers, ...operations] : context.markers,
-    events,
-    failureOf: (error) => clock.failureOf(error),
+    operations: shared === null ? [...markers, ...operations] : markers,
+    events: collector.eventsOf(dataSet),
+    failureOf: (error) => collector.clock.failureOf(error),
   }
-  const readKeys = () => readKeysBack(context.world, lane.dataSet, reading)
-  const state = await (lane.readFinalState?.({ ...reading, readKeys }) ?? readKeys())
+  const readKeys = () => readKeysBack(context.world, dataSet, reading)
+  const state = await (context.readFinalState?.({ ...reading, readKeys }) ?? readKeys())
   if (shared === null) return { ...state, checks: [...state.checks, fresh] }
   const failures = shared.errors.map((reason) => ({ reason, isExcused: true }))
   const own = checkAllStoresRead(failures, context.isInterrupted)
@@ -57,7 +59,7 @@ function lostServices({ world, lostRegions }: Inspection) {
 }
 
 /** A stack without one of its regions is never healthy, so only the surviving containers and their roles are checked. */
-async function checkSurvivors({ dataSet }: Lane, context: Inspection): Promise<Check> {
+async function checkSurvivors({ dataSet }: DataSetLoad, context: Inspection): Promise<Check> {
   const { world, steps } = context
   const stopped = [...(await dormantTargets(world)), ...lostServices(context)]
   const dead = listNonRunningContainers(dataSet.topology, await world.containers(), stopped)
@@ -68,10 +70,10 @@ async function checkSurvivors({ dataSet }: Lane, context: Inspection): Promise<C
   return check.status === 'pass' ? { ...check, reason: 'all containers of the surviving regions are running' } : check
 }
 
-async function readSharedKeys({ runbook, dataSet, collector }: Lane, context: Inspection, fresh: Check) {
+async function readSharedKeys({ runbook, dataSet, operations }: DataSetLoad, context: Inspection, fresh: Check) {
   const { workload } = runbook.load
   if (workload === 'set') return null
-  const keys = new Set(collector.operations.flatMap(({ kind, key }) => (kind === 'write' ? key : [])))
+  const keys = new Set(operations.flatMap(({ kind, key }) => (kind === 'write' ? key : [])))
   // A world that has not recovered has already used up the stack's time limit.
   const withinMs = fresh.status === 'pass' ? waitLimitMs(dataSet.topology, 'resynced', minAgreementMs) : minAgreementMs
   const dormant: string[] = (await dormantTargets(context.world)).flatMap(({ site }) => site ?? [])
@@ -85,7 +87,7 @@ async function readSharedKeys({ runbook, dataSet, collector }: Lane, context: In
  * ended with a failback, the primary must also be in the home region.
  */
 async function checkFresh(
-  { dataSet, runbook }: Lane,
+  { dataSet, runbook }: DataSetLoad,
   { world, steps, signal }: Inspection,
   note: Note,
 ): Promise<Check> {

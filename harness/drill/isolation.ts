@@ -4,7 +4,7 @@ import { meetsThresholds, thresholdsOf } from '#harness/measure/incidents/servic
 import { steadyWindow } from '#harness/runbook/duration.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { Area } from '#protocol/sites.ts'
-import type { Collector } from './collector.ts'
+import type { DataSetLoad } from './data-set-load.ts'
 
 /** `endNs` is null while the fault is active. */
 export interface IsolatingFault {
@@ -21,7 +21,7 @@ export type CountedAreas = (areas: readonly Area[], sinceNs?: bigint) => readonl
 
 export function trackIsolation(
   runbook: Runbook,
-  collector: Pick<Collector, 'endedSince' | 'hangingIn'>,
+  load: Pick<DataSetLoad, 'endedSince' | 'hangingIn'>,
   faults: () => readonly IsolatingFault[],
 ): CountedAreas {
   const thresholds = thresholdsOf(runbook)
@@ -32,12 +32,12 @@ export function trackIsolation(
     const search = searches.get(`${area} ${endNs}`) ?? { fromNs: BigInt(endNs), isRecovered: false }
     searches.set(`${area} ${endNs}`, search)
     const { fromNs } = search
-    const pending = search.isRecovered ? [] : collector.endedSince(fromNs)
+    const pending = search.isRecovered ? [] : load.endedSince(fromNs)
     const own = pending.filter((each) => each.area === area && BigInt(each.intendedNs) >= fromNs)
     const windows = Map.groupBy(own, ({ intendedNs }) => (BigInt(intendedNs) - fromNs) / windowNs)
     for (const [index, operations] of [...windows].toSorted(([left], [right]) => Number(left - right))) {
       search.fromNs = fromNs + index * windowNs
-      if (collector.hangingIn(area, search.fromNs, search.fromNs + windowNs) > 0) break
+      if (load.hangingIn(area, search.fromNs, search.fromNs + windowNs) > 0) break
       const window = operations.map((each) => toClientOperation(each, fromNs))
       search.isRecovered = meetsThresholds(window, thresholds)
       if (search.isRecovered) break

@@ -1,6 +1,6 @@
 // Checks the history of a `register` drill with Porcupine (testbed/porcupine/).
 import { writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { basename } from 'node:path'
 import { z } from 'zod'
 import { formatCount, formatMs } from '#protocol/values.ts'
 import type { ConsistencyInput } from '#harness/workloads/check.ts'
@@ -10,7 +10,6 @@ import type { Job } from '#world/running-world.ts'
 
 type Input = Pick<ConsistencyInput, 'operations' | 'replicas' | 'missing'>
 
-const pageFile = 'linearizability.html'
 const memoryBytes = 2 ** 30
 /** Allowance for parsing the input and rendering the page. */
 const overheadMs = 30_000
@@ -41,11 +40,11 @@ function historiesOf({ operations, replicas }: Input) {
   })
 }
 
-/** Writes Porcupine's visualization to `folder`. Never rejects: an error makes the result unknown. */
+/** Writes Porcupine's visualization to `pageFile`. Never rejects: an error makes the result unknown. */
 export async function checkLinearizability(
   porcupine: Job,
   input: Input,
-  folder: string,
+  pageFile: string,
   timeoutMs = 30_000,
 ): Promise<Linearizability> {
   const unknown = (reason: string): Linearizability => ({ isLinearizable: null, reason, visualization: null })
@@ -58,10 +57,14 @@ export async function checkLinearizability(
     const { illegal, undecided, page } = output.parse(reply)
     if (page === null)
       return unknown(`the check of ${undecided} of ${keys} timed out after ${formatMs(timeoutMs)}; raise load.keys`)
-    await writeFile(join(folder, pageFile), page, 'base64')
+    await writeFile(pageFile, page, 'base64')
     const isLinearizable = illegal.length === 0
     const violations = `violations in ${undecided > 0 ? 'at least ' : ''}${illegal.length} of ${keys}, first ${illegal[0]}`
-    return { isLinearizable, reason: isLinearizable ? `${keys} checked` : violations, visualization: pageFile }
+    return {
+      isLinearizable,
+      reason: isLinearizable ? `${keys} checked` : violations,
+      visualization: basename(pageFile),
+    }
   } catch (error) {
     return unknown(`Porcupine did not finish: ${messageOf(error)}`)
   }

@@ -4,7 +4,8 @@ import { type LoadPlan, loadStatus, type LoadStatus, operation, type Operation }
 import { type Area, ports } from '#protocol/sites.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import type { Lane } from './awaited-events.ts'
+import type { DataSet } from '#protocol/data-set.ts'
+import type { Runbook } from '#protocol/runbook.ts'
 
 const statusTimeoutMs = 3000
 const pollMs = 100
@@ -50,11 +51,12 @@ export async function writeMarkers(
 
 /** Starts the probe writes around a fault. A client that does not respond is reported through its missing operations. */
 export async function startBurst(
-  { world, lanes }: { readonly world: RunningWorld; readonly lanes: readonly Lane[] },
+  world: RunningWorld,
+  loads: readonly { readonly dataSet: DataSet; readonly runbook: Runbook }[],
   followsFault: boolean,
 ): Promise<void> {
   const call = { method: 'POST', path: '/load/burst', body: {}, reply: loadStatus, timeoutMs: statusTimeoutMs } as const
-  const requests = lanes.flatMap(({ runbook, dataSet }) =>
+  const requests = loads.flatMap(({ runbook, dataSet }) =>
     runbook.load.from.map(async (area) =>
       world.gateway.control(`client.${area}`, { ...call, port: dataSet.controlPort }),
     ),

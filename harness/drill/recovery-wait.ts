@@ -2,7 +2,6 @@
 import { dataSetsOf, describeStack, waitLimitMs } from '#harness/registry.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import type { DataSet } from '#protocol/data-set.ts'
 import { readPrimaries } from './primaries.ts'
 
 /** Redis Sentinel needs 10 to 20 s to demote a primary that returns. */
@@ -26,11 +25,10 @@ export function watchRivalPrimaries(world: RunningWorld, dataSet = dataSetsOf(wo
 /** `waitUntil` for a step. @throws Error if two primaries persist and the step has no time limit of its own */
 export async function waitForResync(
   world: RunningWorld,
-  dataSet: DataSet,
   ...[poll, withinMs, signal, note]: Parameters<typeof waitUntil>
 ): Promise<readonly string[]> {
   const mayGiveUp = withinMs === waitLimitMs(world.topology, 'resynced', 0)
-  const isHopeless = mayGiveUp ? watchRivalPrimaries(world, dataSet, 2 * demotionMs) : undefined
+  const isHopeless = mayGiveUp ? watchRivalPrimaries(world, undefined, 2 * demotionMs) : undefined
   const missing = await waitUntil(poll, withinMs, signal, note, resyncPollMs, isHopeless)
   if (missing.length === 0 || !(await isHopeless?.())) return missing
   throw new Error(`nothing demoted the second primary: ${missing.join('; ')}. To wait longer, set "within"`)

@@ -9,7 +9,7 @@ import { MockAgent } from 'undici'
 import { checkAllStoresRead } from '#harness/measure/verdict/checks.ts'
 import { type LoadedRunbook, parseRunbook } from '#harness/runbook/validate.ts'
 import type { Stack } from '#harness/stack.ts'
-import { registerStack, stackOf } from '#harness/registry.ts'
+import { dataSetsOf, registerStack, stackOf } from '#harness/registry.ts'
 import type { Check } from '#protocol/journal.ts'
 import { areasOf } from '#protocol/layout.ts'
 import { type LoadPlan, type Operation, operation } from '#protocol/operation.ts'
@@ -23,6 +23,9 @@ import { liveFolder } from '#world/host/world-files.ts'
 import { redactor } from '#runtime/secrets.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { maintenanceFlag } from '#test/fixtures/maintenance-flag.ts'
+import type { Topology } from '#protocol/topology.ts'
+import type { Area } from '#protocol/sites.ts'
+import { recomputeDrill } from '#harness/report/past-drill.ts'
 import { renderPlan } from './plan.ts'
 import { type DrillOptions, runDrill } from './run-drill.ts'
 
@@ -32,13 +35,20 @@ const adapters = new WeakMap<RunningWorld, Required<Pick<Stack, 'problems' | 'ro
 registerStack({
   ...plainStack,
   name: topology.stack,
+  dataSets: (own) => {
+    if (!('isSplit' in own)) return plainStack.dataSets(own)
+    return [
+      { name: 'first', topology: own, controlPort: 9000, areas: areas.slice(1) },
+      { name: 'second', topology: own, controlPort: 9100, areas: areas.slice(0, 1) },
+    ]
+  },
   problems: (world, ...rest) => adapters.get(world)!.problems(world, ...rest),
   roles: (world, ...rest) => adapters.get(world)!.roles(world, ...rest),
   findWrites: (world, ...rest) => adapters.get(world)!.findWrites(world, ...rest),
   beginDrill: (world, ...rest) => adapters.get(world)!.beginDrill(world, ...rest),
 })
 
-function load(fields: object): LoadedRunbook {
+function load(fields: object, own = topology): LoadedRunbook {
   const hypothesis = { 'success-rate': '>= 95%', p99: '<= 1s' }
   const parsed = referenceRunbookSchema.parse({
     title: 'A drill',
@@ -47,12 +57,19 @@ function load(fields: object): LoadedRunbook {
     ...fields,
   })
   const locations = { 'method[1]': 'drill.yaml:7:5' }
-  return { name: 'drill', locations, runbook: { ...parsed, topology } } as unknown as LoadedRunbook
+  return { name: 'drill', locations, runbook: { ...parsed, topology: own } } as unknown as LoadedRunbook
 }
 
 /** A partition cuts off db1, which keeps acknowledging its own area's writes and loses them. `promote` promotes db2. */
-function simulate(claimants: string[], host?: FakeHost, readStores = () => checkAllStoresRead([], false)) {
-  const fake = createFakeWorld(host ? withRemoteHost(topology) : topology)
+function simulate(
+  own: Topology,
+  claimants: string[],
+  host?: FakeHost,
+  readStores = () => checkAllStoresRead([], false),
+) {
+  const fake = createFakeWorld(host ? withRemoteHost(own) : own)
+  const portOf = (area: Area) => dataSetsOf(own).find((dataSet) => dataSet.areas.includes(area))!.controlPort
+  const plans = new Map<string, LoadPlan>()
   const isCut = (): boolean => fake.links.length > 0 || host?.isSilent === true
   const [stored, lost] = [new Set<string>(), new Set<string>()]
   const log: Operation[] = []
@@ -63,7 +80,7 @@ function simulate(claimants: string[], host?: FakeHost, readStores = () => check
     state.doneNs = untilNs ?? nowNs
     if (plan === null) return
     for (const area of areas)
-      for (const { seq, offsetNs } of arrivals(topology, plan, area)) {
+      for (const { seq, offsetNs } of arrivals(topology, plans.get(`client.${area}:${portOf(area)}`)!, area)) {
         const atNs = BigInt(plan.startNs) + offsetNs
         if (atNs >= state.doneNs) break
         if (atNs < doneNs) continue
@@ -86,7 +103,7 @@ function simulate(claimants: string[], host?: FakeHost, readStores = () => check
   tunnels.disableNetConnect()
   for (const area of areas)
     tunnels
-      .get(`http://client.${area}:9000`)
+      .get(`http://client.${area}:${portOf(area)}`)
       .intercept({ path: /operations/ })
       .reply(({ path }) => {
         const own = logOf(`client.${area}`)
@@ -107,12 +124,15 @@ function simulate(claimants: string[], host?: FakeHost, readStores = () => check
     .intercept({ path: '/api/v1/query?query=up' })
     .reply(200, { data: { result: [{ value: [1, '0'] }] } })
     .persist()
-  const control: RunningWorld['gateway']['control'] = async (host, { method, path, body, reply }) => {
+  const control: RunningWorld['gateway']['control'] = async (host, { method, port, path, body, reply }) => {
     if (path === '/markers') {
       stored.add(`marker-${host}`)
       return reply.parse([{ ...plainRecord().operations[0], key: `marker-${host}` }])
     }
-    if (method === 'POST' && path === '/load') state.plan = body as LoadPlan
+    if (method === 'POST' && path === '/load') {
+      state.plan = body as LoadPlan
+      plans.set(`${host}:${port}`, state.plan)
+    }
     if (path === '/load/end') state.untilNs = BigInt((body as { untilNs: string }).untilNs)
     if (state.untilNs !== null) fake.wanState.onTick?.(state.untilNs)
     const done = logOf(host).length
@@ -153,7 +173,7 @@ async function drill(
   readStores?: () => Check,
   options: Partial<DrillOptions> = {},
 ) {
-  const { world, fake, lost } = simulate(claimants, host, readStores)
+  const { world, fake, lost } = simulate(options.loaded?.runbook.topology ?? topology, claimants, host, readStores)
   const result = await drillIn(world, load(fields), options)
   if (!host?.isDockerDown) assert.deepEqual([...fake.ledger, ...fake.links], [])
   return { ...result, lost }
@@ -178,6 +198,7 @@ async function drillIn(world: RunningWorld, loaded: LoadedRunbook, options: Part
   for (const parent of [folder, liveFolder(world.name)])
     for (const file of await readdir(parent, { withFileTypes: true }))
       if (file.isFile()) assert.ok(!(await readFile(join(parent, file.name), 'utf8')).includes('s3cret'), file.name)
+  assert.deepEqual((await recomputeDrill(drillsFolder, folder)).different, [])
   return { journal, timeline: await readFile(join(folder, 'timeline.ndjson'), 'utf8') }
 }
 
@@ -225,6 +246,21 @@ void describe('a drill without epochs', { concurrency: true }, () => {
     assert.deepEqual(new Set(journal.lost['database']?.map(({ id }) => id)), lost)
     assert.equal(journal.steps.at(-1)?.skipped, 'unsupported')
     assert.match(timeline, /completed on db2.eu-central-1: promoted with \*\*\*/)
+  })
+
+  void test('fails if only the second data set loses writes', async () => {
+    const fields = { objectives: { rpo: '0s' }, method: [cut, promote, { hold: '1s' }, { heal: 'cut' }] }
+    const split = { ...topology, isSplit: true }
+    const { journal, lost } = await drill(fields, undefined, undefined, undefined, { loaded: load(fields, split) })
+    assert.partialDeepStrictEqual(journal, {
+      verdict: 'fail',
+      interruption: null,
+      dataSets: {
+        first: { seed: 1, rpo: { database: { lostCount: 0 } } },
+        second: { seed: 2, verdict: 'fail', rpo: { database: { lostCount: lost.size } } },
+      },
+    })
+    assert.notEqual(journal.dataSets?.['first']?.verdict, 'fail')
   })
 
   void test('heals a permanent fault only after the load and the final reads', async () => {
@@ -401,7 +437,7 @@ method:
   }
 
   async function drillFlag({ isWritable }: { readonly isWritable: boolean }) {
-    const { world, fake } = simulate(['db1'])
+    const { world, fake } = simulate(topology, ['db1'])
     const [files, changes] = [new Set<string>(), [] as string[]]
     fake.onExec = (container, [program, path]) => {
       const file = `${container}:${path}`

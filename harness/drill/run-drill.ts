@@ -1,12 +1,18 @@
-// Runs one drill from steady state to report: load, steps, heal, final reads, checks and output files. Each data set
-// has its own lane and its own record.
+// Runs one drill from steady state to report: load, steps, heal, final reads, checks and output files.
 import { basename, join, resolve } from 'node:path'
-import { type DrillRecord, emptyFinalReads } from '#harness/measure/record.ts'
+import {
+  type DataSetRecord,
+  type DrillRecord,
+  emptyFinalReads,
+  recordOfDataSet,
+  type SharedRecord,
+  splitByDataSet,
+} from '#harness/measure/record.ts'
 import { everyStoreRead } from '#harness/measure/verdict/checks.ts'
 import type { FinalState } from '#harness/stack.ts'
 import type { Failure } from '#runtime/failure.ts'
 import { allDataSetRows } from '#harness/report/data-set-rows.ts'
-import type { Check, DataSetMetrics, FaultRecord, Journal, Stall } from '#protocol/journal.ts'
+import type { Check, FaultRecord, Journal, Stall } from '#protocol/journal.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { expectedOperations } from '#protocol/runbook-load.ts'
 import { lostRegionsOf, regionsAffectedBy } from '#chaos/affected-regions.ts'
@@ -18,7 +24,6 @@ import {
   createDrillFolder,
   type DrillFolder,
   drillName,
-  openDrillFolder,
   restoreLineFiles,
   writeLines,
   writeRecord,
@@ -26,15 +31,14 @@ import {
 } from '#harness/record/drill-folder.ts'
 import { checkManifest, writeManifest } from '#harness/record/drill-manifest.ts'
 import { describeEnvironment } from '#harness/record/environment.ts'
-import { summarizeDataSet } from '#harness/measure/verdict/data-sets.ts'
 import { auditOperations } from '#harness/measure/history/collection.ts'
 import { buildHistory } from '#harness/measure/history/history.ts'
-import { measureHistory } from '#harness/measure/measure.ts'
+import { measureHistories } from '#harness/measure/measure.ts'
 import { sharedEvidence } from '#harness/workloads/workloads.ts'
 import { writeReport } from '#harness/report/write-report.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
-import { Interrupted, throwIfInterrupted, toInterruptedError } from '#runtime/wait.ts'
-import { type DataSet, loadFromAreas } from '#protocol/data-set.ts'
+import { Interrupted, throwIfInterrupted } from '#runtime/wait.ts'
+import { belongsTo, type DataSet, loadFromAreas } from '#protocol/data-set.ts'
 import { withStackFacts } from '#harness/record/stack-facts.ts'
 import { analyzeWithStack } from '#harness/registry.ts'
 import { mapSteps } from '#protocol/runbook-steps.ts'
@@ -44,7 +48,6 @@ import { inspectFinalState } from './final-state.ts'
 import { type DataSetBaseline, DrillRefused, readWanTraffic, runPreflight } from './preflight.ts'
 import { Collector } from './collector.ts'
 import {
-  dataSetSeed,
   describeInterruption,
   executeDrill,
   type ExecutionContext,
@@ -54,7 +57,7 @@ import {
 import { recordLeftoverState } from './leftover-state.ts'
 import { type ConfirmPrompt, LiveDrillFile } from './live-drill.ts'
 import { AbortWatch, type AbortWatchOptions } from './abort-watch.ts'
-import type { Lane } from './awaited-events.ts'
+import type { DataSetLoad, LoadPart } from './data-set-load.ts'
 import { type HostWatch, watchHosts } from './host-watch.ts'
 import type { CountedAreas } from './isolation.ts'
 import { checkLinearizability } from './linearizability.ts'
@@ -102,14 +105,11 @@ const recordBaseBytes = 64 * 2 ** 20
 /** One line of ops.ndjson, plus the write's entry in the final reads. */
 const operationBytes = 600
 
-/** A data set's part of the drill, and where it is recorded. */
-interface RecordedLane extends Lane, DataSetBaseline {
-  readonly folder: DrillFolder
-}
-
 interface Run extends ExecutionContext {
   readonly options: DrillOptions
-  readonly lanes: readonly [RecordedLane, ...RecordedLane[]]
+  readonly folder: DrillFolder
+  /** One per data set. */
+  readonly baselines: readonly DataSetBaseline[]
   readonly hosts: HostWatch
   /** Aborted on Ctrl-C, on the loss of a host, or when writing to the drill's folder fails. */
   readonly signal: AbortSignal
@@ -129,8 +129,8 @@ export async function runDrill(options: DrillOptions): Promise<DrillResult> {
   const redactSteps = runbookRedactor(loaded.runbook)
   const redact: Redact = (text) => world.redact(redactSteps(text))
   const runbook = redactRunbook(loaded.runbook, redact)
-  const parts = before.dataSets.map((each, place) => ({ ...each, runbook: runbookFor(runbook, each.dataSet, place) }))
-  const count = parts.reduce((sum, each) => sum + expectedOperations(each.runbook.load, durationOf(runbook).minMs), 0)
+  const parts = before.dataSets.map(({ dataSet }, index) => loadPartOf(dataSet, index, runbook, options.seed))
+  const count = parts.reduce((sum, part) => sum + expectedOperations(part.runbook.load, durationOf(runbook).minMs), 0)
   const bytes = recordBaseBytes + Math.ceil(count) * operationBytes
   const folder = await createDrillFolder(options.drillsFolder, drillName(loaded.name, startedAt), bytes)
   const drill = basename(folder.path)
@@ -145,30 +145,39 @@ export async function runDrill(options: DrillOptions): Promise<DrillResult> {
     startedAt: startedAt.toISOString(),
   })
   await live.open()
-  const run = await prepare({ options, drill, folder, live, parts, redact })
-  for (const { collector } of run.lanes) collector.start(originNs, runbook['abort-when'] !== undefined)
+  const run = prepare({ options, drill, folder, live, parts, baselines: before.dataSets, redact })
+  const { collector } = run
+  collector.start(originNs, runbook['abort-when'] !== undefined)
   const outcome = await performOnHosts(run).catch(async (error: unknown) => {
     await live.close(null, describeInterruption(error))
     throw error
   })
   const carried = await readWanTraffic(world).catch(() => null)
-  const records = await recordsOf(run, outcome, {
+  const environment = await describeEnvironment(world).catch(() => null)
+  const hosts = collector.hostClocks.summarize(world)
+  if (environment && hosts) environment.hosts = hosts
+  const shared: SharedRecord = {
     drill,
     runbookName: loaded.name,
     command: options.command === undefined ? null : redactCommand(options.command, redact),
-    environment: await describeEnvironment(world).catch(() => null),
+    environment,
+    targetChoice: options.targetChoice,
     world: world.name,
     startedAt: startedAt.toISOString(),
     originNs,
-    endNs: (await run.lanes[0].collector.clock.now()).atNs,
+    endNs: (await collector.clock.now()).atNs,
     stalls: outcome.stalls,
     hadLeftoverState,
     // A WAN that was restarted counts from 0.
     wanBytes: carried?.sinceNs === before.carried.sinceNs ? carried.bytes - before.carried.bytes : null,
-    clock: before.clock,
-  })
+    interruption: outcome.interruptions.length === 0 ? null : outcome.interruptions.join('; '),
+    operations: collector.loads.flatMap(({ operations }) => operations),
+    events: collector.events,
+    samples: collector.samples,
+  }
+  const dataSets = dataSetRecordsOf(run, outcome, before.clock)
   const journal = await progress
-    .step('Write the report', (note) => writeAll(run, records, before.porcupine, note))
+    .step('Write the report', (note) => writeResults(run, shared, dataSets, before.porcupine, note))
     .catch(async (error: unknown) => {
       const why = messageOf(error)
       await live.close(null, why)
@@ -177,7 +186,7 @@ export async function runDrill(options: DrillOptions): Promise<DrillResult> {
         { cause: error },
       )
     })
-  await live.close(journal.verdict, journal.interruption, allDataSetRows(journal, run.lanes[0].dataSet.name))
+  await live.close(journal.verdict, journal.interruption, allDataSetRows(journal))
   return { journal, folder: folder.path }
 }
 
@@ -195,23 +204,16 @@ function describeRemainingFaults({ steps, options: { world } }: Run): string {
   return `Not healed: ${left.map(({ kind, target }) => `${kind} of ${target}`).join(', ')}. First run ./firedrill fault heal --world ${world.name}`
 }
 
-interface PrepareOptions extends Pick<Run, 'options' | 'drill' | 'live'> {
-  readonly folder: DrillFolder
-  readonly parts: readonly (DataSetBaseline & Pick<Lane, 'runbook'>)[]
+interface PrepareOptions extends Pick<Run, 'options' | 'drill' | 'live' | 'folder' | 'baselines'> {
+  readonly parts: readonly LoadPart[]
   readonly redact: Redact
 }
 
 /** Creates the drill's components without starting them. */
-async function prepare({ options, drill, folder: root, live, parts, redact }: PrepareOptions): Promise<Run> {
+function prepare({ options, drill, folder, live, parts, baselines, redact }: PrepareOptions): Run {
   const { runbook } = options.loaded
-  const opened = parts.map(async (part, place): Promise<RecordedLane> => {
-    const folder = place === 0 ? root : await openDrillFolder(join(root.path, part.dataSet.name))
-    const collector = new Collector(options.world, part.dataSet, part.runbook.load.from, folder.files)
-    return { ...part, folder, collector, epochBefore: part.epoch?.epoch ?? 0 }
-  })
-  const lanes = (await Promise.all(opened)) as [RecordedLane, ...RecordedLane[]]
-  const [{ collector }, ...others] = lanes
-  collector.shareEventsWith(others.map((each) => each.collector))
+  const collector = new Collector(options.world, parts, folder.files)
+  const epochsBefore = baselines.map(({ epoch }) => epoch?.epoch ?? 0)
   const probes = (runbook['abort-when']?.probes ?? []).map((probe) => async (): Promise<Failure | null> => {
     const failure = await evaluateProbe(steps.scopeOf('abort-when'), probe, collector.clock).catch(
       (error: unknown) => ({ reason: `the probe could not be evaluated: ${messageOf(error)}`, isExcused: true }),
@@ -219,21 +221,23 @@ async function prepare({ options, drill, folder: root, live, parts, redact }: Pr
     return failure && { ...failure, reason: redact(failure.reason) }
   })
   const counted: CountedAreas = (areas, sinceNs) => steps.countedAreas(areas, sinceNs)
-  const abortWatches = lanes.map((lane, place) =>
-    createAbortWatch(lane, counted, place === 0 ? { probes } : { of: ` of ${lane.dataSet.name}` }),
-  )
+  const abortWatches = collector.loads.map((load, index) => {
+    const common = abortWatchOptions(collector, load, epochsBefore[index]!, counted)
+    return new AbortWatch(index === 0 ? { ...common, probes } : { ...common, of: ` of ${load.dataSet.name}` })
+  })
   const hosts = watchHosts(options.world, collector, options.signal)
   // A full disk interrupts the drill like Ctrl-C, because unrecorded data cannot be measured.
-  const signal = AbortSignal.any([options.signal, hosts.signal, ...lanes.map((lane) => lane.folder.broken)])
+  const signal = AbortSignal.any([options.signal, hosts.signal, folder.broken])
   const steps: StepRunner = new StepRunner({
     ...options,
     runbook,
     locations: options.loaded.locations,
     redact,
     hosts,
-    lanes,
+    collector,
+    epochsBefore,
     // An abort condition stops only the method. Final reads and checks still run.
-    signal: AbortSignal.any([signal, ...abortWatches.map((each) => each.signal)]),
+    signal: AbortSignal.any([signal, ...abortWatches.map((abortWatch) => abortWatch.signal)]),
     drill,
     watcher: live,
     approve: async (question, asking) => {
@@ -241,15 +245,18 @@ async function prepare({ options, drill, folder: root, live, parts, redact }: Pr
       return { approved, from: from === 'dashboard' ? 'from the dashboard' : 'from the command line' }
     },
   })
-  return { options, signal, drill, lanes, abortWatches, steps, live, hosts }
+  return { options, signal, drill, folder, baselines, collector, abortWatches, steps, live, hosts }
 }
 
 /** Adapts the runbook's load and topology to one data set. The `expect` of a hold step applies only to the first. */
-function runbookFor(runbook: Runbook, dataSet: DataSet, place: number): Runbook {
+function loadPartOf(dataSet: DataSet, index: number, runbook: Runbook, seed: number): LoadPart {
   const load = loadFromAreas(runbook.load, dataSet.areas)
-  if (place === 0) return { ...runbook, load }
+  if (index === 0) return { dataSet, seed, runbook: { ...runbook, load } }
   const method = mapSteps(runbook.method, ({ expect: _expect, ...step }) => step)
-  return { ...runbook, title: `${runbook.title}: data set ${dataSet.name}`, topology: dataSet.topology, load, method }
+  const title = `${runbook.title}: data set ${dataSet.name}`
+  const own = { ...runbook, title, topology: dataSet.topology, load, method }
+  // Another seed gives other arrival times.
+  return { dataSet, seed: (seed + index) % 2 ** 31, runbook: own }
 }
 
 /** A background fault for the first data set is a foreground fault for one whose home region it affects. */
@@ -258,34 +265,35 @@ function faultForDataSet({ topology }: DataSet, fault: FaultRecord): FaultRecord
   return fault.background && isHome ? { ...fault, background: false } : fault
 }
 
-function createAbortWatch(
-  { runbook, collector, epochBefore }: Lane,
+function abortWatchOptions(
+  collector: Collector,
+  load: DataSetLoad,
+  epochBefore: number,
   counted: CountedAreas,
-  options: Pick<AbortWatchOptions, 'of' | 'probes'>,
-): AbortWatch {
-  return new AbortWatch({
-    ...options,
+): AbortWatchOptions {
+  const { runbook, dataSet } = load
+  return {
     conditions: runbook['abort-when'],
     view: async () => {
       const requestedNs = await collector.clock.query()
-      const areas = collector.areasRead(knownWithinMs)
-      const nowNs = requestedNs - BigInt(Math.ceil(collector.readAgoMs(areas) * 1e6))
+      const areas = load.areasRead(knownWithinMs)
+      const nowNs = requestedNs - BigInt(Math.ceil(load.readAgoMs(areas) * 1e6))
       return {
-        endedSince: (ns) => collector.endedSince(ns),
-        events: collector.events,
+        endedSince: (ns) => load.endedSince(ns),
+        events: collector.eventsOf(dataSet),
         areas,
         countedAreas: (sinceNs) => counted(runbook.load.from, sinceNs),
         isComplete: areas.length === runbook.load.from.length,
-        fromNs: collector.loadBeganNs,
+        fromNs: load.fromNs,
         nowNs,
         epochBefore,
         endsWithinMs: hangThresholdMs(runbook),
-        hangingIn: (...span) => collector.hangingIn(...span),
+        hangingIn: (...span) => load.hangingIn(...span),
       }
     },
-    hasResponsiveClient: () => collector.areasRead(responsiveWithinMs).length > 0,
+    hasResponsiveClient: () => load.areasRead(responsiveWithinMs).length > 0,
     reached: ({ condition, reason }) => collector.note('aborted', `${condition}: ${reason}`, { condition }),
-  })
+  }
 }
 
 interface Outcome extends ExecutionResult {
@@ -294,101 +302,67 @@ interface Outcome extends ExecutionResult {
   readonly finalStates: readonly FinalState[]
 }
 
-/** Record fields shared by all data sets of a drill. */
-type Common = Pick<
-  DrillRecord,
-  | 'drill'
-  | 'runbookName'
-  | 'command'
-  | 'environment'
-  | 'world'
-  | 'startedAt'
-  | 'originNs'
-  | 'endNs'
-  | 'stalls'
-  | 'hadLeftoverState'
-  | 'wanBytes'
-> & { readonly clock: Check }
-
-/** Builds one record per data set, in lane order. */
-async function recordsOf(run: Run, outcome: Outcome, { clock, ...common }: Common): Promise<readonly DrillRecord[]> {
-  const { lanes, options, steps } = run
-  return Promise.all(
-    lanes.map(async ({ dataSet, runbook, collector, epoch }, place) => {
-      const finalState = outcome.finalStates[place] ?? unread
-      const hosts = collector.hostClocks.summarize(options.world)
-      return withStackFacts({
-        ...common,
-        environment: common.environment && { ...common.environment, ...(hosts && { hosts }) },
-        runbook: { ...runbook, topology: finalState.topology ?? runbook.topology },
-        dataSet: dataSet.name,
-        seed: dataSetSeed(options.seed, place),
-        targetChoice: options.targetChoice,
-        load: outcome.loads[place] ?? null,
-        epochBefore: epoch,
-        operations: collector.operations,
-        events: collector.events,
-        samples: collector.samples,
-        exports: finalState.exports ?? [],
-        faults: place === 0 ? steps.faults : steps.faults.map((fault) => faultForDataSet(dataSet, fault)),
-        steps: steps.takenFor(dataSet.name),
-        markers: outcome.markers[place],
-        survivorReads: steps.survivors.resultsOf(dataSet.name),
-        finalReads: finalState.finalReads,
-        tables: finalState.tables,
-        stackEvidence: finalState.stackEvidence,
-        eventErrors: collector.eventErrors,
-        dataSets: {},
-        checks: [clock, ...(outcome.abortChecks[place] ?? []), ...outcome.checks, ...finalState.checks],
-        interruption: outcome.interruption,
-      })
-    }),
-  )
+function dataSetRecordsOf(run: Run, outcome: Outcome, clock: Check): readonly DataSetRecord[] {
+  const { collector, steps, baselines, abortWatches } = run
+  return collector.loads.map(({ dataSet, runbook, seed, result, markers }, index) => {
+    const finalState = outcome.finalStates[index] ?? unread
+    return withStackFacts({
+      dataSet: dataSet.name,
+      runbook: { ...runbook, topology: finalState.topology ?? runbook.topology },
+      seed,
+      load: result,
+      epochBefore: baselines[index]!.epoch,
+      exports: finalState.exports ?? [],
+      faults: index === 0 ? steps.faults : steps.faults.map((fault) => faultForDataSet(dataSet, fault)),
+      steps: steps.takenFor(dataSet.name),
+      markers,
+      survivorReads: steps.survivors.resultsOf(dataSet.name),
+      finalReads: finalState.finalReads,
+      tables: finalState.tables,
+      stackEvidence: finalState.stackEvidence,
+      eventErrors: collector.eventErrors.filter(belongsTo(dataSet.name)).map(({ reason }) => reason),
+      checks: [clock, ...abortWatches[index]!.checks(), ...outcome.checks, ...finalState.checks],
+    })
+  })
 }
 
-/** @returns the journal of the first data set, which includes the results of the others */
-async function writeAll(
-  { lanes, options }: Run,
-  records: readonly DrillRecord[],
+async function writeResults(
+  { folder, options: { world } }: Run,
+  shared: SharedRecord,
+  dataSets: readonly DataSetRecord[],
   porcupine: Job | undefined,
   note: (text: string) => void,
 ): Promise<Journal> {
-  const others: Record<string, DataSetMetrics> = {}
-  const write = async (place: number): Promise<Journal> => {
-    const [lane, own] = [lanes[place], records[place]]
-    if (lane === undefined || own === undefined) throw new RangeError(`there is no data set at index ${place}`)
-    const { path } = lane.folder
-    if (porcupine) note('checking linearizability')
-    const linearizability =
-      porcupine && (await checkLinearizability(porcupine, sharedEvidence(own, auditOperations(own)), path))
-    const record = { ...own, linearizability, dataSets: place === 0 ? others : {} }
-    const history = buildHistory(record)
-    const journal = measureHistory(history, analyzeWithStack)
-    if (history.anomalies) await writeLines(join(path, 'anomalies.ndjson'), history.anomalies)
-    await writeLane(lane.folder, record, journal, place === 0 ? options.world : null, note)
-    return journal
+  const [first, ...otherDataSets] = await Array.fromAsync(dataSets, async (own, index) => {
+    if (porcupine === undefined) return own
+    note('checking linearizability')
+    const view = recordOfDataSet(shared, own)
+    const page = join(folder.path, index === 0 ? 'linearizability.html' : `linearizability-${own.dataSet}.html`)
+    const linearizability = await checkLinearizability(porcupine, sharedEvidence(view, auditOperations(view)), page)
+    return { ...own, linearizability }
+  })
+  const record: DrillRecord = { ...shared, ...first!, otherDataSets }
+  const histories = splitByDataSet(record).map(buildHistory)
+  const journal = measureHistories(histories, analyzeWithStack)
+  if (histories.some(({ anomalies }) => anomalies)) {
+    const lines = histories.flatMap(({ anomalies, record: { dataSet } }) =>
+      (anomalies ?? []).map((anomaly) => ({ ...anomaly, dataSet })),
+    )
+    await writeLines(join(folder.path, 'anomalies.ndjson'), lines)
   }
-  for (const [index, { dataSet }] of lanes.slice(1).entries())
-    others[dataSet.name] = summarizeDataSet(await write(index + 1))
-  return write(0)
-}
-
-/** @param world the world whose logs to save in the folder, or null if another lane saves them */
-async function writeLane(
-  folder: DrillFolder,
-  record: DrillRecord,
-  journal: Journal,
-  world: RunningWorld | null,
-  note: (text: string) => void,
-): Promise<void> {
   const changed = await folder.close()
   await restoreLineFiles(folder.path, changed, record)
   for (const name of changed)
     note(`${name} was modified during the drill and has been rewritten from the collected data`)
   await writeRecord(folder.path, record, journal)
-  if (world !== null) for (const unwritten of await writeWorldFiles(folder.path, world)) note(unwritten)
+  for (const unwritten of await writeWorldFiles(folder.path, world)) note(unwritten)
   await writeManifest(folder.path)
-  await writeReport(folder.path, { ...record, journal, integrity: await checkManifest(folder.path) })
+  await writeReport(
+    folder.path,
+    { ...record, journal, integrity: await checkManifest(folder.path) },
+    () => record.operations,
+  )
+  return journal
 }
 
 /** Used when the final reads are skipped, e.g. after Ctrl-C. */
@@ -399,47 +373,46 @@ async function performOnHosts(run: Run): Promise<Outcome> {
   const [outcome, ...own] = await run.hosts.during(() => perform(run))
   const checks = [...outcome.checks, ...own]
   if (!run.hosts.signal.aborted) return { ...outcome, checks }
-  const reasons = new Set([messageOf(run.hosts.signal.reason), ...(outcome.interruption?.split('; ') ?? [])])
+  const reasons = new Set([messageOf(run.hosts.signal.reason), ...outcome.interruptions])
   const finalStates = outcome.finalStates.map((state) => {
     const isComplete = state.checks.some(({ name, status }) => name === everyStoreRead && status === 'pass')
     return isComplete ? { ...state, checks: state.checks.filter(({ kind }) => kind !== 'liveness') } : unread
   })
-  return { ...outcome, checks, finalStates, interruption: [...reasons].join('; ') }
+  return { ...outcome, checks, finalStates, interruptions: [...reasons] }
 }
 
 async function perform(run: Run): Promise<Outcome> {
-  const outcome = await inspectLanes(run, await conductWatched(run))
+  const outcome = await inspectDataSets(run, await conductWatched(run))
   return { ...outcome, checks: [...outcome.checks, ...(await returnLostRegions(run))] }
 }
 
-async function inspectLanes(run: Run, conducted: Omit<Outcome, 'finalStates'>): Promise<Outcome> {
-  const { interruption } = conducted
+async function inspectDataSets(run: Run, conducted: Omit<Outcome, 'finalStates'>): Promise<Outcome> {
+  const { loads } = run.collector
+  const { world, progress } = run.options
+  const isInterrupted = conducted.interruptions.length > 0
+  let finalStates: readonly FinalState[] = []
   try {
     throwIfInterrupted(run.signal)
-    const finalStates: FinalState[] = []
-    for (const lane of run.lanes) finalStates.push(await inspectLane(run, lane, conducted))
-    const ended = interruption ?? (run.signal.aborted ? describeInterruption(toInterruptedError(run.signal)) : null)
-    return { ...conducted, finalStates, interruption: ended }
+    finalStates = await Array.fromAsync(loads, (load, index) => {
+      const labelled: Progress = { step: (title, work) => progress.step(`${title}: ${load.dataSet.name}`, work) }
+      return inspectFinalState(load, {
+        ...run,
+        world,
+        isInterrupted,
+        readFinalState: run.baselines[index]!.readFinalState,
+        lostRegions: lostRegionsOf(world.topology, run.steps.faults),
+        progress: loads.length === 1 ? progress : labelled,
+      })
+    })
+    throwIfInterrupted(run.signal)
   } catch (error) {
-    return { ...conducted, finalStates: [], interruption: interruption ?? describeInterruption(error) }
+    if (!isInterrupted) return { ...conducted, finalStates, interruptions: [describeInterruption(error)] }
   }
-}
-
-async function inspectLane(run: Run, lane: RecordedLane, conducted: ExecutionResult): Promise<FinalState> {
-  const { world, progress } = run.options
-  const { name } = lane.dataSet
-  return inspectFinalState(lane, {
-    ...run,
-    world,
-    isInterrupted: conducted.interruption !== null,
-    markers: conducted.markers[run.lanes.indexOf(lane)] ?? [],
-    lostRegions: lostRegionsOf(world.topology, run.steps.faults),
-    progress: run.lanes.length === 1 ? progress : { step: (title, work) => progress.step(`${title}: ${name}`, work) },
-  })
+  return { ...conducted, finalStates }
 }
 
 async function conductWatched(run: Run): Promise<ExecutionResult & Pick<Outcome, 'stalls'>> {
-  const watch = new StallWatch(run.lanes[0].collector.clock)
+  const watch = new StallWatch(run.collector.clock)
   watch.start()
   try {
     return { ...(await executeDrill(run)), stalls: await watch.stop() }

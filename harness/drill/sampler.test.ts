@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { dataSetsOf } from '#harness/registry.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { MachineLoad } from './machine-load.ts'
-import { takeSample } from './sampler.ts'
+import { takeSamples } from './sampler.ts'
 import '#cli/stacks.ts'
 
 void test('takes no sample and defers the machine reading while the WAN is unreachable', async (context) => {
@@ -11,9 +10,9 @@ void test('takes no sample and defers the machine reading while the WAN is unrea
   const machine = new MachineLoad()
   const read = context.mock.method(machine, 'read')
   world.wanState.isDead = true
-  assert.equal(await takeSample(world, dataSetsOf(world.topology)[0], machine), null)
+  assert.deepEqual(await takeSamples(world, machine, { take: () => ({}) }), [])
   assert.equal(read.mock.callCount(), 0)
   world.wanState.isDead = false
-  assert.notEqual(await takeSample(world, dataSetsOf(world.topology)[0], machine), null)
+  assert.partialDeepStrictEqual(await takeSamples(world, machine, { take: () => ({}) }), [{ dataSet: 'orders' }])
   assert.equal(read.mock.callCount(), 1)
 })

@@ -4,8 +4,10 @@ import type { Sample } from '#protocol/sample.ts'
 import { cpuTimes } from '#protocol/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import type { DataSet } from '#protocol/data-set.ts'
-import { stackOf } from '#harness/registry.ts'
+import { dataSetsOf, stackOf } from '#harness/registry.ts'
 import type { MachineLoad } from './machine-load.ts'
+import type { CpuWaitReader } from './cpu-wait-reader.ts'
+import { timedHosts } from './one-clock.ts'
 
 const timeoutMs = 900
 
@@ -18,14 +20,25 @@ async function readNodes(world: RunningWorld, dataSet: DataSet): Promise<Sample[
   return Object.fromEntries(highestLast.map(({ site, role }) => [site, { role }]))
 }
 
-/** Omits unreachable hosts, which are normal during a drill. Returns null if the WAN is unreachable. */
-export async function takeSample(world: RunningWorld, dataSet: DataSet, machine: MachineLoad): Promise<Sample | null> {
+/** Returns a sample per data set, or none if the WAN is unreachable. Omits unreachable hosts, which are normal. */
+export async function takeSamples(
+  world: RunningWorld,
+  machineLoad: MachineLoad,
+  cpuWaits: Pick<CpuWaitReader, 'take'>,
+): Promise<readonly Sample[]> {
   const links = world.wan.readSnapshot(timeoutMs).catch(() => null)
   const cpu = world.gateway.wan({ method: 'GET', path: '/cpu-times', reply: cpuTimes, timeoutMs }).catch(() => null)
   const remote = world.topology.swarm && world.wan.readHostEstimates().catch(() => null)
-  const nodes = await readNodes(world, dataSet)
+  const dataSets = dataSetsOf(world.topology)
+  const nodes = await Promise.all(dataSets.map((dataSet) => readNodes(world, dataSet)))
   const [snapshot, times] = await Promise.all([links, cpu])
   // Without the WAN there is no timestamp. Skip the machine reading so that the next sample covers this period.
-  if (snapshot === null) return null
-  return { atNs: snapshot.links.atNs, nodes, cut: snapshot.cut, machine: machine.read(times, (await remote)?.hosts) }
+  if (snapshot === null) return []
+  const machine = machineLoad.read(times, (await remote)?.hosts)
+  const waits = Object.entries(cpuWaits.take())
+  return dataSets.map(({ name, topology }, index) => {
+    // A starved host does not excuse a data set that it does not serve.
+    const cpuWait = Object.fromEntries(waits.filter(([host]) => timedHosts(topology).includes(host)))
+    return { atNs: snapshot.links.atNs, dataSet: name, nodes: nodes[index]!, cut: snapshot.cut, machine, cpuWait }
+  })
 }

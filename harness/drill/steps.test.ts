@@ -2,36 +2,28 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { dataSetsOf } from '#harness/registry.ts'
-import type { Operation } from '#protocol/operation.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
-import { a, b, c, na } from '#test/fixtures/layouts.ts'
+import { a, b, c } from '#test/fixtures/layouts.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { fakeAgentStatus, fakeControllerStatus } from '#test/fixtures/fake-view.ts'
 import { toOperation, write } from '#test/fixtures/histories.ts'
 import type { Failure } from '#runtime/failure.ts'
+import { overrideGateway } from '#test/fixtures/override-gateway.ts'
 import { Collector } from './collector.ts'
 import { watchHosts } from './host-watch.ts'
 import { StepFailed, StepRunner } from './steps.ts'
-import { overrideGateway } from '#test/fixtures/override-gateway.ts'
 import '#cli/stacks.ts'
 
 /** Always reports a steady load. */
-class SteadyCollector extends Collector {
-  constructor(world: RunningWorld) {
-    super(world, dataSetsOf(world.topology)[0], [na], { timeline: () => {}, operations: () => {}, sample: () => {} })
-  }
-
-  override catchUp(): Promise<void> {
-    return Promise.resolve()
-  }
-
-  override endedSince(): readonly Operation[] {
-    return Array.from({ length: 120 }, (_, index) =>
-      toOperation(write(index * 100 - 9000, index * 100 - 8990, 1), index),
-    )
-  }
+function steadyCollector(world: RunningWorld, testRunbook: Runbook): Collector {
+  const part = { dataSet: dataSetsOf(world.topology)[0], runbook: testRunbook, seed: 1 }
+  const collector = new Collector(world, [part], { timeline: () => {}, operations: () => {}, sample: () => {} })
+  collector.catchUp = async () => {}
+  collector.loads[0].endedSince = () =>
+    Array.from({ length: 120 }, (_, index) => toOperation(write(index * 100 - 9000, index * 100 - 8990, 1), index))
+  return collector
 }
 
 function runbookInput(method: readonly unknown[]): Record<string, unknown> {
@@ -88,14 +80,8 @@ function createRig(testRunbook: Runbook, killed = noPostmaster, signal = new Abo
     drill: 'drill',
     seed: 1,
     redact: (text) => text,
-    lanes: [
-      {
-        dataSet: dataSetsOf(world.topology)[0],
-        runbook: testRunbook,
-        epochBefore: 0,
-        collector: new SteadyCollector(world),
-      },
-    ],
+    collector: steadyCollector(world, testRunbook),
+    epochsBefore: [0],
     progress: { step: (_title, work) => work(() => {}) },
     approve: () => Promise.resolve({ approved: false, from: 'from nobody' }),
     signal,

@@ -12,7 +12,7 @@ import {
 } from '#harness/runbook/role-targets.ts'
 import { kindOf, titleOf } from '#harness/runbook/titles.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
-import { readRoles, stackOf, waitLimitMs } from '#harness/registry.ts'
+import { dataSetsOf, readRoles, stackOf, waitLimitMs } from '#harness/registry.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import type { Check, FaultRecord } from '#protocol/journal.ts'
 import type { ActionSpec, AwaitedEvent, Runbook, SingleStep } from '#protocol/runbook.ts'
@@ -26,7 +26,8 @@ import type { RunningWorld } from '#world/running-world.ts'
 import { convergeOverrides } from '#world/steering/traffic.ts'
 import { commandKind } from '#harness/measure/incidents/causes.ts'
 import type { OperatorCommand } from '#harness/stack.ts'
-import { AwaitedEvents, type Baseline, type Lane } from './awaited-events.ts'
+import { belongsTo } from '#protocol/data-set.ts'
+import { AwaitedEvents, type Baseline } from './awaited-events.ts'
 import { createTargetScopes, type CustomStep, prepareExec, prepareHttp, runCustomStep } from './custom-steps.ts'
 import type { HostWatch } from './host-watch.ts'
 import { type CountedAreas, trackIsolation } from './isolation.ts'
@@ -39,6 +40,7 @@ import { trackStepStatus } from './step-status.ts'
 import { SurvivorReader } from './survivors.ts'
 import { startBurst } from './load.ts'
 import { explainRedundancy } from './primaries.ts'
+import type { Collector } from './collector.ts'
 
 /** An operator command that the method did not wait for. `at` is the step's path in the runbook. */
 interface PendingCommand {
@@ -92,8 +94,9 @@ export interface StepsContext {
   readonly runbook: Runbook
   readonly locations?: LoadedRunbook['locations']
   readonly redact: Redact
-  /** The first lane records all harness events, and roles refer to its data set. */
-  readonly lanes: readonly [Lane, ...Lane[]]
+  readonly collector: Collector
+  /** The epoch of each data set at the start of the drill, or 0 if it has none. */
+  readonly epochsBefore: readonly number[]
   readonly hosts: HostWatch
   readonly seed: number
   readonly targetChoice?: number | undefined
@@ -113,7 +116,7 @@ export class StepRunner {
   readonly countedAreas: CountedAreas
   readonly survivors: SurvivorReader
   readonly scopeOf: ReturnType<typeof createTargetScopes>
-  readonly #context: StepsContext & Lane
+  readonly #context: StepsContext
   readonly #events: AwaitedEvents
   /** When each command or custom step was sent. The steady-state check before it takes seconds. */
   readonly #startedNs = new Map<string, bigint>()
@@ -130,14 +133,14 @@ export class StepRunner {
   #last: Pick<Branch, 'before' | 'disturbedNs' | 'isUnsettled'>
 
   constructor(context: StepsContext) {
-    const { lanes } = context
-    this.#context = { ...lanes[0], ...context }
+    const { world, collector } = context
+    this.#context = context
     this.scopeOf = createTargetScopes(context)
     this.#faults = new LiveFaults(this.#context)
-    this.survivors = new SurvivorReader(context.world, lanes, () => this.faults)
-    this.countedAreas = trackIsolation(context.runbook, lanes[0].collector, () => this.#faults.isolating)
-    this.#events = new AwaitedEvents(context.world, lanes, this.countedAreas)
-    const before = { epochs: lanes.map((each) => each.epochBefore), primaries: [], atNs: 0n }
+    this.survivors = new SurvivorReader(world, collector, () => this.faults)
+    this.countedAreas = trackIsolation(context.runbook, collector.loads[0], () => this.#faults.isolating)
+    this.#events = new AwaitedEvents(world, collector, this.countedAreas)
+    const before = { epochs: context.epochsBefore, primaries: [], atNs: 0n }
     this.#last = { before, disturbedNs: 0n, isUnsettled: false }
   }
 
@@ -154,7 +157,7 @@ export class StepRunner {
 
   #takenBy(step: ExecutedStep, dataSet: string): ExecutedStep {
     const progress = this.#commandProgress.get(step.at)
-    if (progress === undefined || progress.size === 0 || this.#context.lanes.length === 1) return step
+    if (progress === undefined || progress.size === 0 || this.#context.collector.loads.length === 1) return step
     // Without an entry, the command and any failure concern other data sets.
     return { ...step, failed: null, ...(progress.get(dataSet) ?? { action: null }) }
   }
@@ -242,8 +245,10 @@ export class StepRunner {
     let failed: string | null = null
     let action = skipped === undefined ? (step.action?.kind ?? null) : null
     watcher.began(at)
+    const [load] = collector.loads
+    const latestSample = () => collector.samples.findLast(belongsTo(load.dataSet.name))
     // A changing status line would overwrite the approval prompt.
-    const readStatus = step.approve === undefined ? trackStepStatus(step, collector) : undefined
+    const readStatus = step.approve === undefined ? trackStepStatus(step, load, latestSample) : undefined
     try {
       await branch.progress.step(
         skipped === undefined ? title : `${title} (skipped)`,
@@ -299,8 +304,9 @@ export class StepRunner {
   }
 
   async #commandOf(at: string, action: ActionSpec): Promise<OperatorCommand> {
-    const { world, lanes } = this.#context
-    const { dataSet } = lanes.find((each) => each.dataSet.name === action['data-set']) ?? lanes[0]
+    const { world } = this.#context
+    const dataSets = dataSetsOf(world.topology)
+    const dataSet = dataSets.find(({ name }) => name === action['data-set']) ?? dataSets[0]
     const roles = action.to === 'standby' ? await readRoles(world, dataSet) : { members: [] }
     const { to = null } = resolveAction(dataSet.topology, action, roles, this.scopeOf(at).choose)
     this.#commands.set(at, { command: { kind: action.kind, to } })
@@ -422,11 +428,11 @@ export class StepRunner {
     branch: Branch,
     note: Note,
   ): Promise<void> {
-    const { collector, redact, hosts } = this.#context
+    const { world, collector, redact, hosts } = this.#context
     const host = step.exec?.['loses-host']
     await this.#beforeDisturbance(branch, host === undefined ? branch.isUnsettled : branch.followsFault, note)
     const custom = await prepare()
-    await startBurst(this.#context, branch.followsFault)
+    await startBurst(world, collector.loads, branch.followsFault)
     const [kind, title, detail] = [kindOf(step), titleOf(redactStep(step, redact)), { at, target: custom.target }]
     this.#startedNs.set(at, await collector.note(kind, title, detail))
     hosts.allowReturn()
@@ -448,7 +454,7 @@ export class StepRunner {
     const roles = hasRole(requested) ? await readRoles(world) : { members: [] }
     const spec = resolveTarget(world.topology, requested, roles, choose)
     if (spec.for !== undefined) this.survivors.readBefore(spec.for)
-    if (!spec.background) await startBurst(this.#context, branch.followsFault)
+    if (!spec.background) await startBurst(world, this.#context.collector.loads, branch.followsFault)
     const members = describeMembers(world.topology, spec.target, roles)
     const effect = await this.#faults.inject(spec, note, requested.target, members)
     // Writes acked during the injection do not show recovery.
@@ -456,7 +462,7 @@ export class StepRunner {
   }
 
   async #waitFor(event: AwaitedEvent, withinMs: number, branch: Branch, note: Note): Promise<void> {
-    const { collector, world, dataSet } = this.#context
+    const { collector, world } = this.#context
     if (branch.rollingBack && branch.disturbedNs === 0n && requiresDisturbance.has(event))
       return note('skipped: no fault or operator command could have caused this event')
     const check = this.#events.checkFor(event, branch.before, branch.disturbedNs)
@@ -466,7 +472,7 @@ export class StepRunner {
         if (error instanceof Interrupted) throw error
         return [messageOf(error)]
       })
-    const wait = event === 'resynced' ? waitForResync.bind(null, world, dataSet) : waitUntil
+    const wait = event === 'resynced' ? waitForResync.bind(null, world) : waitUntil
     const missing = await wait(poll, withinMs, branch.signal, note)
     if (missing.length > 0) throw new StepFailed(`timed out after ${formatMs(withinMs)}: ${missing.join('; ')}`)
     if (settling.has(event)) branch.isUnsettled = false
@@ -507,11 +513,11 @@ export class StepRunner {
     note: Note,
     onSent: () => void = () => {},
   ): Promise<void> {
-    const { world, collector, lanes } = this.#context
+    const { world, collector } = this.#context
     const stack = stackOf(world.topology)
     if (stack.operate === undefined)
       throw new StepFailed(`this stack has no ${action.kind} command; use an exec or http step`)
-    if (action.kind === 'failover') await startBurst(this.#context, branch.followsFault)
+    if (action.kind === 'failover') await startBurst(world, collector.loads, branch.followsFault)
     const progress = new Map<string, CommandProgress>()
     this.#commandProgress.set(at, progress)
     this.#startedNs.set(at, branch.disturbedNs)
@@ -519,7 +525,7 @@ export class StepRunner {
       signal: branch.signal,
       report: note,
       onSend: async (dataSet, to) => {
-        const of = lanes.length === 1 ? '' : ` of ${dataSet}`
+        const of = collector.loads.length === 1 ? '' : ` of ${dataSet}`
         branch.disturbedNs = await collector.note('command', `${action.kind}${of} to ${to ?? 'the best candidate'}`)
         this.#startedNs.set(at, branch.disturbedNs)
         progress.set(dataSet, { fromNs: branch.disturbedNs.toString() })

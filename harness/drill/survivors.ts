@@ -7,7 +7,8 @@ import type { FaultRecord } from '#protocol/journal.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { pause, withTimeout } from '#runtime/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import type { Lane } from './awaited-events.ts'
+import type { Collector } from './collector.ts'
+import type { DataSetLoad } from './data-set-load.ts'
 import { findWrites, keyReadersOf } from './final-keys.ts'
 
 /** Under other faults, such as a slow link, a missing write may still be on its way. */
@@ -21,13 +22,13 @@ const page = { batchedKeys: 500, singleKeys: 4, pauseMs: 50 }
 
 export class SurvivorReader {
   readonly #world: RunningWorld
-  readonly #lanes: readonly Lane[]
+  readonly #collector: Collector
   readonly #faults: () => readonly FaultRecord[]
   readonly #results: { readonly dataSet: string; readonly read: SurvivorRead }[] = []
 
-  constructor(world: RunningWorld, lanes: readonly Lane[], faults: () => readonly FaultRecord[]) {
+  constructor(world: RunningWorld, collector: Collector, faults: () => readonly FaultRecord[]) {
     this.#world = world
-    this.#lanes = lanes.filter(({ runbook }) => runbook.load.workload === 'set')
+    this.#collector = collector
     this.#faults = faults
   }
 
@@ -52,7 +53,8 @@ export class SurvivorReader {
   /** Never rejects: before a failover, the survivors often cannot be read. The result has the keys that were read. */
   async readNow(withinMs = readMs): Promise<void> {
     const deadlineMs = performance.now() + withinMs
-    await Promise.allSettled(this.#lanes.map((lane) => withTimeout(this.#read(lane, deadlineMs), withinMs, 'no reply')))
+    const loads = this.#collector.loads.filter(({ runbook }) => runbook.load.workload === 'set')
+    await Promise.allSettled(loads.map((load) => withTimeout(this.#read(load, deadlineMs), withinMs, 'no reply')))
   }
 
   #active(): readonly FaultRecord[] {
@@ -61,7 +63,7 @@ export class SurvivorReader {
     )
   }
 
-  async #read({ dataSet, collector }: Lane, deadlineMs: number): Promise<void> {
+  async #read({ dataSet, operations }: DataSetLoad, deadlineMs: number): Promise<void> {
     const active = this.#active()
     const faults = active.filter(({ background, permanent }) => !background && !permanent)
     if (faults[0] === undefined) return
@@ -74,9 +76,9 @@ export class SurvivorReader {
       ),
     )
     const regions = topology.regions.filter((region) => !affected.has(region))
-    const [t0Ns, { atNs: nowNs }] = [BigInt(faults[0].firstNs), await collector.clock.now()]
+    const [t0Ns, { atNs: nowNs }] = [BigInt(faults[0].firstNs), await this.#collector.clock.now()]
     // Time may run out, and the writes nearest to the fault are the most likely to be missing.
-    const pending = collector.operations
+    const pending = operations
       .filter(({ doneNs }) => BigInt(doneNs) >= t0Ns - lookBackNs)
       .filter(({ kind, outcome, doneNs }) => kind === 'write' && outcome === 'ok' && sinceMs(nowNs, doneNs) < -settleMs)
       .toSorted((left, right) => Math.abs(sinceMs(t0Ns, left.doneNs)) - Math.abs(sinceMs(t0Ns, right.doneNs)))

@@ -4,10 +4,11 @@ import type { Journal } from '#protocol/journal.ts'
 import { buildHistory, type History } from './history/history.ts'
 import { findIncidents } from './incidents/incidents.ts'
 import { computeMetrics } from './metrics/metrics.ts'
-import type { DrillRecord } from './record.ts'
+import { type DrillRecord, splitByDataSet } from './record.ts'
 import { addUncertainty, type DrillMetrics } from './uncertainty/uncertainty.ts'
 import { reachVerdict } from './verdict/verdict.ts'
 import type { AnalysisInput, Analyze } from './analysis.ts'
+import { withDataSets } from './verdict/data-sets.ts'
 
 function analysisInput({ context, incidents, stores }: DrillMetrics): AnalysisInput {
   const { record, account, missing, acks, lostByCause, lostMarkers } = context
@@ -30,10 +31,16 @@ function analysisInput({ context, incidents, stores }: DrillMetrics): AnalysisIn
 }
 
 export function measure(record: DrillRecord, analyze: Analyze): Journal {
-  return measureHistory(buildHistory(record), analyze)
+  return measureHistories(splitByDataSet(record).map(buildHistory), analyze)
 }
 
-export function measureHistory(history: History, analyze: Analyze): Journal {
+/** @param histories one per data set */
+export function measureHistories(histories: readonly History[], analyze: Analyze): Journal {
+  const [first, ...others] = histories.map((history) => measureHistory(history, analyze))
+  return withDataSets(first!, others)
+}
+
+function measureHistory(history: History, analyze: Analyze): Journal {
   const incidents = findIncidents(history)
   const plainMetrics = computeMetrics(incidents)
   const metrics = addUncertainty(plainMetrics)

@@ -1,6 +1,6 @@
 // The record of a drill: all raw data from which its metrics are computed.
 import type { Linearizability, ResultTable } from '#protocol/consistency.ts'
-import type { Check, DataSetMetrics, Environment, FaultRecord, Stall, StepRecord } from '#protocol/journal.ts'
+import type { Check, Environment, FaultRecord, Stall, StepRecord } from '#protocol/journal.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { Sample } from '#protocol/sample.ts'
@@ -8,6 +8,7 @@ import type { Area } from '#protocol/sites.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import type { FinalReads } from '#protocol/final-reads.ts'
 import type { StackFacts } from '#protocol/stack-facts.ts'
+import { belongsTo } from '#protocol/data-set.ts'
 
 /** An executed step. `action` is null unless the step sent an operator command. */
 export interface ExecutedStep extends StepRecord {
@@ -34,18 +35,14 @@ export interface DataExport {
   readonly name: string
 }
 
-export interface DrillRecord {
+/** The facts of the whole drill. Operations, events and samples name their data set. */
+export interface SharedRecord {
   readonly drill: string
   readonly runbookName: string
-  readonly runbook: Runbook
-  readonly stack: StackFacts
-  /** The name of the data set that this record describes. */
-  readonly dataSet: string
   /** Whether the world was reused although an earlier drill had changed it. */
   readonly hadLeftoverState?: boolean | undefined
   /** Set if the drill is one of a series that tries each candidate of a role. */
   readonly targetChoice?: number | undefined
-  readonly seed: number
   /** Command line that reproduces the drill; null if it was not started from the CLI. */
   readonly command: string | null
   readonly environment: Environment | null
@@ -54,6 +51,23 @@ export interface DrillRecord {
   /** Times in ms are counted from here. */
   readonly originNs: bigint
   readonly endNs: bigint
+  readonly operations: readonly Operation[]
+  /** In chronological order. */
+  readonly events: readonly TimelineEvent[]
+  /** In chronological order, about one per second. */
+  readonly samples: readonly Sample[]
+  readonly stalls: readonly Stall[]
+  readonly wanBytes: number | null
+  readonly interruption: string | null
+}
+
+/** The facts that differ between data sets. */
+export interface DataSetRecord {
+  readonly runbook: Runbook
+  readonly stack: StackFacts
+  /** The name of the data set that this record describes. */
+  readonly dataSet: string
+  readonly seed: number
   /** Operations intended in [fromNs, toNs). */
   readonly load: {
     readonly fromNs: bigint
@@ -61,11 +75,6 @@ export interface DrillRecord {
     readonly areas: Readonly<Record<Area, AreaLoad>>
   } | null
   readonly epochBefore: { readonly epoch: number; readonly region: string | null } | null
-  readonly operations: readonly Operation[]
-  /** In chronological order. */
-  readonly events: readonly TimelineEvent[]
-  /** In chronological order, about one per second. */
-  readonly samples: readonly Sample[]
   readonly faults: readonly FaultRecord[]
   /** Executed steps in start order, including the rollback. */
   readonly steps: readonly ExecutedStep[]
@@ -79,13 +88,42 @@ export interface DrillRecord {
   readonly exports: readonly DataExport[]
   /** JSON data that only the stack's `analyze` interprets. */
   readonly stackEvidence?: unknown
-  readonly stalls: readonly Stall[]
   /** One message for each required source whose events were not fully collected. */
   readonly eventErrors: readonly string[]
-  readonly wanBytes: number | null
-  /** Results of the additional data sets, each measured separately. */
-  readonly dataSets: Readonly<Record<string, DataSetMetrics>>
   /** Checks that need a running world, such as the initial steady state and the final cleanup. */
   readonly checks: readonly Check[]
-  readonly interruption: string | null
+}
+
+/** The first data set is at the top level, as it is in the journal. */
+export interface DrillRecord extends SharedRecord, DataSetRecord {
+  readonly otherDataSets?: readonly DataSetRecord[] | undefined
+}
+
+/** Copies `shared` key by key, so that a key that `own` omits is never taken from another data set. */
+export function recordOfDataSet(shared: SharedRecord, own: DataSetRecord): DrillRecord {
+  const isOwn = belongsTo(own.dataSet)
+  return {
+    ...own,
+    drill: shared.drill,
+    runbookName: shared.runbookName,
+    hadLeftoverState: shared.hadLeftoverState,
+    targetChoice: shared.targetChoice,
+    command: shared.command,
+    environment: shared.environment,
+    world: shared.world,
+    startedAt: shared.startedAt,
+    originNs: shared.originNs,
+    endNs: shared.endNs,
+    operations: shared.operations.filter(isOwn),
+    events: shared.events.filter(isOwn),
+    samples: shared.samples.filter(isOwn),
+    stalls: shared.stalls,
+    wanBytes: shared.wanBytes,
+    interruption: shared.interruption,
+  }
+}
+
+/** Returns a record for each data set, as if the drill had only that one. */
+export function splitByDataSet({ otherDataSets = [], ...record }: DrillRecord): readonly DrillRecord[] {
+  return [record, ...otherDataSets].map((own) => recordOfDataSet(record, own))
 }

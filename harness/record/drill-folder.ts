@@ -191,10 +191,13 @@ function batchesOf(lines: readonly unknown[]): readonly (readonly unknown[])[] {
 /** Writes journal.json and those of its inputs that were not streamed to disk during the drill. */
 export async function writeRecord(folder: string, record: DrillRecord, journal: Journal): Promise<void> {
   await writeFile(join(folder, 'record.json'), recordText(record))
-  await writeFile(join(folder, 'final-reads.json'), finalReadsText(record.finalReads))
-  if (record.exports.length > 0) await mkdir(join(folder, 'exports'), { recursive: true })
-  for (const tail of record.exports)
-    await writeFile(join(folder, 'exports', `${tail.name}.json`), `${JSON.stringify(tail, null, 2)}\n`)
+  await writeFile(join(folder, 'final-reads.json'), finalReadsText(record))
+  for (const own of [record, ...(record.otherDataSets ?? [])])
+    for (const exported of own.exports) {
+      const name = own === record ? exported.name : `${exported.name}-${own.dataSet}`
+      await mkdir(join(folder, 'exports'), { recursive: true })
+      await writeFile(join(folder, 'exports', `${name}.json`), `${JSON.stringify(exported, null, 2)}\n`)
+    }
   await writeFile(join(folder, 'journal.json'), journalText(journal))
 }
 

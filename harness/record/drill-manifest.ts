@@ -15,15 +15,16 @@ const evidence = [
   'samples.ndjson',
   'final-reads.json',
   'anomalies.ndjson',
-  'linearizability.html',
   'topology.json',
   'images.json',
 ]
 
+const isEvidence = (name: string): boolean => evidence.includes(name) || /^linearizability[\w.-]*\.html$/.test(name)
+
 const fileSum = z.object({ sha256: z.string(), bytes: z.number(), lines: z.number() })
 type FileSum = z.infer<typeof fileSum>
 /** Rejects paths outside the drill's folder. */
-const fileName = z.string().refine((name) => evidence.includes(name) || /^exports\/\w[\w.-]*$/.test(name))
+const fileName = z.string().refine((name) => isEvidence(name) || /^exports\/\w[\w.-]*$/.test(name))
 const manifestFile = z.object({ schemaVersion: z.literal(1), files: z.record(fileName, fileSum) })
 
 export async function checksumFile(file: string): Promise<FileSum> {
@@ -41,8 +42,7 @@ export async function checksumFile(file: string): Promise<FileSum> {
 
 export async function writeManifest(folder: string): Promise<void> {
   const exported = existsSync(join(folder, 'exports')) ? await readdir(join(folder, 'exports')) : []
-  const names = [...evidence, ...exported.toSorted().map((name) => `exports/${name}`)]
-  const present = names.filter((name) => existsSync(join(folder, name)))
+  const present = [...(await readdir(folder)).filter(isEvidence), ...exported.map((name) => `exports/${name}`)].sort()
   const sums = await Promise.all(present.map(async (name) => [name, await checksumFile(join(folder, name))] as const))
   const manifest = { schemaVersion: 1, files: Object.fromEntries(sums) }
   await writeFile(join(folder, 'manifest.json'), `${JSON.stringify(manifest, null, 2)}\n`)
@@ -73,7 +73,7 @@ export async function checkManifest(folder: string): Promise<IntegrityResult> {
   const parsed = manifestFile.safeParse(parseJson(text))
   if (!parsed.success) return { manifestSha256, changed: ['manifest.json is invalid'] }
   const listed = parsed.data.files
-  const unlisted = evidence.filter((name) => listed[name] === undefined && existsSync(join(folder, name)))
+  const unlisted = (await readdir(folder)).filter((name) => isEvidence(name) && listed[name] === undefined)
   const actual = await Promise.all(
     Object.entries(listed).map(async ([name, expected]) => {
       const file = join(folder, name)

@@ -16,7 +16,7 @@ interface FinalReadsJson {
 }
 
 function changed(change: (reads: FinalReadsJson) => void): () => unknown {
-  const reads = JSON.parse(finalReadsText(record.finalReads)) as FinalReadsJson
+  const reads = JSON.parse(finalReadsText(record)) as FinalReadsJson
   change(reads)
   return () => parseRecord(recordText(record), JSON.stringify(reads), lines)
 }
@@ -63,7 +63,7 @@ for (const [label, change, expected] of [
 
 void test('an error at the root of the record has no field path', () => {
   assert.throws(
-    () => parseRecord('[]', finalReadsText(record.finalReads), lines),
+    () => parseRecord('[]', finalReadsText(record), lines),
     /^Error: record\.json is invalid \(Invalid input/,
   )
 })

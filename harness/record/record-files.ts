@@ -3,7 +3,7 @@
 import { z } from 'zod'
 import { entryName } from '#protocol/names.ts'
 import { linearizability, resultTable } from '#protocol/consistency.ts'
-import { check, dataSetMetrics, environment, faultRecord, stall, stepRecord } from '#protocol/journal.ts'
+import { check, environment, faultRecord, stall, stepRecord } from '#protocol/journal.ts'
 import { siteEntries } from '#protocol/layout.ts'
 import { nanoseconds } from '#protocol/nanoseconds.ts'
 import { operation } from '#protocol/operation.ts'
@@ -13,7 +13,6 @@ import { storedTopology } from '#protocol/topology.ts'
 import { maxDrillMs, maxTotalRate } from '#protocol/values.ts'
 import { readValue } from '#protocol/workload.ts'
 import { firstIssue } from '#runtime/first-issue.ts'
-import type { FinalReads } from '#protocol/final-reads.ts'
 import { stackFacts } from '#protocol/stack-facts.ts'
 import type { DrillRecord } from '../measure/record.ts'
 
@@ -32,25 +31,15 @@ const validatedRunbook = z.looseObject({
   method: z.array(z.looseObject({})),
 })
 
-/** record.json */
-const recordFile = z.object({
-  schemaVersion: z.literal(2),
-  drill: z.string(),
-  runbookName: z.string(),
-  targetChoice: z.int().optional(),
-  hadLeftoverState: z.boolean().optional(),
+const instant = nanoseconds.transform(BigInt)
+
+const dataSetRecord = z.object({
   runbook: z.custom<Runbook>((value) => validatedRunbook.safeParse(value).success, 'expected a validated runbook'),
   seed: z.number(),
-  command: z.string().nullable(),
-  environment: environment.nullable(),
-  world: z.string(),
-  startedAt: z.string(),
-  originNs: nanoseconds,
-  endNs: nanoseconds,
   load: z
     .object({
-      fromNs: nanoseconds,
-      toNs: nanoseconds,
+      fromNs: instant,
+      toNs: instant,
       areas: z.record(
         areaName,
         z.object({
@@ -61,7 +50,7 @@ const recordFile = z.object({
       ),
     })
     .refine(
-      ({ fromNs, toNs }) => BigInt(toNs) - BigInt(fromNs) <= BigInt(maxDrillMs + endsWithinMs) * 1_000_000n,
+      ({ fromNs, toNs }) => toNs - fromNs <= BigInt(maxDrillMs + endsWithinMs) * 1_000_000n,
       'expected a load of two days at most',
     )
     .nullable(),
@@ -76,12 +65,28 @@ const recordFile = z.object({
   stackEvidence: z.unknown().optional(),
   linearizability: linearizability.optional(),
   tables: z.array(resultTable).optional(),
-  stalls: z.array(stall),
   eventErrors: z.array(z.string()),
-  wanBytes: z.number().nullable(),
-  dataSets: z.record(entryName, dataSetMetrics).default({}),
   checks: z.array(check),
+})
+
+/** record.json */
+const recordFile = z.object({
+  schemaVersion: z.literal(2),
+  drill: z.string(),
+  runbookName: z.string(),
+  targetChoice: z.int().optional(),
+  hadLeftoverState: z.boolean().optional(),
+  command: z.string().nullable(),
+  environment: environment.nullable(),
+  world: z.string(),
+  startedAt: z.string(),
+  originNs: instant,
+  endNs: instant,
+  stalls: z.array(stall),
+  wanBytes: z.number().nullable(),
   interruption: z.string().nullable(),
+  ...dataSetRecord.shape,
+  otherDataSets: z.array(dataSetRecord).optional(),
 })
 
 const rowsRead = z
@@ -102,8 +107,8 @@ const storeContents = z
 const byRegion = z.record(regionName, storeContents).transform((all) => new Map(siteEntries(all)))
 const mapOf = <Value>(value: z.ZodType<Value>) =>
   z.record(z.string(), value).transform((all) => new Map(Object.entries(all)))
-/** final-reads.json: `FinalReads`, with arrays in read order in place of sets. */
-const finalReadsFile = z.object({
+/** `FinalReads`, with arrays in read order in place of sets. */
+const dataSetReads = z.object({
   primary: rowsRead.nullable(),
   sides: mapOf(ids.transform((keys) => new Set(keys)).nullable()).optional(),
   badRows: z.object({ duplicated: ids, altered: ids, unexpected: ids }).optional(),
@@ -111,20 +116,26 @@ const finalReadsFile = z.object({
   derived: z.record(z.string(), byRegion.nullable()),
   replicas: mapOf(mapOf(readValue).nullable()).optional(),
 })
+/** final-reads.json */
+const finalReadsFile = dataSetReads.extend({ otherDataSets: mapOf(dataSetReads).optional() })
 
 export type RecordLines = Pick<DrillRecord, 'operations' | 'events' | 'samples'>
 
-export function recordText(record: DrillRecord): string {
-  const { operations: _operations, events: _events, samples: _samples, finalReads: _finalReads, ...rest } = record
-  const load = rest.load === null ? null : { ...rest.load, fromNs: `${rest.load.fromNs}`, toNs: `${rest.load.toNs}` }
-  const file = { schemaVersion: 2, ...rest, originNs: `${rest.originNs}`, endNs: `${rest.endNs}`, load }
-  return `${JSON.stringify(file, null, 2)}\n`
+function toJsonValue(_key: string, value: unknown): unknown {
+  if (value instanceof Set) return [...value]
+  if (value instanceof Map) return Object.fromEntries(value)
+  return typeof value === 'bigint' ? value.toString() : value
 }
 
-export function finalReadsText(reads: FinalReads): string {
-  const plain = (_key: string, value: unknown): unknown =>
-    value instanceof Set ? [...value] : value instanceof Map ? Object.fromEntries(value) : value
-  return `${JSON.stringify(reads, plain)}\n`
+export function recordText(record: DrillRecord): string {
+  const { operations: _operations, events: _events, samples: _samples, finalReads: _finalReads, ...rest } = record
+  const otherDataSets = record.otherDataSets?.map(({ finalReads: _reads, ...own }) => own)
+  return `${JSON.stringify({ schemaVersion: 2, ...rest, otherDataSets }, toJsonValue, 2)}\n`
+}
+
+export function finalReadsText({ finalReads, otherDataSets: others }: DrillRecord): string {
+  const otherDataSets = others && new Map(others.map((own) => [own.dataSet, own.finalReads]))
+  return `${JSON.stringify({ ...finalReads, otherDataSets }, toJsonValue)}\n`
 }
 
 /** @throws Error with a one-line message that names the file and its first problem */
@@ -142,15 +153,14 @@ function parse<Shape extends z.ZodType>(name: string, text: string, shape: Shape
 
 /** @throws Error with a one-line message if either file is invalid */
 export function parseRecord(recordJson: string, finalReadsJson: string, lines: RecordLines): DrillRecord {
-  const { schemaVersion: _, ...record } = parse('record.json', recordJson, recordFile)
-  const reads = parse('final-reads.json', finalReadsJson, finalReadsFile)
-  const { load } = record
-  return {
-    ...record,
-    originNs: BigInt(record.originNs),
-    endNs: BigInt(record.endNs),
-    load: load === null ? null : { ...load, fromNs: BigInt(load.fromNs), toNs: BigInt(load.toNs) },
-    finalReads: reads,
-    ...lines,
-  }
+  const { schemaVersion: _, otherDataSets: others, ...rest } = parse('record.json', recordJson, recordFile)
+  const { otherDataSets: otherReads, ...finalReads } = parse('final-reads.json', finalReadsJson, finalReadsFile)
+  const record = { ...rest, finalReads, ...lines }
+  if (others === undefined) return record
+  const otherDataSets = others.map((own) => {
+    const reads = otherReads?.get(own.dataSet)
+    if (reads === undefined) throw new Error(`final-reads.json lacks data set ${own.dataSet}`)
+    return { ...own, finalReads: reads }
+  })
+  return { ...record, otherDataSets }
 }

@@ -1,6 +1,5 @@
 // Adds to a record everything that measuring would otherwise have to ask the stack and the faults for.
 import { regionsAffectedBy } from '#chaos/affected-regions.ts'
-import type { DrillRecord } from '#harness/measure/record.ts'
 import { describeStack } from '#harness/registry.ts'
 import type { FaultRecord } from '#protocol/journal.ts'
 import { isRegion } from '#protocol/layout.ts'
@@ -9,6 +8,7 @@ import type { StackFacts } from '#protocol/stack-facts.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { listServices } from '#world/registry.ts'
 import { faultOf, supportsFault } from '#chaos/library.ts'
+import type { DataSetRecord } from '#harness/measure/record.ts'
 
 export function stackFactsOf(topology: Topology): StackFacts {
   const { label, summary, stores, hasPrimary, hasEpochs, notCovered = [], capacity } = describeStack(topology)
@@ -39,7 +39,7 @@ function withFaultFacts(topology: Topology, fault: FaultRecord): FaultRecord {
   return described
 }
 
-export function withStackFacts(record: Omit<DrillRecord, 'stack'>): DrillRecord {
+export function withStackFacts<Own extends Omit<DataSetRecord, 'stack'>>(record: Own): Own & DataSetRecord {
   const { topology } = record.runbook
   const faults = record.faults.map((fault) => withFaultFacts(topology, fault))
   return { ...record, faults, stack: stackFactsOf(topology) }

@@ -1,14 +1,14 @@
 // Per-data-set results, shared by the terminal, HTML and Markdown reports.
-import type { Journal } from '#protocol/journal.ts'
+import { dataSetJournals, type Journal } from '#protocol/journal.ts'
 import type { ReportTable } from './content.ts'
 import {
-  formatMetric,
-  recoveredWithoutFailover,
+  formatFirstWriteTime,
+  formatLongestGap,
   formatLostWrites,
+  formatMetric,
   formatRestored,
   type FormattedMetric,
-  formatLongestGap,
-  formatFirstWriteTime,
+  recoveredWithoutFailover,
 } from './format-metrics.ts'
 
 function firstWriteIn(own: Journal): FormattedMetric {
@@ -27,24 +27,34 @@ function resultsOf(own: Journal): Record<'firstWrite' | 'restored' | 'lost', For
 }
 
 /** The dashboard's results: a row for each data set, even if there is only one. */
-export function allDataSetRows(journal: Journal, firstDataSet: string) {
-  const dataSets = Object.entries(journal.dataSets ?? { [firstDataSet]: journal })
-  return dataSets.map(([name, metrics]) => ({ name, ...resultsOf({ ...journal, ...metrics }) }))
+export function allDataSetRows(journal: Journal) {
+  return dataSetJournals(journal).map((own) => ({ name: own.dataSet, ...resultsOf(own) }))
+}
+
+export function dataSetPage({ dataSet }: Journal): string {
+  return `report-${dataSet}.html`
 }
 
 /** Has no rows if the world has only one data set. */
 export function dataSetsTable(journal: Journal): ReportTable {
-  const dataSets = Object.entries(journal.dataSets ?? {})
-  const rows = dataSets.map(([name, metrics], index) => {
-    const own: Journal = { ...journal, ...metrics }
+  const rows = Object.entries(journal.dataSets ?? {}).map(([name, own], index) => {
     const { firstWrite, restored, lost } = resultsOf(own)
-    const link = index === 0 ? name : { text: name, href: `${name}/report.html` }
+    const link = index === 0 ? name : { text: name, href: dataSetPage(own) }
     const primaries = own.epochs.map(({ region }) => region ?? '?').join(', ')
-    return [link, metrics.home, primaries, firstWrite, restored, formatLongestGap(own), lost, { status: own.verdict }]
+    return [
+      link,
+      own.topology.home,
+      primaries,
+      firstWrite,
+      restored,
+      formatLongestGap(own),
+      lost,
+      { status: own.verdict },
+    ]
   })
   return {
     title: 'Data sets',
-    note: `Each data set has its own primary. The other results in this report are for ${dataSets[0]?.[0]}.`,
+    note: `Each data set has its own primary. The other results in this report are for ${journal.dataSet}.`,
     columns: ['data set', 'home', 'primary', 'first write', 'restored', 'longest gap', 'lost', 'result'],
     rows,
   }

@@ -53,7 +53,7 @@ void test('comparing results ignores wording, but not statuses, counts or missin
     checks: [{ name: wording, status: 'pass', reason: wording }],
     requests: { unknown: 1 },
     unknown: { 'rto.restoredMs': wording },
-    dataSets: { stock: { problems: [wording], incidents: [{ id: 'one', title: wording }] } },
+    dataSets: { stock: { checks: [{ reason: wording }], incidents: [{ id: 'one', title: wording }] } },
   })
   const paths = (change: object): readonly unknown[] =>
     diffJournalResults(text({ ...worded('old'), ...change }), text(worded('new'))).map((each) => each.split(':')[0])

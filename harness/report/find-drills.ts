@@ -19,9 +19,9 @@ const maxBraces = 4
 
 type Warn = (line: string) => unknown
 
-/** Identifies copies of the same drill. The title distinguishes the data sets of one drill. */
-function identityOf({ drill, world, startedAt, title }: Journal): string {
-  return [drill, world, startedAt, title].join(' ')
+/** Identifies copies of the same drill. */
+function identityOf({ drill, world, startedAt }: Journal): string {
+  return [drill, world, startedAt].join(' ')
 }
 
 /** Returns one warning for each file that was modified after the drill. */

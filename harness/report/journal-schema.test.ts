@@ -21,6 +21,8 @@ void test('the published JSON Schema of journal.json is current', async (context
       if (required !== undefined) jsonSchema.required = required.filter((name) => !hasDefault(name))
     },
   })
+  // The results of a data set have the keys of a journal.
+  Object.assign(schema.properties!['dataSets']!, { additionalProperties: { $ref: '#' } })
   const { code } = await format(
     'journal.schema.json',
     JSON.stringify({ title: 'journal.json of a firedrill drill', ...schema }),

@@ -1,5 +1,5 @@
 // Loads a stored drill to print its results, regenerate its reports or recompute its metrics.
-import { existsSync, lstatSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { readdir, readFile, realpath } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { type Environment, type Journal, journal as journalShape } from '#protocol/journal.ts'
@@ -12,10 +12,10 @@ import { journalText } from '#harness/record/drill-folder.ts'
 import { checkManifest, type IntegrityResult } from '#harness/record/drill-manifest.ts'
 import { firedrillVersion } from '#harness/record/environment.ts'
 import { sortByTime } from '#protocol/nanoseconds.ts'
-import { summarizeDataSet } from '#harness/measure/verdict/data-sets.ts'
 import { measure } from '#harness/measure/measure.ts'
 import { parseRecord, type RecordLines } from '#harness/record/record-files.ts'
 import { analyzeWithStack } from '#harness/registry.ts'
+import { splitByDataSet } from '#harness/measure/record.ts'
 import { diffJournalResults } from './differences.ts'
 import { findSeedMismatches } from './seed-mismatches.ts'
 import { readLines } from './read-lines.ts'
@@ -101,12 +101,7 @@ export async function reportDrill(drillsFolder: string, drill: string | undefine
   const folder = await findDrill(drillsFolder, drill)
   const journal = await readJournal(folder)
   const integrity = await checkManifest(folder)
-  await writeReport(folder, {
-    journal,
-    integrity,
-    ...(await readEventsAndSamples(folder)),
-    operations: operationsOf(folder),
-  })
+  await writeReport(folder, { journal, integrity, ...(await readEventsAndSamples(folder)) }, () => operationsOf(folder))
   return {
     journal,
     folder,
@@ -131,23 +126,7 @@ export interface RecomputedDrill {
  * @throws EnvironmentError if there is no such drill, it was recorded without raw files, or they can't be read
  */
 export async function recomputeDrill(drillsFolder: string, drill: string | undefined): Promise<RecomputedDrill> {
-  return recomputeFolder(await findDrill(drillsFolder, drill))
-}
-
-/**
- * @param name a key of `dataSets` in a parsed journal or record
- * @throws EnvironmentError if the subfolder is missing or is a link, which could lead out of the drill folder
- */
-export function dataSetFolder(folder: string, name: string): string {
-  const path = join(folder, name)
-  const advice = 'Copy the complete drill folder'
-  if (!existsSync(join(path, 'journal.json')))
-    throw new EnvironmentError(`${basename(folder)} has no folder for data set ${name}. ${advice}`)
-  if (lstatSync(path).isSymbolicLink()) throw new EnvironmentError(`${path} is a link, not a folder. ${advice}`)
-  return path
-}
-
-async function recomputeFolder(folder: string, isDataSet = false): Promise<RecomputedDrill> {
+  const folder = await findDrill(drillsFolder, drill)
   const missing = ['record.json', 'final-reads.json'].filter((name) => !existsSync(join(folder, name)))
   if (missing.length > 0)
     throw new EnvironmentError(
@@ -160,15 +139,7 @@ async function recomputeFolder(folder: string, isDataSet = false): Promise<Recom
     ['record.json', 'final-reads.json', 'journal.json'].map((name) => readFile(join(folder, name), 'utf8')),
   )
   const [recordJson = '', finalReadsJson = '', journalJson = ''] = texts
-  const recorded = readRecord(folder, recordJson, finalReadsJson, lines)
-  const others = new Map<string, RecomputedDrill>()
-  for (const name of Object.keys(recorded.dataSets)) {
-    if (isDataSet)
-      throw new EnvironmentError(`the data set in ${folder} has data sets of its own. Choose another drill`)
-    others.set(name, await recomputeFolder(dataSetFolder(folder, name), true))
-  }
-  const dataSets = Object.fromEntries([...others].map(([name, { journal }]) => [name, summarizeDataSet(journal)]))
-  const record = { ...recorded, dataSets }
+  const record = readRecord(folder, recordJson, finalReadsJson, lines)
   const journal = measure(record, analyzeWithStack)
   const recomputed = journalText(journal)
   // Messages may be reworded between versions. The manifest still detects any edit to the stored text.
@@ -177,17 +148,11 @@ async function recomputeFolder(folder: string, isDataSet = false): Promise<Recom
     mismatches.length === 0
       ? []
       : [...otherVersion(record.environment?.firedrill, await firedrillVersion()), ...mismatches]
-  const ofAll = (select: (each: RecomputedDrill) => readonly string[], own: readonly string[]): readonly string[] => [
-    ...own,
-    ...[...others].flatMap(([name, each]) => select(each).map((text) => `${name}: ${text}`)),
-  ]
-  return {
-    folder,
-    journal,
-    integrity: { ...integrity, changed: ofAll((each) => each.integrity.changed, integrity.changed) },
-    different: ofAll((each) => each.different, different),
-    seedMismatches: ofAll((each) => each.seedMismatches, findSeedMismatches(record)),
-  }
+  const dataSets = splitByDataSet(record)
+  const seedMismatches = dataSets.flatMap((own) =>
+    findSeedMismatches(own).map((text) => (dataSets.length === 1 ? text : `${own.dataSet}: ${text}`)),
+  )
+  return { folder, journal, integrity, different, seedMismatches }
 }
 
 type Version = Environment['firedrill']

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { measure } from '#test/fixtures/measure.ts'
-import { summarizeDataSet, withDataSets } from '#harness/measure/verdict/data-sets.ts'
+import { withDataSets } from '#harness/measure/verdict/data-sets.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { ns } from '#test/fixtures/histories.ts'
 import { plainRecord } from '#test/fixtures/plain-histories.ts'
@@ -97,7 +97,7 @@ void test('a fault that expires after its stated duration is not reported as hav
 
 void test('every report shows tolerated loss, also that of a further data set', async () => {
   const tolerant = measure({ ...record, runbook: { ...record.runbook, objectives: {} } })
-  const both = withDataSets(measure(plainRecord(() => 'db1')), { second: summarizeDataSet(tolerant) }, 'first')
+  const both = withDataSets(measure(plainRecord(() => 'db1')), [{ ...tolerant, dataSet: 'second' }])
   for (const text of [...(await reports(both)), renderTerminalSummary(both, 'x'), renderJunit(both)])
     assert.match(text, /Data set second: Acknowledged writes were lost \(database 320\)/)
 })

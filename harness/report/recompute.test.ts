@@ -8,8 +8,9 @@ import { openDrillFolder, writeRecord } from '#harness/record/drill-folder.ts'
 import { writeManifest } from '#harness/record/drill-manifest.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
-import { summarizeDataSet } from '#harness/measure/verdict/data-sets.ts'
 import { measure } from '#test/fixtures/measure.ts'
+import { withSecondDataSet } from '#test/fixtures/data-sets.ts'
+import { finalReadsText } from '#harness/record/record-files.ts'
 import { recomputeDrill, reportDrill } from './past-drill.ts'
 
 const record = goodRecord()
@@ -111,35 +112,27 @@ describe('recomputing a complete drill', () => {
 
   test('also recomputes additional data sets', async () => {
     const two = join(drills, `two-${count}`)
-    await writeDrill(two, { ...record, dataSets: { stock: summarizeDataSet(measure(record)) } })
-    await writeDrill(join(two, 'stock'), record)
+    await writeDrill(two, withSecondDataSet(record, record))
+    assert.partialDeepStrictEqual(await recomputeDrill(drills, two), { journal: { verdict: 'pass' } })
     assert.deepEqual((await recomputeDrill(drills, two)).different, [])
-    const operations = join(two, 'stock', 'ops.ndjson')
-    await writeFile(operations, (await readFile(operations, 'utf8')).replace('"ok"', '"failed"'))
-    const { different, integrity } = await recomputeDrill(drills, two)
-    assert.match(integrity.changed.join(), /^stock: ops\.ndjson was changed after the drill/)
-    assert.match(different.join('\n'), /^stock: requests\.ok: the journal says 870, the raw files say 869$/m)
-    await rm(join(two, 'stock'), { recursive: true })
-    await assert.rejects(recomputeDrill(drills, two), /has no folder for data set stock\. /)
+    await reportDrill(drills, two)
+    assert.match(await readFile(join(two, 'report.html'), 'utf8'), /href="report-stock\.html"/)
+    assert.match(await readFile(join(two, 'report-stock.html'), 'utf8'), /<svg/)
+    const operations = join(two, 'ops.ndjson')
+    await writeFile(operations, (await readFile(operations, 'utf8')).replace(/"ok"(?=.*"stock")/, '"failed"'))
+    const { journal, different } = await recomputeDrill(drills, two)
+    assert.notDeepEqual(different, [])
+    assert.deepEqual([journal.requests.ok, journal.dataSets?.['stock']?.requests.ok], [870, 869])
+    await writeFile(join(two, 'final-reads.json'), finalReadsText(record))
+    await assert.rejects(recomputeDrill(drills, two), /final-reads\.json lacks data set stock/)
   })
 
   test('rejects a data set name that is a path or a URL', async () => {
     for (const [index, name] of [`../drill-${count}`, '.', 'javascript:alert(1)//'].entries()) {
-      await writeDrill(`${drill}-${index}`, { ...record, dataSets: { [name]: summarizeDataSet(measure(record)) } })
+      await writeDrill(`${drill}-${index}`, withSecondDataSet(record, record, name))
       for (const read of [recomputeDrill, reportDrill])
-        await assert.rejects(read(drills, `${drill}-${index}`), /valid.*dataSets/)
+        await assert.rejects(read(drills, `${drill}-${index}`), /valid.*dataSet/)
     }
-  })
-
-  test('rejects a data set folder that is a link or has data sets of its own', async () => {
-    const [two, stock] = [`${drill}-two`, `${drill}-two/stock`]
-    const withStock = { ...record, dataSets: { stock: summarizeDataSet(measure(record)) } }
-    await writeDrill(two, withStock)
-    await symlink(drill, stock)
-    await assert.rejects(recomputeDrill(drills, two), /stock is a link/)
-    await rm(stock)
-    await writeDrill(stock, withStock)
-    await assert.rejects(recomputeDrill(drills, two), /has data sets of its own/)
   })
 
   test('rejects a drill without record.json', async () => {

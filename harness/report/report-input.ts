@@ -5,11 +5,12 @@ import type { Sample } from '#protocol/sample.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { nameOfWrite } from '#harness/measure/history/operations.ts'
 import type { IntegrityResult } from '#harness/record/drill-manifest.ts'
+import { belongsTo } from '#protocol/data-set.ts'
 import { lostIds } from './format-metrics.ts'
 import { type LoadStats, LoadTally } from './load-stats.ts'
 import { topologySnapshots } from './topology-snapshots.ts'
 
-interface ReportData {
+export interface ReportData {
   readonly journal: Journal
   /** In chronological order. */
   readonly events: readonly TimelineEvent[]
@@ -30,14 +31,18 @@ export interface ReportInput extends ReportData {
 
 /** @throws EnvironmentError if the operations file cannot be read */
 export async function reportInput({ operations, ...data }: RawReport): Promise<ReportInput> {
+  const { journal, integrity } = data
+  const isOwn = belongsTo(journal.dataSet)
+  const events = data.events.filter(isOwn)
+  const samples = data.samples.filter(isOwn)
   const tally = new LoadTally(
-    data.journal,
-    topologySnapshots(data.journal, data.samples).map(({ atNs }) => atNs),
+    journal,
+    topologySnapshots(journal, samples).map(({ atNs }) => atNs),
   )
-  const { journal, events, samples, integrity } = data
   const lostKeys = new Set(lostIds(journal))
   const lostWrites = new Map<string, Operation>()
   for await (const operation of operations) {
+    if (!isOwn(operation)) continue
     if (!operation.probe) tally.add(operation)
     if (operation.kind !== 'write' || operation.outcome !== 'ok') continue
     for (const name of [operation.id, nameOfWrite(operation)])

@@ -126,8 +126,7 @@ function summaryMetricRows(journal: Journal): readonly string[] {
   const source =
     journal.rto.incident === null || firstWriteIncidentSuffix(journal) === '' ? '' : ` (${journal.rto.incident})`
   // The top-level metrics cover only the first data set.
-  const [dataSet] = Object.keys(journal.dataSets ?? {})
-  const scope = dataSet === undefined ? '' : ` (${dataSet})`
+  const scope = journal.dataSets === undefined ? '' : ` (${journal.dataSet})`
   const bound = journal.rpoIsLowerBound ? ' (a lower bound: the page cache survives power-loss)' : ''
   const isolated = Object.entries(journal.rto.areas).flatMap(([area, each]) =>
     each.isolated === undefined ? [] : area,

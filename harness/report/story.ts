@@ -1,6 +1,6 @@
 // Summarizes a drill in a few sentences for the top of the report.
 import { commandKinds } from '#protocol/runbook.ts'
-import type { Incident, Journal } from '#protocol/journal.ts'
+import { dataSetJournals, type Incident, type Journal } from '#protocol/journal.ts'
 import { formatCount } from '#protocol/values.ts'
 import {
   firstWriteIncidentSuffix,
@@ -119,8 +119,6 @@ export function describeDrill(journal: Journal): readonly string[] {
   const paragraph = (start: string, own: Journal): string =>
     [start, recovery(own), losses(own)].filter((each) => each !== '').join(' ')
   if (journal.dataSets === undefined) return [paragraph(opening(journal), journal)]
-  const own = Object.entries(journal.dataSets).map(([name, metrics]) =>
-    paragraph(`Data set ${name}:`, { ...journal, ...metrics }),
-  )
-  return [opening(journal), ...own]
+  const paragraphs = dataSetJournals(journal).map((own) => paragraph(`Data set ${own.dataSet}:`, own))
+  return [opening(journal), ...paragraphs]
 }

@@ -1,14 +1,23 @@
-// Writes report.html, report.md and junit.xml to a drill's folder.
+// Writes report.html, report.md and junit.xml to a drill's folder, and a page for each further data set.
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { dataSetJournals, type Journal } from '#protocol/journal.ts'
 import { renderHtml } from './html.ts'
 import { renderJunit } from './junit.ts'
 import { renderMarkdown } from './markdown.ts'
-import { reportInput, type RawReport } from './report-input.ts'
+import { type RawReport, type ReportData, reportInput } from './report-input.ts'
+import { dataSetPage } from './data-set-rows.ts'
 
 /** @throws EnvironmentError if the operations file cannot be read */
-export async function writeReport(folder: string, raw: RawReport): Promise<void> {
-  await writeFile(join(folder, 'report.html'), renderHtml(await reportInput(raw)))
+export async function writeReport(
+  folder: string,
+  raw: ReportData,
+  readOperations: () => RawReport['operations'],
+): Promise<void> {
+  const writePage = async (name: string, journal: Journal): Promise<void> =>
+    writeFile(join(folder, name), renderHtml(await reportInput({ ...raw, journal, operations: readOperations() })))
+  await writePage('report.html', raw.journal)
+  for (const own of dataSetJournals(raw.journal).slice(1)) await writePage(dataSetPage(own), own)
   await writeFile(join(folder, 'report.md'), renderMarkdown(raw.journal, raw.integrity.changed))
   await writeFile(join(folder, 'junit.xml'), renderJunit(raw.journal, raw.integrity.changed))
 }

@@ -31,11 +31,6 @@ export const descriptive = (title: string, unit: Unit, measure: Measure): Metric
   isTestable: false,
 })
 
-/** One journal per data set. */
-export function dataSetsOf(journal: Journal): readonly Journal[] {
-  return Object.values(journal.dataSets ?? [{}]).map((own) => ({ ...journal, ...own }))
-}
-
 /** For a metric that depends on the length of the fault. */
 export function ifFaultLasted(measure: Measure): Measure {
   return (journal) => {

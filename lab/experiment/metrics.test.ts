@@ -1,7 +1,6 @@
 // Metrics of modelled drills whose true values are known.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { summarizeDataSet } from '#harness/measure/verdict/data-sets.ts'
 import { failover, faultMs, modelledDrill } from '#test/fixtures/modelled-drill.ts'
 import { measured, valueOf, worstOf } from './measurement.ts'
 import { runOf } from './result.ts'
@@ -43,7 +42,7 @@ test('an outage that ends with its fault is a lower bound in every time', () => 
 
 test('a data set that never recovers decides the times, even if it is not the first', () => {
   const broken = modelledDrill(failover(undefined, Infinity), { forMs: 10_000, rate: 10 })
-  const { metrics } = runOf({ ...journal, dataSets: { one: summarizeDataSet(journal), two: summarizeDataSet(broken) } })
+  const { metrics } = runOf({ ...journal, dataSets: { one: journal, two: broken } })
   for (const name of ['rto', 'fault-rto']) assert.equal(metrics[name]?.status, 'not recovered', name)
   assert.ok(metrics['failed-elsewhere']!.low > 0.5)
 })

@@ -6,13 +6,14 @@ import { roundTripMs } from '#protocol/layout.ts'
 import type { Recovery, SteeringChange, SteeringTime } from '#protocol/steering/results.ts'
 import { populationNames } from '#protocol/steering/settings.ts'
 import type { Topology } from '#protocol/topology.ts'
+import { dataSetJournals } from '#protocol/journal.ts'
 import { measured, type Measurement, notApplicable, rate, textual, unknown, worstOf } from './measurement.ts'
-import { dataSetsOf, descriptive, ifFaultLasted, type Measure, type Metric, testable } from './metric.ts'
+import { descriptive, ifFaultLasted, type Measure, type Metric, testable } from './metric.ts'
 import { recoveryMetrics } from './recovery-metrics.ts'
 
 function fromCheckers(measure: (results: readonly Consistency[]) => Measurement): Measure {
   return ifFaultLasted((journal) => {
-    const results = dataSetsOf(journal).map(({ consistency }) => consistency)
+    const results = dataSetJournals(journal).map(({ consistency }) => consistency)
     return results.every((result) => result !== undefined) ? measure(results) : notApplicable
   })
 }

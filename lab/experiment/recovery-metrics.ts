@@ -1,20 +1,19 @@
 // Metrics of downtime, data loss and latency. With several data sets, counts are added and the worst time is taken.
 import { distribution, sum } from '#harness/report/distribution.ts'
 import { failbackGapResolution, storeLosses, unknownReason } from '#harness/report/format-metrics.ts'
-import { type AreaRto, countUnsuccessfulRequests, type Incident, type Journal, type Range } from '#protocol/journal.ts'
+import {
+  type AreaRto,
+  countUnsuccessfulRequests,
+  dataSetJournals,
+  type Incident,
+  type Journal,
+  type Range,
+} from '#protocol/journal.ts'
 import { areasOf, majorityOf, nearestRegion, roundTripMs } from '#protocol/layout.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { Area, Region, Site } from '#protocol/sites.ts'
 import { measured, type Measurement, notApplicable, rate, textual, unknown, worstOf } from './measurement.ts'
-import {
-  dataSetsOf,
-  descriptive,
-  ifFaultLasted,
-  type Measure,
-  type Metric,
-  testable,
-  type WritePath,
-} from './metric.ts'
+import { descriptive, ifFaultLasted, type Measure, type Metric, testable, type WritePath } from './metric.ts'
 
 /** The client areas nearest to the region that the fault targeted, or all other areas. */
 type Side = 'near' | 'others'
@@ -74,7 +73,7 @@ function gap(
 }
 
 function worstTime(title: string, measure: (dataSet: Journal) => Measurement | readonly Measurement[]): Metric {
-  return testable(title, 'ms', (journal) => worstOf(dataSetsOf(journal).flatMap((dataSet) => measure(dataSet))))
+  return testable(title, 'ms', (journal) => worstOf(dataSetJournals(journal).flatMap((dataSet) => measure(dataSet))))
 }
 
 /** The recovery times of the selected incidents: overall, or of each area on one side. */
@@ -126,7 +125,7 @@ function lossWindow(journal: Journal): Measurement {
 }
 
 function clientsIn(journal: Journal, areas: readonly Area[], kind: Kind) {
-  return dataSetsOf(journal).flatMap(({ clients }) => areas.flatMap((area) => clients[area]?.[kind] ?? []))
+  return dataSetJournals(journal).flatMap(({ clients }) => areas.flatMap((area) => clients[area]?.[kind] ?? []))
 }
 
 /** @param index the position of the area, nearest first. By default, the median area. */
@@ -175,11 +174,13 @@ export const recoveryMetrics = {
     return gap(journal, 'failback.outageMs', outageMs, failbackGapResolution(journal), open)
   }),
   rpo: worstTime('RPO', lossWindow),
-  'lost-writes': testable('lost writes', 'ratio', (journal) => pooledRate(dataSetsOf(journal), lostWrites)),
-  'split-brain': testable('split brain', 'ratio', (journal) => pooledRate(dataSetsOf(journal), splitBrain)),
-  'failed-requests': testable('failed requests', 'ratio', (journal) => pooledRate(dataSetsOf(journal), failedRequests)),
+  'lost-writes': testable('lost writes', 'ratio', (journal) => pooledRate(dataSetJournals(journal), lostWrites)),
+  'split-brain': testable('split brain', 'ratio', (journal) => pooledRate(dataSetJournals(journal), splitBrain)),
+  'failed-requests': testable('failed requests', 'ratio', (journal) =>
+    pooledRate(dataSetJournals(journal), failedRequests),
+  ),
   'failed-elsewhere': testable('failed elsewhere', 'ratio', (journal) =>
-    pooledRate(dataSetsOf(journal).slice(1), failedRequests),
+    pooledRate(dataSetJournals(journal).slice(1), failedRequests),
   ),
   'write-latency': testable('write p50', 'ms', latency('write')),
   'write-latency-1': testable('write p50, near area', 'ms', latency('write', 0)),

@@ -2,7 +2,7 @@
 import { rm } from 'node:fs/promises'
 import { isWholeTopology } from '#harness/runbook/topology-file.ts'
 import { topologyOptions } from '#world/topology-environment.ts'
-import { type Verdict, worstVerdict } from '#protocol/journal.ts'
+import { dataSetJournals, type Verdict, worstVerdict } from '#protocol/journal.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { messageOf } from '#runtime/message-of.ts'
@@ -15,7 +15,8 @@ import { type DrillOptions, type DrillResult, runDrill } from '#harness/drill/ru
 import type { TopologySettings } from '#protocol/topology.ts'
 import type { DataSetEvidence, InvariantCheck } from '#protocol/fuzz.ts'
 import type { InvariantWatcher } from '#harness/fuzz-profile.ts'
-import { dataSetFolder, operationsOf, readJournal } from '#harness/report/past-drill.ts'
+import { operationsOf } from '#harness/report/past-drill.ts'
+import { belongsTo } from '#protocol/data-set.ts'
 import { coverageOf, renderCoverage } from './coverage.ts'
 import { type FuzzSchedule, generateSchedule } from './schedule.ts'
 import type { FuzzRun } from './fuzz-run.ts'
@@ -208,12 +209,10 @@ async function keepOrDrop(
   ])
 }
 
-function readEvidence({ folder, journal }: DrillResult): Promise<readonly DataSetEvidence[]> {
-  const others = Object.keys(journal.dataSets ?? {})
-    .slice(1)
-    .map((name) => dataSetFolder(folder, name))
-  return Array.fromAsync([folder, ...others], async (path) => ({
-    journal: await readJournal(path),
-    operations: await Array.fromAsync(operationsOf(path)),
+async function readEvidence({ folder, journal }: DrillResult): Promise<readonly DataSetEvidence[]> {
+  const operations = await Array.fromAsync(operationsOf(folder))
+  return dataSetJournals(journal).map((own) => ({
+    journal: own,
+    operations: operations.filter(belongsTo(own.dataSet)),
   }))
 }

@@ -30,7 +30,7 @@ test('drills are counted by verdict, results come from the last drill, and unmea
   await write(folder, 'late', JSON.stringify({ ...journal, rto: { ...journal.rto, restoredMs: 2500 } }), 2000)
   await write(folder, 'early', JSON.stringify({ ...journal, verdict: 'fail' }), 1000)
   await write(folder, 'broken', '{', 3000)
-  const page = await createDrillMetrics(await readPastDrills(folder), null, 'orders').metrics()
+  const page = await createDrillMetrics(await readPastDrills(folder), null).metrics()
   assert.match(page, /^firedrill_drills\{verdict="pass"\} 1$/m)
   assert.match(page, /^firedrill_drills\{verdict="fail"\} 1$/m)
   assert.match(page, /^firedrill_drill_last_rto_seconds 2\.5$/m)
@@ -52,7 +52,7 @@ test('a journal that was rewritten is read again', async (context) => {
 test('each incident has its own metrics, and unknown values are omitted and counted', async (context) => {
   const folder = await newFolder(context)
   await write(folder, 'one', JSON.stringify(journalWithMissingOperations()), 1000)
-  const page = await createDrillMetrics(await readPastDrills(folder), null, 'orders').metrics()
+  const page = await createDrillMetrics(await readPastDrills(folder), null).metrics()
   assert.match(page, /^firedrill_drill_last_incident_rto_seconds\{incident="one",cause="fault"\} 1$/m)
   assert.doesNotMatch(page, /^firedrill_drill_last_incident_rto_seconds\{incident="two"/m)
   assert.doesNotMatch(page, /^firedrill_drill_last_rto_seconds \d/m)
@@ -63,11 +63,7 @@ test('each incident has its own metrics, and unknown values are omitted and coun
 })
 
 test('without drills, the counts are zero and there are no results', async (context) => {
-  const page = await createDrillMetrics(
-    await readPastDrills(join(await newFolder(context), 'none')),
-    null,
-    'orders',
-  ).metrics()
+  const page = await createDrillMetrics(await readPastDrills(join(await newFolder(context), 'none')), null).metrics()
   assert.match(page, /^firedrill_drills\{verdict="pass"\} 0$/m)
   assert.doesNotMatch(page, /^\w+_last_\w+(\{.*\})? \d/m)
 })
@@ -87,12 +83,9 @@ test('a running drill is reported with its current step, and a finished one is n
     verdict: null,
     interruption: null,
   }
-  const page = await createDrillMetrics([], live, 'orders').metrics()
+  const page = await createDrillMetrics([], live).metrics()
   assert.match(page, /^firedrill_drill_running 1$/m)
   assert.match(page, /^firedrill_drill_steps 2$/m)
   assert.match(page, /^firedrill_drill_step\{kind="fault"\} 2$/m)
-  assert.match(
-    await createDrillMetrics([], { ...live, state: 'ended' }, 'orders').metrics(),
-    /^firedrill_drill_running 0$/m,
-  )
+  assert.match(await createDrillMetrics([], { ...live, state: 'ended' }).metrics(), /^firedrill_drill_running 0$/m)
 })

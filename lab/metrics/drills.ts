@@ -2,7 +2,7 @@
 import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Registry } from 'prom-client'
-import { incidentCauses, type Journal, verdicts } from '#protocol/journal.ts'
+import { dataSetJournals, incidentCauses, type Journal, verdicts } from '#protocol/journal.ts'
 import type { LiveDrill } from '#protocol/live-drill.ts'
 import { registerGauge, registerGauges } from '#runtime/metrics.ts'
 import { readJournal } from '#harness/report/past-drill.ts'
@@ -43,11 +43,7 @@ async function readPastDrill(folder: string): Promise<PastDrill | null> {
   }
 }
 
-export function createDrillMetrics(
-  drills: readonly PastDrill[],
-  live: LiveDrill | null,
-  firstDataSet: string,
-): Registry {
+export function createDrillMetrics(drills: readonly PastDrill[], live: LiveDrill | null): Registry {
   const registry = new Registry()
   const last = drills.at(-1) ?? null
   describeLive(registry, live)
@@ -77,7 +73,7 @@ export function createDrillMetrics(
           ]),
   })
   if (last !== null) {
-    describeResults(registry, last.journal, firstDataSet)
+    describeResults(registry, last.journal)
     describeIncidents(registry, last.journal)
     describeCollection(registry, last.journal)
   }
@@ -89,7 +85,7 @@ function seconds<Labels>(labels: Labels, ms: number | null): readonly (readonly 
   return ms == null ? [] : [[labels, ms / 1000]]
 }
 
-function describeResults(registry: Registry, journal: Journal, firstDataSet: string): void {
+function describeResults(registry: Registry, journal: Journal): void {
   const { rto, outage, rpo } = journal
   const one = (name: string, help: string, ms: number | null): void =>
     registerGauge(registry, name, help, () => (ms === null ? null : ms / 1000))
@@ -129,9 +125,9 @@ function describeResults(registry: Registry, journal: Journal, firstDataSet: str
     help: 'Acknowledged writes lost in the last drill, by store and data set.',
     labels: ['store', 'data_set'],
     values: () =>
-      Object.entries<Pick<Journal, 'rpo'>>(journal.dataSets ?? { [firstDataSet]: journal }).flatMap(([name, own]) =>
+      dataSetJournals(journal).flatMap((own) =>
         Object.entries(own.rpo).flatMap(([store, { lostCount }]) =>
-          lostCount === null ? [] : [[{ store, data_set: name }, lostCount] as const],
+          lostCount === null ? [] : [[{ store, data_set: own.dataSet }, lostCount] as const],
         ),
       ),
   })

@@ -47,9 +47,8 @@ export async function renderWorldMetrics(world: RunningWorld, drillsFolder: stri
   const services = responses.flatMap(({ text, ...each }): readonly ExpositionSource[] =>
     text === null ? [] : [{ labels: labelsOf(each), text }],
   )
-  const [{ name }] = dataSetsOf(world.topology)
   const ofStack = drills.filter(({ journal }) => journal.topology.stack === world.topology.stack)
-  const own = [createDrillMetrics(ofStack, live, name), createScrapeMetrics(responses)]
+  const own = [createDrillMetrics(ofStack, live), createScrapeMetrics(responses)]
   const harness = await Promise.all(own.map(async (registry) => ({ labels: {}, text: await registry.metrics() })))
   return mergeExpositions([...harness, ...services])
 }

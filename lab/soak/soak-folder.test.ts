@@ -1,14 +1,14 @@
 // Soak results can be recomputed from the stored files, and modified files are reported.
 import assert from 'node:assert/strict'
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
-import { summarizeDataSet } from '#harness/measure/verdict/data-sets.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { writeRecord } from '#harness/record/drill-folder.ts'
 import { writeManifest } from '#harness/record/drill-manifest.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
+import { withSecondDataSet } from '#test/fixtures/data-sets.ts'
 import { recomputeSoak, saveSoak } from './soak-folder.ts'
 
 const generated = { file: 'soak.yaml', text: 'title: drawn\n' }
@@ -17,13 +17,9 @@ const generated = { file: 'soak.yaml', text: 'title: drawn\n' }
 async function drillFolder(context: TestContext): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'soak-'))
   context.after(() => rm(folder, { recursive: true }))
-  const stock = goodRecord()
-  const records = { stock, '.': { ...stock, dataSets: { stock: summarizeDataSet(measure(stock)) } } }
-  for (const [name, record] of Object.entries(records)) {
-    await mkdir(join(folder, name), { recursive: true })
-    await writeRecord(join(folder, name), record, measure(record))
-    await writeManifest(join(folder, name))
-  }
+  const record = withSecondDataSet(goodRecord(), goodRecord())
+  await writeRecord(folder, record, measure(record))
+  await writeManifest(folder)
   return folder
 }
 
@@ -36,7 +32,7 @@ void test('recomputing gives the same results, accepts another SLO, and reports 
   assert.deepEqual([other.soak.slo, other.changed], [0.9, []])
 })
 
-void test('a modified file is reported, and a corrupt or missing one is an error', async (context) => {
+void test('a modified file is reported, and a corrupt one is an error', async (context) => {
   const folder = await drillFolder(context)
   await saveSoak(folder, generated, 0.99)
   const change = async (file: string, pattern: RegExp, to: string): Promise<void> =>
@@ -44,10 +40,8 @@ void test('a modified file is reported, and a corrupt or missing one is an error
   const changed = async (): Promise<string> => (await recomputeSoak(folder)).changed.join('\n')
   await change('soak.json', /"failures": \d+/, '"failures": 99')
   assert.match(await changed(), /^soak\.json does not match the journal/)
-  await change('stock/journal.json', /"seed": \d+/, '"seed": 4711')
-  assert.match(await changed(), /^stock: journal\.json was changed/)
+  await change('journal.json', /"seed": \d+/, '"seed": 4711')
+  assert.match(await changed(), /: journal\.json was changed/)
   await writeFile(join(folder, 'soak.json'), '{')
   await assert.rejects(changed, /soak\.json is not JSON/)
-  await rm(join(folder, 'stock'), { recursive: true })
-  await assert.rejects(changed, /has no folder for data set stock/)
 })

@@ -3,13 +3,12 @@ import { existsSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { z } from 'zod'
-import type { Journal } from '#protocol/journal.ts'
 import { integrityWarnings } from '#harness/report/find-drills.ts'
-import { dataSetFolder, readJournal } from '#harness/report/past-drill.ts'
+import { readJournal } from '#harness/report/past-drill.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import type { GeneratedSoak } from './generate.ts'
-import { type SoakResult, evaluateSoak } from './soak.ts'
 import { parseJson } from '#runtime/parse-json.ts'
+import type { GeneratedSoak } from './generate.ts'
+import { evaluateSoak, type SoakResult } from './soak.ts'
 
 export const defaultSlo = 0.999
 
@@ -20,23 +19,14 @@ export function soakText(soak: SoakResult): string {
   return `${JSON.stringify(soak, null, 2)}\n`
 }
 
-/** Each additional data set has its journal in a subfolder named after it. */
-async function readJournals(folder: string): Promise<{ journal: Journal; others: Record<string, Journal> }> {
-  const journal = await readJournal(folder)
-  const others: Record<string, Journal> = {}
-  for (const name of Object.keys(journal.dataSets ?? {}).slice(1))
-    others[name] = await readJournal(dataSetFolder(folder, name))
-  return { journal, others }
-}
-
 /** Computes the results of a finished soak, and writes them and the runbook to its folder. */
 export async function saveSoak(
   folder: string,
   generated: Pick<GeneratedSoak, 'file' | 'text'>,
   slo: number,
 ): Promise<SoakResult> {
-  const { journal, others } = await readJournals(folder)
-  const soak = evaluateSoak(journal, others, slo)
+  const journal = await readJournal(folder)
+  const soak = evaluateSoak(journal, slo)
   await writeFile(join(folder, generated.file), generated.text)
   await writeFile(join(folder, soakFile), soakText(soak))
   return soak
@@ -54,13 +44,12 @@ export interface RecomputedSoak {
  * @throws EnvironmentError if the files can't be read
  */
 export async function recomputeSoak(folder: string, slo?: number): Promise<RecomputedSoak> {
-  const { journal, others } = await readJournals(folder)
+  const journal = await readJournal(folder)
   const stored = await readStored(join(folder, soakFile))
-  const folders = [folder, ...Object.keys(others).map((name) => join(folder, name))]
-  const changed = (await Promise.all(folders.map(integrityWarnings))).flat()
-  if (stored !== null && stored.text !== soakText(evaluateSoak(journal, others, stored.slo)))
+  const changed = [...(await integrityWarnings(folder))]
+  if (stored !== null && stored.text !== soakText(evaluateSoak(journal, stored.slo)))
     changed.push(`${soakFile} does not match the journal: one of them was modified`)
-  return { soak: evaluateSoak(journal, others, slo ?? stored?.slo ?? defaultSlo), changed }
+  return { soak: evaluateSoak(journal, slo ?? stored?.slo ?? defaultSlo), changed }
 }
 
 async function readStored(file: string): Promise<{ readonly text: string; readonly slo: number } | null> {

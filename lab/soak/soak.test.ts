@@ -6,6 +6,7 @@ import type { Check, Incident, Journal } from '#protocol/journal.ts'
 import { goodRecord, ns } from '#test/fixtures/histories.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import { areaCollectionOf, incidentOf } from '#test/fixtures/planted-journals.ts'
+import { withDataSets } from '#harness/measure/verdict/data-sets.ts'
 import { availabilityOf, mtbfOf, mttrOf } from './estimates.ts'
 import { computeSoakMetrics, isUnknown, type SoakMetrics } from './metrics.ts'
 import { evaluateSoak } from './soak.ts'
@@ -27,8 +28,8 @@ function metricsOf(journal: Journal): SoakMetrics {
 }
 
 const out = (id: string, atMs: number, restoredMs: number | null): Incident => incidentOf(id, atMs, { restoredMs })
-const verdictOf = (journal: Journal): string => evaluateSoak(journal, {}, slo).verdict
-const screenOf = (journal: Journal): string => renderSoak(evaluateSoak(journal, {}, slo))
+const verdictOf = (journal: Journal): string => evaluateSoak(journal, slo).verdict
+const screenOf = (journal: Journal): string => renderSoak(evaluateSoak(journal, slo))
 
 void test('failures count client-visible outages, not injected faults', () => {
   const journal = journalOf([out('f1', 11_000, 2000), out('f2', 30_000, 0), out('unexplained-1', 50_000, 3000)])
@@ -121,6 +122,9 @@ void test('only a safety check fails a soak, in any data set and even after an i
   assert.match(screenOf(withCheck('no unexplained outage', 'fail')), /^note: no unexplained outage: planted\nPASS/m)
   const interrupted = journalOf([], { interruption: 'interrupted by SIGINT' })
   assert.equal(verdictOf(interrupted), 'unknown')
-  const both = evaluateSoak(interrupted, { stock: withCheck('no split brain', 'fail') }, slo)
+  const both = evaluateSoak(
+    withDataSets(interrupted, [{ ...withCheck('no split brain', 'fail'), dataSet: 'stock' }]),
+    slo,
+  )
   assert.deepEqual([both.verdict, both.violations], ['fail', ['stock: no split brain: planted']])
 })

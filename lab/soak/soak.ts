@@ -1,5 +1,5 @@
 // Builds the contents of soak.json: the metrics of each data set and the safety verdict.
-import type { Check, Journal, Verdict } from '#protocol/journal.ts'
+import { type Check, dataSetJournals, type Journal, type Verdict } from '#protocol/journal.ts'
 import { computeSoakMetrics, isUnknown, type SoakMetrics, type UnknownSoakMetric } from './metrics.ts'
 
 export interface SoakResult {
@@ -19,15 +19,11 @@ export interface SoakResult {
   readonly notes: readonly string[]
 }
 
-/**
- * @param others the journals of additional data sets, by name
- * @param slo the target availability, between 0 and 1 exclusive
- */
-export function evaluateSoak(journal: Journal, others: Readonly<Record<string, Journal>>, slo: number): SoakResult {
-  const firstDataSet = Object.keys(journal.dataSets ?? {})[0] ?? journal.stack.label
-  const parts = Object.entries({ [firstDataSet]: journal, ...others }).map(([name, own]) => ({
-    name,
-    of: Object.keys(others).length === 0 ? '' : `${name}: `,
+/** @param slo the target availability, between 0 and 1 exclusive */
+export function evaluateSoak(journal: Journal, slo: number): SoakResult {
+  const parts = dataSetJournals(journal).map((own) => ({
+    name: own.dataSet,
+    of: journal.dataSets === undefined ? '' : `${own.dataSet}: `,
     checks: own.checks,
     metrics: computeSoakMetrics(own, slo),
   }))

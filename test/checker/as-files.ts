@@ -6,7 +6,7 @@ import type { DrillFiles, FinalReadsFile, RecordFile } from './files.ts'
 export function toDrillFiles(record: DrillRecord): DrillFiles {
   return {
     record: JSON.parse(recordText(record)) as RecordFile,
-    finalReads: JSON.parse(finalReadsText(record.finalReads)) as FinalReadsFile,
+    finalReads: JSON.parse(finalReadsText(record)) as FinalReadsFile,
     operations: record.operations,
     timeline: record.events.map(({ atNs, kind, epoch, clockErrorMs }) => ({
       atNs,

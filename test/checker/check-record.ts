@@ -1,23 +1,32 @@
 // Computes a drill's metrics from its files, independently of the product, and compares them with its journal.
 // `node test/checker/check-record.ts DRILL_FOLDER`: exit code 0 if they are equal, 1 if they differ.
-import { readJsonLines, readDrill, readJsonFile } from './files.ts'
+import { readJsonLines, readDrill, readDataSetNames, readJournal } from './files.ts'
 import { computeCheckerMetrics, type CheckerMetrics } from './metrics.ts'
 import { differences, journalFile } from './journal-metrics.ts'
 import { journalVerdictsSchema, sampleLine, unsupportedVerdicts } from './verdicts.ts'
 
-/** @throws Error if a file of the folder is missing or invalid, or if the record has no load */
-export async function checkFolder(
-  folder: string,
-): Promise<{ metrics: CheckerMetrics; differences: readonly string[] }> {
-  const files = await readDrill(folder)
+interface Checked {
+  /** Of the first data set. */
+  readonly metrics: CheckerMetrics
+  readonly differences: readonly string[]
+}
+
+async function checkDataSet(folder: string, dataSet: string): Promise<Checked> {
+  const files = await readDrill(folder, dataSet)
   const metrics = computeCheckerMetrics(files)
-  const different = differences(metrics, await readJsonFile(folder, 'journal.json', journalFile))
+  const different = differences(metrics, await readJournal(folder, journalFile, dataSet))
   const unsupported = unsupportedVerdicts(
     files,
-    await readJsonLines(folder, 'samples.ndjson', sampleLine),
-    await readJsonFile(folder, 'journal.json', journalVerdictsSchema),
+    await readJsonLines(folder, 'samples.ndjson', sampleLine, dataSet),
+    await readJournal(folder, journalVerdictsSchema, dataSet),
   )
-  return { metrics, differences: [...different, ...unsupported] }
+  return { metrics, differences: [...different, ...unsupported].map((text) => `${dataSet}: ${text}`) }
+}
+
+/** @throws Error if a file of the folder is missing or invalid, or if the record has no load */
+export async function checkFolder(folder: string): Promise<Checked> {
+  const all = await Array.fromAsync(await readDataSetNames(folder), (dataSet) => checkDataSet(folder, dataSet))
+  return { metrics: all[0]!.metrics, differences: all.flatMap((checked) => checked.differences) }
 }
 
 async function main(folder: string | undefined): Promise<number> {

@@ -31,7 +31,7 @@ async function withFile(name: string, text: string): Promise<string> {
 }
 
 void test('a complete drill is read back unchanged', async () => {
-  const files = await readDrill(folder)
+  const files = await readDrill(folder, 'orders')
   assert.equal(files.operations.length, operations.length)
   assert.deepEqual(files.finalReads, finalReads)
   await assert.rejects(checkFolder(folder), /journal\.json/)
@@ -54,7 +54,7 @@ for (const [name, text, expected] of [
   void test(`an invalid ${name} is reported: ${String(expected)}`, async () => {
     const broken = await withFile(name, text)
     try {
-      await assert.rejects(readDrill(broken), expected)
+      await assert.rejects(readDrill(broken, 'orders'), expected)
     } finally {
       await rm(broken, { recursive: true, force: true })
     }

@@ -258,6 +258,11 @@ export function isAck(op: Op): op is Ack {
   return op.isWrite && op.outcome === 'ok'
 }
 
+const named = z.looseObject({ dataSet: z.string() })
+const anyLine = z.object({ dataSet: z.string().optional() })
+const byName = z.record(z.string(), z.unknown()).default({})
+const wholeRecord = named.extend({ otherDataSets: z.array(named).default([]) })
+
 /** @throws Error with the location and the problem */
 function parseJson<Value>(place: string, schema: z.ZodType<Value>, json: string): Value {
   let value: unknown
@@ -266,6 +271,10 @@ function parseJson<Value>(place: string, schema: z.ZodType<Value>, json: string)
   } catch {
     throw new Error(`${place}: expected JSON`)
   }
+  return parseValue(place, schema, value)
+}
+
+function parseValue<Value>(place: string, schema: z.ZodType<Value>, value: unknown): Value {
   const { success, data, error } = schema.safeParse(value)
   if (success) return data
   const [issue] = error.issues
@@ -274,29 +283,52 @@ function parseJson<Value>(place: string, schema: z.ZodType<Value>, json: string)
 }
 
 /** @throws Error if the file is missing, is not JSON or does not match the schema */
-export async function readJsonFile<Value>(folder: string, name: string, schema: z.ZodType<Value>): Promise<Value> {
+async function readJsonFile<Value>(folder: string, name: string, schema: z.ZodType<Value>): Promise<Value> {
   return parseJson(name, schema, await readFile(join(folder, name), 'utf8'))
 }
 
-/** @throws Error as `readJsonFile` does */
+/** Skips the lines that name another data set. @throws Error as `readJsonFile` does */
 export async function readJsonLines<Value>(
   folder: string,
   name: string,
   schema: z.ZodType<Value>,
+  dataSet: string,
 ): Promise<readonly Value[]> {
   const all = (await readFile(join(folder, name), 'utf8')).split('\n')
-  return all.flatMap((line, at) => (line.trim() === '' ? [] : [parseJson(`${name}:${at + 1}`, schema, line)]))
+  return all.flatMap((line, at) => {
+    if (line.trim() === '') return []
+    const place = `${name}:${at + 1}`
+    const owner = parseJson(place, anyLine, line).dataSet ?? dataSet
+    return owner === dataSet ? [parseJson(place, schema, line)] : []
+  })
 }
 
-/** @throws Error as `readJsonFile` does */
-export async function readDrill(folder: string): Promise<DrillFiles> {
-  const record = await readJsonFile(folder, 'record.json', recordFile)
+/** The names of a drill's data sets, in order. */
+export async function readDataSetNames(folder: string): Promise<readonly string[]> {
+  const record = await readJsonFile(folder, 'record.json', wholeRecord)
+  return [record, ...record.otherDataSets].map(({ dataSet }) => dataSet)
+}
+
+/** Reads the part of journal.json that describes one data set. */
+export async function readJournal<Value>(folder: string, schema: z.ZodType<Value>, dataSet: string): Promise<Value> {
+  const journal = await readJsonFile(folder, 'journal.json', named.extend({ dataSets: byName }))
+  const own = dataSet === journal.dataSet ? journal : journal.dataSets[dataSet]
+  return parseValue('journal.json', schema, own)
+}
+
+/** Reads one data set. @throws Error as `readJsonFile` does */
+export async function readDrill(folder: string, dataSet: string): Promise<DrillFiles> {
+  const whole = await readJsonFile(folder, 'record.json', wholeRecord)
+  const reads = await readJsonFile(folder, 'final-reads.json', z.looseObject({ otherDataSets: byName }))
+  const other = whole.otherDataSets.find((own) => own.dataSet === dataSet)
+  const own = other === undefined ? whole : { ...other, originNs: whole['originNs'], stalls: whole['stalls'] }
+  const record = parseValue('record.json', recordFile, own)
   const isSet = (record.runbook.load.workload ?? 'set') === 'set'
   return {
     record,
-    shared: isSet ? undefined : sharedFindings(await readJsonFile(folder, 'journal.json', sharedJournal)),
-    finalReads: await readJsonFile(folder, 'final-reads.json', finalReadsFile),
-    operations: await readJsonLines(folder, 'ops.ndjson', operationLine),
-    timeline: await readJsonLines(folder, 'timeline.ndjson', eventLine),
+    shared: isSet ? undefined : sharedFindings(await readJournal(folder, sharedJournal, dataSet)),
+    finalReads: parseValue('final-reads.json', finalReadsFile, other ? reads.otherDataSets[dataSet] : reads),
+    operations: await readJsonLines(folder, 'ops.ndjson', operationLine, dataSet),
+    timeline: await readJsonLines(folder, 'timeline.ndjson', eventLine, dataSet),
   }
 }

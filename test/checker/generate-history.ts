@@ -310,7 +310,6 @@ export function recordOf(
       ms: (to - from) / 1e6,
     })),
     eventErrors: [],
-    dataSets: {},
     wanBytes: null,
     interruption: null,
   }

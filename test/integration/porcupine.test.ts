@@ -49,8 +49,12 @@ void test('valid histories are linearizable', async () => {
     ],
   )
   const expected = { isLinearizable: true, reason: '5 keys checked', visualization: 'linearizability.html' }
-  assert.deepEqual(await checkLinearizability(porcupine, input, folder), expected)
-  const incomplete = await checkLinearizability(porcupine, { ...input, missing: 'not collected' }, folder)
+  assert.deepEqual(await checkLinearizability(porcupine, input, join(folder, 'linearizability.html')), expected)
+  const incomplete = await checkLinearizability(
+    porcupine,
+    { ...input, missing: 'not collected' },
+    join(folder, 'linearizability.html'),
+  )
   assert.deepEqual(incomplete, { isLinearizable: null, reason: 'not collected', visualization: null })
 })
 
@@ -66,7 +70,11 @@ void test('planted violations are found and visualized, even after a key that is
     },
     [{ lostPut: [] }],
   )
-  const { isLinearizable, reason, visualization } = await checkLinearizability(porcupine, input, folder)
+  const { isLinearizable, reason, visualization } = await checkLinearizability(
+    porcupine,
+    input,
+    join(folder, 'linearizability.html'),
+  )
   assert.deepEqual([isLinearizable, reason], [false, 'violations in at least 4 of 6 keys, first staleRead'])
   const page = await readFile(join(folder, String(visualization)), 'utf8')
   assert.match(page, /staleRead/)
@@ -74,10 +82,14 @@ void test('planted violations are found and visualized, even after a key that is
 })
 
 void test('a check that times out or fails is unknown', async () => {
-  const slow = await checkLinearizability(porcupine, inputOf({ hard }), folder, 300)
+  const slow = await checkLinearizability(porcupine, inputOf({ hard }), join(folder, 'linearizability.html'), 300)
   assert.equal(slow.isLinearizable, null)
   assert.match(slow.reason, /timed out after 300 ms/)
-  const broken = await checkLinearizability((_, limits) => porcupine('text', limits), inputOf({ hard }), folder)
+  const broken = await checkLinearizability(
+    (_, limits) => porcupine('text', limits),
+    inputOf({ hard }),
+    join(folder, 'linearizability.html'),
+  )
   assert.equal(broken.isLinearizable, null)
   assert.match(broken.reason, /exited with code 1 .*cannot unmarshal/)
 })

@@ -163,11 +163,7 @@ function drills(): Registry {
     interruption: null,
   }
   const { incidents, collection } = threeIncidents()
-  return createDrillMetrics(
-    [{ journal: { ...measure(goodRecord()), incidents, collection }, endedMs: 1000 }],
-    live,
-    'orders',
-  )
+  return createDrillMetrics([{ journal: { ...measure(goodRecord()), incidents, collection }, endedMs: 1000 }], live)
 }
 
 function scrapes(): Registry {

@@ -5,14 +5,14 @@ import { describeDrill } from '#harness/report/story.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
 import { b } from '#test/fixtures/layouts.ts'
 import { measure } from '#test/fixtures/measure.ts'
-import { summarizeDataSet } from './data-sets.ts'
-import type { DrillRecord } from '../record.ts'
+import { withSecondDataSet } from '#test/fixtures/data-sets.ts'
+import { withStackFacts } from '#harness/record/stack-facts.ts'
+import { type DrillRecord, emptyFinalReads, splitByDataSet } from '../record.ts'
 
 const good = goodRecord()
 const home = { ...good.runbook.topology, home: b }
-const stock: DrillRecord = { ...good, runbook: { ...good.runbook, topology: home } }
-const journalWith = (record: DrillRecord) =>
-  measure({ ...good, dataSets: { stock: summarizeDataSet(measure(record)) } })
+const stock: DrillRecord = withStackFacts({ ...good, runbook: { ...good.runbook, topology: home } })
+const journalWith = (record: DrillRecord) => measure(withSecondDataSet(good, record))
 
 void test('a drill with one data set has no dataSets field', () => {
   assert.equal(measure(good).dataSets, undefined)
@@ -23,7 +23,7 @@ void test('every data set, including the first, has its own metrics', () => {
   assert.equal(verdict, 'pass')
   assert.deepEqual(Object.keys(dataSets), ['orders', 'stock'])
   assert.deepEqual(dataSets['orders']?.rto, rto)
-  assert.equal(dataSets['stock']?.home, 'b')
+  assert.equal(dataSets['stock']?.topology.home, 'b')
   assert.match(checks.find(({ name }) => name === 'data set stock')?.reason ?? '', /objectives were met/)
 })
 
@@ -42,6 +42,33 @@ void test('a write lost in another data set fails the drill and is attributed to
   assert.deepEqual([dataSets['orders']?.verdict, dataSets['stock']?.verdict], ['pass', 'fail'])
   assert.deepEqual([rpo['postgres']?.lostCount, dataSets['stock']?.rpo['postgres']?.lostCount], [0, 1])
   assert.match(checks.find(({ name }) => name === 'data set stock')?.reason ?? '', /acked writes survive/)
+})
+
+// Both data sets use the same areas, sequence numbers and keys, so the first could hide a defect of the second.
+const lastFiveSecondsNs = stock.load!.toNs - 5_000_000_000n
+const withOutage = stock.operations.map((operation) =>
+  BigInt(operation.intendedNs) < lastFiveSecondsNs ? operation : { ...operation, outcome: 'unknown' as const },
+)
+const failedCheck = { name: 'planted', kind: 'safety', status: 'fail', reason: '' } as const
+for (const [defect, change, verdict] of [
+  ['an outage', { operations: withOutage }, 'fail'],
+  ['a failed check', { checks: [...stock.checks, failedCheck] }, 'fail'],
+  ['a missing check', { checks: [] }, 'unknown'],
+  ['a missing operation', { operations: stock.operations.slice(1) }, 'unknown'],
+  ['an empty history', { operations: [] }, 'unknown'],
+  ['an unread store', { finalReads: emptyFinalReads }, 'unknown'],
+  ['a missing event', { eventErrors: ['controller.b is not responding'] }, 'unknown'],
+] as const)
+  void test(`${defect} in the second data set alone gives ${verdict}`, () => {
+    const journal = journalWith({ ...stock, ...change })
+    assert.equal(journal.verdict, verdict)
+    assert.deepEqual(journal.dataSets?.['orders'], measure(good))
+    assert.deepEqual(journal.dataSets['stock'], { ...measure({ ...stock, ...change }), dataSet: 'stock' })
+  })
+
+void test('a data set does not inherit evidence that only the first has', () => {
+  const [, second] = splitByDataSet(withSecondDataSet({ ...good, tables: [] }, stock))
+  assert.equal(second?.tables, undefined)
 })
 
 void test('an unaffected data set is not described as restored after 0 ms', () => {

@@ -19,7 +19,6 @@ import {
   recordedChecks,
 } from './checks.ts'
 import { consistencyObjectives, workloadChecks } from './consistency.ts'
-import { withDataSets } from './data-sets.ts'
 import { checkEarlierData } from './earlier-data.ts'
 import { evaluateExpectations } from './expectations.ts'
 import { findingsOf } from './findings.ts'
@@ -78,13 +77,14 @@ export function reachVerdict(metrics: AnalyzedMetrics): Journal {
   ]
   const checks = excuseHostLoss(record, checksOf(metrics))
   const verdict = verdictOf(objectives, checks)
-  const journal: Journal = {
+  return {
     schemaVersion: 1,
     verdict,
     exitCode: exitCodes[verdict],
     runbook: record.runbookName,
     seed: record.seed,
     world: record.world,
+    dataSet: record.dataSet,
     objectives,
     findings: findingsOf(metrics, objectives),
     ...journalMetrics(metrics, reasons),
@@ -95,5 +95,4 @@ export function reachVerdict(metrics: AnalyzedMetrics): Journal {
     checks,
     ...reportDetails(metrics, reasons),
   }
-  return withDataSets(journal, record.dataSets, record.dataSet)
 }

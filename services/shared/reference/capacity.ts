@@ -8,8 +8,3 @@ export type RedisMemoryUsage = z.infer<typeof redisMemoryUsage>
 /** GET /disk on an agent: the file system of its Postgres volume. This is Docker's disk unless the topology sets `disk`. */
 export const diskCapacity = z.object({ freeBytes: z.number(), sizeBytes: z.number() })
 export type DiskCapacity = z.infer<typeof diskCapacity>
-
-/** `maxmemory` of services/redis/redis.conf. */
-export const redisLimitBytes = 256 * 2 ** 20
-/** Storage per order in one Redis, and on disk across three regions. Rounded up from docs/how-to/long-lived-worlds.md. */
-export const orderBytes = { redis: 460, disk: 6144 } as const

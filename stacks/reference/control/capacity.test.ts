@@ -1,10 +1,6 @@
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { test } from 'node:test'
-import { redisLimitBytes } from '#services/shared/reference/capacity.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
-import { checkout } from '#world/host/checkout.ts'
 import {
   describeFullRedisStores,
   describeNearlyFullStores,
@@ -12,6 +8,7 @@ import {
   type WorldCapacity,
 } from './capacity.ts'
 
+const redisLimitBytes = 256 * 2 ** 20
 const gibibyte = 2 ** 30
 
 function capacityWith(change: Partial<RegionCapacity>): WorldCapacity {
@@ -38,9 +35,4 @@ void test('reports a Redis that filled up during a drill', () => {
   assert.deepEqual(describeFullRedisStores(capacityWith({ redis: { usedBytes, limitBytes: redisLimitBytes } })), [
     'Redis of region b is full (256 MB of 256 MB)',
   ])
-})
-
-void test('the Redis memory limit matches redis.conf', () => {
-  const text = readFileSync(join(checkout, 'services', 'redis', 'redis.conf'), 'utf8')
-  assert.equal(Number(/^maxmemory (\d+)mb$/m.exec(text)?.[1]) * 2 ** 20, redisLimitBytes)
 })

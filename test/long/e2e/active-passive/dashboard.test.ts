@@ -228,11 +228,7 @@ void test('keyboard only: a drill is started and approved, and its failover, ver
   assert.equal(await verdict.getAttribute('data-verdict'), journal.verdict)
   assert.deepEqual(
     await page.locator('[data-result="orders"] dd').allTextContents(),
-    allDataSetRows(journal, 'orders').flatMap(({ firstWrite, restored, lost }) => [
-      firstWrite.text,
-      restored.text,
-      lost.text,
-    ]),
+    allDataSetRows(journal).flatMap(({ firstWrite, restored, lost }) => [firstWrite.text, restored.text, lost.text]),
   )
   const opened = page.context().waitForEvent('page')
   await page.getByRole('button', { name: 'Open the report' }).click()
