@@ -25,6 +25,8 @@ for (const [line, expected] of [
   ['help run', /^Usage: firedrill run [^]*Examples:/],
   ['help fault inject', /^Usage: firedrill fault inject /],
   ['list', /^region-loss +Lose the primary region \[any-stack\]$/m],
+  ['list --topology examples/etcd/topology.yaml', /^(?![^]*kafka-loss)[^]*\nregion-loss /],
+  ['list --topology examples/etcd/topology.yaml --all', /^kafka-loss +\w/m],
   ['list topologies', /^([a-z-]+ +[A-Z].+\n)+$/],
   ['list topologies --json', /"name": "one-region",\s+"title": "One region/],
   ['list faults', /^power-loss +\w/m],
@@ -101,6 +103,8 @@ void test('validate checks every runbook in a folder, and can report as JSON', a
     stdout: `${starter} is valid\n`,
     stderr: '',
   })
+  const own = await firedrillInProcess('validate', starter, '--topology', 'examples/etcd/topology.yaml')
+  assert.equal(own.exitCode, 0, own.stderr)
   await writeFile(join(folder.path, 'bad.yml'), 'title: 5\n')
   const { exitCode, stdout } = await firedrillInProcess('validate', folder.path, '--json')
   const { problems, ...result } = JSON.parse(stdout) as { problems: string[] }

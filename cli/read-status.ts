@@ -1,36 +1,61 @@
 import type { Roles } from '#protocol/data-set.ts'
 import { stackOf } from '#harness/registry.ts'
-import { isReference } from '#services/shared/reference/topology.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { asReference } from '#stacks/reference/control/data-set-view.ts'
-import { readReferenceDetails, type ReferenceDetails } from '#stacks/reference/deployment/status.ts'
 import type { Engine } from '#world/docker/docker-engine.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { readWorldStatus, type WorldStatus } from '#world/status.ts'
+import { dormantTargets } from '#world/registry.ts'
+import type { ContainerFacts, Target } from '#protocol/service.ts'
+import type { StackState } from '#protocol/stack-state.ts'
+import { stackContainersIn } from '#lab/dashboard/observed.ts'
+import { jobsOf } from '#world/registry.ts'
 
-export interface StackDetails {
-  /** Empty if the WAN is not running. */
-  readonly dataSets: readonly (Roles & { readonly name: string; readonly problems: readonly string[] })[]
+interface DataSetStatus extends Roles {
+  readonly name: string
+  readonly problems: readonly string[]
 }
 
-type Details = StackDetails | (StackDetails & ReferenceDetails)
-export type Status = WorldStatus & Details
+/** Empty if the WAN is not running. */
+interface StackStatus {
+  readonly dataSets: readonly DataSetStatus[]
+  /** The containers that are stopped on purpose. */
+  readonly dormant?: readonly Target[]
+  /** Absent if the stack reports no state of its own. */
+  readonly stack?: StackState | undefined
+}
+
+export type Status = WorldStatus & StackStatus
+
+const probeTimeoutMs = 2500
 
 export function readStatus(docker: Engine['docker'], name: string): Promise<Status> {
-  return readWorldStatus<Details>(docker, name, async (topology, world, reason) => {
-    const reference = isReference(topology) ? readReferenceDetails(topology, world && asReference(world), reason) : null
-    const [common, own] = await Promise.all([readDataSets(world), reference])
-    return { ...common, ...own }
-  })
+  return readWorldStatus(docker, name, readStackStatus)
 }
 
-async function readDataSets(world: RunningWorld | null): Promise<StackDetails> {
+async function readStackStatus(
+  world: RunningWorld | null,
+  containers: readonly ContainerFacts[],
+): Promise<StackStatus> {
   if (world === null) return { dataSets: [] }
+  const { topology } = world
+  const dormant = await dormantTargets(world).catch(() => jobsOf(topology))
+  const [dataSets, stack] = await Promise.all([
+    readDataSets(world),
+    stackOf(topology).status?.(world, {
+      withDetails: true,
+      containersIn: (site) => stackContainersIn({ topology, containers, dormant }, site),
+      probe: (_name, read) => read(probeTimeoutMs).catch(() => null),
+    }),
+  ])
+  return { dataSets, dormant, stack }
+}
+
+async function readDataSets(world: RunningWorld): Promise<readonly DataSetStatus[]> {
   const stack = stackOf(world.topology)
   const dataSets = stack.dataSets(world.topology).map(async (dataSet) => {
     const problems = stack.problems(world, dataSet, { atHome: false }).catch((error: unknown) => [messageOf(error)])
     const { members, epoch } = await stack.roles(world, dataSet)
     return { name: dataSet.name, members, epoch, problems: (await problems).map((line) => world.redact(line)) }
   })
-  return { dataSets: await Promise.all(dataSets) }
+  return Promise.all(dataSets)
 }

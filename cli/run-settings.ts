@@ -3,10 +3,8 @@ import { dirname, join } from 'node:path'
 import { setsTopology } from '#harness/runbook/topology-overrides.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { deploymentOf } from '#world/registry.ts'
-import { siteSettings } from '#stacks/reference/deployment/settings.ts'
 import { shellQuote } from '#world/topology-environment.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
-import { isReference } from '#services/shared/reference/topology.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { steeringSettings } from './topology-options.ts'
 
@@ -33,22 +31,17 @@ export function settingsOf({ steering, rate, set }: RunSettings): readonly strin
 /** Returns the command line that reproduces the drill. */
 export function commandOf(loaded: LoadedRunbook, options: RunSettings, seed: number): string {
   const isShipped = dirname(loaded.file) === join(checkout, 'runbooks')
-  const isStated = options.topology !== undefined || setsSites(options)
-  // Include the sites explicitly, because a different world may be running when the command is repeated.
   const { topology: used } = loaded.runbook
-  const isSet = (each: string) => settingsOf(options).some((own) => own.split('=')[0] === each.split('=')[0])
-  const sites = isStated || !isReference(used) ? [] : siteSettings(used).filter((each) => !isSet(each))
-  const inherited = isReference(used) ? [] : deploymentOf(used).commandOptions(used)
-  const topology = options.topology === undefined ? inherited : ['--topology', options.topology]
-  const argv = ['./firedrill', 'run', isShipped ? loaded.name : loaded.file, ...topology, '--seed', String(seed)]
+  const argv = ['./firedrill', 'run', isShipped ? loaded.name : loaded.file]
+  // State an inherited topology, because a different world may be running when the command is repeated.
+  if (options.topology === undefined) argv.push(...deploymentOf(used).commandOptions(used))
+  else argv.push('--topology', options.topology)
+  argv.push('--seed', String(seed))
   if (options.allowExec === true) argv.push('--allow-exec')
   const listsOverrides = options.topology === undefined && used.overrides !== undefined
-  return [
-    ...argv,
-    ...[...new Set([...sites, ...settingsOf(options)])]
-      .filter((each) => !argv.includes(each) && !(listsOverrides && setsTopology(each)))
-      .flatMap((each) => ['--set', each]),
-  ]
-    .map(shellQuote)
-    .join(' ')
+  for (const setting of settingsOf(options)) {
+    const isListed = argv.includes(setting) || (listsOverrides && setsTopology(setting))
+    if (!isListed) argv.push('--set', setting)
+  }
+  return argv.map(shellQuote).join(' ')
 }

@@ -3,15 +3,14 @@
 const runbook = `# yaml-language-server: $schema=./runbook.schema.json
 # Starter runbook: a region fails and recovers. lose-a-region.md is the plan for the participants.
 # README.md lists the commands. All keys are described in firedrill's docs/reference/runbooks.md.
-title: Lose region \${target}
+title: Lose \${target}
 
-# Use a parameter as \${...}, quoted if it is inside { }. Override one with: run --set target=b
+# Use a parameter as \${...}, quoted if it is inside { }. Override one with: run --set away=1m
 parameters:
-  target: { default: a, description: The region that is lost }
+  target: { default: region of primary, description: The region that is lost }
   away: { default: 20s, description: Duration of the outage }
 
-# The drill uses the running world, or creates one with three regions. With commit: quorum, no acknowledged write is lost.
-topology: { pattern: active-passive, steering: glb, commit: quorum, home: a }
+# The drill uses the topology of --topology or of the running world, or else the default one.
 
 # The drill passes only if it meets these objectives.
 objectives: { rto: 10s, rto-first-write: 5s, rpo: 0s }
@@ -26,8 +25,8 @@ abort-when: { no-acks-for: 60s, success-rate: '< 20% for 40s' }
 method:
   - hold: 15s
     notes: Have the report of the last game day ready
-  - approve: Everybody ready to lose region \${target}?
-  - fault: { id: outage, kind: power-loss, target: 'region \${target}' }
+  - approve: Everybody ready to lose \${target}?
+  - fault: { id: outage, kind: power-loss, target: '\${target}' }
   # These steps run in parallel, and the drill waits for both.
   - parallel:
       - hold: \${away}
@@ -42,6 +41,7 @@ rollback:
   - heal: outage
   - wait-for: { event: resynced, within: 120s }
   - action: failback
+    optional: true
 `
 
 const prose = `# lose-a-region: a region loses its network and its power

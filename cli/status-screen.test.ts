@@ -70,3 +70,29 @@ test('each kind of problem is enough for exit code 1', async () => {
   ]
   for (const problem of problems) assert.ok(hasProblem({ ...healthy, ...problem }), JSON.stringify(problem))
 })
+
+test("a stack's own table replaces the roles, and its warning is a problem", () => {
+  const containers = targetsOf(topology).map((target) => ({ ...target, state: 'running' }) as ContainerFacts)
+  const details = {
+    warnings: ['AT RISK: no backup'],
+    notes: [],
+    sites: { [topology.home]: [['disk', 'half full']] as const },
+  }
+  const headline = { tone: 'calm', text: '', detail: '' } as const
+  const stack = { label: '', summary: '', headline, regions: {}, dataSets: {}, details }
+  const status = {
+    world: 'w',
+    topology,
+    containers,
+    dataSets: [],
+    steering: [],
+    faults: [],
+    nowNs: '0',
+    wanReason: null,
+  }
+  assert.match(
+    formatStatus({ ...status, stack }),
+    /^AT RISK: no backup\n\nregion us-east-1\n.*\n +disk +half full\n\n/m,
+  )
+  assert.deepEqual([hasProblem(status), hasProblem({ ...status, stack })], [false, true])
+})

@@ -1,23 +1,16 @@
 // A command that injects faults needs a watchdog that runs the same code and uses the same Docker endpoint.
 import { createHash } from 'node:crypto'
-import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { checkout } from '#world/host/checkout.ts'
 import type { Engine } from '#world/docker/docker-engine.ts'
+import manifest from '../package.json' with { type: 'json' }
 
-/** Paths that cover every module that the watchdog imports. */
+/** The source folders, which cover every module that the watchdog or a plug-in can import, and the dependencies. */
 export const watchdogSourcePaths = [
-  'chaos',
-  'harness',
-  'lab',
-  'stacks',
-  'services/shared',
-  'protocol',
-  'runtime',
-  'world',
-  'cli',
+  ...Object.values(manifest.imports).map((pattern) => join(pattern, '..')),
   'package-lock.json',
-]
+].filter((path) => path !== 'test' && existsSync(join(checkout, path)))
 
 /** Identifies a watchdog by Docker endpoint and source hash, independently of the install location. */
 export function watchdogIdentity(engine: Engine): string {

@@ -12,11 +12,12 @@ import { EnvironmentError } from '#runtime/environment-error.ts'
 import { topologyDifferences } from '#protocol/topology-difference.ts'
 import { recreateCommand } from '#world/topology-environment.ts'
 import { bringUp } from '#world/up.ts'
-import { promptYesNo, canPrompt } from './prompt.ts'
+import type { LockOwner } from '#protocol/locks.ts'
+import { canPrompt, promptYesNo } from './prompt.ts'
 import { drillProgress } from './drill-progress.ts'
 import { ensureWatchdog } from './watchdog.ts'
 import { announceDashboard } from './announce-dashboard.ts'
-import { printNotice, hostConfig } from './shared.ts'
+import { hostConfig, printNotice } from './shared.ts'
 
 export interface RecreateOptions {
   readonly recreate?: true
@@ -37,6 +38,7 @@ export interface WorldManagerOptions extends RecreateOptions {
   readonly world: string
   /** The activity that the lock reports to other commands. */
   readonly doing: string
+  readonly purpose?: LockOwner['purpose']
   readonly interrupted: AbortSignal
   /** Start the world's dashboard too. */
   readonly dashboard?: boolean
@@ -58,8 +60,11 @@ export class WorldManager implements AsyncDisposable {
 
   /** Locks the world until the manager is disposed. */
   static async open(options: WorldManagerOptions): Promise<WorldManager> {
-    const { engine, world, doing } = options
-    return new WorldManager(options, await lockWorld({ docker: engine.docker, world, doing, say: printNotice }))
+    const { engine, world, doing, purpose } = options
+    return new WorldManager(
+      options,
+      await lockWorld({ docker: engine.docker, world, doing, purpose, say: printNotice }),
+    )
   }
 
   /** Starts or reuses the world. @throws EnvironmentError, in which case an existing world is left unchanged */

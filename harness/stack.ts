@@ -102,6 +102,8 @@ export interface FinalState extends Pick<DrillRecord, 'finalReads' | 'checks' | 
 export type FinalStateReader = (context: FinalStateContext) => Promise<FinalState>
 
 export interface StatusContext {
+  /** Whether to read `StackState.details` too. */
+  readonly withDetails?: true
   /** The stack's own containers in a site. */
   containersIn(site: Site): readonly ContainerState[]
   /**
@@ -183,7 +185,7 @@ export interface Stack<T extends Topology = Topology> extends Deployment<T>, Fau
   fuzzProfile?(topology: T): FuzzProfile
   /** Adds the stack's own commands, which `--help` lists under its name. */
   commands?(program: Command, context: CommandContext): Promise<void>
-  /** The state that the dashboard shows. Default: the containers, the members' roles and the health. */
+  /** The state that the dashboard and `status` show. Default: the containers, the members' roles and the health. */
   status?(world: RunningWorld<T>, context: StatusContext): Promise<StackState>
   /** The stack's own checks, phases and tables for one data set of a drill. Pure. */
   analyze?(input: AnalysisInput<T>): Analysis

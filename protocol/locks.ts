@@ -10,6 +10,8 @@ export const lockOwner = z.strictObject({
   id: z.string().min(8).max(64),
   /** The command being run, such as `run region-loss`. */
   doing: z.string().max(500),
+  /** `drill`: the owner reports manual faults, so they are allowed. `lifecycle`: it starts or removes the world. */
+  purpose: z.enum(['drill', 'lifecycle']).optional(),
   user: z.string().max(200),
   pid: z.number().int().positive(),
   host: z.string().max(300),

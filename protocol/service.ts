@@ -73,6 +73,8 @@ export interface Service extends Target {
   readonly hasStandbySize?: boolean
   /** A job that prepares a region's files runs on that region's host. */
   readonly runsWith?: Region
+  /** The interactive program that `connect` runs. Default: a shell. */
+  readonly connectCommand?: readonly string[] | undefined
   /** Its `cpu_shares`. Only a container that states them is started at a lower priority. */
   readonly cpuShares?: number
   /** One of firedrill's images, such as `node`. Such a container gets the testbed's defaults and is never restarted. */
@@ -116,4 +118,11 @@ export interface ContainerFacts extends Target {
 /** The remote host of a stack's container, or undefined for the hub, which runs all load clients. */
 export function hostOfService(topology: Topology, { role, runsWith, site }: Service): string | undefined {
   return role === 'client' ? undefined : hostOfSite(topology, runsWith ?? site)
+}
+
+export interface RecreatedContainer {
+  /** `client.na` */
+  readonly container: string
+  /** True if its volume had to be recreated too. */
+  readonly isEmpty: boolean
 }

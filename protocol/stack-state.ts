@@ -33,6 +33,17 @@ export interface DataSetState {
   readonly takesWrites: boolean
 }
 
+/** Information for `firedrill status` that is too slow to read for the dashboard. */
+export interface StackDetails {
+  /** Each of these makes the command exit with 1. */
+  readonly warnings: readonly string[]
+  readonly notes: readonly string[]
+  /** A table for each region, and for the witness. */
+  readonly sites: Readonly<Record<Region, readonly DetailRow[]>>
+}
+
+export type DetailRow = readonly [name: string, text: string]
+
 export interface StackState {
   readonly label: string
   readonly summary: string
@@ -49,4 +60,5 @@ export interface StackState {
   readonly mapNote?: string | null
   /** Whether a failover may need the operator's consent to lose data. */
   readonly mayLoseData?: boolean
+  readonly details?: StackDetails
 }

@@ -23,6 +23,11 @@ import {
 } from '#test/roles/failover-roles.ts'
 import { readComposeRoles } from '#test/roles/compose-roles.ts'
 import { liveResources } from '#test/roles/live-roles.ts'
+import { isReference } from '#services/shared/reference/topology.ts'
+import type { ControllerStatus } from '#services/shared/reference/controller.ts'
+import { openWorldOn } from '#world/docker/docker-world.ts'
+import { readControllersView } from '#stacks/reference/control/view-world.ts'
+import { asReference, ordersView } from '#stacks/reference/control/data-set-view.ts'
 
 interface LintOptions {
   readonly world: string
@@ -102,14 +107,21 @@ async function lintWorld(world: string, isExplicit: boolean): Promise<Report> {
     if (problem === null) resources.push(...(await liveResources(docker, world, name)))
     else printNotice(`host ${name} was not checked: ${problem}`)
   const findings = check(resources, (each) => checkRoleLabel(each, status.topology))
-  if ('controllers' in status) {
-    const observed = observedRoles(world, status)
-    findings.push(...check(resources, (each) => checkActualRole(each, observed)))
-    const reason = status.wanReason ?? status.controllers[0]?.reason ?? 'no epoch is known'
+  if (isReference(status.topology)) {
+    const controllers = status.wanReason === null ? await readControllers(docker, world) : []
+    const observed = observedRoles(world, status.topology, controllers)
+    findings.push(...check(resources, (resource) => checkActualRole(resource, observed)))
+    const reason = status.wanReason ?? 'no controller reports an epoch'
     if (observed.record === null) printNotice(`could not query the current Postgres roles in world ${world}: ${reason}`)
   }
   const clean = `world ${world}: ${resources.length} containers, networks and volumes, all failover_role labels are correct`
   return { findings, clean }
+}
+
+async function readControllers(docker: Engine['docker'], name: string): Promise<readonly ControllerStatus[]> {
+  await using world = await openWorldOn(docker, name)
+  const { controllers } = await readControllersView(ordersView(asReference(world)))
+  return Object.values(controllers).flatMap((status) => status ?? [])
 }
 
 async function runningWorld(world: string, isExplicit: boolean): Promise<Engine['docker'] | null> {

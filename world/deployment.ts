@@ -1,6 +1,6 @@
 // The part of a stack that `world/` needs in order to create, inspect and repair its containers.
 import type { Topology } from '#protocol/topology.ts'
-import type { Service, Target } from '#protocol/service.ts'
+import type { RecreatedContainer, Service, Target } from '#protocol/service.ts'
 import type { StackComposeFile, WorldAllocation } from '#protocol/compose-file.ts'
 import type { ProcessResult, RunOptions } from '#runtime/child-process.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -61,6 +61,8 @@ export interface PreparedWorld extends PreparedStack {
 
 export interface ReadyOptions {
   readonly isNew: boolean
+  /** Set only by `fault heal`: the missing containers that it has just recreated. */
+  readonly recreated?: readonly RecreatedContainer[]
   readonly signal: AbortSignal
   /** Receives the unmet conditions while waiting. */
   readonly note?: (text: string) => void

@@ -72,7 +72,7 @@ test('reports missing containers and differing settings', async () => {
   )
   assert.match(other.difference ?? '', /commit quorum -> async/)
   assert.match(other.difference ?? '', /home a -> b/)
-  assert.equal(other.recreate, './firedrill up --recreate --world x --set commit=async --set home=b')
+  assert.equal(other.recreate, './firedrill up --recreate --world x --set topology.commit=async --set topology.home=b')
   const older = await inspectExistingWorld(completeDocker, 'x', topology, images('newer'))
   assert.equal(older.difference, 'its images are older than this checkout')
 })

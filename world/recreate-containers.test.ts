@@ -3,8 +3,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { regionName } from '#protocol/sites.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
-import { type RecreatedContainer, describeRecreated } from './recreate-containers.ts'
 import { describePermanentLosses } from '#stacks/reference/deployment/lost-disks.ts'
+import type { RecreatedContainer } from '#protocol/service.ts'
+import { describeRecreated } from './recreate-containers.ts'
 
 const topology = referenceTopology.parse({})
 const emptied = (...containers: readonly string[]): readonly RecreatedContainer[] =>

@@ -5,7 +5,7 @@ import { z } from 'zod'
 import type { Topology } from '#protocol/topology.ts'
 import type { HostConfig } from '#runtime/config.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { type ContainerFacts, includesTarget, targetName } from '#protocol/service.ts'
+import { type ContainerFacts, includesTarget, type RecreatedContainer, targetName } from '#protocol/service.ts'
 import { composeKey } from '#protocol/compose-file.ts'
 import { ensureCompose, freeProjectName, saveComposeFile, savedComposePath } from './docker/compose.ts'
 import type { Engine } from './docker/docker-engine.ts'
@@ -27,21 +27,14 @@ import {
 } from './docker/world-containers.ts'
 import { dormantTargets, findService, imagesOf, listServices } from './registry.ts'
 import { fingerprintLabel, prefixesLabel, tagLabel, worldComposeFile } from './docker/testbed.ts'
-import type Dockerode from 'dockerode'
 import { prepareWithDocker } from './prepare.ts'
+import type Dockerode from 'dockerode'
 
 const projectLabel = 'com.docker.compose.project'
 const volumeLabel = 'com.docker.compose.volume'
 const savedFile = z.object({
   services: z.object({ wan: z.object({ environment: z.object({ FIREDRILL_TOPOLOGY: z.string() }) }) }),
 })
-
-export interface RecreatedContainer {
-  /** `client.na` */
-  readonly container: string
-  /** True if its volume had to be recreated too. */
-  readonly isEmpty: boolean
-}
 
 async function labelsOfVolumes(
   engines: readonly Dockerode[],

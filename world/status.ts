@@ -2,17 +2,19 @@
 // If the WAN is unreachable, only the information from Docker is available.
 import type Dockerode from 'dockerode'
 import type { Topology } from '#protocol/topology.ts'
-import { clockReply, type LedgerEntry, ledgerReply } from '#protocol/wan.ts'
+import { clockReply, type LedgerEntry, ledgerReply, type LinkChange } from '#protocol/wan.ts'
 import type { ContainerFacts } from '#protocol/service.ts'
+import type { LockOwner } from '#protocol/locks.ts'
 import { type DockerWorld, openWorldOn } from './docker/docker-world.ts'
 import type { RunningWorld } from './running-world.ts'
 import { requireInventory } from './docker/world-containers.ts'
 import { type AgentReading, readAgents } from './steering/traffic.ts'
 import { type HostStatus, hostStatuses } from './swarm/host-status.ts'
+import { readLocks } from './locks/lock-state.ts'
 
 const timeoutMs = 2500
 
-export interface WorldStatus {
+export interface WorldStatus extends WanStatus {
   readonly world: string
   readonly topology: Topology
   readonly containers: readonly ContainerFacts[]
@@ -20,6 +22,11 @@ export interface WorldStatus {
   readonly hosts?: readonly HostStatus[]
   /** Empty if the WAN is not running. */
   readonly steering: readonly AgentReading[]
+}
+
+interface WanStatus {
+  readonly links?: readonly LinkChange[]
+  readonly watchdog?: LockOwner | null
   /** Null if the WAN, which keeps the ledger, is unreachable. */
   readonly faults: readonly LedgerEntry[] | null
   /** Current time on the clock that the ledger uses. Null if the WAN is unreachable. */
@@ -35,7 +42,7 @@ export interface WorldStatus {
 export async function readWorldStatus<Details>(
   docker: Dockerode,
   name: string,
-  readDetails: (topology: Topology, world: RunningWorld | null, wanState: string) => Promise<Details>,
+  readDetails: (world: RunningWorld | null, containers: readonly ContainerFacts[]) => Promise<Details>,
 ): Promise<WorldStatus & Details> {
   const { containers, topology } = await requireInventory(docker, name)
   const wan = containers.find(({ service }) => service === 'wan')
@@ -43,8 +50,8 @@ export async function readWorldStatus<Details>(
   const wanReason = `${wanState}; start it: ./firedrill fault heal --world ${name}`
   await using world = wan?.state === 'running' ? await openWorldOn(docker, name) : null
   const [details, ledger, steering, estimates] = await Promise.all([
-    readDetails(topology, world, wanState),
-    world === null ? { faults: null, nowNs: null, wanReason } : queryLedger(world),
+    readDetails(world, containers),
+    world === null ? { faults: null, nowNs: null, wanReason } : queryWan(world),
     world === null ? [] : readAgents(world),
     world && topology.swarm && world.wan.readHostEstimates().catch(() => null),
   ])
@@ -52,11 +59,13 @@ export async function readWorldStatus<Details>(
   return topology.swarm ? { ...status, hosts: hostStatuses(status, estimates?.hosts) } : status
 }
 
-async function queryLedger(world: DockerWorld): Promise<Pick<WorldStatus, 'faults' | 'nowNs' | 'wanReason'>> {
+async function queryWan(world: DockerWorld): Promise<WanStatus> {
   try {
     const { entries } = await world.gateway.wan({ method: 'GET', path: '/ledger', reply: ledgerReply, timeoutMs })
     const clock = await world.gateway.wan({ method: 'GET', path: '/clock', reply: clockReply, timeoutMs })
-    return { faults: entries, nowNs: clock.monotonicNs, wanReason: null }
+    const [links, locks] = await Promise.all([world.wan.linkChanges(), readLocks(world)])
+    const watchdog = locks.watchdog.state === 'held' ? locks.watchdog.holder : null
+    return { faults: entries, links, watchdog, nowNs: clock.monotonicNs, wanReason: null }
   } catch (error) {
     return {
       faults: null,

@@ -21,9 +21,9 @@ const owner: Omit<LockOwner, 'doing'> = {
   since: 'then',
 }
 const free: LockStatus = { state: 'free', holder: null }
-const by = (state: 'held' | 'dead', doing = 'run region-loss'): LockStatus => ({
+const by = (state: 'held' | 'dead', purpose: 'drill' | 'lifecycle' = 'drill'): LockStatus => ({
   state,
-  holder: { ...owner, doing },
+  holder: { ...owner, doing: 'run region-loss', purpose },
 })
 
 function entry(id: string, drill: string, expiresNs: number): LedgerEntry {
@@ -75,7 +75,7 @@ void test('an unlocked world without expired faults needs at most a check for le
 })
 
 void test('a world whose `up` or `down` died half way is not healed', () => {
-  for (const doing of ['up', 'down']) assert.deepEqual(decided([], by('dead', doing)), ['', '', 'nothing'], doing)
+  assert.deepEqual(decided([], by('dead', 'lifecycle')), ['', '', 'nothing'])
 })
 
 void test('an entry from before a reboot counts as expired', () => {
@@ -219,7 +219,7 @@ void test('leftover load is stopped after each lock release, with retries until 
   await rig.watchdog.round()
   await rig.watchdog.round()
   assert.equal(rig.actions.filter((each) => each === 'end the load').length, 3)
-  rig.lock = by('held', 'up')
+  rig.lock = by('held', 'lifecycle')
   await rig.watchdog.round()
   rig.lock = free
   await rig.watchdog.round()

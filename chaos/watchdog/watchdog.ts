@@ -29,9 +29,6 @@ export interface WatchdogDecision {
   readonly cleanup: 'nothing' | 'load' | 'world'
 }
 
-/** A crash during `up` or `down` leaves a partial world, which must not be healed. */
-const builders = /^(up|down)\b/
-
 function isLocked({ state }: LockStatus): boolean {
   return state === 'held'
 }
@@ -42,7 +39,8 @@ export function decideCleanup({ entries, nowNs, lock, suspect, unfinished }: Wat
   const expired = entries.filter(isOver)
   if (isLocked(lock)) return { expired, orphaned: [], cleanup: 'nothing' }
   const orphaned = entries.filter((entry) => !isOver(entry) && entry.drill !== manualDrill)
-  const builderDied = lock.state === 'dead' && builders.test(lock.holder.doing)
+  // A crash during `up` or `down` leaves a partial world, which must not be healed.
+  const builderDied = lock.state === 'dead' && lock.holder.purpose === 'lifecycle'
   if (builderDied && orphaned.length === 0) return { expired, orphaned, cleanup: 'nothing' }
   const drillDied = lock.state === 'dead' || orphaned.length > 0 || unfinished
   // A full heal would also remove manually injected faults that have not expired.

@@ -9,14 +9,10 @@ import { runInteractively } from '#world/docker/terminal.ts'
 import { findContainer, listContainers } from '#world/docker/world-containers.ts'
 import { targetName } from '#protocol/service.ts'
 import { dockerAt } from '#world/swarm/host-client.ts'
+import { findService } from '#world/registry.ts'
 import { ensureWatchdog } from '../watchdog.ts'
 import { createInterruptSignal, hostConfig, integerParser, print, worldOption } from '../shared.ts'
 import { resolveContainerTarget, worldTopology } from '../target.ts'
-
-const programs: Readonly<Record<string, readonly string[]>> = {
-  postgres: ['psql', '-U', 'agent', '-h', '/var/run/postgresql', 'firedrill'],
-  redis: ['redis-cli'],
-}
 
 export function registerConnect(program: Command): void {
   program
@@ -47,7 +43,7 @@ export function registerConnect(program: Command): void {
         )
       const wan = (await listContainers(engine.docker, options.world)).find(({ service }) => service === 'wan')
       if (wan !== undefined) await writeContainerFile(engine.docker.getContainer(wan.id), keepFile, '')
-      const client = topology.stack === 'compose' ? undefined : programs[target.service]
+      const client = findService(topology, target)?.connectCommand
       if (port !== null) await forwardPort(engine, options.world, targetName(target), port)
       else process.exitCode = await runInteractively(docker, id, command.length > 0 ? command : (client ?? ['sh']))
     })

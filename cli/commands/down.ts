@@ -39,7 +39,14 @@ async function takeAllDown(docker: Engine['docker']): Promise<void> {
 async function takeDown(docker: Engine['docker'], world: string): Promise<void> {
   const self = createLockOwner('down')
   const onWatchdog = (): Promise<boolean> => stopWatchdog(docker, world, self)
-  await using lock = await lockWorld({ docker, world, doing: 'down', say: printNotice, onWatchdog })
+  await using lock = await lockWorld({
+    docker,
+    world,
+    doing: 'down',
+    purpose: 'lifecycle',
+    say: printNotice,
+    onWatchdog,
+  })
   await reportHealedFaults(docker, world)
   await stopWatchdog(docker, world, self)
   await lock.claim()

@@ -7,11 +7,6 @@ import { lockWorld } from '#world/locks/world-lock.ts'
 import { type Engine, requireEngine } from '#world/docker/docker-engine.ts'
 import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
 import { EnvironmentError, environmentExitCode } from '#runtime/environment-error.ts'
-import { isReference } from '#services/shared/reference/topology.ts'
-import { describePermanentLosses } from '#stacks/reference/deployment/lost-disks.ts'
-import { asReference, ordersView } from '#stacks/reference/control/data-set-view.ts'
-import { waitForWatchdogOperations } from '#stacks/reference/control/pending-operations.ts'
-import { reapplyStandbySize } from '#stacks/reference/control/scaling.ts'
 import { DecisionNeeded } from '#world/existing.ts'
 import { markCreationFinished } from '#world/unfinished.ts'
 import { reconnect } from '#world/reconnect.ts'
@@ -22,6 +17,7 @@ import { requireHosts } from '#world/swarm/host-status.ts'
 import { startWan } from '#world/wan-start.ts'
 import { repeat } from '#runtime/repeat.ts'
 import { waitForWorld } from '#world/ready.ts'
+import type { RecreatedContainer } from '#protocol/service.ts'
 import { ensureWatchdog } from '../watchdog.ts'
 import { hostConfig, printEntry, printNotice, worldOption } from '../shared.ts'
 
@@ -78,18 +74,20 @@ async function heal(fault: string | undefined, options: HealOptions): Promise<vo
   await using world = await openWorldOn(docker, options.world)
   const { healed, left } = await healWorld(world)
   for (const line of healed) printEntry(`healed: ${line}`)
-  if (isReference(topology) && remade.length > 0 && left.length === 0)
-    await reapplyStandbySize(ordersView(asReference(world)))
-  const lost = isReference(topology) ? describePermanentLosses(remade, world.name, topology) : []
-  // Check readiness even if nothing needed healing, because an earlier heal may have been interrupted.
-  const problems = lost.length + left.length > 0 ? lost : await findReadinessProblems(world)
+  // Check readiness even if nothing needed healing, because an earlier heal may have been interrupted. A lost disk is
+  // known only now, so the stack must assess it even if a fault remains.
+  const hasLostDisk = remade.some(({ isEmpty }) => isEmpty)
+  const problems = left.length === 0 || hasLostDisk ? await findReadinessProblems(world, remade) : []
   for (const line of [...left, ...problems]) printEntry(`unresolved: ${world.redact(line)}`)
   if (woken === null && remade.length + reconnected.length + healed.length + left.length + problems.length === 0)
     printEntry(`world ${world.name} has no active faults or load`)
   if (left.length + problems.length > 0) process.exitCode = environmentExitCode
 }
 
-async function findReadinessProblems(world: DockerWorld): Promise<readonly string[]> {
+async function findReadinessProblems(
+  world: DockerWorld,
+  recreated: readonly RecreatedContainer[],
+): Promise<readonly string[]> {
   let reason = ''
   const note = (text: string): void => void (reason = `: ${text}`)
   const noticeTimer = repeat({ everyMs: waitNoticeIntervalMs }, () =>
@@ -98,9 +96,9 @@ async function findReadinessProblems(world: DockerWorld): Promise<readonly strin
   try {
     const signal = AbortSignal.any([])
     await requireHosts(world, signal)
-    await waitForWorld(world, { note, isNew: false, signal })
+    await waitForWorld(world, { note, isNew: false, recreated, signal })
     await markCreationFinished(world.name)
-    return isReference(world.topology) ? await waitForWatchdogOperations(asReference(world), note) : []
+    return []
   } catch (error) {
     if (error instanceof DecisionNeeded) return [error.message]
     return [`world ${world.name}: ${messageOf(error)}; see ./firedrill status --world ${world.name}`]

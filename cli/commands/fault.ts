@@ -83,7 +83,7 @@ async function checkLockOwner(docker: Engine['docker'], world: RunningWorld): Pr
     const { state, holder } = await inspectWorldLock(docker, world.name, world)
     if (state !== 'held') return
     if (holder.doing !== watchdogActivity) {
-      if (!/^(run|fuzz|bench)\b/.test(holder.doing)) throw worldLockedError(world.name, holder)
+      if (holder.purpose !== 'drill') throw worldLockedError(world.name, holder)
       printNotice(
         `world ${world.name} is locked by ${describeLockOwner(holder)}; that drill will report this fault and can no longer pass`,
       )

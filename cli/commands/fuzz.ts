@@ -78,7 +78,13 @@ async function fuzz(options: FuzzCommandOptions, command: Command): Promise<void
   const interrupted = createInterruptSignal('healing the injected faults')
   requireWritableOut(options)
   const engine = await connectEngine(config, printNotice)
-  await using manager = await WorldManager.open({ ...options, engine, interrupted, doing: `fuzz --seed ${seed}` })
+  await using manager = await WorldManager.open({
+    ...options,
+    engine,
+    interrupted,
+    doing: `fuzz --seed ${seed}`,
+    purpose: 'drill',
+  })
   const { lock, signal } = manager
   const found = (await listContainers(engine.docker, options.world)).length > 0
   await using ends = new AsyncDisposableStack()

@@ -3,21 +3,25 @@ import { join } from 'node:path'
 import { Argument, type Command } from 'commander'
 import type { Runbook } from '#protocol/runbook.ts'
 import { describeFaults, unsupportedFaults } from '#chaos/fault-schema.ts'
-import { shippedTopologies, topologyOfDefaultStack } from '#harness/runbook/topology-file.ts'
-import { loadRunbook, shippedRunbooks } from '#harness/runbook/validate.ts'
+import { loadTopology, shippedTopologies } from '#harness/runbook/topology-file.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { alignColumns } from '#runtime/text-table.ts'
 import { faultDurationParameter } from '#harness/runbook/manual-fault.ts'
+import { loadRunbooks } from '#harness/runbook/validate.ts'
 import { checkFaultKind } from '../fault-kind.ts'
 import { formatFaultDetails } from '../fault-screen.ts'
 import { readExistingTopology } from '../existing-topology.ts'
 import { print, printNotice, worldOption } from '../shared.ts'
+import { addTopologyFile, topologyFromOptions } from '../topology-options.ts'
+import { matchRunbooks, type RunbookMatch } from '../match-runbooks.ts'
 
 const categories = ['runbooks', 'topologies', 'faults'] as const
 
 interface ListOptions {
   readonly world: string
+  readonly topology?: string
+  readonly all?: true
   readonly json?: true
 }
 
@@ -27,13 +31,17 @@ interface Entry extends Partial<Pick<Runbook, 'description' | 'owner' | 'tags'>>
 }
 
 export function registerList(program: Command): void {
-  program
-    .command('list')
+  addTopologyFile(program.command('list'))
     .description('list the built-in runbooks, topologies or fault kinds')
     .addArgument(new Argument('[category]', 'category to list').choices(categories).default('runbooks'))
     .argument('[kind]', 'with faults: show the targets and parameters of this fault kind')
+    .option('--all', 'also list the runbooks that do not fit the topology')
     .option('--json', 'print the result as JSON')
     .addOption(worldOption())
+    .addHelpText(
+      'after',
+      '\nRunbooks and faults are those that fit --topology, or else the running world, or else the default topology.',
+    )
     .action(list)
 }
 
@@ -42,21 +50,34 @@ async function list(
   kind: string | undefined,
   options: ListOptions,
 ): Promise<void> {
+  if (options.all === true && category !== 'runbooks')
+    throw new EnvironmentError(`--all applies only to runbooks; omit it for ${category}`)
   if (category === 'faults') return printFaultKinds(kind, options)
   if (kind !== undefined)
     throw new EnvironmentError(`list ${category} takes no argument; remove ${JSON.stringify(kind)}`)
-  const entries = await Promise.all(
-    category === 'runbooks'
-      ? (await shippedRunbooks()).map(runbookEntry)
-      : (await shippedTopologies()).map(topologyEntry),
-  )
-  print(options.json === true ? JSON.stringify(entries, null, 2) : formatEntries(entries))
+  if (category === 'runbooks') return printRunbooks(options)
+  printEntries(await Promise.all((await shippedTopologies()).map(topologyEntry)), options)
 }
 
-async function runbookEntry(name: string): Promise<Entry> {
-  const { runbook } = await loadRunbook(name, { set: [], canApprove: true })
-  const { title, description, owner, tags } = runbook
+async function printRunbooks(options: ListOptions): Promise<void> {
+  const topology = options.topology === undefined ? undefined : await loadTopology(options.topology)
+  const world = topology === undefined ? await readExistingTopology(options.world) : null
+  const matches = await matchRunbooks({ topology, world, set: [] })
+  const shown = matches.filter(({ misfit }) => options.all === true || misfit === undefined)
+  printEntries(await Promise.all(shown.map(runbookEntry)), options)
+  if (shown.length < matches.length)
+    printNotice(`${matches.length - shown.length} more runbooks need another --topology; --all lists them`)
+}
+
+async function runbookEntry({ name, runbook }: RunbookMatch): Promise<Entry> {
+  const loaded = runbook ?? (await loadRunbooks([name], { set: [], canApprove: true })).valid[0]?.runbook
+  if (loaded === undefined) return { name, title: '' }
+  const { title, description, owner, tags } = loaded
   return { name, title, description, owner, tags }
+}
+
+function printEntries(entries: readonly Entry[], { json }: ListOptions): void {
+  print(json === true ? JSON.stringify(entries, null, 2) : formatEntries(entries))
 }
 
 /** The title of a built-in topology is the comment on its first line. */
@@ -65,16 +86,14 @@ async function topologyEntry(name: string): Promise<Entry> {
   return { name, title: /^# (.*)/.exec(text)?.[1] ?? '' }
 }
 
-/** Targets use the site names of the existing world, or those of the default topology. */
-async function printFaultKinds(kind: string | undefined, { world, json }: ListOptions): Promise<void> {
+async function printFaultKinds(kind: string | undefined, options: ListOptions): Promise<void> {
   if (kind !== undefined) checkFaultKind(kind)
-  const topology = (await readExistingTopology(world)) ?? topologyOfDefaultStack()
+  const existing = options.topology === undefined ? await readExistingTopology(options.world) : null
+  const topology = existing ?? (await topologyFromOptions({ ...options, set: [] }))
   const kinds = describeFaults(topology).filter((each) => kind === undefined || each.kind === kind)
   if (kinds.length === 0)
-    throw new EnvironmentError(
-      `the ${topology.stack} stack of world ${world} does not support ${kind}; run ./firedrill list faults`,
-    )
-  if (json === true)
+    throw new EnvironmentError(`the ${topology.stack} stack does not support ${kind}; run ./firedrill list faults`)
+  if (options.json === true)
     return print(JSON.stringify({ kinds, for: faultDurationParameter, notOffered: unsupportedFaults }, null, 2))
   if (kind !== undefined) return print(formatFaultDetails(kinds, faultDurationParameter))
   print(formatEntries(kinds.map((each) => ({ name: each.kind, title: each.summary }))))

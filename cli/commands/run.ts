@@ -12,10 +12,9 @@ import { renderPlan } from '#harness/drill/plan.ts'
 import { renderJunit } from '#harness/report/junit.ts'
 import { reportDrill } from '#harness/report/past-drill.ts'
 import type { DrillResult } from '#harness/drill/run-drill.ts'
-import { type LoadedRunbook, loadRunbooks, RunbookInvalid, shippedRunbooks } from '#harness/runbook/validate.ts'
-import { loadTopology, reloadTopology, selectedStack } from '#harness/runbook/topology-file.ts'
+import { type LoadedRunbook, loadRunbooks, RunbookInvalid } from '#harness/runbook/validate.ts'
+import { loadTopology, reloadTopology } from '#harness/runbook/topology-file.ts'
 import { dataSetJournals, type Journal } from '#protocol/journal.ts'
-import { standardLayout } from '#protocol/layout.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
@@ -45,6 +44,7 @@ import {
   planFromRunOptions,
 } from '../experiment-options.ts'
 import { commandOf, setsSites, settingsOf } from '../run-settings.ts'
+import { matchRunbooks, type TopologySelection } from '../match-runbooks.ts'
 
 interface RunOptions extends ExperimentOptions, RecreateOptions {
   readonly all?: true
@@ -103,7 +103,13 @@ async function run(names: readonly string[], options: RunOptions): Promise<void>
   // If connectEngine had to start Docker, an existing world only becomes visible now.
   const started = present === null ? await findInheritedTopology(options) : null
   if (started !== null) runbooks = await loadAll(names, options, started)
-  await using manager = await WorldManager.open({ ...options, engine, interrupted, doing: `run ${doing}` })
+  await using manager = await WorldManager.open({
+    ...options,
+    engine,
+    interrupted,
+    doing: `run ${doing}`,
+    purpose: 'drill',
+  })
   if (options.all !== true && names.length === 1 && runbooks[0] !== undefined)
     return printResult(await drillIn(manager, runbooks[0], options), options)
   const outcomes = await runGameDay({
@@ -170,33 +176,18 @@ async function loadAll(
   return valid
 }
 
-/** Returns the built-in runbooks that support the selected topology and pattern, and prints those it skips. */
-async function listCompatibleRunbooks(loadOptions: Parameters<typeof loadRunbooks>[1]): Promise<readonly string[]> {
-  const all = await shippedRunbooks()
-  const pattern = loadOptions.set.filter((each) => /^topology\.(pattern|stack|steering)=/.test(each))
-  const stack =
-    pattern.findLast((each) => each.includes('.stack='))?.split('=')[1] ??
-    selectedStack(loadOptions.topology ?? loadOptions.world)
-  const { regions } = loadOptions.world ?? standardLayout
-  // Only a world with the default regions may be replaced for a runbook that defines its own.
-  const keepsRegions = loadOptions.topology !== undefined || regions.join() !== standardLayout.regions.join()
-  const wanted = [loadOptions.topology?.['regions'] ?? regions].flat().map(String).join()
-  const reasonToSkip = async (name: string): Promise<string | undefined> => {
-    // Ignore the other settings here: an invalid one must cause an error later, not skip the runbook.
-    const { valid, problems } = await loadRunbooks([name], { ...loadOptions, set: pattern, canApprove: true })
-    const needed = valid[0]?.runbook.topology.stack ?? stack
-    if (needed !== stack) return `it requires the ${needed} stack`
-    if (valid[0]?.runbook.tags.includes('expected-to-fail')) return 'it is expected to fail'
-    const own = valid[0]?.runbook.topology.regions.join()
-    return problems[0] ?? (keepsRegions && own !== wanted ? `it requires the regions ${own}` : undefined)
-  }
-  const reasons = await Promise.all(all.map(reasonToSkip))
-  const fit = all.filter((_, index) => reasons[index] === undefined)
+/** Returns the built-in runbooks that fit the topology and should pass, and prints those that it skips. */
+async function listCompatibleRunbooks(selection: TopologySelection): Promise<readonly string[]> {
+  const all = await matchRunbooks(selection)
   // If no runbook fits, the topology itself is invalid. Loading one runbook reports why.
-  if (fit.length === 0) return ['region-loss']
-  for (const [index, reason] of reasons.entries())
-    if (reason !== undefined) printNotice(`skipping ${all[index]}: ${reason}`)
-  return fit
+  if (all.every(({ misfit }) => misfit !== undefined)) return ['region-loss']
+  const names: string[] = []
+  for (const { name, runbook, misfit } of all) {
+    if (misfit !== undefined) printNotice(`skipping ${name}: ${misfit}`)
+    else if (runbook?.tags.includes('expected-to-fail')) printNotice(`skipping ${name}: it is expected to fail`)
+    else names.push(name)
+  }
+  return names
 }
 
 async function drillIn(manager: WorldManager, loaded: LoadedRunbook, options: RunOptions): Promise<DrillResult> {

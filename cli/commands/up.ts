@@ -2,14 +2,13 @@ import { type Command, Option } from 'commander'
 import { keepWorld } from '#harness/drill/leftover-state.ts'
 import { topologyNotes } from '#harness/runbook/topology-file.ts'
 import { describeTopology } from '#harness/runbook/describe-topology.ts'
-import { isReference } from '#services/shared/reference/topology.ts'
 import { connectEngine, requireEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { planUp } from '#world/up.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { buildImages } from '#world/images/build-images.ts'
 import { removeOldImages } from '#world/images/old-images.ts'
-import { describeStack } from '#harness/registry.ts'
+import { describeStack, stackOf } from '#harness/registry.ts'
 import { imagesOf } from '#world/registry.ts'
 import { createInterruptSignal, formatWorldFlag, hostConfig, print, printNotice, worldOption } from '../shared.ts'
 import { readExistingTopology } from '../existing-topology.ts'
@@ -21,6 +20,7 @@ import {
 } from '../topology-options.ts'
 import { addRecreateOption, type RecreateOptions, WorldManager } from '../world-manager.ts'
 import { composeText } from '../compose-text.ts'
+import { plugins } from '../plugins.ts'
 
 interface UpOptions extends TopologyOptions, RecreateOptions {
   readonly world: string
@@ -59,7 +59,7 @@ async function up(options: UpOptions): Promise<void> {
   // Plain `up` must not replace a world of another stack with the default one.
   const isPlain = options.topology === undefined && Object.keys(await mergeTopologyOptions(options)).length === 0
   const existing = isPlain ? await readExistingTopology(options.world) : null
-  const topology = existing !== null && !isReference(existing) ? existing : await topologyFromOptions(options)
+  const topology = existing !== null && stackOf(existing) !== plugins[0] ? existing : await topologyFromOptions(options)
   for (const note of topologyNotes(topology)) printNotice(note)
   if (options.dryRun === true) {
     const engine = await requireEngine(config)
@@ -69,7 +69,7 @@ async function up(options: UpOptions): Promise<void> {
   }
   const interrupted = createInterruptSignal('stopping, and removing the world if this command created it')
   const engine = await connectEngine(config, printNotice)
-  await using manager = await WorldManager.open({ ...options, engine, interrupted, doing: 'up' })
+  await using manager = await WorldManager.open({ ...options, engine, interrupted, doing: 'up', purpose: 'lifecycle' })
   const world = await manager.ready(topology)
   await keepWorld(world)
   if (interrupted.aborted) throw new EnvironmentError(`interrupted; world ${world.name} is still running`)

@@ -29,13 +29,13 @@ test('every built-in topology is valid, and "standard" equals the defaults', asy
 
 test('the recreate command includes only non-default settings', () => {
   const command = (topology: object): string => recreateCommand('x', checkTopology(topology).topology)
-  const areas = "--set 'areas={ na: b }'"
+  const areas = "--set 'topology.areas={ na: b }'"
   const settings = { regions: ['b', 'a', 'c'], areas: { na: 'b' } }
   assert.equal(command({}), './firedrill up --recreate --world x')
-  assert.equal(command(settings), `./firedrill up --recreate --world x --set 'regions=[b, a, c]' ${areas}`)
+  assert.equal(command(settings), `./firedrill up --recreate --world x --set 'topology.regions=[b, a, c]' ${areas}`)
   assert.equal(
     command({ ...settings, home: 'a' }),
-    `./firedrill up --recreate --world x --set 'regions=[b, a, c]' ${areas} --set home=a`,
+    `./firedrill up --recreate --world x --set 'topology.regions=[b, a, c]' ${areas} --set topology.home=a`,
   )
 })
 
@@ -43,7 +43,7 @@ test('the recreate command quotes names that are YAML keywords', () => {
   const { topology } = checkTopology({ regions: ['b', 'null', 'true'], areas: { na: 'true' }, home: 'null' })
   assert.equal(
     recreateCommand('x', topology),
-    `./firedrill up --recreate --world x --set 'regions=[b, "null", "true"]' --set 'areas={ na: "true" }' --set 'home="null"'`,
+    `./firedrill up --recreate --world x --set 'topology.regions=[b, "null", "true"]' --set 'topology.areas={ na: "true" }' --set 'topology.home="null"'`,
   )
 })
 
@@ -250,7 +250,10 @@ test('link delays are stored in the world, compared between topologies and inher
   assert.deepEqual(topologyDifferences(defaultTopology, world), [
     { name: 'links', wanted: 'default', actual: 'a <-> b: 35ms, a <-> c: 75ms, b <-> c: 90ms' },
   ])
-  assert.match(recreateCommand('x', world), / --set 'links=\{ c <-> b: 90ms, a <-> b: 35ms, a <-> c: 75ms \}'$/)
+  assert.match(
+    recreateCommand('x', world),
+    / --set 'topology.links=\{ c <-> b: 90ms, a <-> b: 35ms, a <-> c: 75ms \}'$/,
+  )
   const { valid } = await loadRunbooks(['region-loss'], { world, set: [], canApprove: true })
   assert.deepEqual(valid[0]?.runbook.topology.links, world.links)
 })
@@ -294,6 +297,6 @@ test('data placement is stored in the world and included in the recreate command
   assert.deepEqual(topologyOf([`FIREDRILL_TOPOLOGY=${JSON.stringify(topology)}`]), topology)
   assert.match(
     recreateCommand('x', topology),
-    /--set 'replicas={ stock: \[ b, c, d \] }' --set 'stores={ redis: \[\] }'$/,
+    /--set 'topology.replicas={ stock: \[ b, c, d \] }' --set 'topology.stores={ redis: \[\] }'$/,
   )
 })

@@ -78,7 +78,10 @@ export function emptyObservations(world: string, topology: Topology): WorldObser
 }
 
 /** Omits the testbed's pods and clients. */
-export function stackContainersIn(observed: WorldObservations, site: Site): readonly ContainerState[] {
+export function stackContainersIn(
+  observed: Pick<WorldObservations, 'topology' | 'containers' | 'dormant'>,
+  site: Site,
+): readonly ContainerState[] {
   const services = listServices(observed.topology).filter((each) => each.site === site && each.kind === 'stack')
   return observed.containers
     .filter((each) => includesTarget(services, each))

@@ -8,6 +8,7 @@ import { steeringOf } from '#protocol/steering/settings.ts'
 import { cpuShares } from '#protocol/capacity.ts'
 import { busyNode, clock, type SiteContainer, walSysctls, withSteering } from '#services/shared/site-containers.ts'
 import { servicePorts } from '#services/shared/ports.ts'
+import { connectCommands } from '#services/shared/connect-commands.ts'
 import { maxCommitWaitMs } from './settings.ts'
 
 /** By service, in start order. By default, a container runs the `services` image and has a control listener. */
@@ -62,7 +63,15 @@ export function containersOf(topology: MultiWriterTopology): readonly SiteContai
     const hosts = isRegion(topology, site) ? regionHosts(topology, site) : areaHosts(topology, site)
     return Object.entries(hosts).map(([service, own], index) => {
       const address = { service, site, hostname: `${service}.${site}`, hostNumber: index + 1 }
-      return { ...defaults, ...address, cpuShares: cpuShares.serving, hasSecrets: !own.image, settings: {}, ...own }
+      return {
+        ...defaults,
+        ...address,
+        connectCommand: connectCommands[service],
+        cpuShares: cpuShares.serving,
+        hasSecrets: !own.image,
+        settings: {},
+        ...own,
+      }
     })
   })
   return withSteering(topology, containers)

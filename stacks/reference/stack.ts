@@ -31,7 +31,7 @@ export const referenceStack: Stack<ReferenceTopology> = {
   // Modules that only some commands need are imported on demand, to keep the watchdog small.
   waitUntilReady: async (world, options) =>
     (await import('./control/readiness.ts')).waitUntilWorldReady(world, options),
-  commandOptions: (topology) => settingsOf(topology).flatMap((setting) => ['--set', setting]),
+  commandOptions: (topology) => settingsOf(topology).flatMap((setting) => ['--set', `topology.${setting}`]),
   dormant: readDormantTargets,
   countRecords: async (world) => (await import('./deployment/count-orders.ts')).countOrders(world),
   describe: describeReference,

@@ -96,7 +96,14 @@ export async function runBenchmark(
   requireWritableOut(options)
   const engine = await connectEngine(hostConfig(), printNotice)
   const dashboard = kind === 'footprint'
-  await using manager = await WorldManager.open({ ...options, engine, interrupted, dashboard, doing: `bench ${kind}` })
+  await using manager = await WorldManager.open({
+    ...options,
+    engine,
+    interrupted,
+    dashboard,
+    doing: `bench ${kind}`,
+    purpose: 'drill',
+  })
   const { lock, signal } = manager
   const world = await manager.ready(topology)
   const recreate: BenchOptions['recreate'] = (why) => manager.recreate(why, topology)

@@ -144,7 +144,9 @@ describe('a game-day folder', () => {
     const runbook = join(own, 'lose-a-region.yaml')
     assert.equal((await firedrillInProcess('validate', runbook, 'region-loss')).stdout.split('\n').length, 3)
     const environment = { DOCKER_HOST: `unix://${folder}/none.sock` }
-    const { exitCode, stdout } = await firedrill(['run', runbook, '--dry-run', '--set', 'target=b'], { environment })
+    const { exitCode, stdout } = await firedrill(['run', runbook, '--dry-run', '--set', 'target=region b'], {
+      environment,
+    })
     assert.equal(exitCode, 0)
     assert.match(stdout, /^Lose region b \(lose-a-region\): dry run/)
     assert.match(stdout, /affects: etcd\.b, postgres\.b, .*app\.b/)

@@ -21,7 +21,7 @@ const docker = dockerOf(loadHostConfig())
 const drill = (world: string, fault: object): string => `
 import '#cli/stacks.ts'
 const world = await openWorld('${world}')
-await lockWorld({ docker: world.docker, world: '${world}', doing: 'run a-drill', say: () => {} })
+await lockWorld({ docker: world.docker, world: '${world}', doing: 'run a-drill', purpose: 'drill', say: () => {} })
 await injectFault(world, 'a-drill', parseFault(${JSON.stringify({ id: 'struck', ...fault })}))
 console.log('injected')
 setInterval(() => {}, 1000)

@@ -57,7 +57,7 @@ import { parseFault } from '#chaos/fault-schema.ts'
 const say = (line) => console.log(line)
 const docker = dockerOf(loadHostConfig())
 try {
-  const lock = await lockWorld({ docker, world: '${world}', doing: 'run a-drill', say })
+  const lock = await lockWorld({ docker, world: '${world}', doing: 'run a-drill', purpose: 'drill', say })
   if ('${mode}' === 'claim') await lock.claim()
   lock.lost.addEventListener('abort', () => say('lost: ' + lock.lost.reason.message))
   const fault = ${JSON.stringify(fault)}

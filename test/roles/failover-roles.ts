@@ -10,7 +10,7 @@ import { isReference } from '#services/shared/reference/topology.ts'
 import { isRegion, isSite } from '#protocol/layout.ts'
 import type { EpochRecord } from '#services/shared/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
-import type { Controllers } from '#stacks/reference/deployment/status.ts'
+import type { ControllerStatus } from '#services/shared/reference/controller.ts'
 
 export interface Resource {
   readonly kind: 'service' | 'network' | 'volume'
@@ -97,8 +97,11 @@ export interface ObservedRoles {
 /** Agents send at least five heartbeats per second, so an older status is stale. */
 const agentsWithinMs = 2000
 
-export function observedRoles(world: string, { topology, controllers }: Controllers): ObservedRoles {
-  const statuses = controllers.flatMap((each) => each.status ?? [])
+export function observedRoles(
+  world: string,
+  topology: RoleLayout,
+  statuses: readonly ControllerStatus[],
+): ObservedRoles {
   const records = statuses.flatMap((each) => each.epoch ?? []).toSorted((left, right) => right.epoch - left.epoch)
   return { world, design: topology, record: records[0] ?? null, agents: latestAgents(statuses, agentsWithinMs) }
 }

@@ -31,6 +31,7 @@ export interface LockOptions {
   readonly world: string
   /** Description shown to other commands, e.g. `run region-loss`. */
   readonly doing: string
+  readonly purpose?: LockOwner['purpose']
   readonly say: (line: string) => void
   /** Called once if the watchdog has the lock, so that the caller can stop it instead of waiting. */
   readonly onWatchdog?: () => Promise<unknown>
@@ -56,6 +57,7 @@ export class WorldLock implements AsyncDisposable {
   constructor(options: LockOptions) {
     this.#options = options
     this.self = createLockOwner(options.doing)
+    if (options.purpose !== undefined) this.self.purpose = options.purpose
   }
 
   /** Aborted when another command takes the lock. The caller must then neither change nor heal the world. */

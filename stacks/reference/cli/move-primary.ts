@@ -1,6 +1,5 @@
 import { type Command, Option } from 'commander'
-import type { OperatorCommand } from '#harness/plugin.ts'
-import type { CommandContext } from '#harness/plugin.ts'
+import type { CommandContext, OperatorCommand } from '#harness/plugin.ts'
 import { isRegion } from '#protocol/layout.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { movePrimaries, selectDataSetsToMove } from '../control/moves.ts'

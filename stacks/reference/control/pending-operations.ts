@@ -9,7 +9,6 @@ import { readControllersView } from './view-world.ts'
 
 const finishedWithinMs = 120_000
 
-/** The keys are part of the output of `status --json`. */
 export interface PendingOperation {
   /** `scaling`, `restore`, or the kind of a controller's move, such as `switchover`. */
   readonly kind: string

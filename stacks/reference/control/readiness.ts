@@ -7,7 +7,7 @@ import { readinessCustomer } from '#services/shared/reference/own-customers.ts'
 import { steeringOf } from '#protocol/steering/settings.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { waitUntil } from '#runtime/wait.ts'
-import { includesTarget } from '#protocol/service.ts'
+import { includesTarget, type RecreatedContainer } from '#protocol/service.ts'
 import { DecisionNeeded, type ReadyOptions } from '#harness/plugin.ts'
 import { isCold } from '#services/shared/reference/patterns/patterns.ts'
 import {
@@ -23,6 +23,9 @@ import { readDormantTargets } from './sizes.ts'
 import { tryFailback } from './step-home.ts'
 import { readControllersView, readWorldView } from './view-world.ts'
 import { describeDiskLoss, readDisks } from './disk-loss.ts'
+import { waitForWatchdogOperations } from './pending-operations.ts'
+import { describePermanentLosses } from '../deployment/lost-disks.ts'
+import { reapplyStandbySize } from './scaling.ts'
 
 const writeTimeoutMs = 2500
 /** Timeout per region, counting at least three. A slow machine needs half of it to start all containers. */
@@ -30,10 +33,12 @@ const readyWithinMs = 60_000
 
 /**
  * A new world also fails back, since another region becomes primary if home starts late.
+ * A healed world also waits for interrupted scaling to finish.
  * @throws Error with the unmet conditions on timeout, or if the app violates its contract; DecisionNeeded; Interrupted
  */
 export async function waitUntilWorldReady(world: ReferenceWorld, options: ReadyOptions): Promise<readonly Region[]> {
-  const { isNew, signal, note } = options
+  const { isNew, recreated, signal, note } = options
+  if (recreated !== undefined && recreated.length > 0) await adoptRecreated(world, recreated)
   if (isNew && world.topology.app !== null) await checkAppContract(world, signal)
   const withinMs = readyWithinMs * Math.max(3, world.topology.regions.length)
   const poll = async (): Promise<readonly string[]> => {
@@ -45,7 +50,16 @@ export async function waitUntilWorldReady(world: ReferenceWorld, options: ReadyO
   }
   const missing = await waitUntil(poll, withinMs, signal, note)
   if (missing.length > 0) throw new Error(`not ready after ${withinMs / 1000} s: ${missing.join('; ')}`)
+  const unfinished = recreated === undefined ? [] : await waitForWatchdogOperations(world, note)
+  if (unfinished.length > 0) throw new Error(unfinished.join('; '))
   return servingRegions(world)
+}
+
+/** @throws DecisionNeeded if the containers have lost data that no other region has */
+async function adoptRecreated(world: ReferenceWorld, recreated: readonly RecreatedContainer[]): Promise<void> {
+  const losses = describePermanentLosses(recreated, world.name, world.topology)
+  if (losses.length > 0) throw new DecisionNeeded(losses.join('\n'))
+  await reapplyStandbySize(ordersView(world))
 }
 
 /** Describes the loss of most Postgres disks, from which only cold standby recovers automatically. */

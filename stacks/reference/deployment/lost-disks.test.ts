@@ -1,16 +1,20 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { standardLayout } from '#protocol/layout.ts'
-import { referenceTopology } from '#services/shared/reference/topology.ts'
-import { a } from '#test/fixtures/layouts.ts'
-import { usesOriginalDisks, assessDisks, lostDisks } from './lost-disks.ts'
-import type { Controllers } from './status.ts'
+import { referenceTopology, type ReferenceTopology } from '#services/shared/reference/topology.ts'
+import type { ControllerStatus } from '#services/shared/reference/controller.ts'
+import { assessDisks, lostDisks, usesOriginalDisks } from './lost-disks.ts'
+
+interface Controllers {
+  readonly topology: ReferenceTopology
+  readonly controllers: readonly { readonly status: ControllerStatus | null }[]
+}
 
 /** @param agents for each region, whether its disk is empty and the state of its Postgres */
 function statusWith(
   agents: readonly (readonly [boolean, string])[],
   { epoch = {}, commit = 'quorum' }: { epoch?: object | null; commit?: string } = {},
-): Pick<Controllers, 'controllers' | 'others' | 'topology'> {
+): Controllers {
   const received = agents.map(([empty, state], index) => ({
     region: standardLayout.regions[index],
     receivedMsAgo: 10,
@@ -19,8 +23,7 @@ function statusWith(
   const status = { etcd: { reachable: true }, epoch, agents: received }
   return {
     topology: referenceTopology.parse({ commit }),
-    others: [],
-    controllers: [{ region: a, reason: null, status: status as never }],
+    controllers: [{ status: status as never }],
   }
 }
 

@@ -6,8 +6,8 @@ import { electorateOf, type Layout, majorityOf } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { type ReferenceTopology, writeQuorumSize } from '#services/shared/reference/topology.ts'
 import type { Topology } from '#protocol/topology.ts'
-import type { RecreatedContainer } from '#world/recreate-containers.ts'
 import { recreateCommand } from '#harness/plugin.ts'
+import type { RecreatedContainer } from '#protocol/service.ts'
 import { latestAgents } from './roles.ts'
 
 const receivedWithinMs = 2000

@@ -11,6 +11,7 @@ import { cpuShares } from '#protocol/capacity.ts'
 import type { FailoverRole } from '#protocol/labels.ts'
 import { dataSetsOf, portsOf } from '#services/shared/reference/data-set.ts'
 import type { SiteService } from '#services/shared/site-containers.ts'
+import { connectCommands } from '#services/shared/connect-commands.ts'
 import { hasStandbySize } from '../control/sizes.ts'
 
 export type Host = RegionHost | AreaHost
@@ -83,6 +84,7 @@ export function referenceServices(topology: ReferenceTopology): readonly Referen
         ...drillFacts[service],
         metrics: metricsEndpoints(topology, site, service),
         isThrottled,
+        connectCommand: connectCommands[service],
         hasStandbySize: kind === 'stack' && hasStandbySize(topology),
       }
       return [{ service, site, kind, linkClass, hostNumber, hostname: `${service}.${site}`, role, ...own, ...facts }]

@@ -6,20 +6,6 @@ import { encodePlacement, type Placement } from '#services/shared/reference/plac
 import { referenceTopology, type ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { topologyDifferences } from '#protocol/topology-difference.ts'
 
-const layoutSettings = [
-  'regions',
-  'areas',
-  'witness',
-  'more-data-sets',
-  'replicas',
-  'stores',
-  'backups',
-  'attachments',
-  'steering',
-  'hosts',
-  'encrypted',
-]
-
 /** Returns the `links` setting in topology syntax, or `{}` if all links have their defaults. */
 export function explicitLinks({ links }: Layout): { readonly links?: Readonly<Record<string, string>> } {
   return encodeLinks(links) === '' ? {} : { links: linksText(links) }
@@ -31,13 +17,6 @@ export function explicitPlacement<Key extends 'replicas' | 'stores'>(
   world: Partial<Record<Key, Placement | undefined>>,
 ): Readonly<Record<string, Placement | undefined>> {
   return encodePlacement(world[key]) === '' ? {} : { [key]: world[key] }
-}
-
-/** Returns the non-default site, store and pattern settings as runbook overrides: `topology.name=value`. */
-export function siteSettings(topology: ReferenceTopology): readonly string[] {
-  return settingsOf(topology)
-    .filter((each) => ['pattern', 'links', ...layoutSettings].some((name) => each.startsWith(`${name}=`)))
-    .map((each) => `topology.${each}`)
 }
 
 /** Quotes text that YAML would not parse as a string, such as a region named `null`. */

@@ -12,9 +12,12 @@ import { headlineOf } from './headline.ts'
 import { type Observations, type RegionStatus, worldStatus, type WorldStatus } from './status.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
 import { probeWorld } from './probes.ts'
+import { readDetails } from './details.ts'
 
 export async function readReferenceState(world: ReferenceWorld, context: StatusContext): Promise<StackState> {
-  return referenceState({ ...context, ...(await probeWorld(world, context)), topology: world.topology })
+  const [probed, details] = await Promise.all([probeWorld(world, context), context.withDetails && readDetails(world)])
+  const state = referenceState({ ...context, ...probed, topology: world.topology })
+  return details === undefined ? state : { ...state, details }
 }
 
 export function referenceState(observed: Observations): StackState {

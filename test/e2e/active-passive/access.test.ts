@@ -11,6 +11,7 @@ import { targetsOf } from '#world/docker/world-containers.ts'
 import { parseVariables } from '#world/topology-environment.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { docker, releaseSharedWorld, sharedWorldName, acquireSharedWorld } from '#test/rigs/take-world.ts'
+import type { Status } from '#cli/read-status.ts'
 
 describe('a world', () => {
   let world: DockerWorld
@@ -23,16 +24,11 @@ describe('a world', () => {
   test('runs every container, with one primary and two standbys', async () => {
     const { exitCode, stdout } = await firedrill('status', '--world', sharedWorldName, '--json')
     assert.equal(exitCode, 0)
-    const status = JSON.parse(stdout) as {
-      containers: readonly { state: string }[]
-      controllers: readonly { status: { epoch: { primary: string } } }[]
-      faults: readonly unknown[]
-    }
+    const status = JSON.parse(stdout) as Status
     assert.equal(status.containers.filter(({ state }) => state === 'running').length, targetsOf(world.topology).length)
-    assert.deepEqual(
-      status.controllers.map(({ status: each }) => each.epoch.primary),
-      ['a', 'a', 'a'],
-    )
+    const roles = Object.values(status.stack?.regions ?? {}).map(({ role }) => role)
+    assert.deepEqual(roles, ['primary', 'standby', 'standby'])
+    assert.equal(stdout.match(/epoch \d+ active, primary a/g)?.length, 3)
     assert.deepEqual(status.faults, [])
   })
 

@@ -20,7 +20,7 @@ function onNetworkChange(): void {
   if (move) agent.record('route-moved', `${anycastAddress} is routed to ${move.to ?? 'no region'}`, move)
   // When the client stops, Docker removes its interfaces. It restarts in a new namespace, which the edge cannot enter.
   if (Object.keys(networkInterfaces()).some((name) => name !== 'lo' && !name.startsWith(tunnelPrefix))) return
-  process.stderr.write(`The edge lost its network because ${bird.self.host} stopped. Run "firedrill heal".\n`)
+  process.stderr.write(`The edge lost its network because ${bird.self.host} stopped. Run "firedrill fault heal".\n`)
   process.exit(1)
 }
 supervise('ip monitor', ['ip', '-Version'], ['ip', '-4', 'monitor', 'route', 'address']).on('data', onNetworkChange)
