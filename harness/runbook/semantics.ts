@@ -193,15 +193,24 @@ function* idProblems(leaves: readonly LeafStep[]): Generator<Problem> {
   }
 }
 
+/** Whether the fault keeps its target down or cut off. */
+function isOutage(topology: Topology, fault: FaultSpec): boolean {
+  return faultOf(topology, fault.kind).takesRegion !== undefined || ['partition', 'container-kill'].includes(fault.kind)
+}
+
 /** Rejects the steps that do not fit the topology, so that `list` and `run --all` omit their runbooks. */
 function* misfitProblems(leaves: readonly LeafStep[], topology: Topology): Generator<Problem> {
   const claims = stackOf(topology).initialClaims?.(topology) ?? noClaims
   // A stack without epochs may fail over between the members of one region.
   const canFailOver = topology.regions.length > 1 || !describeStack(topology).hasEpochs
+  // After a mere crash, the only region can start a new epoch itself.
+  const outages = new Set<string>()
   let hasMoved = false
   for (const { path, step } of leaves) {
+    if (step.fault !== undefined && isOutage(topology, step.fault)) outages.add(step.fault.id)
+    if (step.heal !== undefined) outages.delete(step.heal)
     const event = step['wait-for']?.event
-    if (!canFailOver && (event === 'failover-complete' || event === 'suspected')) {
+    if (!canFailOver && outages.size > 0 && (event === 'failover-complete' || event === 'suspected')) {
       const message = `a failover needs at least two regions, but ${topology.home} is the only one. Add a region, or see the region-restart runbook.`
       yield { path: [...path, 'wait-for', 'event'], message }
     }

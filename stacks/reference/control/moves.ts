@@ -51,7 +51,7 @@ export async function switchover(
   refuseIf(await stoppedServiceProblem(view, to))
   await scaleUp(view, to, signal).catch((error: unknown) => {
     if (!(error instanceof EnvironmentError)) throw error
-    refuseIf(error.message.replace(/; see: .*/, ''))
+    refuseIf(error.message)
   })
   if (!force) refuseIf(await targetProblem(view, to, signal))
   const candidates = [to, ...otherElectors(view.topology, to)]

@@ -27,8 +27,7 @@ async function requestSize(view: DataSetView, body: ProvisionRequest): Promise<v
     .wan({ method: 'POST', path: '/provisioner/orders', body, reply: provisionJob, timeoutMs: 3000 })
     .catch((error: unknown) => {
       const problem = `region ${body.region} can't be scaled ${body.size === 'full' ? 'up' : 'down'}`
-      const statusCommand = `./firedrill status --world ${view.world.name}`
-      throw new EnvironmentError(`${problem}: ${refusalReason(error)}; see: ${statusCommand}`, { cause: error })
+      throw new EnvironmentError(`${problem}: ${refusalReason(error)}`, { cause: error })
     })
 }
 
@@ -56,9 +55,7 @@ export async function scaleUp(view: DataSetView, region: Region, signal = new Ab
   const withinMs = (isCold(view.topology.pattern) ? filledWithinMs : readyWithinMs) + (broken?.delayMs ?? 0)
   const missing = await waitUntil(poll, withinMs, signal)
   if (missing.length > 0)
-    throw new EnvironmentError(
-      `region ${region} was not scaled up within ${withinMs / 1000} s: ${missing.join('; ')}; see: ./firedrill status --world ${view.world.name}`,
-    )
+    throw new EnvironmentError(`region ${region} was not scaled up within ${withinMs / 1000} s: ${missing.join('; ')}`)
 }
 
 /** Scaling down a cold standby erases its disks, which are the only other copy until a backup has been replicated. */
