@@ -32,10 +32,10 @@ x-labels: &labels
   firedrill.tag: latest
   firedrill.prefixes: '198.18.0,198.18.1,198.18.2,198.18.3,198.18.4,198.18.5,198.18.6'
 
-x-nets: &nets { FIREDRILL_NETS: '198.18.0,198.18.1,198.18.2,198.18.3,198.18.4,198.18.5' }
-
 x-origins: &origins
   FIREDRILL_ORIGINS: '{"hosts":{"a":"gate.a","b":"gate.b","c":"gate.c"},"dataSets":[{"name":"orders","home":"a","regions":["a","b","c"],"port":8080}],"healthUrl":null,"timeoutMs":2900}'
+
+x-nets: &nets { FIREDRILL_NETS: '198.18.0,198.18.1,198.18.2,198.18.3,198.18.4,198.18.5' }
 
 x-clock: &clock
   LD_PRELOAD: '/usr/$$LIB/faketime/libfaketime.so.1'
@@ -253,6 +253,7 @@ services:
   etcd-a:
     <<: *container
     image: 'firedrill-etcd:latest'
+    cpu_shares: 4096
     environment:
       <<: [ *settings, *node-tuning, *nets, *clock ]
       FIREDRILL_SITE: a
@@ -260,59 +261,59 @@ services:
       FIREDRILL_REGIONS: 'a,b,c'
       FIREDRILL_WITNESS: ''
       FIREDRILL_ETCD: '${FIREDRILL_WORLD_STATE:-new}'
-    labels: { <<: *labels, firedrill.site: a, firedrill.service: etcd, failover_role: quorum-member }
-    cpu_shares: 4096
     extra_hosts: *hosts-a
     dns: [ '198.18.0.15' ]
     mac_address: '02:fd:00:00:00:05'
     networks:
       site-a: { ipv4_address: '198.18.0.5' }
     volumes: [ 'etcd-a:/var/lib/firedrill/etcd' ]
+    labels: { <<: *labels, firedrill.site: a, firedrill.service: etcd, failover_role: quorum-member }
   postgres-a:
     <<: *container
     stop_grace_period: '5s'
     mem_limit: '2048m'
     image: 'firedrill-postgres:latest'
+    cpu_shares: 4096
     shm_size: '128m'
     cap_add: [ CHOWN, DAC_OVERRIDE, FOWNER, KILL, NET_ADMIN, SETGID, SETUID ]
     sysctls: *wal-sysctls
     environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: a }
-    labels: { <<: *labels, firedrill.site: a, firedrill.service: postgres, failover_role: primary }
-    cpu_shares: 4096
     extra_hosts: *hosts-a
     dns: [ '198.18.0.15' ]
     mac_address: '02:fd:00:00:00:02'
     networks:
       site-a: { ipv4_address: '198.18.0.2' }
     volumes: [ 'secrets:/run/firedrill:ro', 'postgres-a:/var/lib/firedrill/postgres' ]
+    labels: { <<: *labels, firedrill.site: a, firedrill.service: postgres, failover_role: primary }
   controller-a:
     <<: *container
     image: 'firedrill-services:latest'
+    cpu_shares: 4096
     command: [ node, orchestrator/controller/main.ts ]
     environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: a }
-    labels: { <<: *labels, firedrill.site: a, firedrill.service: controller, failover_role: arbiter }
-    cpu_shares: 4096
     extra_hosts: *hosts-a
     dns: [ '198.18.0.15' ]
     mac_address: '02:fd:00:00:00:06'
     networks:
       site-a: { ipv4_address: '198.18.0.6' }
     volumes: [ 'secrets:/run/firedrill:ro' ]
+    labels: { <<: *labels, firedrill.site: a, firedrill.service: controller, failover_role: arbiter }
   redis-a:
     <<: *container
     image: 'firedrill-redis:latest'
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: a, LD_PRELOAD: /usr/local/lib/clock/late-faketime.so }
-    labels: { <<: *labels, firedrill.site: a, firedrill.service: redis, failover_role: primary }
     cpu_shares: 2048
+    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: a, LD_PRELOAD: /usr/local/lib/clock/late-faketime.so }
     extra_hosts: *hosts-a
     dns: [ '198.18.0.15' ]
     mac_address: '02:fd:00:00:00:03'
     networks:
       site-a: { ipv4_address: '198.18.0.3' }
     volumes: [ 'redis-a:/var/lib/firedrill/redis' ]
+    labels: { <<: *labels, firedrill.site: a, firedrill.service: redis, failover_role: primary }
   app-a:
     <<: *container
     image: 'firedrill-services:latest'
+    cpu_shares: 2048
     command: [ node, '--max-semi-space-size=4', services/shop/main.ts ]
     environment:
       <<: [ *settings, *node-tuning, *nets, *clock ]
@@ -323,55 +324,55 @@ services:
       PGUSER: app
       PGDATABASE: firedrill
       DATABASES: '0'
-    labels: { <<: *labels, firedrill.site: a, firedrill.service: app, failover_role: primary }
-    cpu_shares: 2048
     extra_hosts: *hosts-a
     dns: [ '198.18.0.15' ]
     mac_address: '02:fd:00:00:00:01'
     networks:
       site-a: { ipv4_address: '198.18.0.1' }
+    labels: { <<: *labels, firedrill.site: a, firedrill.service: app, failover_role: primary }
   gate-a:
     <<: *container
     image: 'firedrill-services:latest'
+    cpu_shares: 8192
     command: [ node, '--max-semi-space-size=4', services/gate/main.ts ]
     environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: a }
-    labels: { <<: *labels, firedrill.site: a, firedrill.service: gate, failover_role: primary }
-    cpu_shares: 8192
     extra_hosts: *hosts-a
     dns: [ '198.18.0.15' ]
     mac_address: '02:fd:00:00:00:09'
     networks:
       site-a: { ipv4_address: '198.18.0.9' }
     volumes: [ 'secrets:/run/firedrill:ro' ]
+    labels: { <<: *labels, firedrill.site: a, firedrill.service: gate, failover_role: primary }
   bridge-a:
     <<: *container
     image: 'firedrill-services:latest'
+    cpu_shares: 512
     command: [ node, services/bridge/main.ts ]
     environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: a }
-    labels: { <<: *labels, firedrill.site: a, firedrill.service: bridge, failover_role: primary }
-    cpu_shares: 512
     extra_hosts: *hosts-a
     dns: [ '198.18.0.15' ]
     mac_address: '02:fd:00:00:00:07'
     networks:
       site-a: { ipv4_address: '198.18.0.7' }
     volumes: [ 'secrets:/run/firedrill:ro' ]
+    labels: { <<: *labels, firedrill.site: a, firedrill.service: bridge, failover_role: primary }
   kafka-a:
     <<: *container
     mem_limit: '1024m'
     image: 'firedrill-kafka:latest'
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: a, LD_PRELOAD: /usr/local/lib/clock/late-faketime.so }
-    labels: { <<: *labels, firedrill.site: a, firedrill.service: kafka, failover_role: primary }
     cpu_shares: 512
+    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: a, LD_PRELOAD: /usr/local/lib/clock/late-faketime.so }
     extra_hosts: *hosts-a
     dns: [ '198.18.0.15' ]
     mac_address: '02:fd:00:00:00:04'
     networks:
       site-a: { ipv4_address: '198.18.0.4' }
     volumes: [ 'kafka-a:/var/lib/firedrill/kafka' ]
+    labels: { <<: *labels, firedrill.site: a, firedrill.service: kafka, failover_role: primary }
   etcd-b:
     <<: *container
     image: 'firedrill-etcd:latest'
+    cpu_shares: 4096
     environment:
       <<: [ *settings, *node-tuning, *nets, *clock ]
       FIREDRILL_SITE: b
@@ -379,59 +380,59 @@ services:
       FIREDRILL_REGIONS: 'a,b,c'
       FIREDRILL_WITNESS: ''
       FIREDRILL_ETCD: '${FIREDRILL_WORLD_STATE:-new}'
-    labels: { <<: *labels, firedrill.site: b, firedrill.service: etcd, failover_role: quorum-member }
-    cpu_shares: 4096
     extra_hosts: *hosts-b
     dns: [ '198.18.1.31' ]
     mac_address: '02:fd:00:00:00:15'
     networks:
       site-b: { ipv4_address: '198.18.1.21' }
     volumes: [ 'etcd-b:/var/lib/firedrill/etcd' ]
+    labels: { <<: *labels, firedrill.site: b, firedrill.service: etcd, failover_role: quorum-member }
   postgres-b:
     <<: *container
     stop_grace_period: '5s'
     mem_limit: '2048m'
     image: 'firedrill-postgres:latest'
+    cpu_shares: 4096
     shm_size: '128m'
     cap_add: [ CHOWN, DAC_OVERRIDE, FOWNER, KILL, NET_ADMIN, SETGID, SETUID ]
     sysctls: *wal-sysctls
     environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: b }
-    labels: { <<: *labels, firedrill.site: b, firedrill.service: postgres, failover_role: standby }
-    cpu_shares: 4096
     extra_hosts: *hosts-b
     dns: [ '198.18.1.31' ]
     mac_address: '02:fd:00:00:00:12'
     networks:
       site-b: { ipv4_address: '198.18.1.18' }
     volumes: [ 'secrets:/run/firedrill:ro', 'postgres-b:/var/lib/firedrill/postgres' ]
+    labels: { <<: *labels, firedrill.site: b, firedrill.service: postgres, failover_role: standby }
   controller-b:
     <<: *container
     image: 'firedrill-services:latest'
+    cpu_shares: 4096
     command: [ node, orchestrator/controller/main.ts ]
     environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: b }
-    labels: { <<: *labels, firedrill.site: b, firedrill.service: controller, failover_role: arbiter }
-    cpu_shares: 4096
     extra_hosts: *hosts-b
     dns: [ '198.18.1.31' ]
     mac_address: '02:fd:00:00:00:16'
     networks:
       site-b: { ipv4_address: '198.18.1.22' }
     volumes: [ 'secrets:/run/firedrill:ro' ]
+    labels: { <<: *labels, firedrill.site: b, firedrill.service: controller, failover_role: arbiter }
   redis-b:
     <<: *container
     image: 'firedrill-redis:latest'
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: b, LD_PRELOAD: /usr/local/lib/clock/late-faketime.so }
-    labels: { <<: *labels, firedrill.site: b, firedrill.service: redis, failover_role: standby }
     cpu_shares: 2048
+    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: b, LD_PRELOAD: /usr/local/lib/clock/late-faketime.so }
     extra_hosts: *hosts-b
     dns: [ '198.18.1.31' ]
     mac_address: '02:fd:00:00:00:13'
     networks:
       site-b: { ipv4_address: '198.18.1.19' }
     volumes: [ 'redis-b:/var/lib/firedrill/redis' ]
+    labels: { <<: *labels, firedrill.site: b, firedrill.service: redis, failover_role: standby }
   app-b:
     <<: *container
     image: 'firedrill-services:latest'
+    cpu_shares: 2048
     command: [ node, '--max-semi-space-size=4', services/shop/main.ts ]
     environment:
       <<: [ *settings, *node-tuning, *nets, *clock ]
@@ -442,55 +443,55 @@ services:
       PGUSER: app
       PGDATABASE: firedrill
       DATABASES: '0'
-    labels: { <<: *labels, firedrill.site: b, firedrill.service: app, failover_role: standby }
-    cpu_shares: 2048
     extra_hosts: *hosts-b
     dns: [ '198.18.1.31' ]
     mac_address: '02:fd:00:00:00:11'
     networks:
       site-b: { ipv4_address: '198.18.1.17' }
+    labels: { <<: *labels, firedrill.site: b, firedrill.service: app, failover_role: standby }
   gate-b:
     <<: *container
     image: 'firedrill-services:latest'
+    cpu_shares: 8192
     command: [ node, '--max-semi-space-size=4', services/gate/main.ts ]
     environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: b }
-    labels: { <<: *labels, firedrill.site: b, firedrill.service: gate, failover_role: standby }
-    cpu_shares: 8192
     extra_hosts: *hosts-b
     dns: [ '198.18.1.31' ]
     mac_address: '02:fd:00:00:00:19'
     networks:
       site-b: { ipv4_address: '198.18.1.25' }
     volumes: [ 'secrets:/run/firedrill:ro' ]
+    labels: { <<: *labels, firedrill.site: b, firedrill.service: gate, failover_role: standby }
   bridge-b:
     <<: *container
     image: 'firedrill-services:latest'
+    cpu_shares: 512
     command: [ node, services/bridge/main.ts ]
     environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: b }
-    labels: { <<: *labels, firedrill.site: b, firedrill.service: bridge, failover_role: standby }
-    cpu_shares: 512
     extra_hosts: *hosts-b
     dns: [ '198.18.1.31' ]
     mac_address: '02:fd:00:00:00:17'
     networks:
       site-b: { ipv4_address: '198.18.1.23' }
     volumes: [ 'secrets:/run/firedrill:ro' ]
+    labels: { <<: *labels, firedrill.site: b, firedrill.service: bridge, failover_role: standby }
   kafka-b:
     <<: *container
     mem_limit: '1024m'
     image: 'firedrill-kafka:latest'
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: b, LD_PRELOAD: /usr/local/lib/clock/late-faketime.so }
-    labels: { <<: *labels, firedrill.site: b, firedrill.service: kafka, failover_role: standby }
     cpu_shares: 512
+    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: b, LD_PRELOAD: /usr/local/lib/clock/late-faketime.so }
     extra_hosts: *hosts-b
     dns: [ '198.18.1.31' ]
     mac_address: '02:fd:00:00:00:14'
     networks:
       site-b: { ipv4_address: '198.18.1.20' }
     volumes: [ 'kafka-b:/var/lib/firedrill/kafka' ]
+    labels: { <<: *labels, firedrill.site: b, firedrill.service: kafka, failover_role: standby }
   etcd-c:
     <<: *container
     image: 'firedrill-etcd:latest'
+    cpu_shares: 4096
     environment:
       <<: [ *settings, *node-tuning, *nets, *clock ]
       FIREDRILL_SITE: c
@@ -498,59 +499,59 @@ services:
       FIREDRILL_REGIONS: 'a,b,c'
       FIREDRILL_WITNESS: ''
       FIREDRILL_ETCD: '${FIREDRILL_WORLD_STATE:-new}'
-    labels: { <<: *labels, firedrill.site: c, firedrill.service: etcd, failover_role: quorum-member }
-    cpu_shares: 4096
     extra_hosts: *hosts-c
     dns: [ '198.18.2.47' ]
     mac_address: '02:fd:00:00:00:25'
     networks:
       site-c: { ipv4_address: '198.18.2.37' }
     volumes: [ 'etcd-c:/var/lib/firedrill/etcd' ]
+    labels: { <<: *labels, firedrill.site: c, firedrill.service: etcd, failover_role: quorum-member }
   postgres-c:
     <<: *container
     stop_grace_period: '5s'
     mem_limit: '2048m'
     image: 'firedrill-postgres:latest'
+    cpu_shares: 4096
     shm_size: '128m'
     cap_add: [ CHOWN, DAC_OVERRIDE, FOWNER, KILL, NET_ADMIN, SETGID, SETUID ]
     sysctls: *wal-sysctls
     environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: c }
-    labels: { <<: *labels, firedrill.site: c, firedrill.service: postgres, failover_role: standby }
-    cpu_shares: 4096
     extra_hosts: *hosts-c
     dns: [ '198.18.2.47' ]
     mac_address: '02:fd:00:00:00:22'
     networks:
       site-c: { ipv4_address: '198.18.2.34' }
     volumes: [ 'secrets:/run/firedrill:ro', 'postgres-c:/var/lib/firedrill/postgres' ]
+    labels: { <<: *labels, firedrill.site: c, firedrill.service: postgres, failover_role: standby }
   controller-c:
     <<: *container
     image: 'firedrill-services:latest'
+    cpu_shares: 4096
     command: [ node, orchestrator/controller/main.ts ]
     environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: c }
-    labels: { <<: *labels, firedrill.site: c, firedrill.service: controller, failover_role: arbiter }
-    cpu_shares: 4096
     extra_hosts: *hosts-c
     dns: [ '198.18.2.47' ]
     mac_address: '02:fd:00:00:00:26'
     networks:
       site-c: { ipv4_address: '198.18.2.38' }
     volumes: [ 'secrets:/run/firedrill:ro' ]
+    labels: { <<: *labels, firedrill.site: c, firedrill.service: controller, failover_role: arbiter }
   redis-c:
     <<: *container
     image: 'firedrill-redis:latest'
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: c, LD_PRELOAD: /usr/local/lib/clock/late-faketime.so }
-    labels: { <<: *labels, firedrill.site: c, firedrill.service: redis, failover_role: standby }
     cpu_shares: 2048
+    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: c, LD_PRELOAD: /usr/local/lib/clock/late-faketime.so }
     extra_hosts: *hosts-c
     dns: [ '198.18.2.47' ]
     mac_address: '02:fd:00:00:00:23'
     networks:
       site-c: { ipv4_address: '198.18.2.35' }
     volumes: [ 'redis-c:/var/lib/firedrill/redis' ]
+    labels: { <<: *labels, firedrill.site: c, firedrill.service: redis, failover_role: standby }
   app-c:
     <<: *container
     image: 'firedrill-services:latest'
+    cpu_shares: 2048
     command: [ node, '--max-semi-space-size=4', services/shop/main.ts ]
     environment:
       <<: [ *settings, *node-tuning, *nets, *clock ]
@@ -561,136 +562,135 @@ services:
       PGUSER: app
       PGDATABASE: firedrill
       DATABASES: '0'
-    labels: { <<: *labels, firedrill.site: c, firedrill.service: app, failover_role: standby }
-    cpu_shares: 2048
     extra_hosts: *hosts-c
     dns: [ '198.18.2.47' ]
     mac_address: '02:fd:00:00:00:21'
     networks:
       site-c: { ipv4_address: '198.18.2.33' }
+    labels: { <<: *labels, firedrill.site: c, firedrill.service: app, failover_role: standby }
   gate-c:
     <<: *container
     image: 'firedrill-services:latest'
+    cpu_shares: 8192
     command: [ node, '--max-semi-space-size=4', services/gate/main.ts ]
     environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: c }
-    labels: { <<: *labels, firedrill.site: c, firedrill.service: gate, failover_role: standby }
-    cpu_shares: 8192
     extra_hosts: *hosts-c
     dns: [ '198.18.2.47' ]
     mac_address: '02:fd:00:00:00:29'
     networks:
       site-c: { ipv4_address: '198.18.2.41' }
     volumes: [ 'secrets:/run/firedrill:ro' ]
+    labels: { <<: *labels, firedrill.site: c, firedrill.service: gate, failover_role: standby }
   bridge-c:
     <<: *container
     image: 'firedrill-services:latest'
+    cpu_shares: 512
     command: [ node, services/bridge/main.ts ]
     environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: c }
-    labels: { <<: *labels, firedrill.site: c, firedrill.service: bridge, failover_role: standby }
-    cpu_shares: 512
     extra_hosts: *hosts-c
     dns: [ '198.18.2.47' ]
     mac_address: '02:fd:00:00:00:27'
     networks:
       site-c: { ipv4_address: '198.18.2.39' }
     volumes: [ 'secrets:/run/firedrill:ro' ]
+    labels: { <<: *labels, firedrill.site: c, firedrill.service: bridge, failover_role: standby }
   kafka-c:
     <<: *container
     mem_limit: '1024m'
     image: 'firedrill-kafka:latest'
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: c, LD_PRELOAD: /usr/local/lib/clock/late-faketime.so }
-    labels: { <<: *labels, firedrill.site: c, firedrill.service: kafka, failover_role: standby }
     cpu_shares: 512
+    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: c, LD_PRELOAD: /usr/local/lib/clock/late-faketime.so }
     extra_hosts: *hosts-c
     dns: [ '198.18.2.47' ]
     mac_address: '02:fd:00:00:00:24'
     networks:
       site-c: { ipv4_address: '198.18.2.36' }
     volumes: [ 'kafka-c:/var/lib/firedrill/kafka' ]
+    labels: { <<: *labels, firedrill.site: c, firedrill.service: kafka, failover_role: standby }
   client-na:
     <<: *container
     mem_limit: '1g'
     image: 'firedrill-services:latest'
-    command: [ node, testbed/client/main.ts ]
-    environment: { <<: [ *settings, *node-tuning, *nets, *origins ], FIREDRILL_SITE: na, FIREDRILL_MODULE: services/drivers/orders/clients.ts }
-    labels: { <<: *labels, firedrill.site: na, firedrill.service: client, failover_role: client }
     cpu_shares: 4096
+    command: [ node, testbed/client/main.ts ]
+    volumes: [ 'secrets:/run/firedrill:ro' ]
+    environment: { <<: [ *settings, *node-tuning, *origins, *nets ], FIREDRILL_SITE: na, FIREDRILL_MODULE: services/drivers/orders/clients.ts }
     extra_hosts: *hosts-na
     dns: [ '198.18.3.63' ]
     mac_address: '02:fd:00:00:00:31'
     networks:
       site-na: { ipv4_address: '198.18.3.49' }
-    volumes: [ 'secrets:/run/firedrill:ro' ]
+    labels: { <<: *labels, firedrill.site: na, firedrill.service: client, failover_role: client }
   client-eu:
     <<: *container
     mem_limit: '1g'
     image: 'firedrill-services:latest'
-    command: [ node, testbed/client/main.ts ]
-    environment: { <<: [ *settings, *node-tuning, *nets, *origins ], FIREDRILL_SITE: eu, FIREDRILL_MODULE: services/drivers/orders/clients.ts }
-    labels: { <<: *labels, firedrill.site: eu, firedrill.service: client, failover_role: client }
     cpu_shares: 4096
+    command: [ node, testbed/client/main.ts ]
+    volumes: [ 'secrets:/run/firedrill:ro' ]
+    environment: { <<: [ *settings, *node-tuning, *origins, *nets ], FIREDRILL_SITE: eu, FIREDRILL_MODULE: services/drivers/orders/clients.ts }
     extra_hosts: *hosts-eu
     dns: [ '198.18.4.79' ]
     mac_address: '02:fd:00:00:00:41'
     networks:
       site-eu: { ipv4_address: '198.18.4.65' }
-    volumes: [ 'secrets:/run/firedrill:ro' ]
+    labels: { <<: *labels, firedrill.site: eu, firedrill.service: client, failover_role: client }
   client-ap:
     <<: *container
     mem_limit: '1g'
     image: 'firedrill-services:latest'
-    command: [ node, testbed/client/main.ts ]
-    environment: { <<: [ *settings, *node-tuning, *nets, *origins ], FIREDRILL_SITE: ap, FIREDRILL_MODULE: services/drivers/orders/clients.ts }
-    labels: { <<: *labels, firedrill.site: ap, firedrill.service: client, failover_role: client }
     cpu_shares: 4096
+    command: [ node, testbed/client/main.ts ]
+    volumes: [ 'secrets:/run/firedrill:ro' ]
+    environment: { <<: [ *settings, *node-tuning, *origins, *nets ], FIREDRILL_SITE: ap, FIREDRILL_MODULE: services/drivers/orders/clients.ts }
     extra_hosts: *hosts-ap
     dns: [ '198.18.5.95' ]
     mac_address: '02:fd:00:00:00:51'
     networks:
       site-ap: { ipv4_address: '198.18.5.81' }
-    volumes: [ 'secrets:/run/firedrill:ro' ]
+    labels: { <<: *labels, firedrill.site: ap, firedrill.service: client, failover_role: client }
   glb-na:
     <<: *container
     image: 'firedrill-glb:latest'
+    cpu_shares: 4096
     command: [ node, testbed/steering/glb/main.ts ]
     sysctls: { net.ipv4.ip_unprivileged_port_start: '0' }
-    environment: { <<: [ *settings, *node-tuning, *nets, *origins ], FIREDRILL_SITE: na }
-    labels: { <<: *labels, firedrill.site: na, firedrill.service: glb, failover_role: steering }
-    cpu_shares: 4096
+    volumes: [ 'secrets:/run/firedrill:ro' ]
+    environment: { <<: [ *settings, *node-tuning, *origins, *nets ], FIREDRILL_SITE: na }
     extra_hosts: *hosts-na
     dns: [ '198.18.3.63' ]
     mac_address: '02:fd:00:00:00:3d'
     networks:
       site-na: { ipv4_address: '198.18.3.61' }
-    volumes: [ 'secrets:/run/firedrill:ro' ]
+    labels: { <<: *labels, firedrill.site: na, firedrill.service: glb, failover_role: steering }
   glb-eu:
     <<: *container
     image: 'firedrill-glb:latest'
+    cpu_shares: 4096
     command: [ node, testbed/steering/glb/main.ts ]
     sysctls: { net.ipv4.ip_unprivileged_port_start: '0' }
-    environment: { <<: [ *settings, *node-tuning, *nets, *origins ], FIREDRILL_SITE: eu }
-    labels: { <<: *labels, firedrill.site: eu, firedrill.service: glb, failover_role: steering }
-    cpu_shares: 4096
+    volumes: [ 'secrets:/run/firedrill:ro' ]
+    environment: { <<: [ *settings, *node-tuning, *origins, *nets ], FIREDRILL_SITE: eu }
     extra_hosts: *hosts-eu
     dns: [ '198.18.4.79' ]
     mac_address: '02:fd:00:00:00:4d'
     networks:
       site-eu: { ipv4_address: '198.18.4.77' }
-    volumes: [ 'secrets:/run/firedrill:ro' ]
+    labels: { <<: *labels, firedrill.site: eu, firedrill.service: glb, failover_role: steering }
   glb-ap:
     <<: *container
     image: 'firedrill-glb:latest'
+    cpu_shares: 4096
     command: [ node, testbed/steering/glb/main.ts ]
     sysctls: { net.ipv4.ip_unprivileged_port_start: '0' }
-    environment: { <<: [ *settings, *node-tuning, *nets, *origins ], FIREDRILL_SITE: ap }
-    labels: { <<: *labels, firedrill.site: ap, firedrill.service: glb, failover_role: steering }
-    cpu_shares: 4096
+    volumes: [ 'secrets:/run/firedrill:ro' ]
+    environment: { <<: [ *settings, *node-tuning, *origins, *nets ], FIREDRILL_SITE: ap }
     extra_hosts: *hosts-ap
     dns: [ '198.18.5.95' ]
     mac_address: '02:fd:00:00:00:5d'
     networks:
       site-ap: { ipv4_address: '198.18.5.93' }
-    volumes: [ 'secrets:/run/firedrill:ro' ]
+    labels: { <<: *labels, firedrill.site: ap, firedrill.service: glb, failover_role: steering }
   wan:
     <<: *container
     image: 'firedrill-services:latest'

@@ -107,7 +107,7 @@ async function hasEvent(world: ReferenceWorld, primary: Region, signal: AbortSig
   return missing.length === 0
 }
 
-/** Unlike `getFromSite`, omits the control token, which a user's app must not learn. */
+/** Unlike `gateway.get`, omits the control token, which a user's app must not learn. */
 function getFromApp(world: ReferenceWorld, region: Region, path: string): Promise<AppResponse> {
   const [name, authority] = [`GET app.${region}${path}`, `app.${region}:${ports.app}`]
   return world.gateway.request({ name, method: 'GET', authority, path, timeoutMs: answerWithinMs })
