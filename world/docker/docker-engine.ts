@@ -9,6 +9,7 @@ import { installDocker, isDockerInstalled, startDaemon } from './docker-set-up.t
 import { checkNetworkNamespace } from './other-network.ts'
 import { unsupportedFaults, type EngineInfo, type UnsupportedFault } from './fault-support.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
+import { SshFailed } from './ssh-forward.ts'
 
 export interface Engine {
   readonly docker: Dockerode
@@ -140,8 +141,7 @@ export function diagnoseConnectionError(
   isInstalled = isDockerInstalled(),
 ): EngineState {
   const where = `Docker at ${endpoint.host}`
-  const [, reason, fix] = (error instanceof EnvironmentError && /^(.*); (.*)$/.exec(error.message)) || []
-  if (reason && fix) return { state: 'unusable', reason, fix }
+  if (error instanceof SshFailed) return { state: 'unusable', reason: error.reason, fix: error.fix }
   if (error.code === 'EACCES' || error.code === 'EPERM')
     return {
       state: 'denied',

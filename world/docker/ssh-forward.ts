@@ -9,6 +9,17 @@ import { join } from 'node:path'
 import { callbackify } from 'node:util'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 
+export class SshFailed extends EnvironmentError {
+  readonly reason: string
+  readonly fix: string
+
+  constructor(reason: string, fix: string, options?: ErrorOptions) {
+    super(`${reason}; ${fix}`, options)
+    this.reason = reason
+    this.fix = fix
+  }
+}
+
 export interface SshTarget {
   /** `ssh://[user@]host[:port]` */
   readonly login: string
@@ -47,7 +58,7 @@ export function forwardOverSsh({ login, remote }: SshTarget): Promise<string> {
       forwards.delete(key)
       const reason = stderr.trim().replaceAll(/\s+/g, ' ') || 'the host did not run the command'
       const fix = `check that this succeeds without a prompt: ssh ${login} true`
-      reject(new EnvironmentError(`cannot log in to ${login} (${reason}); ${fix}`))
+      reject(new SshFailed(`cannot log in to ${login} (${reason})`, fix))
     })
   }).finally(() => clearTimeout(timer))
   forwards.set(key, ready)
@@ -69,5 +80,5 @@ export function httpAgentOverSsh(target: SshTarget): Agent {
 export function explainSshError({ login, remote }: SshTarget, error: NodeJS.ErrnoException): Error {
   if (error.code !== 'ECONNRESET' && error.code !== 'EPIPE') return error
   const fix = `check that Docker is running there, that the user may access ${remote}, and that sshd allows forwarding`
-  return new EnvironmentError(`the connection to Docker at ${login} was closed; ${fix}`, { cause: error })
+  return new SshFailed(`the connection to Docker at ${login} was closed`, fix, { cause: error })
 }
