@@ -15,7 +15,7 @@ import { findWorldLeftovers } from '#test/rigs/left-in-world.ts'
 import { releaseSharedWorld, sharedWorldName, acquireSharedWorld } from '#test/rigs/take-world.ts'
 
 /** With this seed, run 1 is short, and run 2 starts by freezing a region, which Ctrl-C must heal. */
-const seed = '195'
+const seed = '500'
 let world: DockerWorld
 
 before(async () => {
@@ -46,7 +46,7 @@ void test('a random drill passes, Ctrl-C heals the next one, and an existing wor
   const [exitCode] = await ended
   const output = lines.join('\n')
   assert.equal(exitCode, 2, output)
-  assert.match(output, /^fuzz --seed 195: 3 runs in world .*; to replay a run: --seed 195 --rate 20 --only RUN$/m)
+  assert.match(output, /^fuzz --seed 500: 3 runs in world .*; to replay a run: --seed 500 --rate 20 --only RUN$/m)
   // The only acceptable cause of `unknown` is a busy machine that delays the clients.
   const unknown = /^run 1: unknown in .*\n.*\n {2}files {6}(.*)$/m.exec(output)?.[1]
   if (unknown === undefined) assert.match(output, /^run 1: pass in /m)
