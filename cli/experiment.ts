@@ -82,8 +82,8 @@ async function runTrial(
 ): Promise<void> {
   const { loaded, variant, series, targetChoice } = trial
   const random = randomizeRun(trial, seed)
-  const everyTarget = targetChoice === undefined ? '' : ' --vary target=each'
-  const command = commandOf(loaded, { ...variant, allowExec: options.allowExec }, random.seed) + everyTarget
+  const command = commandOf(loaded, { ...variant, allowExec: options.allowExec }, random.seed)
+  if (targetChoice !== undefined) command.push('--vary', 'target=each')
   const drill = { ...random, loaded, targetChoice, command, drillsFolder: folder, progress: drillProgress }
   const startedMs = performance.now()
   await withTemporaryWorld({ name, doing: 'an experiment', interrupted }, async (ready, signal, lost) => {

@@ -3,7 +3,6 @@ import { dirname, join } from 'node:path'
 import { setsTopology } from '#harness/runbook/topology-overrides.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { deploymentOf } from '#world/registry.ts'
-import { shellQuote } from '#world/topology-environment.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { steeringSettings } from './topology-options.ts'
@@ -29,7 +28,7 @@ export function settingsOf({ steering, rate, set }: RunSettings): readonly strin
 }
 
 /** Returns the command line that reproduces the drill. */
-export function commandOf(loaded: LoadedRunbook, options: RunSettings, seed: number): string {
+export function commandOf(loaded: LoadedRunbook, options: RunSettings, seed: number): string[] {
   const isShipped = dirname(loaded.file) === join(checkout, 'runbooks')
   const { topology: used } = loaded.runbook
   const argv = ['./firedrill', 'run', isShipped ? loaded.name : loaded.file]
@@ -43,5 +42,5 @@ export function commandOf(loaded: LoadedRunbook, options: RunSettings, seed: num
     const isListed = argv.includes(setting) || (listsOverrides && setsTopology(setting))
     if (!isListed) argv.push('--set', setting)
   }
-  return argv.map(shellQuote).join(' ')
+  return argv
 }

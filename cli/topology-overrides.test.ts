@@ -50,7 +50,12 @@ test('overrides are inherited, compared and reproduced', async (context) => {
     assert.ok(loaded)
     assert.equal(loaded.runbook.objectives.rto, 9000)
     assert.equal(topologyDifferences(loaded.runbook.topology, world).length, timer - 1)
-    assert.deepEqual(commandOf(loaded, { set }, 1).match(/\w+=\w+/g), ['PASSED=x', 'rto=9s', `TIMER=${timer}`])
+    assert.deepEqual(
+      commandOf(loaded, { set }, 1)
+        .join(' ')
+        .match(/\w+=\w+/g),
+      ['PASSED=x', 'rto=9s', `TIMER=${timer}`],
+    )
   }
 })
 

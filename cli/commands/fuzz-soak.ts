@@ -8,7 +8,8 @@ import { exitCodes } from '#protocol/journal.ts'
 import { formatCount, positiveDurationText } from '#protocol/values.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { topologyOptions } from '#world/topology-environment.ts'
+import { deploymentOf } from '#world/registry.ts'
+import { shellQuote } from '#world/topology-environment.ts'
 import { drillProgress } from '../drill-progress.ts'
 import { type OutOptions, requireWritableOut } from '../out-option.ts'
 import { createInterruptSignal, formatWorldFlag, hostConfig, parseSlo, print, printNotice } from '../shared.ts'
@@ -70,7 +71,9 @@ export async function soak(forMs: number, options: SoakOptions): Promise<void> {
     stated: await mergeTopologyOptions(options),
   })
   if (options.dryRun === true) return print(loaded.text)
-  const command = `./firedrill fuzz --soak ${forMs / 1000}s --mtbf ${mtbfMs / 1000}s --mttr ${mttrMs / 1000}s --rate ${rate} --seed ${seed}${topologyOptions(topology)}`
+  const command = ['./firedrill', 'fuzz', '--soak', `${forMs / 1000}s`]
+  command.push('--mtbf', `${mtbfMs / 1000}s`, '--mttr', `${mttrMs / 1000}s`, '--rate', `${rate}`, '--seed', `${seed}`)
+  command.push(...deploymentOf(topology).commandOptions(topology))
   const interrupted = createInterruptSignal('healing the injected faults and reporting the results so far')
   requireWritableOut(options)
   const engine = await connectEngine(hostConfig(), printNotice)
@@ -82,7 +85,8 @@ export async function soak(forMs: number, options: SoakOptions): Promise<void> {
   })
   const world = await manager.ready(topology, loaded.runbook)
   const faults = loaded.runbook.method.filter(({ fault }) => fault !== undefined)
-  printNotice(`${formatCount(faults.length, 'fault')} scheduled in world ${name}; to reproduce: ${command}`)
+  const commandLine = command.map(shellQuote).join(' ')
+  printNotice(`${formatCount(faults.length, 'fault')} scheduled in world ${name}; to reproduce: ${commandLine}`)
   const { folder } = await runDrill({
     world,
     loaded,

@@ -15,6 +15,7 @@ import { FakeClient, fakePlan } from '#test/fixtures/fake-client.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
 import { Collector } from './collector.ts'
 import http from 'node:http'
+import { overrideGateway } from '#test/fixtures/override-gateway.ts'
 import '#cli/stacks.ts'
 
 interface Rig {
@@ -44,8 +45,7 @@ async function createRig(context: TestContext): Promise<Rig> {
   for (const host of ['controller.a', 'controller.c', 'postgres.a']) fake.responses.set(host, [{ next: 0, events: [] }])
   const world: RunningWorld = {
     ...fake,
-    gateway: {
-      ...fake.gateway,
+    ...overrideGateway(fake, {
       tunnels: createPoolWithConnector(() => Promise.resolve(connect(port, '127.0.0.1')), 4),
       control: async (host, call) => {
         if (host !== 'client.na') return fake.gateway.control(host, call)
@@ -53,7 +53,7 @@ async function createRig(context: TestContext): Promise<Rig> {
           await client.endAt(fakePlan.drill, BigInt((call.body as { untilNs: string }).untilNs))
         return call.reply.parse(await client.status())
       },
-    },
+    }),
   }
   const written: number[] = []
   const logged: string[] = []

@@ -27,3 +27,10 @@ export async function runBranches(progress: Progress, branches: readonly Branch[
   if (progress.branches !== undefined) await progress.branches(branches)
   else await Promise.all(branches.map((branch) => branch(progress)))
 }
+
+/** Receives step progress. `at` is the step's path, e.g. `method[2]`. */
+export interface StepsWatcher {
+  began(at: string): void
+  noted(at: string, note: string): void
+  ended(at: string, failed: string | null, isSkipped: boolean): void
+}

@@ -4,6 +4,7 @@ import { parameterValues } from '#harness/runbook/parameters.ts'
 import type { Runbook, SingleStep } from '#protocol/runbook.ts'
 import { mapStrings } from '#runtime/json-strings.ts'
 import { findSecrets, type Redact, redactor } from '#runtime/secrets.ts'
+import { shellQuote } from '#world/topology-environment.ts'
 
 /** Returns a function that removes the `known` passwords and those found in the runbook's steps, probes and parameters. */
 export function runbookRedactor(runbook: Runbook, known: readonly string[] = []): Redact {
@@ -12,10 +13,10 @@ export function runbookRedactor(runbook: Runbook, known: readonly string[] = [])
   return redactor([...known, ...secrets])
 }
 
-/** Keeps the paths of the runbook and the topology, which may contain a password such as `redis` by coincidence. */
-export function redactCommand(command: string, redact: Redact): string {
-  const parts = command.split(/(^\S+ run \S+| --topology \S+)/)
-  return parts.map((part, index) => (index % 2 === 0 ? redact(part) : part)).join('')
+/** Formats `firedrill run RUNBOOK ...`. Keeps the paths, which may contain a password such as `redis` by coincidence. */
+export function redactCommand(argv: readonly string[], redact: Redact): string {
+  const words = argv.map((word, index) => (index <= 2 || argv[index - 1] === '--topology' ? word : redact(word)))
+  return words.map(shellQuote).join(' ')
 }
 
 export function redactStep<Step extends SingleStep>(step: Step, redact: Redact): Step {

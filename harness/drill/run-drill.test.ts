@@ -189,7 +189,7 @@ async function drillIn(world: RunningWorld, loaded: LoadedRunbook, options: Part
     loaded,
     drillsFolder,
     seed: 1,
-    command: 'firedrill run redis.yaml --topology redis/ha.yaml --set login=redis',
+    command: 'firedrill run redis.yaml --topology redis/ha.yaml --set login=redis'.split(' '),
     progress: { step: (_title, work) => work(() => {}) },
     approve: () => Promise.resolve(true),
     signal: new AbortController().signal,
@@ -238,7 +238,7 @@ void describe('a drill without epochs', { concurrency: true }, () => {
     assert.partialDeepStrictEqual(journal.faults, [
       { target: 'region us-east-1', requestedTarget: 'region of primary', isolatedAreas: ['us-east-1'] },
     ])
-    assert.equal(journal.command, 'firedrill run redis.yaml --topology redis/ha.yaml --set login=***')
+    assert.equal(journal.command, "firedrill run redis.yaml --topology redis/ha.yaml --set 'login=***'")
     assert.ok(lost.size > 0)
     const [read] = journal.beforeHeal ?? []
     assert.ok(read !== undefined && read.missing > 0 && read.missing === read.missingAtEnd, JSON.stringify(read))

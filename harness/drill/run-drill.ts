@@ -79,7 +79,7 @@ export interface DrillOptions {
   /** Extra time under load before the first step, 0 to 2000, which varies the fault's timing between runs. */
   readonly leadInMs?: number | undefined
   /** Command line that reproduces the drill, shown in the report. */
-  readonly command?: string
+  readonly command?: readonly string[]
   readonly progress: Progress
   /** Terminal prompt for `approve` steps. The dashboard can also answer them. */
   readonly approve: ConfirmPrompt

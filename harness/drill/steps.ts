@@ -33,7 +33,7 @@ import type { HostWatch } from './host-watch.ts'
 import { type CountedAreas, trackIsolation } from './isolation.ts'
 import { LiveFaults } from './live-faults.ts'
 import { moveTraffic } from './move-traffic.ts'
-import { type Note, type Progress, runBranches } from './progress.ts'
+import { type Note, type Progress, runBranches, type StepsWatcher } from './progress.ts'
 import { waitForResync } from './recovery-wait.ts'
 import { redactStep } from './redaction.ts'
 import { trackStepStatus } from './step-status.ts'
@@ -61,13 +61,6 @@ const steadyWithinMs = 30_000
 const requiresDisturbance: ReadonlySet<AwaitedEvent> = new Set(['failover-complete', 'suspected'])
 /** Events that show that the stack has finished reacting to a disturbance. */
 const settling: ReadonlySet<AwaitedEvent> = new Set(['failover-complete', 'steady', 'resynced', 'home-primary'])
-
-/** Receives step progress. `at` is the step's path, e.g. `method[2]`. */
-export interface StepsWatcher {
-  began(at: string): void
-  noted(at: string, note: string): void
-  ended(at: string, failed: string | null, isSkipped: boolean): void
-}
 
 /** State of one sequence of steps. `wait-for` considers only events after the branch's latest disturbance. */
 interface Branch {
@@ -229,8 +222,7 @@ export class StepRunner {
     main.isUnsettled = disturbed.some((each) => each.isUnsettled) || copies.every((each) => each.isUnsettled)
     const interrupted = failures.find((each) => each instanceof Interrupted)
     if (interrupted !== undefined) throw interrupted
-    if (failures.length > 0)
-      throw new StepFailed(failures.map((each) => (each instanceof Error ? each.message : String(each))).join('; '))
+    if (failures.length > 0) throw new StepFailed(failures.map(messageOf).join('; '))
   }
 
   /** @throws StepFailed, Interrupted */
@@ -297,8 +289,7 @@ export class StepRunner {
     if (action === undefined) return false
     const hasOneRegion = this.#context.runbook.topology.regions.length === 1
     if (!branch.rollingBack && !(action.kind === 'failback' && hasOneRegion)) return false
-    const { world } = this.#context
-    const reason = await explainRedundancy(world, await this.#commandOf(at, action))
+    const reason = await explainRedundancy(this.#context.world, await this.#commandOf(at, action))
     if (reason !== null) note(`skipped: ${reason}`)
     return reason !== null
   }

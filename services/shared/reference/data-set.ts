@@ -18,8 +18,8 @@ export type DataSet = Readonly<{
 /** The data set that every world has. */
 export const firstDataSet = 'orders'
 
-/** These names would collide with a JavaScript property, a DNS name or a drill's subfolders. */
-const reservedNames: readonly string[] = ['constructor', 'dns', 'exports', 'logs']
+/** These names would collide with a JavaScript property or a DNS name. */
+const reservedNames: readonly string[] = ['constructor', 'dns']
 
 export const dataSetName = z
   .string()
