@@ -2,7 +2,7 @@
 import { sitesOf } from '#protocol/layout.ts'
 import type { AreaHost, RegionHost } from '#services/shared/reference/host-numbers.ts'
 import { hostClass, hostsOf } from '#services/shared/reference/hosts.ts'
-import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
+import { type ReferenceTopology, topologyForDataSet } from '#services/shared/reference/topology.ts'
 import { ports, type Region, type Site } from '#protocol/sites.ts'
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import type { MetricsEndpoint, Service } from '#protocol/service.ts'
@@ -94,8 +94,8 @@ export function referenceServices(topology: ReferenceTopology): readonly Referen
 
 function metricsEndpoints(topology: ReferenceTopology, site: Site, service: Host): readonly MetricsEndpoint[] {
   return dataSetsOf(topology).flatMap((dataSet) => {
-    const { name, replicas } = dataSet
-    if (site !== topology.witness && !replicas.some((region) => region === site)) return []
+    const { name } = dataSet
+    if (!(service in hostsOf(topologyForDataSet(topology, dataSet), site))) return []
     if (service === 'controller' || service === 'postgres') return { dataSet: name, port: portsOf(dataSet).control }
     if (service === 'gate') return { dataSet: name, port: portsOf(dataSet).app }
     if (service === 'objects') return { dataSet: name, port: ports.control, path: `/metrics?dataSet=${name}` }
