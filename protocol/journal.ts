@@ -141,14 +141,14 @@ export const faultRecord = z.object({
   /** True for a fault without a duration, such as a process crash. */
   momentary: z.boolean().default(false),
   /** For a momentary fault, when the target had recovered. Later errors are not attributed to the fault. */
-  backNs: z.string().nullable().default(null),
+  recoveredNs: z.string().nullable().default(null),
   /** When the fault was first observed to have ended prematurely, fully or in part. `endedBy` is the evidence. */
   endedNs: z.string().nullable().default(null),
   endedBy: z.string().nullable().default(null),
   /** True if the fault ended because its `for` duration ran out. */
   expired: z.boolean().optional(),
   /** The longest interval in which the fault could not be verified as active. */
-  blindMs: z.number().default(0),
+  unmonitoredMs: z.number().default(0),
 })
 export type FaultRecord = z.infer<typeof faultRecord>
 

@@ -140,3 +140,9 @@ export const lineOfText = safeText(200)
 export const anyText = safeText(2000)
 
 export const operatorCommands = ['switchover', 'failover', 'failback'] as const
+
+const maxQuotedLength = 200
+
+export function truncate(text: string): string {
+  return text.length > maxQuotedLength ? `${text.slice(0, maxQuotedLength)}…` : text
+}

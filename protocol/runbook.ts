@@ -481,3 +481,10 @@ export const runbook = runbookFile.omit({ stacks: true }).extend({
   rollback: z.array(stepOf({ ...rollbackKeys, ...loadedKeys }, rollbackKinds)).default([]),
 })
 export type Runbook<T extends Topology = Topology> = Omit<z.infer<typeof runbook>, 'topology'> & { topology: T }
+
+/** The effective parameter values, including `--set` overrides. */
+export function parameterValues(runbook: Runbook): Record<string, ParameterValue> {
+  return Object.fromEntries(
+    Object.entries(runbook.parameters).map(([name, each]) => [name, typeof each === 'object' ? each.default : each]),
+  )
+}

@@ -8,7 +8,8 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { gunzipSync } from 'node:zlib'
 import { journalText } from '#harness/record/drill-folder.ts'
-import { recomputeDrill, reportDrill } from '#harness/report/past-drill.ts'
+import { reportDrill } from '#harness/report/past-drill.ts'
+import { recomputeDrill } from '#harness/drill/recompute.ts'
 import { checkFolder } from './checker/check-record.ts'
 
 const recordings = join(import.meta.dirname, 'golden')

@@ -253,7 +253,7 @@ for (const byMs of [3_600_000, -3_600_000])
 
 void describe('monitoring gaps', () => {
   void test('a WAN outage is a monitoring gap for a partition but not for a pause', async () => {
-    for (const [fault, blindMs] of [
+    for (const [fault, unmonitoredMs] of [
       [cut, 9000],
       [paused, 4000],
     ] as const) {
@@ -266,7 +266,7 @@ void describe('monitoring gaps', () => {
       rig.world.wanState.isDead = false
       rig.nowMs = 9000
       await rig.monitor.end('drill.x')
-      assert.equal(rig.monitor.observed('drill.x').blindMs, blindMs, fault.kind)
+      assert.equal(rig.monitor.observed('drill.x').unmonitoredMs, unmonitoredMs, fault.kind)
     }
   })
 
@@ -281,7 +281,7 @@ void describe('monitoring gaps', () => {
     rig.world.events = events
     rig.nowMs = 8000
     await rig.monitor.end('drill.x')
-    assert.equal(rig.monitor.observed('drill.x').blindMs, 8000)
+    assert.equal(rig.monitor.observed('drill.x').unmonitoredMs, 8000)
   })
 })
 

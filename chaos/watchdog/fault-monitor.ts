@@ -25,7 +25,7 @@ export interface FaultObservation {
   /** `expired` is true only if the fault's `for` duration ran out. */
   readonly ended: FaultEnd | null
   /** The longest interval without confirmation that the fault was active. */
-  readonly blindMs: number
+  readonly unmonitoredMs: number
 }
 
 interface MonitoredFault {
@@ -34,7 +34,7 @@ interface MonitoredFault {
   /** When each method last confirmed the fault, in ms on the harness's clock. Empty if the fault is no longer monitored. */
   readonly seenAtMs: Map<'snapshot' | 'probe', number>
   ended: FaultEnd | null
-  blindMs: number
+  unmonitoredMs: number
   probeStartedMs: number
   pendingProbe: Promise<void> | null
 }
@@ -82,7 +82,7 @@ export class FaultMonitor {
       effect,
       seenAtMs: new Map(ways.map((method) => [method, nowMs])),
       ended: null,
-      blindMs: 0,
+      unmonitoredMs: 0,
       probeStartedMs: nowMs,
       pendingProbe: null,
     })
@@ -99,12 +99,12 @@ export class FaultMonitor {
 
   observed(id: string): FaultObservation {
     const watched = this.#watched.get(id)
-    if (watched === undefined) return { momentary: false, ended: null, blindMs: 0 }
+    if (watched === undefined) return { momentary: false, ended: null, unmonitoredMs: 0 }
     const { ended, entry } = watched
     return {
       momentary: isMomentary(faultOf(this.#world.topology, entry.kind)),
       ended: ended === null ? null : explainEnd(entry, ended),
-      blindMs: Math.round(watched.blindMs),
+      unmonitoredMs: Math.round(watched.unmonitoredMs),
     }
   }
 
@@ -185,7 +185,7 @@ export class FaultMonitor {
   #confirm(watched: MonitoredFault, method: 'snapshot' | 'probe'): void {
     const [nowMs, before] = [this.#ports.nowMs(), watched.seenAtMs.get(method)]
     if (before === undefined) return
-    watched.blindMs = Math.max(watched.blindMs, nowMs - before)
+    watched.unmonitoredMs = Math.max(watched.unmonitoredMs, nowMs - before)
     watched.seenAtMs.set(method, nowMs)
   }
 
@@ -198,7 +198,8 @@ export class FaultMonitor {
 
   #close(watched: MonitoredFault): void {
     const nowMs = this.#ports.nowMs()
-    for (const before of watched.seenAtMs.values()) watched.blindMs = Math.max(watched.blindMs, nowMs - before)
+    for (const before of watched.seenAtMs.values())
+      watched.unmonitoredMs = Math.max(watched.unmonitoredMs, nowMs - before)
     watched.seenAtMs.clear()
   }
 }

@@ -381,9 +381,9 @@ void test('the longest gap between complete snapshots is recorded', () => {
   world.observe(3, { ledger: null })
   world.observe(5.5)
   world.observe(6)
-  assert.equal(world.detector.blindMs, 4500)
+  assert.equal(world.detector.unmonitoredMs, 4500)
   world.observe(17, { ledger: null })
-  assert.equal(world.detector.blindMs, 11_000)
+  assert.equal(world.detector.unmonitoredMs, 11_000)
 })
 
 void test('a provisioner request explains only kills that match its services, region and time', async () => {

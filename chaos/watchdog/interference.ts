@@ -65,7 +65,7 @@ export class InterferenceDetector {
   readonly #attachments = new Map<string, { readonly networks: readonly string[]; readonly atNs: bigint }>()
   readonly #reported = new Set<string>()
   #completeNs: bigint | null = null
-  #blindMs = 0
+  #unmonitoredMs = 0
 
   constructor(topology: Topology, drill: string, listener: InterferenceListener) {
     this.#topology = topology
@@ -79,7 +79,7 @@ export class InterferenceDetector {
   observe({ ledger, wan, containers, events, atNs }: FaultSnapshot): void {
     if (ledger !== null) this.#readLedger(ledger, atNs)
     if (wan !== null) this.#stackActivities = faultHooksOf(this.#topology).plannedActivities?.(wan) ?? []
-    this.#blindMs = Math.max(this.#blindMs, Math.round(Number(atNs - (this.#completeNs ?? atNs)) / 1e6))
+    this.#unmonitoredMs = Math.max(this.#unmonitoredMs, Math.round(Number(atNs - (this.#completeNs ?? atNs)) / 1e6))
     if (ledger !== null && containers !== null) this.#completeNs = atNs
     // Docker also emits `disconnect` when a container exits, so compare the networks of the running ones instead.
     for (const [name, { state, networks }] of containers ?? [])
@@ -100,8 +100,8 @@ export class InterferenceDetector {
   }
 
   /** The longest gap between two complete snapshots. */
-  get blindMs(): number {
-    return this.#blindMs
+  get unmonitoredMs(): number {
+    return this.#unmonitoredMs
   }
 
   /** External faults found so far, sorted by start time. */

@@ -42,7 +42,7 @@ export class AbortWatch {
   readonly #neverPassed = new Map<ProbeSpec, string>()
   #reached: AbortTrigger | null = null
   #running: Promise<unknown> = Promise.resolve()
-  #blindMs = 0
+  #unmonitoredMs = 0
   #started = false
 
   constructor(options: AbortWatchOptions) {
@@ -71,7 +71,8 @@ export class AbortWatch {
     if (conditions === undefined || !this.#started) return []
     const reached = this.#reached
     const gaps = [...this.#neverPassed.values()]
-    if (this.#blindMs > maxBlindMs) gaps.push(`the conditions could not be evaluated for ${formatMs(this.#blindMs)}`)
+    if (this.#unmonitoredMs > maxBlindMs)
+      gaps.push(`the conditions could not be evaluated for ${formatMs(this.#unmonitoredMs)}`)
     const failures =
       reached === null
         ? gaps.map((reason) => ({ reason, isExcused: true }))
@@ -112,7 +113,7 @@ export class AbortWatch {
       const reached = conditions === undefined || view === null ? null : findAbortTrigger(conditions, view)
       if (reached !== null) return this.#abort(reached)
       // Include the time between polls, because this process may have been paused.
-      this.#blindMs = Math.max(this.#blindMs, performance.now() - evaluatedAtMs)
+      this.#unmonitoredMs = Math.max(this.#unmonitoredMs, performance.now() - evaluatedAtMs)
       if (view?.isComplete === true) evaluatedAtMs = performance.now()
       await timers.setTimeout(pollIntervalMs, undefined, { signal }).catch(() => {})
     }

@@ -89,10 +89,10 @@ export class LiveFaults {
   /** Includes the faults that are still being injected. */
   get isolating(): readonly IsolatingFault[] {
     const all: readonly (FaultIdentity & Partial<FaultRecord>)[] = [...this.#injecting, ...this.records]
-    return all.map(({ isolatedAreas: areas, background, backNs, expired, endedNs, healedNs }) => ({
+    return all.map(({ isolatedAreas: areas, background, recoveredNs, expired, endedNs, healedNs }) => ({
       areas,
       background,
-      endNs: backNs ?? (expired === true ? endedNs : healedNs) ?? null,
+      endNs: recoveredNs ?? (expired === true ? endedNs : healedNs) ?? null,
     }))
   }
 
@@ -109,7 +109,7 @@ export class LiveFaults {
     this.#watch.stop()
     this.#outside.finish()
     await Promise.all(this.#exitRecordings)
-    return checkExternalFaultMonitoring(this.#outside.blindMs)
+    return checkExternalFaultMonitoring(this.#outside.unmonitoredMs)
   }
 
   /** Reads the log at once, because a restart would append to it. Never rejects. */
@@ -200,7 +200,7 @@ export class LiveFaults {
       const nowNs = isBack ? await world.wan.clockNs().catch(() => null) : null
       // If a heal has started in the meantime, the heal determines the end time.
       if (nowNs === null || fault.healing !== null) continue
-      fault.record = { ...fault.record, backNs: nowNs.toString() }
+      fault.record = { ...fault.record, recoveredNs: nowNs.toString() }
       return
     }
   }
@@ -282,9 +282,16 @@ export class LiveFaults {
   }
 
   #currentRecord({ entry, record }: LiveFault): FaultRecord {
-    const { momentary, ended, blindMs } = this.#watch.observed(entry.id)
-    if (record.endedNs !== null || ended === null) return { ...record, momentary, blindMs }
-    return { ...record, momentary, blindMs, endedNs: ended.atNs.toString(), endedBy: ended.why, expired: ended.expired }
+    const { momentary, ended, unmonitoredMs } = this.#watch.observed(entry.id)
+    if (record.endedNs !== null || ended === null) return { ...record, momentary, unmonitoredMs }
+    return {
+      ...record,
+      momentary,
+      unmonitoredMs,
+      endedNs: ended.atNs.toString(),
+      endedBy: ended.why,
+      expired: ended.expired,
+    }
   }
 
   /** Renews the leases of open-ended faults until their heal completes, so that the watchdog does not intervene. */
@@ -321,10 +328,10 @@ function newRecord(identity: FaultIdentity, { firstNs, lastNs }: FaultEffect): F
     healProof: null,
     healBeganNs: null,
     momentary: false,
-    backNs: null,
+    recoveredNs: null,
     endedNs: null,
     endedBy: null,
-    blindMs: 0,
+    unmonitoredMs: 0,
   }
 }
 

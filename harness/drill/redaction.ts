@@ -1,7 +1,6 @@
 // Removes passwords from the parts of a runbook that can contain them, before it is displayed or stored.
 import { allLeaves, mapSteps } from '#protocol/runbook-steps.ts'
-import { parameterValues } from '#harness/runbook/parameters.ts'
-import type { Runbook, SingleStep } from '#protocol/runbook.ts'
+import { parameterValues, type Runbook, type SingleStep } from '#protocol/runbook.ts'
 import { mapStrings } from '#runtime/json-strings.ts'
 import { findSecrets, type Redact, redactor } from '#runtime/secrets.ts'
 import { shellQuote } from '#world/topology-environment.ts'

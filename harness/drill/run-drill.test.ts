@@ -25,9 +25,9 @@ import type { RunningWorld } from '#world/running-world.ts'
 import { maintenanceFlag } from '#test/fixtures/maintenance-flag.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { Area } from '#protocol/sites.ts'
-import { recomputeDrill } from '#harness/report/past-drill.ts'
 import { renderPlan } from './plan.ts'
 import { type DrillOptions, runDrill } from './run-drill.ts'
+import { recomputeDrill } from './recompute.ts'
 
 const topology = { ...plainTopology, stack: 'simulated' }
 const areas = areasOf(topology)

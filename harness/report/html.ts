@@ -24,8 +24,8 @@ import { regionsWithLag } from './series.ts'
 
 const maxIncidents = 200
 
-function describeMonitoringGap({ blindMs }: FaultRecord): string {
-  return blindMs < 1000 ? '' : `; not monitored for ${formatMs(blindMs)}`
+function describeMonitoringGap({ unmonitoredMs }: FaultRecord): string {
+  return unmonitoredMs < 1000 ? '' : `; not monitored for ${formatMs(unmonitoredMs)}`
 }
 
 function faults(journal: Journal): string {

@@ -1,9 +1,10 @@
 // Runbook parameters. `${name}` is substituted in the YAML syntax tree, so validation errors keep their line numbers.
 import { type Document, isMap, isPair, isScalar, isSeq, type Scalar, visit, type YAMLSeq } from 'yaml'
-import { parameterName, type ParameterValue, type Runbook, runbookFile } from '#protocol/runbook.ts'
+import { parameterName, runbookFile } from '#protocol/runbook.ts'
 import { expansionLimit, maxExpandedLength } from '#protocol/values.ts'
 import { formatPath, type Path } from '#protocol/runbook-steps.ts'
-import { type Problem, truncate } from './problems.ts'
+import { truncate } from '#protocol/names.ts'
+import type { Problem } from './problems.ts'
 import { parseValue } from './read-yaml.ts'
 
 /** Excluding `$` and braces from names keeps matching linear on input with many unclosed `${`. */
@@ -31,13 +32,6 @@ function declaredIn(document: Document): ReadonlyMap<string, ParameterDeclaratio
 
 export function declaredNames(document: Document): readonly string[] {
   return [...declaredIn(document).keys()]
-}
-
-/** The effective parameter values, including `--set` overrides. */
-export function parameterValues(runbook: Runbook): Record<string, ParameterValue> {
-  return Object.fromEntries(
-    Object.entries(runbook.parameters).map(([name, each]) => [name, typeof each === 'object' ? each.default : each]),
-  )
 }
 
 /**

@@ -5,6 +5,7 @@ import { didYouMean } from '#runtime/did-you-mean.ts'
 import { UserError } from '#runtime/user-error.ts'
 import { faultKinds } from '#chaos/library.ts'
 import { formatPath } from '#protocol/runbook-steps.ts'
+import { truncate } from '#protocol/names.ts'
 
 interface Located {
   readonly path: readonly (string | number)[]
@@ -68,12 +69,6 @@ function valueAt(root: unknown, path: readonly PropertyKey[]): unknown {
   for (const key of path)
     if (typeof value !== 'string') value = (value as Record<PropertyKey, unknown> | null | undefined)?.[key]
   return value
-}
-
-const maxQuotedLength = 200
-
-export function truncate(text: string): string {
-  return text.length > maxQuotedLength ? `${text.slice(0, maxQuotedLength)}…` : text
 }
 
 /** Limits the cost of deduplication, which is quadratic. */

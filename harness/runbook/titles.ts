@@ -1,7 +1,7 @@
 // Step titles for the terminal, the journal, the plan and the dashboard.
 import { type SingleStep, type Step, stepKinds } from '#protocol/runbook.ts'
 import { formatMs } from '#protocol/values.ts'
-import { truncate } from './problems.ts'
+import { truncate } from '#protocol/names.ts'
 
 export function kindOf(step: Step): (typeof stepKinds)[number] {
   return stepKinds.find((each) => step[each] !== undefined) ?? 'hold'

@@ -1,9 +1,10 @@
 // Applies `--set` options to a topology as it is written in YAML. An override is `KEY[.path]=value`.
 import { betweenRegionsMs } from '#protocol/layout.ts'
 import { directionsOf } from '#protocol/links.ts'
-import { RunbookInvalid, truncate } from './problems.ts'
-import { isMapping, parseValueOrText } from './read-yaml.ts'
+import { truncate } from '#protocol/names.ts'
 import type { TopologySettings } from '#protocol/topology.ts'
+import { RunbookInvalid } from './problems.ts'
+import { isMapping, parseValueOrText } from './read-yaml.ts'
 import { overrideSteering } from './steering-setting.ts'
 
 /** Whether a `--set` for a runbook changes its topology. */

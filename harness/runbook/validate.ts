@@ -6,15 +6,15 @@ import { type Document, isMap, isScalar, isSeq, LineCounter } from 'yaml'
 import { z } from 'zod'
 import { describeStack, stackOf } from '#harness/registry.ts'
 import { areasOf } from '#protocol/layout.ts'
-import { toPrintable } from '#protocol/names.ts'
+import { toPrintable, truncate } from '#protocol/names.ts'
 import { methodSchema, type Runbook, runbookDefaultsShape, runbookFile } from '#protocol/runbook.ts'
 import { type Topology, type TopologySettings, withoutSwarm } from '#protocol/topology.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
 import { memoize } from '#runtime/memoize.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import { faultSchema } from '#chaos/fault-schema.ts'
-import { semanticProblems } from './semantics.ts'
 import { allLeaves, formatPath, type Path } from '#protocol/runbook-steps.ts'
+import { semanticProblems } from './semantics.ts'
 import {
   declaredNames,
   expansionProblem,
@@ -23,7 +23,7 @@ import {
   substituteParameters,
 } from './parameters.ts'
 import { formatLocation, sortByLocation } from './locations.ts'
-import { formatProblem, maxReportedProblems, type Problem, problemsOf, RunbookInvalid, truncate } from './problems.ts'
+import { formatProblem, maxReportedProblems, type Problem, problemsOf, RunbookInvalid } from './problems.ts'
 import { isMapping, parseValueOrText, readText, readYaml, toPlain } from './read-yaml.ts'
 import { withSiteProblems } from './site-names.ts'
 import { capabilityProblems } from './capabilities.ts'

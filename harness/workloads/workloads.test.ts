@@ -11,7 +11,6 @@ import type { DrillRecord } from '#harness/measure/record.ts'
 import { renderHtml } from '#harness/report/html.ts'
 import { renderJunit } from '#harness/report/junit.ts'
 import { renderMarkdown } from '#harness/report/markdown.ts'
-import { recomputeDrill } from '#harness/report/past-drill.ts'
 import { reportInput } from '#harness/report/report-input.ts'
 import { renderTerminalReport, renderTerminalSummary } from '#harness/report/screen.ts'
 import { createLoadPlan } from '#harness/runbook/load-plan.ts'
@@ -24,6 +23,7 @@ import { goodRecord, ns } from '#test/fixtures/histories.ts'
 import { cutOffPrimary, cutPlan, europe, plainRecord, us } from '#test/fixtures/plain-histories.ts'
 import { plainStack, plainTopology } from '#test/fixtures/plain-stack.ts'
 import { withStackFacts } from '#harness/record/stack-facts.ts'
+import { recomputeDrill } from '#harness/drill/recompute.ts'
 
 /** Turns the writes of a `set` record into puts. The lost ones of each key overwrite each other on a discarded branch. */
 function asRegister(record: DrillRecord, targets: object = {}): DrillRecord {

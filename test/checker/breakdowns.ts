@@ -61,7 +61,7 @@ export function isExplained({ files: { record }, isolations }: Drill, at: number
   return record.faults.some((fault) => {
     const heal = healOf(fault, origin)
     if (at < heal) return !fault.background && at >= nanoseconds(fault.firstNs, origin)
-    const verified = fault.backNs ?? fault.healedNs
+    const verified = fault.recoveredNs ?? fault.healedNs
     const returns = isolations.filter((each) => each.heal === heal && each.afterHeal !== null).map(({ to }) => to)
     return at <= Math.max(verified ? nanoseconds(verified, origin) : heal, ...returns) + inEffectNs
   })

@@ -64,8 +64,8 @@ function earliest(times: readonly (string | null | undefined)[], origin: bigint)
 }
 
 /** The start of the heal, or the fault's earlier end; Infinity if there is neither. */
-export function healOf({ firstNs, healBeganNs, endedNs, backNs = null }: RecordedFault, origin: bigint): number {
-  return earliest(backNs === null ? [healBeganNs, endedNs === firstNs ? null : endedNs] : [backNs], origin)
+export function healOf({ firstNs, healBeganNs, endedNs, recoveredNs = null }: RecordedFault, origin: bigint): number {
+  return earliest(recoveredNs === null ? [healBeganNs, endedNs === firstNs ? null : endedNs] : [recoveredNs], origin)
 }
 
 function groupCause(group: readonly RecordedFault[], origin: bigint): Cause {
@@ -78,7 +78,7 @@ function groupCause(group: readonly RecordedFault[], origin: bigint): Cause {
     t0,
     lastFault,
     applied: lastFault + nanoseconds(lastNs, origin) - t0,
-    end: Math.max(...group.map(({ backNs, healedNs }) => earliest([backNs ?? healedNs], origin))),
+    end: Math.max(...group.map(({ recoveredNs, healedNs }) => earliest([recoveredNs ?? healedNs], origin))),
     isolatedAreas: group.flatMap(({ isolatedAreas = [] }) => isolatedAreas),
   }
 }

@@ -7,7 +7,7 @@ const commandsAndScripts = new Set(['action', 'exec', 'http', ...trafficSteps])
 
 /** The time at which the drill ended a fault that the system should have overcome; Infinity if it did not after t0. */
 function withdrawal(record: RecordFile, fault: RecordedFault, t0: number): number {
-  if (fault.outside === true || fault.backNs) return Infinity
+  if (fault.outside === true || fault.recoveredNs) return Infinity
   const origin = BigInt(record.originNs)
   const { for: forMs = Infinity, flap, 'wait-out': isWaitedOut } = specOf(record, fault) ?? {}
   const heal = healOf(fault, origin)

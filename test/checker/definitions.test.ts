@@ -293,7 +293,7 @@ void test('a fault that ended before its heal is counted, unless it expired as p
   assert.equal(early({ ...ended, expired: false, healBeganNs: null }, null), 1)
   assert.equal(early({ ...ended, momentary: true }), 0)
   assert.equal(early({ endedNs: `${ns(1000)}` }), null)
-  assert.equal(early({ blindMs: 10_001 }), null)
+  assert.equal(early({ unmonitoredMs: 10_001 }), null)
 })
 
 void test('probes narrow the recovery only if one of them failed', () => {

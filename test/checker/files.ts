@@ -60,13 +60,13 @@ const fault = z.object({
   healBeganNs: monotonic.nullable(),
   endedNs: monotonic.nullable(),
   deletesData: z.boolean().optional(),
-  backNs: monotonic.nullable().optional(),
+  recoveredNs: monotonic.nullable().optional(),
   lastNs: monotonic.optional(),
   healedNs: monotonic.nullish(),
   isolatedAreas: z.array(text).optional(),
   expired: z.boolean().optional(),
   momentary: z.boolean().optional(),
-  blindMs: z.number().optional(),
+  unmonitoredMs: z.number().optional(),
 })
 export type RecordedFault = z.infer<typeof fault>
 

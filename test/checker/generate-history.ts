@@ -157,10 +157,10 @@ function faultsOf({ causes, background }: HistoryPlan, ns: Ns): readonly FaultRe
     healProof: 'back',
     healBeganNs: ns(fault.healAt),
     momentary: false,
-    backNs: null,
+    recoveredNs: null,
     endedNs: fault.endedAt === null ? null : ns(fault.endedAt),
     endedBy: fault.endedAt === null ? null : 'somebody',
-    blindMs: 0,
+    unmonitoredMs: 0,
   }))
 }
 

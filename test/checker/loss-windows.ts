@@ -41,7 +41,7 @@ export function windowsOf(drill: Drill, attribution: Attribution): readonly Wind
   return [...attribution].flatMap(([cause, lost]) => {
     if (cause === undefined) return []
     const heals = faults.flatMap((fault) => {
-      const [from, verified] = [healOf(fault, origin), fault.backNs ?? fault.healedNs]
+      const [from, verified] = [healOf(fault, origin), fault.recoveredNs ?? fault.healedNs]
       const to = Math.max(from, verified ? nanoseconds(verified, origin) : from)
       return fault.background || from <= cause.t0 ? [] : { from, to }
     })

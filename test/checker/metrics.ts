@@ -315,7 +315,7 @@ function endedEarly({ record }: DrillFiles): number | null {
     if (healBeganNs !== null && BigInt(healBeganNs) <= BigInt(endedNs)) return false
     return healed.has(id) || expired !== true
   })
-  const isUnsure = unproven.length > 0 || lasting.some(({ blindMs }) => (blindMs ?? 0) > maxUnmonitoredMs)
+  const isUnsure = unproven.length > 0 || lasting.some(({ unmonitoredMs }) => (unmonitoredMs ?? 0) > maxUnmonitoredMs)
   return early.length === 0 && isUnsure ? null : early.length
 }
 

@@ -40,7 +40,7 @@ export function faultEnds(record: DrillRecord): readonly FaultEnd[] {
   )
   const at = (ns: string): number => sinceMs(record.originNs, ns)
   return record.faults.flatMap((fault) => {
-    if (fault.backNs !== null) return [{ fault, fromMs: at(fault.backNs), toMs: at(fault.backNs) }]
+    if (fault.recoveredNs !== null) return [{ fault, fromMs: at(fault.recoveredNs), toMs: at(fault.recoveredNs) }]
     const step = record.steps.find((each) => each.at === leafOfHeal.get(fault.id))
     const began = fault.healBeganNs ?? step?.fromNs ?? fault.healedNs
     const ends = [began, isUnproven(fault) ? null : fault.endedNs].filter((ns) => ns !== null)

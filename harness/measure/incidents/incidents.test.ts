@@ -405,7 +405,7 @@ void test('a fault that ends before its heal fails the check, but a planned expi
   assert.equal(statusOf(measure(lapsed), 'faults active until healed'), 'fail')
   const unproven = record.faults.map((fault) => ({ ...fault, endedNs: fault.firstNs, endedBy: 'it was not shown' }))
   assert.equal(statusOf(measure({ ...record, faults: unproven }), 'faults active until healed'), 'unknown')
-  const blind = { ...record, faults: record.faults.map((fault) => ({ ...fault, blindMs: 11_000 })) }
+  const blind = { ...record, faults: record.faults.map((fault) => ({ ...fault, unmonitoredMs: 11_000 })) }
   assert.equal(statusOf(measure(blind), 'faults active until healed'), 'unknown')
 })
 

@@ -16,14 +16,14 @@ void test('a failover long after recovery from a crash is a false failover', () 
   const event = (atMs: number, kind: string, epoch: number) =>
     ({ atNs: ns(atMs), source: 'controller', site: 'b', kind, epoch, reason: kind }) as const
   const events = [event(200_300, 'suspect', 1), event(200_400, 'epoch-taken', 2)]
-  const journal = (backNs: string | null) =>
+  const journal = (recoveredNs: string | null) =>
     measure({
       ...record,
       events,
       faults: record.faults.map((fault) => ({
         ...fault,
         momentary: true,
-        backNs,
+        recoveredNs,
         healBeganNs: ns(310_000),
         healedNs: ns(310_500),
       })),

@@ -40,7 +40,7 @@ function cleanupTimes(record: DrillRecord): readonly number[] {
 function firstRelief(record: DrillRecord, t0Ms: number): { readonly id: string; readonly atMs: number } | undefined {
   const reliefs = faultEnds(record).flatMap(({ fault, fromMs }) => {
     const spec = specOf(record, fault)
-    if (fault.outside || fault.backNs !== null || spec?.['wait-out']) return []
+    if (fault.outside || fault.recoveredNs !== null || spec?.['wait-out']) return []
     // An expiry can be observed late, and a flapping link already works during its last cycle.
     const endMs = Math.min(fromMs, sinceMs(record.originNs, fault.firstNs) + (spec?.for ?? Infinity))
     const cycleMs = spec?.kind === 'partition' && spec.flap ? spec.flap.down + spec.flap.up : 0

@@ -93,10 +93,10 @@ export function checkAllStoresRead(problems: readonly Failure[], isInterrupted: 
 }
 
 /** Checks that the drill could monitor the world for external faults. `recordedChecks` adds any that it found. */
-export function checkExternalFaultMonitoring(blindMs: number): Check {
+export function checkExternalFaultMonitoring(unmonitoredMs: number): Check {
   const check = { name: nothingFromOutside, kind: 'validity' } as const
-  if (blindMs > maxUnmonitoredMs)
-    return { ...check, status: 'unknown', reason: `the world could not be monitored for ${formatMs(blindMs)}` }
+  if (unmonitoredMs > maxUnmonitoredMs)
+    return { ...check, status: 'unknown', reason: `the world could not be monitored for ${formatMs(unmonitoredMs)}` }
   return { ...check, status: 'pass', reason: 'no external interference was detected' }
 }
 
@@ -165,7 +165,7 @@ export function checkFaultsStayedActive(record: DrillRecord, healed: ReadonlySet
     const isPlanned = !healed.has(fault.id) && fault.expired === true
     return isPlanned || isUnproven(fault) ? [] : (endedEarly(fault, record) ?? [])
   })
-  const blind = lasting.filter(({ blindMs }) => blindMs > maxUnmonitoredMs)
+  const blind = lasting.filter(({ unmonitoredMs }) => unmonitoredMs > maxUnmonitoredMs)
   const unproven = own.filter(isUnproven)
   const unended = own.filter(
     ({ id, endedNs, healBeganNs }) => healed.has(id) && endedNs === null && healBeganNs === null,
@@ -180,7 +180,9 @@ export function checkFaultsStayedActive(record: DrillRecord, healed: ReadonlySet
     return {
       ...check,
       status: 'unknown',
-      reason: blind.map(({ id, blindMs }) => `${id} could not be monitored for ${formatMs(blindMs)}`).join('; '),
+      reason: blind
+        .map(({ id, unmonitoredMs }) => `${id} could not be monitored for ${formatMs(unmonitoredMs)}`)
+        .join('; '),
     }
   return {
     ...check,

@@ -9,9 +9,9 @@ import {
   type Range,
   type StoreLoss,
 } from '#protocol/journal.ts'
-import { parameterValues } from '#harness/runbook/parameters.ts'
 import { sinceMs } from '#protocol/nanoseconds.ts'
 import { countAmongAcks, countOrLowerBound } from '#protocol/counts.ts'
+import { parameterValues } from '#protocol/runbook.ts'
 import { countsTowardsRto } from './evaluate-objective.ts'
 import { resolutionOf, type Timing, unknownTiming, worstOf } from '../timing.ts'
 import { collectionOf } from '../history/collection.ts'

@@ -23,10 +23,10 @@ export interface FaultImpactPeriod {
 }
 
 /** How long after its end a fault can still cause a failover. */
-function aftermathMs({ kind, target, backNs }: FaultRecord): number {
+function aftermathMs({ kind, target, recoveredNs }: FaultRecord): number {
   const hasRestarted = kind === 'host-loss' || kind === 'power-loss'
   const isOfVoters = servicesInTarget(target).some(({ service }) => service === 'controller' || service === 'etcd')
-  return backNs !== null || hasRestarted || isOfVoters ? restartAftermathMs : maxDetectionLagMs
+  return recoveredNs !== null || hasRestarted || isOfVoters ? restartAftermathMs : maxDetectionLagMs
 }
 
 /** Whether the faults active at `atMs` could have caused a failover away from `primary`. */
@@ -55,7 +55,7 @@ function recoveredBeforeHeal({ healedNs, healBeganNs }: FaultRecord): boolean {
 /** Returns, for each non-background fault, the period in which it could cause a failover. */
 export function explainingFaults(record: DrillRecord): readonly FaultImpactPeriod[] {
   const overNs = (fault: FaultRecord): string | bigint =>
-    fault.backNs ??
+    fault.recoveredNs ??
     (isUnproven(fault) || recoveredBeforeHeal(fault) ? null : fault.endedNs) ??
     fault.healedNs ??
     record.endNs

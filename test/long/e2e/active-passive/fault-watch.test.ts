@@ -56,7 +56,7 @@ describe('fault monitoring', () => {
     const ended = await eventually('the end', async () => firstOf(faults).endedNs ?? false, 15_000)
     const record = firstOf(faults)
     const lastedMs = Number(BigInt(ended) - BigInt(record.firstNs)) / 1e6
-    t.diagnostic(`lasted ${lastedMs.toFixed(1)} ms of 6000; blind ${record.blindMs} ms`)
+    t.diagnostic(`lasted ${lastedMs.toFixed(1)} ms of 6000; blind ${record.unmonitoredMs} ms`)
     assert.ok(Math.abs(lastedMs - 6000) < 150, `the fault lasted ${lastedMs} ms instead of 6000 ms`)
     assert.equal(record.endedBy, 'it expired (for: 6s)')
     await faults.heal('cut', (text) => notes.push(text))
@@ -101,7 +101,7 @@ describe('fault monitoring', () => {
         ],
       )
       assert.ok(
-        faults.records.every(({ blindMs }) => blindMs < 5000),
+        faults.records.every(({ unmonitoredMs }) => unmonitoredMs < 5000),
         JSON.stringify(faults.records),
       )
     }

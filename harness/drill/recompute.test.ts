@@ -11,7 +11,8 @@ import { goodRecord } from '#test/fixtures/histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { withSecondDataSet } from '#test/fixtures/data-sets.ts'
 import { finalReadsText } from '#harness/record/record-files.ts'
-import { recomputeDrill, reportDrill } from './past-drill.ts'
+import { reportDrill } from '../report/past-drill.ts'
+import { recomputeDrill } from './recompute.ts'
 
 const record = goodRecord()
 

@@ -1,0 +1,84 @@
+// Measures a stored drill again, and compares the result with its journal.
+import { existsSync } from 'node:fs'
+import { readFile } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import type { Environment, Journal } from '#protocol/journal.ts'
+import { EnvironmentError } from '#runtime/environment-error.ts'
+import { journalText } from '#harness/record/drill-folder.ts'
+import { checkManifest, type IntegrityResult } from '#harness/record/drill-manifest.ts'
+import { firedrillVersion } from '#harness/record/environment.ts'
+import { measure } from '#harness/measure/measure.ts'
+import { parseRecord, type RecordLines } from '#harness/record/record-files.ts'
+import { analyzeWithStack } from '#harness/registry.ts'
+import { splitByDataSet } from '#harness/measure/record.ts'
+import { diffJournalResults } from '#harness/report/differences.ts'
+import { findDrill, operationsOf, readEventsAndSamples, requireRegularFiles } from '#harness/report/past-drill.ts'
+import { findSeedMismatches } from './seed-mismatches.ts'
+
+export interface RecomputedDrill {
+  readonly folder: string
+  readonly journal: Journal
+  readonly integrity: IntegrityResult
+  /** One message for each value that differs from journal.json, preceded by a note if the firedrill version differs. */
+  readonly different: readonly string[]
+  /** One message for each client area whose operations do not match the seed. */
+  readonly seedMismatches: readonly string[]
+}
+
+/**
+ * Recomputes a drill's journal from its raw files and compares it with the stored one.
+ * @throws EnvironmentError if there is no such drill, it was recorded without raw files, or they can't be read
+ */
+export async function recomputeDrill(drillsFolder: string, drill: string | undefined): Promise<RecomputedDrill> {
+  const folder = await findDrill(drillsFolder, drill)
+  const missing = ['record.json', 'final-reads.json'].filter((name) => !existsSync(join(folder, name)))
+  if (missing.length > 0)
+    throw new EnvironmentError(
+      `${basename(folder)} has no ${missing.join(' and no ')}, so it cannot be recomputed. Run the drill again`,
+    )
+  await requireRegularFiles(folder)
+  const integrity = await checkManifest(folder)
+  const lines = { ...(await readEventsAndSamples(folder)), operations: await Array.fromAsync(operationsOf(folder)) }
+  const texts = await Promise.all(
+    ['record.json', 'final-reads.json', 'journal.json'].map((name) => readFile(join(folder, name), 'utf8')),
+  )
+  const [recordJson = '', finalReadsJson = '', journalJson = ''] = texts
+  const record = readRecord(folder, recordJson, finalReadsJson, lines)
+  const journal = measure(record, analyzeWithStack)
+  const recomputed = journalText(journal)
+  // Messages may be reworded between versions. The manifest still detects any edit to the stored text.
+  const mismatches = diffJournalResults(journalJson, recomputed)
+  const different =
+    mismatches.length === 0
+      ? []
+      : [...otherVersion(record.environment?.firedrill, await firedrillVersion()), ...mismatches]
+  const dataSets = splitByDataSet(record)
+  const seedMismatches = dataSets.flatMap((own) =>
+    findSeedMismatches(own).map((text) => (dataSets.length === 1 ? text : `${own.dataSet}: ${text}`)),
+  )
+  return { folder, journal, integrity, different, seedMismatches }
+}
+
+type Version = Environment['firedrill']
+
+/** Notes a version mismatch, which can explain differences even if no file was modified. */
+function otherVersion(recorded: Version | undefined, here: Version): readonly string[] {
+  if (recorded === undefined || (recorded.version === here.version && recorded.commit === here.commit)) return []
+  const name = ({ version, commit }: Version): string => (commit === null ? version : `${version} (${commit})`)
+  return [`recorded by firedrill ${name(recorded)}, recomputed by ${name(here)}: versions may measure differently`]
+}
+
+function readRecord(
+  folder: string,
+  recordJson: string,
+  finalReadsJson: string,
+  lines: RecordLines,
+): ReturnType<typeof parseRecord> {
+  try {
+    return parseRecord(recordJson, finalReadsJson, lines)
+  } catch (error) {
+    throw new EnvironmentError(`${folder}: ${(error as Error).message}. Restore the file or choose another drill`, {
+      cause: error,
+    })
+  }
+}
