@@ -2,11 +2,13 @@ import type { Topology } from '#protocol/topology.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import type { Engine } from '#world/docker/docker-engine.ts'
 import { type Target, targetName } from '#protocol/service.ts'
-import { readInventory, targetsOf } from '#world/docker/world-containers.ts'
+import { readInventory, requireInventory, targetsOf } from '#world/docker/world-containers.ts'
 import { topologyFromOptions } from './topology-options.ts'
+import { plugins } from './plugins.ts'
 
-/** Returns the default topology if the world does not exist, so that arguments are still validated. */
+/** Returns the default topology, if there is one, when the world does not exist, so that arguments are still validated. */
 export async function worldTopology({ docker }: Engine, world: string): Promise<Topology> {
+  if (plugins.length === 0) return (await requireInventory(docker, world)).topology
   return (await readInventory(docker, world)).topology ?? topologyFromOptions({ set: [] })
 }
 

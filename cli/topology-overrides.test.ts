@@ -98,3 +98,15 @@ test('one link of the cloud preset can be changed', async () => {
   const changed = await select(file, 'topology.links=cloud', `topology.links.${link}=100ms`)
   assert.deepEqual(changed.links, { ...preset.links, [link]: 100 })
 })
+
+test("a drill's command reproduces the topology that it inherited", async () => {
+  for (const setting of ['pattern=cold-standby', 'pattern=active-active', 'steering=dns', 'links=20ms']) {
+    const world = await topologyFromOptions({ set: [setting] })
+    const [loaded] = (await loadRunbooks(['region-loss'], { world, set: [], canApprove: true })).valid
+    assert.ok(loaded)
+    const words = commandOf(loaded, { set: [] }, 1)
+    const set = words.filter((_, index) => words[index - 1] === '--set')
+    const { runbook } = await loadRunbook('region-loss', { set, canApprove: true })
+    assert.deepEqual(topologyDifferences(runbook.topology, world), [], setting)
+  }
+})
