@@ -31,7 +31,7 @@ export const containerExit = z.object({
 })
 
 /** The result of one objective. The target and the measured value are formatted for display. */
-export const objectiveResult = z.object({
+const objectiveResult = z.object({
   name: z.string(),
   target: z.string(),
   measured: z.string(),
@@ -43,7 +43,7 @@ export const objectiveResult = z.object({
 })
 export type ObjectiveResult = z.infer<typeof objectiveResult>
 
-export const observedEpoch = z.object({
+const observedEpoch = z.object({
   epoch: z.number(),
   region: z.string().nullable(),
   /** When the epoch was claimed; null if that was before the drill. */
@@ -282,7 +282,7 @@ export const incident = z.object({
 export type Incident = z.infer<typeof incident>
 
 /** How many of a client area's planned operations were sent and collected. */
-export const areaCollection = z.object({
+const areaCollection = z.object({
   planned: z.number().int(),
   /** The client's final count; null if it reported none. */
   sent: count,

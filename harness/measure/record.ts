@@ -31,7 +31,7 @@ export interface AreaLoad {
 }
 
 /** Data that the stack discarded during the drill. It is also saved as `exports/NAME.json`. */
-export interface DataExport {
+interface DataExport {
   readonly name: string
 }
 

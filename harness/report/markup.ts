@@ -15,11 +15,11 @@ export interface Table {
   readonly rows: readonly (readonly Cell[])[]
 }
 
-export function textCell(text: string): Cell {
+function textCell(text: string): Cell {
   return { html: escapeProse(text) }
 }
 
-export function numberCell(text: string): Cell {
+function numberCell(text: string): Cell {
   return { html: escapeMarkup(text), isNumeric: true }
 }
 

@@ -10,7 +10,7 @@ import { busyMachineWarning } from './format.ts'
 const maxSpans = 3
 const maxStalls = 5
 
-export const loadDeviationKinds = ['missing', 'late', 'shed'] as const
+const loadDeviationKinds = ['missing', 'late', 'shed'] as const
 
 /** Example: `160 (from 12.10 s to 20.40 s)`. */
 function formatCountWithSpans(

@@ -11,7 +11,7 @@ function formatRange(lowMs: number, highMs: number): string {
 }
 
 /** Examples: `1.20-1.45 s`, `not recovered`, `unknown`, and `-` if the time does not apply. */
-export function formatSteeringTime(time: SteeringTime | null): string {
+function formatSteeringTime(time: SteeringTime | null): string {
   return time?.status === 'measured' ? formatRange(time.lowMs, time.highMs) : (time?.status ?? '-')
 }
 

@@ -1,11 +1,10 @@
 // Converts schema errors to one-line messages with the path, the expected value and the actual value.
 import { z } from 'zod'
-import { toPrintable } from '#protocol/names.ts'
+import { toPrintable, truncate } from '#protocol/names.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
 import { UserError } from '#runtime/user-error.ts'
 import { faultKinds } from '#chaos/library.ts'
 import { formatPath } from '#protocol/runbook-steps.ts'
-import { truncate } from '#protocol/names.ts'
 
 interface Located {
   readonly path: readonly (string | number)[]

@@ -76,7 +76,7 @@ void test('a soak longer than the maximum drill duration is refused with the opt
     for (const mttrMs of [1000, 86_400_000])
       assert.throws(
         () => generateSoak(planOf({}, { seed, forMs: 86_400_000, mtbfMs: 3_600_000, mttrMs, rate: 10 })),
-        /^EnvironmentError: with seed \d this soak would last .*\. Shorten --for or --mttr$/,
+        /^EnvironmentError: with seed \d this soak would last .*\. Shorten --soak or --mttr$/,
       )
 })
 
