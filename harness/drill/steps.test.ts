@@ -14,6 +14,7 @@ import { overrideGateway } from '#test/fixtures/override-gateway.ts'
 import { Collector } from './collector.ts'
 import { watchHosts } from './host-watch.ts'
 import { StepFailed, StepRunner } from './steps.ts'
+import { parseFault } from '#chaos/fault-schema.ts'
 import '#cli/stacks.ts'
 
 /** Always reports a steady load. */
@@ -140,7 +141,7 @@ void test('queries the epoch before a fault only if the runbook waits for a fail
   }
 })
 
-const slow = { id: 'slow', kind: 'link-degrade', target: 'a -> b', delay: '100ms' }
+const slow = parseFault({ id: 'slow', kind: 'link-degrade', target: 'a -> b', delay: '100ms' })
 
 const cut = (id: string, target: string): unknown => ({ fault: { id, kind: 'link-degrade', target, loss: 0.1 } })
 const failedOver = { 'wait-for': { event: 'failover-complete', within: '1s' } }

@@ -1,7 +1,6 @@
 // The multi-writer stack: every region accepts every write, and merge rules resolve the conflicts.
-import { clockSkew, type Fault, type StackDescription, type StartContext } from '#harness/plugin.ts'
+import { clockSkew, type Fault, type Stack, type StackDescription, type StartContext } from '#harness/plugin.ts'
 import { type Member, type Roles, singleDataSet } from '#protocol/data-set.ts'
-import type { Stack } from '#harness/plugin.ts'
 import { areasOf, isRegion } from '#protocol/layout.ts'
 import { supportedWorkloads } from '#services/shared/multi-writer/rules.ts'
 import type { MultiWriterTopology } from '#services/shared/multi-writer/topology.ts'

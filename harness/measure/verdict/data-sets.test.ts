@@ -56,7 +56,7 @@ for (const [defect, change, verdict] of [
   ['a missing check', { checks: [] }, 'unknown'],
   ['a missing operation', { operations: stock.operations.slice(1) }, 'unknown'],
   ['an empty history', { operations: [] }, 'unknown'],
-  ['an unread store', { finalReads: emptyFinalReads }, 'unknown'],
+  ['an unread store', { finalReads: emptyFinalReads }, 'fail'],
   ['a missing event', { eventErrors: ['controller.b is not responding'] }, 'unknown'],
 ] as const)
   void test(`${defect} in the second data set alone gives ${verdict}`, () => {
