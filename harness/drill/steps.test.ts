@@ -314,7 +314,7 @@ void test('timestamps a command after finding a responsive controller, and sends
 void test('parallel traffic steps add up, and a heal updates the agent that missed them', async () => {
   const { steps, fake } = createRig(
     runbookWith([
-      { fault: { id: 'down', kind: 'container-kill', target: 'glb.ap' } },
+      { fault: parseFault({ id: 'down', kind: 'container-kill', target: 'glb.ap' }) },
       { parallel: [{ drain: 'home' }, { 'shift-traffic': { from: 'b', percent: 10, to: 'c' } }] },
       { heal: 'down' },
     ]),
