@@ -8,7 +8,7 @@ import { UserError } from '#runtime/user-error.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import type { Claim, ClaimOwners } from '#protocol/claims.ts'
 import type { FaultSnapshot, FaultStatus } from '#protocol/fault-status.ts'
-import { SeededRandom } from '#runtime/seeded-random.ts'
+import type { SeededRandom } from '#runtime/seeded-random.ts'
 import type { GeneratedFault } from '#protocol/fuzz.ts'
 import type { Link } from './proof/targets.ts'
 

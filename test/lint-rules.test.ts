@@ -9,6 +9,8 @@ import { runProcess } from '#runtime/child-process.ts'
 
 /** [folder, forbidden line, rule that must report it] */
 const forbidden: readonly (readonly [string, string, string?])[] = [
+  ['world', "export type { One } from './planted-1.ts'", 'no-cycle'],
+  ['world', "export type { Other } from '#world/planted-by-a-test/planted-0.ts'", 'no-cycle'],
   ['protocol', "import '#runtime/clock.ts'"],
   ['runtime', "import '#testbed/wan/tun.ts'"],
   ['services', "import '#world/host/checkout.ts'"],
@@ -21,8 +23,21 @@ const forbidden: readonly (readonly [string, string, string?])[] = [
   ['harness/measure', "import '#harness/drill/run-drill.ts'"],
   ['harness/report', "import '#harness/drill/run-drill.ts'"],
   ['harness/drill', "import '#services/gate/app.ts'"],
-  ['lab', "import '#lab/dashboard/server.ts'"],
-  ['harness/observe', "import '../../lab/stack-lab.ts'"],
+  ['harness/measure', "import '../../registry.ts'"],
+  ['harness/measure', "import '#world/registry.ts'"],
+  ['harness/measure', "import 'node:fs/promises'"],
+  ['harness/record', "import '#harness/report/html.ts'"],
+  ['harness/drill', "import '#lab/fuzz/schedule.ts'"],
+  ['harness/drill', "import '../../plugin.ts'"],
+  ['lab', "import '#stacks/reference/stack.ts'"],
+  ['cli', "import '#stacks/reference/stack.ts'"],
+  ['stacks/compose', "import '#services/shared/ports.ts'"],
+  ['orchestrator/agent/core', "import '#services/shared/clients/etcd.ts'"],
+  ...['stacks/compose', 'stacks/reference', 'stacks/multi-writer', 'stacks/new'].flatMap((folder) =>
+    ['#harness/stack.ts', '#world/up.ts', '../../../chaos/fault.ts', '#cli/shared.ts'].map(
+      (path) => [folder, `export type { Any } from '${path}'`] as const,
+    ),
+  ),
   ['cli', "import '#services/gate/app.ts'"],
   ['orchestrator/agent/core', "import 'node:fs/promises'"],
   ['orchestrator/controller/core', "import '#orchestrator/controller/calls.ts'"],
