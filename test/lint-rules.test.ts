@@ -46,7 +46,7 @@ const forbidden: readonly (readonly [string, string, string?])[] = [
   ['stacks/reference/simulation', "import '#orchestrator/agent/node.ts'"],
   ['testbed', "import '#services/gate/app.ts'"],
   ...['world', 'chaos', 'harness', 'harness/drill', 'harness/workloads'].flatMap((folder) =>
-    ['#stacks/compose/stack.ts', '../../stacks/reference/stack.ts', '#protocol/reference/epoch.ts'].map(
+    ['#stacks/compose/stack.ts', '../../stacks/reference/stack.ts', '#services/shared/reference/epoch.ts'].map(
       (path) => [folder, `import '${path}'`] as const,
     ),
   ),

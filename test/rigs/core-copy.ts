@@ -15,6 +15,7 @@ export function copyCore(): Disposable & { readonly path: string } {
   const copy = mkdtempDisposableSync(join(tmpdir(), 'firedrill-core-'))
   const filter = (path: string): boolean => !omitted.has(relative(checkout, path)) && !path.endsWith('.test.ts')
   cpSync(checkout, copy.path, { recursive: true, filter })
+  cpSync(join(checkout, 'test/runner'), join(copy.path, 'test/runner'), { recursive: true, filter })
   for (const folder of linked) symlinkSync(join(checkout, folder), join(copy.path, folder))
 
   const list = join(copy.path, 'cli', 'plugins.ts')
