@@ -1,9 +1,7 @@
-// Optional knowledge that a stack can add to the injection, verification and healing of faults.
+// A stack's own background work, which the watchdog runs and must not mistake for a fault.
 import type { Topology } from '#protocol/topology.ts'
 import type { WanSnapshot } from '#protocol/wan-snapshot.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import type { Target } from '#protocol/service.ts'
-import type { ClaimOwners } from '#protocol/claims.ts'
 
 /** An interval in which the stack itself applies these Docker actions to these containers. */
 export interface PlannedActivity {
@@ -16,10 +14,6 @@ export interface PlannedActivity {
 
 /** The part of `Stack` that chaos/ calls. */
 export interface FaultHooks<T extends Topology = Topology> {
-  /** The stack's own claims and their owners. A conflicting fault is refused, and heals leave these resources alone. */
-  claims?(world: RunningWorld<T>): Promise<ClaimOwners>
-  /** Whether the container has recovered from a process crash. Null: search for the process instead. */
-  hasRecovered?(world: RunningWorld<T>, target: Target): Promise<boolean | null>
   /** These are not reported as interference. Pure. */
   plannedActivities?(wan: WanSnapshot): readonly PlannedActivity[]
   /** Each runs in the watchdog process, and is restarted if it throws. */

@@ -7,10 +7,9 @@ import type { RunningWorld } from '#world/running-world.ts'
 import { uplinkOf } from '#protocol/service.ts'
 import { requireReachable } from '#world/swarm/host-client.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { noClaims } from '#protocol/claims.ts'
 import { faultDurationMs, leaseMs } from '#protocol/fault-lease.ts'
+import { readStackClaims } from '#world/registry.ts'
 import { type FaultEffect, FaultImpossible, InjectionFailed, NothingToBreak } from './fault.ts'
-import { faultHooksOf } from './fault-hooks.ts'
 import { faultOf, supportsFault } from './library.ts'
 import { hasPods, proveWanPath } from './proof/wan-path.ts'
 import { type Claimant, claimsOfOtherFaults, conflictWithStack, findConflict } from './conflicts.ts'
@@ -76,8 +75,7 @@ export async function injectFault(world: RunningWorld, drill: string, spec: Faul
     if (reason !== null) throw new FaultImpossible(`cannot inject ${spec.kind} of ${spec.target}: ${reason}`)
   }
   refuse(await unsupportedReason(world, spec))
-  const stackClaims = (await faultHooksOf(world.topology).claims?.(world)) ?? noClaims
-  refuse(conflictWithStack(world.topology, stackClaims, spec))
+  refuse(conflictWithStack(world.topology, await readStackClaims(world), spec))
   refuse(await conflictNow(world, { ...spec, id }))
   const initialState = (await handler.survey?.(world, spec)) ?? {}
   const options = Object.fromEntries(Object.keys(handler.options ?? {}).map((key) => [key, spec[key]]))
@@ -193,7 +191,7 @@ export async function undoFault(world: RunningWorld, entry: LedgerEntry, withinM
     const entries = await orNull(world.wan.markHealing(entry.id))
     const by = entries?.some(({ id }) => id === entry.id) === false ? await orNull(healedByOthers(world, entry)) : null
     if (by !== null) return by
-    const stackClaims = await orNull(faultHooksOf(world.topology).claims?.(world) ?? Promise.resolve(noClaims))
+    const stackClaims = await orNull(readStackClaims(world))
     const isKnown = entries !== null && stackClaims !== null
     const claimOwners = new Map([
       ...(stackClaims ?? []),

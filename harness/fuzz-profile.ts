@@ -1,15 +1,7 @@
 // A stack's additions to fuzzing and soak tests (lab/).
 import type { Topology } from '#protocol/topology.ts'
 import type { SeededRandom } from '#runtime/seeded-random.ts'
-import type {
-  DataSetEvidence,
-  FaultOpening,
-  FuzzScript,
-  GeneratedFault,
-  InvariantCheck,
-  RunbookInput,
-} from '#protocol/fuzz.ts'
-import type { ActionSpec } from '#protocol/runbook.ts'
+import type { DataSetEvidence, FaultOpening, FuzzScript, GeneratedFault, InvariantCheck } from '#protocol/fuzz.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 
 export type FuzzScenario = { readonly name: string } & (
@@ -23,20 +15,19 @@ export interface InvariantWatcher extends Disposable {
   check(dataSets: readonly DataSetEvidence[], random: SeededRandom): Promise<readonly InvariantCheck[]>
 }
 
-export interface FuzzProfile {
+export interface FuzzInvariants {
+  /** Includes those that scripts check. */
+  readonly names: readonly string[]
+  /** May keep state from one run to the next. */
+  watch?(world: RunningWorld, signal: AbortSignal): Promise<InvariantWatcher>
+}
+
+/** The part of `Stack` that `fuzz` and `soak` call. Without it, they generate faults as for any stack. */
+export interface FuzzProfile<T extends Topology = Topology> {
   /** Returns the fault, another of its kind that is more interesting for this stack, or null to generate a new one. */
-  refine(fault: GeneratedFault, random: SeededRandom, topology: Topology): GeneratedFault | null
+  refineFault?(topology: T, fault: GeneratedFault, random: SeededRandom): GeneratedFault | null
   /** Whether service must recover while all these faults are active. */
-  mustSurvive(faults: readonly GeneratedFault['spec'][]): boolean
-  readonly scenarios: readonly FuzzScenario[]
-  /** Operator commands to send during faults. A repeated kind is more likely. */
-  readonly commands: readonly ActionSpec['kind'][]
-  /** `names` includes those that scripts check. `watch` may keep state from one run to the next. */
-  readonly invariants: {
-    readonly names: readonly string[]
-    watch?(world: RunningWorld, signal: AbortSignal): Promise<InvariantWatcher>
-  }
-  readonly settings: Partial<Pick<RunbookInput, 'topology' | 'objectives' | 'steady-state-hypothesis'>>
-  /** Time limits in ms. A run that exceeds `run` is inconclusive: the world recovered slowly, or the machine is small. */
-  readonly within: { readonly steady: number; readonly resynced: number; readonly run: number }
+  mustSurvive?(topology: T, faults: readonly GeneratedFault['spec'][]): boolean
+  fuzzScenarios?(topology: T): readonly FuzzScenario[]
+  fuzzInvariants?(topology: T): FuzzInvariants
 }

@@ -25,15 +25,16 @@ export type { CommandWatcher, FinalStateContext, FinalStateReader, OperatorComma
 export { watchRivalPrimaries } from './drill/recovery-wait.ts'
 
 // Faults.
-export { claimsOfOtherFaults, conflictWithStack } from '#chaos/conflicts.ts'
+export { claimsOfOtherFaults } from '#chaos/conflicts.ts'
 export { type Fault, FaultUnproven, NothingToBreak } from '#chaos/fault.ts'
 export { clockSkew } from '#chaos/faults/clock-skew.ts'
+export { processCrashWith } from '#chaos/faults/process-crash.ts'
 export { inspectContainers } from '#chaos/proof/containers.ts'
 export { runInside, runningContainerNames, runningServicesOf } from '#chaos/proof/network-probes.ts'
 export { ContainerProcesses } from '#chaos/proof/processes.ts'
 export { servicesOf } from '#chaos/proof/targets.ts'
 export { proveWanPath } from '#chaos/proof/wan-path.ts'
-export type { FuzzProfile } from './fuzz-profile.ts'
+export type { FuzzInvariants, FuzzScenario } from './fuzz-profile.ts'
 
 // Analysis.
 export type { Analysis, AnalysisInput, AnalyzedIncident } from './measure/analysis.ts'

@@ -32,8 +32,9 @@ export function stackOf({ stack }: Pick<Topology, 'stack'>): Stack {
   return found
 }
 
-export function describeStack(topology: Topology): StackDescription {
-  return stackOf(topology).describe(topology)
+export function describeStack(topology: Topology): StackDescription & { readonly hasEpochs: boolean } {
+  const stack = stackOf(topology)
+  return { ...stack.describe(topology), hasEpochs: stack.epoch !== undefined }
 }
 
 export function dataSetsOf(topology: Topology): DataSets {

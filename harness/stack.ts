@@ -13,8 +13,7 @@ import type { RunningWorld } from '#world/running-world.ts'
 import type { ContainerState, StackState } from '#protocol/stack-state.ts'
 import type { Fault } from '#chaos/fault.ts'
 import type { DataSet, DataSets, EpochState, Roles } from '#protocol/data-set.ts'
-import type { Capacity, Store } from '#protocol/stack-facts.ts'
-import type { ClaimOwners } from '#protocol/claims.ts'
+import type { Store } from '#protocol/stack-facts.ts'
 import type { Note, Progress } from './drill/progress.ts'
 import type { Analysis, AnalysisInput } from './measure/analysis.ts'
 import type { DrillRecord } from './measure/record.ts'
@@ -43,12 +42,6 @@ export interface StackDescription {
   readonly consistencyLevels?: readonly string[] | undefined
   /** False if every member accepts writes. */
   readonly hasPrimary: boolean
-  /** Whether acknowledgements carry an epoch. */
-  readonly hasEpochs: boolean
-  /** A sentence for each part of the stack that no drill of this topology tests. */
-  readonly notCovered?: readonly string[]
-  /** The resources that each region and the witness declare for normal operation (docs/explanation/cost.md). */
-  readonly capacity?: Capacity | undefined
   /** Values for the settings that a runbook omits. */
   readonly defaults: RunbookDefaults
 }
@@ -129,7 +122,10 @@ export interface CommandContext {
   readonly printNotice: (text: string) => void
 }
 
-export interface Stack<T extends Topology = Topology> extends Deployment<T>, FaultHooks<T> {
+/** A system under test. It needs only the required members of `Deployment`, the first group here, and a topology. */
+export interface Stack<T extends Topology = Topology> extends Deployment<T>, FaultHooks<T>, FuzzProfile<T> {
+  // Required.
+
   /** Pure. */
   describe(topology: T): StackDescription
   /** Pure. The first data set supplies the journal's top-level metrics. */
@@ -141,7 +137,27 @@ export interface Stack<T extends Topology = Topology> extends Deployment<T>, Fau
    * @param sampleTimeoutMs set for a drill's samples, which are taken every second and may omit a slow member
    */
   roles(world: RunningWorld<T>, dataSet: DataSet, sampleTimeoutMs?: number): Promise<Roles>
-  /** Required if the stack has epochs. Never rejects. */
+
+  // Topologies. A stack has either `schema`, `draft` and `inherit`, or `load`.
+
+  /** The keys of a runbook's `topology` block. */
+  readonly schema?: z.ZodObject & z.ZodType<T>
+  /**
+   * Checks the stack's own settings against each other; the core checks areas, links, steering and hosts.
+   * Returns null if the sites are malformed, which the schema reports.
+   */
+  draft?(stated: unknown, folder: string): TopologyDraft | null
+  /** The settings that a runbook with the `own` settings takes from a running world. */
+  inherit?(own: TopologySettings, world: T): TopologySettings
+  /**
+   * Loads a topology file that has the stack's name as a top-level key, and finds its passwords. Needs no Docker.
+   * @throws RunbookInvalid with the file and line of each problem
+   */
+  load?(file: string, overrides: readonly string[]): Promise<{ topology: T; secrets: readonly string[] }>
+
+  // Drills.
+
+  /** A stack that has this method must put an epoch in every acknowledgement of a write. Never rejects. */
   epoch?(world: RunningWorld<T>, dataSet: DataSet): Promise<EpochState | null>
   /** Records the initial state, and returns a function that reads the final state. Default: the context's `readKeys`. */
   beginDrill?(world: RunningWorld<T>, dataSet: DataSet): Promise<FinalStateReader>
@@ -163,30 +179,15 @@ export interface Stack<T extends Topology = Topology> extends Deployment<T>, Fau
    * @throws Error on timeout
    */
   reset?(world: RunningWorld<T>, note: Note, signal: AbortSignal): Promise<readonly string[]>
-  /** The keys of a runbook's `topology` block. A stack has either `schema`, `draft` and `inherit`, or `load`. */
-  readonly schema?: z.ZodObject & z.ZodType<T>
-  /**
-   * Checks the stack's own settings against each other; the core checks areas, links, steering and hosts.
-   * Returns null if the sites are malformed, which the schema reports.
-   */
-  draft?(stated: unknown, folder: string): TopologyDraft | null
-  /** The settings that a runbook with the `own` settings takes from a running world. */
-  inherit?(own: TopologySettings, world: T): TopologySettings
-  /**
-   * Loads a topology file that has the stack's name as a top-level key, and finds its passwords. Needs no Docker.
-   * @throws RunbookInvalid with the file and line of each problem
-   */
-  load?(file: string, overrides: readonly string[]): Promise<{ topology: T; secrets: readonly string[] }>
-  /** The stack's own claims while the home region is primary. A runbook whose faults conflict with them is invalid. */
-  initialClaims?(topology: T): ClaimOwners
-  /** Fault kinds in addition to those that fit any stack. */
+  /** Additional fault kinds, and replacements for those that fit any stack. */
   readonly faults?: readonly Fault<T>[]
-  /** Without it, `fuzz` and `soak` generate faults as for any stack. */
-  fuzzProfile?(topology: T): FuzzProfile
+  /** The stack's own checks, phases and tables for one data set of a drill. Pure. */
+  analyze?(input: AnalysisInput<T>): Analysis
+
+  // The CLI and the dashboard.
+
   /** Adds the stack's own commands, which `--help` lists under its name. */
   commands?(program: Command, context: CommandContext): Promise<void>
   /** The state that the dashboard and `status` show. Default: the containers, the members' roles and the health. */
   status?(world: RunningWorld<T>, context: StatusContext): Promise<StackState>
-  /** The stack's own checks, phases and tables for one data set of a drill. Pure. */
-  analyze?(input: AnalysisInput<T>): Analysis
 }

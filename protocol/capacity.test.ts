@@ -4,13 +4,13 @@ import { test } from 'node:test'
 import { topologyFromOptions } from '#cli/topology-options.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { sum } from '#harness/report/distribution.ts'
-import { describeStack } from '#harness/registry.ts'
 import { loadDefinition } from '#stacks/compose/definition.ts'
 import { threeRegions, writeProject } from '#test/fixtures/compose-project.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
 import { a } from '#test/fixtures/layouts.ts'
 import { defaultAllocation, worldComposeFile } from '#world/docker/testbed.ts'
 import { prepareDeployment } from '#world/prepare.ts'
+import { stackFactsOf } from '#harness/record/stack-facts.ts'
 import { electorateOf } from './layout.ts'
 
 const size = (cpus: number, gibibytes: number) => ({ cpus, memoryBytes: gibibytes * 2 ** 30 })
@@ -23,7 +23,7 @@ const standbySizes = {
 }
 
 async function siteSizes(pattern: string, ...set: string[]) {
-  return Object.values(describeStack(await topologyFromOptions({ set: [`pattern=${pattern}`, ...set] })).capacity!)
+  return Object.values(stackFactsOf(await topologyFromOptions({ set: [`pattern=${pattern}`, ...set] })).capacity!)
 }
 
 void test('a standby declares only its running services, at their reduced size', async () => {
@@ -59,7 +59,7 @@ for (const options of [
         .map((limit) => Number.parseInt(limit) / (limit.endsWith('g') ? 1 : 1024))
       return [site, size(gibibytes.length, sum(gibibytes))]
     })
-    assert.deepEqual(describeStack(topology).capacity, Object.fromEntries(expected))
+    assert.deepEqual(stackFactsOf(topology).capacity, Object.fromEntries(expected))
   })
 
 void test('the journal has the capacity', () => {
@@ -86,6 +86,6 @@ for (const [settings, expected] of [
   db3: { image: postgres, ${settings} }
   migrate: { image: migrate }`,
     })
-    const { capacity } = describeStack((await loadDefinition(`${folder}/topology.yaml`)).topology)
+    const { capacity } = stackFactsOf((await loadDefinition(`${folder}/topology.yaml`)).topology)
     assert.deepEqual(capacity, expected && { east: size(1, 1), west: size(1, 1), south: expected })
   })

@@ -37,6 +37,11 @@ export interface MetricsEndpoint {
   readonly path?: string
 }
 
+export interface Resources {
+  readonly cpus: number
+  readonly memoryBytes: number
+}
+
 /** The definition of a container. */
 export interface Service extends Target {
   /**
@@ -69,8 +74,12 @@ export interface Service extends Target {
   readonly isTimed?: boolean
   /** Set if it answers POST /final-read for its region. `singly` means one request to the stack for each key. */
   readonly readsKeys?: 'batched' | 'singly' | undefined
-  /** True if its region runs at a standby size until a failover. A new world begins at full size. */
-  readonly hasStandbySize?: boolean
+  /** What the stack does to it while its region is at standby size: stop it, or limit it. A new world begins at full size. */
+  readonly atStandby?: readonly ('dead' | 'cpu' | 'memory')[]
+  /** Its resources in normal operation (docs/explanation/cost.md). Null if they count, but are not declared. */
+  readonly reserved?: Resources | null | undefined
+  /** True for a proxy or app that the workload does not pass through. */
+  readonly isBypassed?: boolean
   /** A job that prepares a region's files runs on that region's host. */
   readonly runsWith?: Region
   /** The interactive program that `connect` runs. Default: a shell. */

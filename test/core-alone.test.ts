@@ -26,3 +26,19 @@ test('the core validates a runbook for a compose stack, and asks for a topology 
   assert.equal(invalid.exitCode, 3)
   assert.match(invalid.stdout + invalid.stderr, /--topology/)
 })
+
+test('a built-in runbook may name a fault kind of a removed stack in a step for that stack only', async () => {
+  const validate = (condition: string) => {
+    const steps = `[{ hold: 1s }, { fault: { id: cache, kind: redis-empty, target: region a }, ${condition} }]`
+    writeFileSync(
+      join(copy.path, 'runbooks', 'planted.yaml'),
+      `title: Planted\nload: { rate: 30/s }\nmethod: ${steps}\n`,
+    )
+    return node('cli/main.ts', 'validate', 'planted', '--topology', 'examples/etcd/topology.yaml')
+  }
+  const skipped = await validate('only: reference')
+  assert.equal(skipped.exitCode, 0, skipped.stdout + skipped.stderr)
+  const included = await validate('only: compose')
+  assert.equal(included.exitCode, 3)
+  assert.match(included.stdout + included.stderr, /redis-empty/)
+})

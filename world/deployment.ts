@@ -1,6 +1,6 @@
 // The part of a stack that `world/` needs in order to create, inspect and repair its containers.
 import type { Topology } from '#protocol/topology.ts'
-import type { RecreatedContainer, Service, Target } from '#protocol/service.ts'
+import type { RecreatedContainer, Service } from '#protocol/service.ts'
 import type { StackComposeFile, WorldAllocation } from '#protocol/compose-file.ts'
 import type { ProcessResult, RunOptions } from '#runtime/child-process.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -68,6 +68,7 @@ export interface ReadyOptions {
   readonly note?: (text: string) => void
 }
 
+/** The part of `Stack` that world/ calls. */
 export interface Deployment<T extends Topology = Topology> {
   /** The value of `Topology.stack`. */
   readonly name: string
@@ -87,8 +88,9 @@ export interface Deployment<T extends Topology = Topology> {
   waitUntilReady(world: RunningWorld<T>, options: ReadyOptions): Promise<readonly Region[]>
   /** The command-line arguments that select this topology, such as `['--topology', 'patroni.yaml']`. */
   commandOptions(topology: T): readonly string[]
-  /** Containers that are stopped on purpose. Default: none. */
-  dormant?(world: RunningWorld<T>): Promise<readonly Target[]>
+
+  /** The regions in which `Service.atStandby` applies now. Default: none. */
+  standbyRegions?(world: RunningWorld<T>): Promise<readonly Region[]>
   /** Quick checks that run before images are built, and in a dry run. @throws UserError */
   precheck?(topology: T, dockerAt: DockerAt): Promise<unknown>
   /** Counts the data that deleting a world would discard; null if unknown. Only an empty world is replaced without consent. */

@@ -24,7 +24,7 @@ export async function waitForWorld(world: RunningWorld, options: ReadyOptions): 
     await waitForSteering(world, serving, { ...options, signal })
   }
   // In an existing world, the stack may be stopping or starting its dormant containers.
-  if (options.isNew || deployment.dormant === undefined)
+  if (options.isNew || deployment.standbyRegions === undefined)
     repeat({ everyMs: pollIntervalMs, immediate: true, signal }, poll)
   try {
     await Promise.race([wait(), exit.promise])

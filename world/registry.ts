@@ -2,6 +2,8 @@
 import { hostOfSite, remoteHostsOf } from '#protocol/hosts.ts'
 import { hostOfService, type Service, type Target, uplinkOf } from '#protocol/service.ts'
 import type { Topology } from '#protocol/topology.ts'
+import { otherRegions } from '#protocol/layout.ts'
+import { claimOn, type ClaimOwners } from '#protocol/claims.ts'
 import type { Deployment } from './deployment.ts'
 import type { RunningWorld } from './running-world.ts'
 
@@ -40,9 +42,28 @@ export function jobsOf(topology: Topology): readonly Target[] {
   return listServices(topology).filter(({ kind }) => kind === 'job')
 }
 
+/** Whether standby regions run at a reduced size until a failover. */
+export function scalesStandbys(topology: Topology): boolean {
+  return listServices(topology).some(({ atStandby = [] }) => atStandby.length > 0)
+}
+
+/** The stack's own claims in regions at standby size. A conflicting fault is refused, and heals leave these resources alone. */
+export function standbyClaims(topology: Topology, standbys = otherRegions(topology, topology.home)): ClaimOwners {
+  const services = listServices(topology).filter(({ site }) => standbys.some((region) => region === site))
+  const claims = services.flatMap((service) => service.atStandby?.map((type) => claimOn(type)(service)) ?? [])
+  return new Map(claims.map((claim) => [claim, 'the stack']))
+}
+
+export async function readStackClaims(world: RunningWorld): Promise<ClaimOwners> {
+  return standbyClaims(world.topology, (await deploymentOf(world.topology).standbyRegions?.(world)) ?? [])
+}
+
 /** The containers that are not expected to run: jobs, and those that the stack has stopped on purpose. */
 export async function dormantTargets(world: RunningWorld): Promise<readonly Target[]> {
-  return [...jobsOf(world.topology), ...((await deploymentOf(world.topology).dormant?.(world)) ?? [])]
+  const claims = await readStackClaims(world)
+  return listServices(world.topology)
+    .filter((service) => service.kind === 'job' || claims.has(claimOn('dead')(service)))
+    .map(({ site, service }) => ({ site, service }))
 }
 
 /** The names of the firedrill images that a world's containers run. */

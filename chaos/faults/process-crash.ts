@@ -7,9 +7,9 @@ import { readClockOffset } from '#world/host-clocks.ts'
 import { nonEmptyText } from '#protocol/names.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { describeClaims, noClaims, unclaimedTargets } from '#protocol/claims.ts'
+import type { LedgerEntry } from '#protocol/wan.ts'
 import { checkContainersRunning, containersInState, startStoppedContainers } from '../proof/containers.ts'
 import { type Fault, FaultUnproven } from '../fault.ts'
-import { faultHooksOf } from '../fault-hooks.ts'
 import {
   ContainerProcesses,
   findProcess,
@@ -39,8 +39,6 @@ async function hasExited(world: RunningWorld, target: Target, victim: ProcessIde
 }
 
 async function isBack(world: RunningWorld, service: Service, { process, victims }: Crash): Promise<boolean> {
-  const hasRecovered = (await faultHooksOf(world.topology).hasRecovered?.(world, service)) ?? null
-  if (hasRecovered !== null) return hasRecovered
   const name = targetName(service)
   // Try the port first, because listing the processes of such a service starts a container.
   if (service.pod !== undefined && service.port !== null) {
@@ -58,6 +56,26 @@ async function needsRestart(world: RunningWorld, service: Service, crash: Crash)
   if ((await checkContainersRunning(world, [service])) !== null || (await isBack(world, service, crash))) return false
   const victimTicks = crash.victims[targetName(service)]?.startedTicks ?? 0
   return (await new ContainerProcesses(world, service).list()).some(({ startedTicks }) => startedTicks <= victimTicks)
+}
+
+type RecoveryProbe<T extends Topology> = (world: RunningWorld<T>, target: Target) => Promise<boolean | null>
+
+async function proveRestart<T extends Topology>(
+  world: RunningWorld<T>,
+  entry: LedgerEntry,
+  claimOwners = noClaims,
+  hasRecovered?: RecoveryProbe<T>,
+): Promise<string | null> {
+  const crash = crashDetail.parse(entry.detail)
+  const { target, process } = crash
+  const targets = servicesOf(world.topology, target)
+  const free = unclaimedTargets(targets, 'dead', claimOwners)
+  if ((await checkContainersRunning(world, free)) !== null) return null
+  for (const service of free) {
+    const isServing = (await hasRecovered?.(world, service)) ?? (await isBack(world, service, crash))
+    if (!isServing) return null
+  }
+  return `${target} is running, and ${process} has restarted or its server responds${describeClaims(targets, 'dead', claimOwners)}`
 }
 
 const options = {
@@ -142,13 +160,13 @@ export const processCrash: Fault<Topology, typeof options> = {
     await startStoppedContainers(world, targets, claimOwners)
   },
 
-  async isHealed(world, entry, claimOwners = noClaims) {
-    const crash = crashDetail.parse(entry.detail)
-    const { target, process } = crash
-    const targets = servicesOf(world.topology, target)
-    const free = unclaimedTargets(targets, 'dead', claimOwners)
-    if ((await checkContainersRunning(world, free)) !== null) return null
-    for (const each of free) if (!(await isBack(world, each, crash))) return null
-    return `${target} is running, and ${process} has restarted or its server responds${describeClaims(targets, 'dead', claimOwners)}`
-  },
+  isHealed: proveRestart,
+}
+
+/** `process-crash` for a stack that can tell when a server has recovered. On null, the process is searched for instead. */
+export function processCrashWith<T extends Topology>(hasRecovered: RecoveryProbe<T>): Fault<T, typeof options> {
+  return {
+    ...processCrash,
+    isHealed: (world, entry, claimOwners) => proveRestart(world, entry, claimOwners, hasRecovered),
+  }
 }

@@ -5,7 +5,7 @@ import type { RunningWorld } from '#world/running-world.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { requireHosts } from '#world/swarm/host-status.ts'
 import { waitUntil } from '#runtime/wait.ts'
-import { listServices } from '#world/registry.ts'
+import { scalesStandbys } from '#world/registry.ts'
 import { healWorld } from './heal-world.ts'
 import { isDueForRecreation, leftoverReason } from './leftover-state.ts'
 import { watchRivalPrimaries } from './recovery-wait.ts'
@@ -41,7 +41,7 @@ export async function prepareWorld<World extends RunningWorld>(
     .catch((error: unknown) => messageOf(error))
   if (failed === '' || signal.aborted) return world
   const recreated = await recreate(failed)
-  if (listServices(recreated.topology).some(({ hasStandbySize }) => hasStandbySize))
+  if (scalesStandbys(recreated.topology))
     await progress.step('Scale down the standby regions', (note) => restoreHomePrimary(recreated, note, signal))
   return recreated
 }

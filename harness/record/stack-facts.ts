@@ -9,12 +9,28 @@ import type { Topology } from '#protocol/topology.ts'
 import { listServices } from '#world/registry.ts'
 import { faultOf, supportsFault } from '#chaos/library.ts'
 import type { DataSetRecord } from '#harness/measure/record.ts'
+import type { Service } from '#protocol/service.ts'
+import { capacityBySite } from '#protocol/capacity.ts'
+
+/** A sentence for each part of the stack that no drill tests. */
+function describeNotCovered(services: readonly Service[]): readonly string[] {
+  const bypassed = services.flatMap(({ service, isBypassed }) => (isBypassed ? service : [])).join(', ')
+  const outside = services.flatMap(({ service, kind, site }) => (kind === 'stack' && !site ? service : [])).join(', ')
+  const messages: string[] = []
+  if (bypassed !== '') messages.push(`The workload bypasses ${bypassed}, whose recovery was not tested.`)
+  if (outside !== '') messages.push(`Traffic through ${outside}, outside the regions, bypasses the WAN and its faults.`)
+  return messages
+}
 
 export function stackFactsOf(topology: Topology): StackFacts {
-  const { label, summary, stores, hasPrimary, hasEpochs, notCovered = [], capacity } = describeStack(topology)
+  const { label, summary, stores, hasPrimary, hasEpochs } = describeStack(topology)
+  // A pod repeats the facts of its owner.
+  const services = listServices(topology).filter(({ kind }) => kind !== 'pod')
+  const notCovered = describeNotCovered(services)
+  const capacity = capacityBySite(topology, services)
   const hostRegions: Record<string, Region> = {}
   const throttled = new Set<string>()
-  for (const { kind, service, site, hostname, isThrottled } of listServices(topology)) {
+  for (const { kind, service, site, hostname, isThrottled } of services) {
     if (kind === 'stack' && site !== null && isRegion(topology, site)) hostRegions[hostname] = site
     if (isThrottled) throttled.add(service)
   }

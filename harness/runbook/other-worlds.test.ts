@@ -91,11 +91,7 @@ void test('rejects faults on stopped or scaled-down standby services, unless the
     /target: .*redis\.b is dormant.*Choose another target/,
     pilot,
   )
-  assertRunbookRejected(
-    { method: hit('cpu-starvation', 'app.c') },
-    /the provisioner sets the CPU limit of app\.c/,
-    warm,
-  )
+  assertRunbookRejected({ method: hit('cpu-starvation', 'app.c') }, /the stack sets the CPU limit of app\.c/, warm)
   assert.deepEqual(problemsIn({ method: hit('redis-empty', 'redis.b') }, warm), [])
   assert.deepEqual(problemsIn({ method: hit('power-loss', 'region b') }, pilot), [])
   const moved = ['action: { kind: switchover, to: b }', 'hold: 9s', ...hit('redis-empty', 'redis.b')]

@@ -9,9 +9,8 @@ import type { Topology } from '#protocol/topology.ts'
 import { faultOf } from '#chaos/library.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { allLeaves, type LeafStep, mapSteps, mayDisturb, type Path, precedes } from '#protocol/runbook-steps.ts'
-import { hasTmpfsDisks } from '#world/registry.ts'
+import { hasTmpfsDisks, standbyClaims } from '#world/registry.ts'
 import { loadFromAreas } from '#protocol/data-set.ts'
-import { noClaims } from '#protocol/claims.ts'
 import { conflictWithStack } from '#chaos/conflicts.ts'
 import { unsupportedInFault } from './capabilities.ts'
 import { measurabilityProblems } from './measurability.ts'
@@ -200,7 +199,7 @@ function isOutage(topology: Topology, fault: FaultSpec): boolean {
 
 /** Rejects the steps that do not fit the topology, so that `list` and `run --all` omit their runbooks. */
 function* misfitProblems(leaves: readonly LeafStep[], topology: Topology): Generator<Problem> {
-  const claims = stackOf(topology).initialClaims?.(topology) ?? noClaims
+  const claims = standbyClaims(topology)
   // A stack without epochs may fail over between the members of one region.
   const canFailOver = topology.regions.length > 1 || !describeStack(topology).hasEpochs
   // After a mere crash, the only region can start a new epoch itself.

@@ -1,62 +1,73 @@
-// A stack's optional settings for fuzzing and soak tests, and their defaults.
+// The settings for fuzzing and soak tests that follow from a stack's capabilities.
 import { describeStack, stackOf, supportedCommands } from '#harness/registry.ts'
 import { sitesOf } from '#protocol/layout.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { SeededRandom } from '#runtime/seeded-random.ts'
 import type { Fault } from '#chaos/fault.ts'
-import type { GeneratedFault } from '#protocol/fuzz.ts'
-import type { FuzzProfile } from '#harness/fuzz-profile.ts'
+import type { GeneratedFault, RunbookInput } from '#protocol/fuzz.ts'
 import { supportedFaults } from '#chaos/library.ts'
 import { parseFault } from '#chaos/fault-schema.ts'
+import type { ActionSpec } from '#protocol/runbook.ts'
+import { scalesStandbys, standbyClaims } from '#world/registry.ts'
+import { conflictWithStack } from '#chaos/conflicts.ts'
 
 /** Every fault of a schedule ends by this time, multiplied by the profile's `timeScale`. */
 export const scheduleEndMs = 14_000
+const scaleUpMs = 30_000
 
-export interface CompleteProfile extends FuzzProfile {
+export interface CompleteProfile {
   /** The kinds to generate. Changing their order changes what a seed produces. */
   readonly generators: readonly Fault[]
   /** Set if the primary does not return to the home region between runs. */
   readonly usesRoles: boolean
   /** Multiplies the times of a schedule, so that some faults outlast the stack's failure detection. */
   readonly timeScale: number
+  /** Operator commands to send during faults. A repeated kind is more likely. */
+  readonly commands: readonly ActionSpec['kind'][]
+  /** Time limits in ms. A run that exceeds `run` is inconclusive: the world recovered slowly, or the machine is small. */
+  readonly within: { readonly steady: number; readonly resynced: number; readonly run: number }
+}
+
+function commandsOf(topology: Topology): CompleteProfile['commands'] {
+  if (supportedCommands(topology).length === 0) return []
+  // A planned move would wait for a faulty region to scale up, and then stop the targets of later faults.
+  return scalesStandbys(topology) ? ['failover'] : ['switchover', 'switchover', 'failback', 'failover']
 }
 
 export function fuzzProfileOf(topology: Topology): CompleteProfile {
   const { defaults } = describeStack(topology)
-  const commands = supportedCommands(topology)
+  const commands = commandsOf(topology)
   const hasLinks = sitesOf(topology).length > 1
   const generators = supportedFaults(topology).filter(
     (fault) => fault.generate !== undefined && (hasLinks || fault.cuts === undefined),
   )
-  const usesRoles = !commands.includes('failback')
-  const own = stackOf(topology).fuzzProfile?.(topology)
-  if (own !== undefined) return { ...own, generators, usesRoles, timeScale: 1 }
-  const { steady, resynced } = defaults.within
-  const timeScale = Math.max(1, Math.floor(defaults.within['failover-complete'] / scheduleEndMs))
-  return {
-    generators,
-    usesRoles,
-    timeScale,
-    refine: (fault) => fault,
-    mustSurvive: () => false,
-    scenarios: [],
-    commands,
-    invariants: { names: [] },
-    settings: defaults.objectives.rpo === 0 ? { objectives: { rpo: '0s' } } : {},
-    within: { steady, resynced, run: timeScale * scheduleEndMs + steady + resynced },
-  }
+  // A stack's own scenarios are already timed for it.
+  const isTimed = stackOf(topology).fuzzScenarios !== undefined
+  const timeScale = isTimed ? 1 : Math.max(1, Math.floor(defaults.within['failover-complete'] / scheduleEndMs))
+  const steady = defaults.within.steady + (scalesStandbys(topology) ? scaleUpMs : 0)
+  const { resynced } = defaults.within
+  const within = { steady, resynced, run: timeScale * scheduleEndMs + steady + resynced }
+  return { generators, usesRoles: commands.length === 0, timeScale, commands, within }
+}
+
+/** The objectives and the hypothesis of a generated runbook. */
+export function fuzzCriteria(topology: Topology): Partial<RunbookInput> {
+  const { defaults, stores } = describeStack(topology)
+  const criteria: Partial<RunbookInput> = {}
+  if (defaults.objectives.rpo === 0) criteria.objectives = stores[0]?.isDurable === false ? {} : { rpo: '0s' }
+  // Such a stack must also become steady while faults are still active.
+  if (stackOf(topology).mustSurvive !== undefined)
+    criteria['steady-state-hypothesis'] = { 'success-rate': '>= 95%', p99: '<= 3s' }
+  return criteria
 }
 
 /** Returns null if the result does not suit the topology, such as a cut between the regions of a single-region world. */
-export function generateFault(
-  kind: Fault,
-  random: SeededRandom,
-  topology: Topology,
-  profile: FuzzProfile,
-): GeneratedFault | null {
+export function generateFault(kind: Fault, random: SeededRandom, topology: Topology): GeneratedFault | null {
   const generated = kind.generate?.(random, topology)
-  const fault = generated === undefined ? null : profile.refine(generated, random, topology)
-  if (fault === null) return null
+  if (generated === undefined) return null
+  const stack = stackOf(topology)
+  const fault = stack.refineFault === undefined ? generated : stack.refineFault(topology, generated, random)
+  if (fault === null || conflictWithStack(topology, standbyClaims(topology), fault.spec) !== null) return null
   const errors = kind.validate?.(topology, parseFault({ id: 'generated', ...fault.spec })) ?? []
   return errors.length === 0 ? fault : null
 }

@@ -17,6 +17,7 @@ import type { DataSetEvidence, InvariantCheck } from '#protocol/fuzz.ts'
 import type { InvariantWatcher } from '#harness/fuzz-profile.ts'
 import { operationsOf } from '#harness/report/past-drill.ts'
 import { belongsTo } from '#protocol/data-set.ts'
+import { stackOf } from '#harness/registry.ts'
 import { coverageOf, renderCoverage } from './coverage.ts'
 import { type FuzzSchedule, generateSchedule } from './schedule.ts'
 import type { FuzzRun } from './fuzz-run.ts'
@@ -68,7 +69,8 @@ const realPorts: FuzzPorts = {
 export async function runFuzz(options: FuzzOptions, ports: FuzzPorts = realPorts): Promise<FuzzResult> {
   const { signal, print, runs, seed, rate, stated } = options
   const { topology } = options.world
-  const { generators, invariants, within } = fuzzProfileOf(topology)
+  const { generators, within } = fuzzProfileOf(topology)
+  const invariants = stackOf(topology).fuzzInvariants?.(topology) ?? { names: [] }
   const beganMs = performance.now()
   const done: FuzzRun[] = []
   let { world } = options

@@ -17,10 +17,8 @@ import '#cli/stacks.ts'
 const anyOptions: Arbitrary<ScheduleOptions> = record({
   seed: nat(2 ** 31 - 1),
   run: integer({ min: 1, max: 1000 }),
-  topology: record({ commit: constantFrom(...commitModes), home: constantFrom(...standardLayout.regions) }).map(
-    (spec) => referenceTopology.parse(spec),
-  ),
-})
+  stated: record({ commit: constantFrom(...commitModes), home: constantFrom(...standardLayout.regions) }),
+}).map((options) => ({ ...options, topology: referenceTopology.parse(options.stated) }))
 const [quorum, async] = [referenceTopology.parse({}), referenceTopology.parse({ commit: 'async' })]
 
 /** Covers the runs with random faults. */

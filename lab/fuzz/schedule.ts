@@ -11,10 +11,10 @@ import { faultOf } from '#chaos/library.ts'
 import { regionInTarget } from '#protocol/fault-target.ts'
 import { expandLinks, linksOf } from '#chaos/proof/targets.ts'
 import type { FaultOpening, FuzzScript, GeneratedFault, RunbookInput, StepInput } from '#protocol/fuzz.ts'
-import type { FuzzProfile } from '#harness/fuzz-profile.ts'
+import { stackOf } from '#harness/registry.ts'
 import { claimedContainers, withRoleTarget } from './faults.ts'
 import { shuffleDeck } from './scenario.ts'
-import { type CompleteProfile, fuzzProfileOf, generateFault, scheduleEndMs } from './profile.ts'
+import { type CompleteProfile, fuzzCriteria, fuzzProfileOf, generateFault, scheduleEndMs } from './profile.ts'
 
 export interface ScheduleOptions {
   readonly seed: number
@@ -69,7 +69,7 @@ type Plan = Pick<FuzzSchedule, 'faults' | 'commands' | 'script' | 'requiresServi
   readonly sections: Pick<RunbookInput, 'method' | 'rollback' | 'objectives'>
 }
 
-function planScript(script: FuzzScript, profile: FuzzProfile): Plan {
+function planScript(script: FuzzScript, profile: CompleteProfile): Plan {
   // Keep the load running until the last step has had its full effect.
   const method = [...script.steps, waitFor('resynced', profile), waitFor('steady', profile)]
   return { faults: [], commands: [], script, requiresService: false, sections: { method, rollback: script.rollback } }
@@ -85,7 +85,10 @@ function planFaults(
   const named = generateFaults(random, opening, options, profile)
   const commands = profile.commands.length > 0 ? generateCommands(topology, random, named, profile) : []
   const requiresService =
-    profile.mustSurvive(named.map(({ spec }) => spec)) &&
+    stackOf(topology).mustSurvive?.(
+      topology,
+      named.map(({ spec }) => spec),
+    ) === true &&
     canLastTogether(topology, named) &&
     random.withProbability(0.7)
   const faults = profile.usesRoles ? withLeadingRole(topology, named) : named
@@ -98,7 +101,8 @@ export function generateSchedule(options: ScheduleOptions): FuzzSchedule {
   const { topology, stated = {} } = options
   const profile = fuzzProfileOf(topology)
   const random = new SeededRandom(options.seed, options.run)
-  const deck = shuffleDeck(profile.scenarios, options.seed)
+  const stack = stackOf(topology)
+  const deck = shuffleDeck(stack.fuzzScenarios?.(topology) ?? [], options.seed)
   const scenario = deck[options.run % deck.length]!
   const { sections, ...plan } =
     'script' in scenario
@@ -108,8 +112,8 @@ export function generateSchedule(options: ScheduleOptions): FuzzSchedule {
   const isWhole: boolean = isWholeTopology(topology)
   const input = {
     title: `Run ${options.run} of seed ${options.seed}: ${scenario.name}`,
-    ...profile.settings,
-    ...(isWhole ? {} : { topology: { ...profile.settings.topology, ...withoutRunbookDefaults(stated) } }),
+    ...fuzzCriteria(topology),
+    ...(isWhole ? {} : { topology: { ...stack.inherit?.(stated, topology), ...withoutRunbookDefaults(stated) } }),
     load: { rate: `${options.rate ?? defaultFuzzRate}/s`, reads: 0.3 },
     ...sections,
   }
@@ -129,7 +133,8 @@ function generateFaults(
   { seed, run, topology }: ScheduleOptions,
   profile: CompleteProfile,
 ): readonly PlannedFault[] {
-  const { generators, scenarios, timeScale } = profile
+  const { generators, timeScale } = profile
+  const scenarios = stackOf(topology).fuzzScenarios?.(topology) ?? []
   // The first random fault cycles through all kinds. Each round is shuffled, so that every kind meets every scenario.
   const deck = shuffleDeck(scenarios, seed)
   const earlier = Array.from({ length: run - 1 }, (_, index) => deck[(index + 1) % deck.length]!)
@@ -150,7 +155,7 @@ function generateFaults(
     const allowed = generators.filter(({ kind }) => powerLosses < maxPowerLosses || kind !== 'power-loss')
     const generator = index === 0 && lead !== undefined ? lead : random.pick(allowed)
     for (let attempt = 0; attempt < triesPerFault; attempt += 1) {
-      const generated = generateFault(generator, random, topology, profile)
+      const generated = generateFault(generator, random, topology)
       if (generated === null) continue
       const fault = place(generated, planned.length === 0 ? 0 : randomStartMs(random))
       if (planned.some((other) => conflict(topology, fault, other)) || loseEverything(topology, [...planned, fault]))
@@ -240,7 +245,7 @@ interface TimedStep {
   readonly step: StepInput
 }
 
-function waitFor(event: 'steady' | 'resynced', { within }: FuzzProfile): StepInput {
+function waitFor(event: 'steady' | 'resynced', { within }: CompleteProfile): StepInput {
   return { 'wait-for': { event, within: `${within[event] / 1000}s` } }
 }
 

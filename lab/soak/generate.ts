@@ -9,7 +9,7 @@ import { SeededRandom } from '#runtime/seeded-random.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import type { GeneratedFault, StepInput } from '#protocol/fuzz.ts'
-import { listServices } from '#world/registry.ts'
+import { scalesStandbys } from '#world/registry.ts'
 import { withRoleTarget } from '../fuzz/faults.ts'
 import { type CompleteProfile, fuzzProfileOf, generateFault, longRunHypothesis } from '../fuzz/profile.ts'
 
@@ -65,7 +65,7 @@ export function generateSoak(plan: SoakPlan): GeneratedSoak {
 }
 
 function validatePlan({ forMs, mtbfMs, mttrMs, topology }: SoakPlan): void {
-  if (listServices(topology).some(({ hasStandbySize }) => hasStandbySize))
+  if (scalesStandbys(topology))
     throw new EnvironmentError(
       `a soak test cannot use ${describeStack(topology).label}, because the first failover would leave the standbys scaled up. Use a pattern with full-size regions, or use fuzz`,
     )
@@ -125,7 +125,7 @@ function generateValidFault(
   for (;;) {
     // Generators favor the home region, but the primary moves during a soak. A random home removes that bias.
     const home = random.pick(topology.regions)
-    const fault = generateFault(random.pick(profile.generators), random, { ...topology, home }, profile)
+    const fault = generateFault(random.pick(profile.generators), random, { ...topology, home })
     if (fault !== null) return profile.usesRoles ? withRoleTarget(topology, fault.spec) : fault.spec
   }
 }

@@ -4,7 +4,7 @@ import { addressOf, type AddressPlan, lastOctet, siteHosts, type SiteNetworks } 
 import type { Site } from '#protocol/sites.ts'
 import type { Origins } from '#protocol/steering/agent.ts'
 import type { Topology } from '#protocol/topology.ts'
-import type { Service } from '#protocol/service.ts'
+import type { Resources, Service } from '#protocol/service.ts'
 import {
   type ComposeEntry,
   composeKey,
@@ -12,7 +12,7 @@ import {
   type StackComposeFile,
   type WorldAllocation,
 } from '#protocol/compose-file.ts'
-import { defaultMemoryMiB, parseBytes, type Reservation } from '#protocol/capacity.ts'
+import { defaultMemoryMiB, parseBytes } from '#protocol/capacity.ts'
 import { roleLabel, siteLabel } from '#protocol/labels.ts'
 import { steeringContainers } from '#protocol/steering/modes.ts'
 
@@ -154,6 +154,6 @@ export function siteComposeFile(
 }
 
 /** firedrill's own containers have no CPU limit at full size, and count as one core. */
-export function fullSizeReservation({ site, settings }: SiteContainer): Reservation {
-  return { site, cpus: 1, memoryBytes: parseBytes(settings['mem_limit'] ?? `${defaultMemoryMiB}m`) }
+export function fullSizeResources({ settings }: SiteContainer): Resources {
+  return { cpus: 1, memoryBytes: parseBytes(settings['mem_limit'] ?? `${defaultMemoryMiB}m`) }
 }

@@ -8,10 +8,11 @@ import { loadTopology } from '#harness/runbook/topology-file.ts'
 import { loadRunbooks } from '#harness/runbook/validate.ts'
 import { threeDatabases, threeRegions, writeProject } from '#test/fixtures/compose-project.ts'
 import { checkout } from '#world/host/checkout.ts'
+import { findSecrets } from '#runtime/secrets.ts'
+import { stackFactsOf } from '#harness/record/stack-facts.ts'
 import { loadDefinition } from './definition.ts'
 import { guessTopology } from './guess-topology.ts'
 import { readOutline } from './outline.ts'
-import { findSecrets } from '#runtime/secrets.ts'
 import { composeStack } from './stack.ts'
 import { membersOf } from './topology.ts'
 
@@ -227,7 +228,7 @@ test('a finding names the services whose traffic bypasses the WAN', async (conte
   const folder = writeProject(context, { ...compose('  lb: {}'), ...topology(url, 'postgres://lb\noutside: [lb]') })
   const definition = await loadDefinition(join(folder, 'topology.yaml'), {})
   assert.match(
-    String(composeStack.describe(definition.topology).notCovered),
+    String(stackFactsOf(definition.topology).notCovered),
     /through lb, outside the regions, bypasses the WAN/,
   )
 })

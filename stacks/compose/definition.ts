@@ -3,12 +3,11 @@ import { existsSync } from 'node:fs'
 import { basename, dirname, parse, resolve } from 'node:path'
 import type { ClientSettings } from '#protocol/driver.ts'
 import { hostSettings } from '#protocol/hosts.ts'
-import type { Capacity } from '#protocol/stack-facts.ts'
 import { type Layout, regionAt, siteEntries, siteKeys } from '#protocol/layout.ts'
 import { mergeRunbookDefaults, type RunbookDefaults } from '#protocol/runbook.ts'
 import type { Area } from '#protocol/sites.ts'
 import { loadHostConfig } from '#runtime/config.ts'
-import { capacityBySite, parseBytes } from '#protocol/capacity.ts'
+import { parseBytes } from '#protocol/capacity.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
 import { findSecrets } from '#runtime/secrets.ts'
 import { mapStrings } from '#runtime/json-strings.ts'
@@ -86,7 +85,6 @@ export async function loadDefinition(
     layout,
     instances: placeInstances(file, settings, outline),
   })
-  const capacity = declaredCapacity(layout, resolved.instances, outline)
   const topology = {
     stack: 'compose',
     ...layout,
@@ -94,7 +92,7 @@ export async function loadDefinition(
     file: file.path,
     label: settings.name ?? defaultLabel(file.path),
     ...resolved,
-    ...(capacity && { capacity }),
+    instances: resolved.instances.map((instance) => withResources(instance, outline)),
     defaults: mergeRunbookDefaults(defaults, settings),
     ...(settings.steering && { steering: settings.steering }),
     ...hostSettings.parse(settings),
@@ -105,20 +103,15 @@ export async function loadDefinition(
   return { topology, file, settings, outline, clients, secrets }
 }
 
-/** Null unless every service in a region declares both CPU and memory. In Compose, 0 means no declaration. */
-function declaredCapacity(layout: Layout, instances: readonly Instance[], outline: Outline): Capacity | null {
-  const declared = []
-  for (const { site, source } of instances) {
-    if (site === null) continue
-    const service = outline.services.get(source)!
-    const { reservations, limits } = service.deploy.resources ?? {}
-    const cpus = [reservations?.['cpus'], limits?.['cpus'], service['cpus']].map(Number).find((cores) => cores > 0)
-    const sizes = [reservations?.['memory'], service['mem_reservation'], limits?.['memory'], service['mem_limit']]
-    const memoryBytes = sizes.map(parseBytes).find((bytes) => bytes > 0)
-    if (cpus === undefined || memoryBytes === undefined) return null
-    declared.push({ site, cpus, memoryBytes })
-  }
-  return capacityBySite(layout, declared)
+/** A service in a region must declare both CPU and memory. In Compose, 0 means no declaration. */
+function withResources(instance: Instance, outline: Outline): Instance {
+  if (instance.site === null) return instance
+  const service = outline.services.get(instance.source)!
+  const { reservations, limits } = service.deploy.resources ?? {}
+  const cpus = [reservations?.['cpus'], limits?.['cpus'], service['cpus']].map(Number).find((cores) => cores > 0)
+  const sizes = [reservations?.['memory'], service['mem_reservation'], limits?.['memory'], service['mem_limit']]
+  const memoryBytes = sizes.map(parseBytes).find((bytes) => bytes > 0)
+  return { ...instance, reserved: cpus === undefined || memoryBytes === undefined ? null : { cpus, memoryBytes } }
 }
 
 function checkOverrides(file: SourceFile, variables: readonly string[], secrets: readonly string[]): void {

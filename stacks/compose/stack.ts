@@ -28,14 +28,6 @@ function summarize(topology: ComposeTopology): string {
   return `${topology.label}, ${topology.driver} driver, members ${members.join(', ')}${steering}${placement}`
 }
 
-function describeNotCovered({ instances, bypassed = [] }: ComposeTopology): readonly string[] {
-  const outside = instances.flatMap(({ site, role, service }) => (site || role === 'job' ? [] : service)).join(', ')
-  const messages: string[] = []
-  if (bypassed.length > 0) messages.push(`The workload bypasses ${bypassed.join(', ')}, whose recovery was not tested.`)
-  if (outside !== '') messages.push(`Traffic through ${outside}, outside the regions, bypasses the WAN and its faults.`)
-  return messages
-}
-
 function reload({ file, overrides = [] }: ComposeTopology): Promise<Definition> {
   return loadDefinition(file, undefined, overrides)
 }
@@ -71,9 +63,6 @@ export const composeStack: Stack<ComposeTopology> = {
     workloads: topology.workloads,
     consistencyLevels: topology.consistencyLevels,
     hasPrimary: topology.roleProbe !== 'none',
-    hasEpochs: false,
-    notCovered: describeNotCovered(topology),
-    capacity: topology.capacity,
     defaults: topology.defaults,
   }),
   dataSets: (topology) => singleDataSet(dataSetName, topology),

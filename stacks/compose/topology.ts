@@ -1,5 +1,4 @@
 // The topology of a compose stack, and the containers that follow from it.
-import type { Capacity } from '#protocol/stack-facts.ts'
 import { areasOf } from '#protocol/layout.ts'
 import type { RunbookDefaults } from '#protocol/runbook.ts'
 import { ports, type Region } from '#protocol/sites.ts'
@@ -9,7 +8,7 @@ import type { Service } from '#protocol/service.ts'
 import { steeringContainers } from '#protocol/steering/modes.ts'
 
 /** One container of the user's compose file. */
-export interface Instance {
+export interface Instance extends Pick<Service, 'reserved'> {
   /** The service in the compose file. */
   readonly source: string
   /** Counts from 1. */
@@ -39,7 +38,6 @@ export type ComposeTopology = Topology &
     consistencyLevels: readonly string[]
     /** How a member's role is determined: by the load client in its region, by a command, or not at all. */
     roleProbe: 'client' | 'exec' | 'none'
-    capacity?: Capacity
     defaults: RunbookDefaults
     /** The host of an HTTP workload in each region that has one, if steering can stand in front of them. */
     entryPoints?: Readonly<{ hosts: Record<Region, string>; port: number }>
@@ -97,6 +95,8 @@ export function composeServices(topology: ComposeTopology): readonly Service[] {
   const entryHosts = Object.values(topology.entryPoints?.hosts ?? {})
   const instances = topology.instances.map((instance) => ({
     ...serviceOf(instance),
+    reserved: instance.reserved,
+    isBypassed: topology.bypassed?.includes(instance.service) === true,
     isEntryPoint: entryHosts.includes(instance.networkOwner),
   }))
   const services = [...instances, ...clients, ...steering]

@@ -7,11 +7,10 @@ import type { MultiWriterTopology } from '#services/shared/multi-writer/topology
 import { awaitedEvents, type RunbookDefaults } from '#protocol/runbook.ts'
 import type { Region, Site } from '#protocol/sites.ts'
 import { cacheLifetimeMs } from '#protocol/steering/settings.ts'
-import { fullSizeReservation, siteComposeFile } from '#services/shared/site-containers.ts'
+import { fullSizeResources, siteComposeFile } from '#services/shared/site-containers.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { servicesInTarget } from '#protocol/fault-target.ts'
 import { composeKey } from '#protocol/compose-file.ts'
-import { capacityBySite } from '#protocol/capacity.ts'
 import { formatSettingValue } from '#protocol/topology-difference.ts'
 import { containersOf, originsOf } from './containers.ts'
 import { beginDrill } from './final-state.ts'
@@ -43,8 +42,6 @@ function describe(topology: MultiWriterTopology): StackDescription {
     stores: [{ name: 'postgres', label: 'Postgres' }],
     workloads: supportedWorkloads(topology.rules),
     hasPrimary: false,
-    hasEpochs: false,
-    capacity: capacityBySite(topology, containersOf(topology).map(fullSizeReservation)),
     defaults: {
       objectives: { rto: 8000 + waitMs + cacheMs, rpo: 0 },
       'steady-state-hypothesis': { 'success-rate': 0.999, p99: 500 + waitMs },
@@ -74,7 +71,8 @@ const appClockSkew: Fault = {
 
 export const multiWriterStack: Stack<MultiWriterTopology> = {
   name: 'multi-writer',
-  services: containersOf,
+  services: (topology) =>
+    containersOf(topology).map((container) => ({ ...container, reserved: fullSizeResources(container) })),
   async prepare(topology) {
     const siteRole = (site: Site): string => (isRegion(topology, site) ? 'replica' : 'client')
     const stack = { containers: containersOf(topology), origins: originsOf(topology), siteRole }

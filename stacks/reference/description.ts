@@ -1,21 +1,14 @@
 // The capabilities and runbook defaults of the reference stack.
 import { formatMs } from '#protocol/values.ts'
-import type { RegionHost } from '#services/shared/reference/host-numbers.ts'
 import { regionsWith, storesIn } from '#services/shared/reference/hosts.ts'
-import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import type { Placement } from '#services/shared/reference/placement.ts'
 import { storeLabels, storeNames } from '#services/shared/reference/stores.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import type { RunbookDefaults } from '#protocol/runbook.ts'
 import { cacheLifetimeMs, steeringOf } from '#protocol/steering/settings.ts'
 import { workloadNames } from '#protocol/workload.ts'
-import { memoize } from '#runtime/memoize.ts'
 import type { StackDescription } from '#harness/plugin.ts'
-import type { Capacity } from '#protocol/stack-facts.ts'
-import { capacityBySite } from '#protocol/capacity.ts'
 import { formatSettingValue } from '#protocol/topology-difference.ts'
-import { fullSizeReservation } from '#services/shared/site-containers.ts'
-import { containersOf } from './deployment/compose-entries.ts'
 
 const defaultsWith = (cacheMs: number, movesRoute: boolean): RunbookDefaults => ({
   // If a failback stops a region's app, its anycast route moves, which resets connections.
@@ -56,19 +49,6 @@ function formatSetting([name, value]: readonly [string, unknown]): string {
   return `${name} ${name === 'disk' ? `${value / 2 ** 20} MiB` : formatMs(value)}`
 }
 
-const capacityOf = memoize((topology: ReferenceTopology): Capacity => {
-  const { standby } = patterns[topology.pattern]
-  const reservations = containersOf(topology).flatMap((container) => {
-    const full = fullSizeReservation(container)
-    if (standby === null || container.site === topology.home) return [full]
-    const host = container.service as RegionHost
-    if (standby.stopped.includes(host)) return []
-    const memoryBytes = standby.halved?.includes(host) === true ? full.memoryBytes / 2 : full.memoryBytes
-    return [{ ...full, cpus: standby.cpus[host] ?? full.cpus, memoryBytes }]
-  })
-  return capacityBySite(topology, reservations)
-})
-
 export function describeReference(topology: ReferenceTopology): StackDescription {
   return {
     label: topology.pattern,
@@ -85,11 +65,6 @@ export function describeReference(topology: ReferenceTopology): StackDescription
     workloads: topology.app === null ? workloadNames : ['set'],
     consistencyLevels: topology.app === null ? ['local', 'primary'] : [],
     hasPrimary: true,
-    hasEpochs: true,
-    // Lazy, because reports also describe the unvalidated topology of a stored journal.
-    get capacity() {
-      return capacityOf(topology)
-    },
     defaults: defaultsWith(
       cacheLifetimeMs(topology),
       steeringOf(topology).mode === 'anycast' && ['pilot-light', 'cold-standby'].includes(topology.pattern),

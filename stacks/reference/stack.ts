@@ -2,8 +2,7 @@
 import { type ReferenceTopology, referenceTopology } from '#services/shared/reference/topology.ts'
 import type { Stack } from '#harness/plugin.ts'
 import { memoize } from '#runtime/memoize.ts'
-import { otherRegions } from '#protocol/layout.ts'
-import { containersOf, referenceEntries } from './deployment/compose-entries.ts'
+import { referenceEntries } from './deployment/compose-entries.ts'
 import { settingsOf } from './deployment/settings.ts'
 import { describeReference } from './description.ts'
 import { referenceFaultHooks } from './faults/hooks.ts'
@@ -21,24 +20,23 @@ import {
 } from './control/adapter.ts'
 import { analyzeReference } from './analysis/analysis.ts'
 import { referenceFaults } from './faults/faults.ts'
-import { readDormantTargets } from './control/sizes.ts'
-import { provisionerClaims } from './faults/standby-claims.ts'
+import { sizedServices } from './deployment/sized-services.ts'
+import { readStandbyRegions } from './control/sizes.ts'
 
 export const referenceStack: Stack<ReferenceTopology> = {
   name: 'reference',
-  services: memoize(containersOf),
+  services: memoize(sizedServices),
   prepare: async (topology) => ({ composeFile: (allocation) => referenceEntries(topology, allocation) }),
   // Modules that only some commands need are imported on demand, to keep the watchdog small.
   waitUntilReady: async (world, options) =>
     (await import('./control/readiness.ts')).waitUntilWorldReady(world, options),
   commandOptions: (topology) => settingsOf(topology).flatMap((setting) => ['--set', `topology.${setting}`]),
-  dormant: readDormantTargets,
+  standbyRegions: readStandbyRegions,
   countRecords: async (world) => (await import('./deployment/count-orders.ts')).countOrders(world),
   describe: describeReference,
   schema: referenceTopology,
   draft: draftTopology,
   inherit,
-  initialClaims: (topology) => provisionerClaims(topology, otherRegions(topology, topology.home)),
   dataSets: listDataSets,
   problems: findProblems,
   roles: readRoles,
@@ -49,7 +47,7 @@ export const referenceStack: Stack<ReferenceTopology> = {
   reset,
   faults: referenceFaults,
   ...referenceFaultHooks,
-  fuzzProfile: referenceFuzzProfile,
+  ...referenceFuzzProfile,
   async commands(program, context) {
     const { registerMoves } = await import('./cli/move-primary.ts')
     const { registerBackup } = await import('./cli/backup.ts')

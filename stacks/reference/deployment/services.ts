@@ -12,7 +12,6 @@ import type { FailoverRole } from '#protocol/labels.ts'
 import { dataSetsOf, portsOf } from '#services/shared/reference/data-set.ts'
 import type { SiteService } from '#services/shared/site-containers.ts'
 import { connectCommands } from '#services/shared/connect-commands.ts'
-import { hasStandbySize } from '../control/sizes.ts'
 
 export type Host = RegionHost | AreaHost
 
@@ -85,7 +84,6 @@ export function referenceServices(topology: ReferenceTopology): readonly Referen
         metrics: metricsEndpoints(topology, site, service),
         isThrottled,
         connectCommand: connectCommands[service],
-        hasStandbySize: kind === 'stack' && hasStandbySize(topology),
       }
       return [{ service, site, kind, linkClass, hostNumber, hostname: `${service}.${site}`, role, ...own, ...facts }]
     })

@@ -1,8 +1,8 @@
-// The fault kinds that only the reference stack supports.
-import { clockSkew, type Fault } from '#harness/plugin.ts'
+// The fault kinds that the reference stack adds or adapts.
+import { clockSkew, type Fault, processCrashWith } from '#harness/plugin.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { servicesTarget } from '#protocol/faults.ts'
-import { servicesInTarget } from '#protocol/fault-target.ts'
+import { regionOf, servicesInTarget } from '#protocol/fault-target.ts'
 import { regionHosts } from '#services/shared/reference/host-numbers.ts'
 import { backupsDeleted, badBackup } from './backup-faults.ts'
 import { badDelete, badDeploy } from './operator-errors.ts'
@@ -16,6 +16,7 @@ import { noCapacity, provisionerDown } from './provisioner-faults.ts'
 import { redisEmpty } from './redis-empty.ts'
 import { redisHang } from './redis-hang.ts'
 import { replicationLag } from './replication-lag.ts'
+import { checkPostgresRecovered } from './postgres-status.ts'
 
 const referenceClockSkew: Fault<ReferenceTopology> = {
   ...clockSkew,
@@ -27,7 +28,13 @@ const referenceClockSkew: Fault<ReferenceTopology> = {
       : null,
 }
 
+const processCrash = processCrashWith<ReferenceTopology>(async (world, { service, site }) => {
+  if (service !== 'postgres') return null
+  return (await checkPostgresRecovered(world, regionOf(world.topology, site ?? ''))) !== null
+})
+
 export const referenceFaults: readonly Fault<ReferenceTopology>[] = [
+  processCrash,
   replicationLag,
   postgresCrash,
   diskFull,

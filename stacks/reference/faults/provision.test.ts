@@ -39,10 +39,7 @@ void test('a warm standby has a CPU quota and half its memory until it is scaled
   const world = await withStandby('warm-standby')
   const limits = () => world.limitsOf({ site: b, service: 'app' })
   assert.deepEqual([await limits(), await stopped(world)], [{ cpus: 0.1, memoryBytes: 256 * 2 ** 20 }, []])
-  await assert.rejects(
-    injectFault(world, 'drill', fault('memory-limit', 'app.b')),
-    /the provisioner sets the .* of app/,
-  )
+  await assert.rejects(injectFault(world, 'drill', fault('memory-limit', 'app.b')), /the stack sets the .* of app/)
   await executeProvisionRequest(world, { region: b, size: 'full' }, wanted)
   assert.deepEqual(await limits(), { cpus: null, memoryBytes: 512 * 2 ** 20 })
 })
@@ -57,7 +54,7 @@ void test('a provisioner request does not start a region that has lost power', a
 void test('healing does not start dormant containers', async () => {
   const world = await withStandby('pilot-light')
   const { entry } = await injectFault(world, 'drill', fault('power-loss', 'region b'))
-  assert.match(await healFault(world, entry), /claimed by the provisioner/)
+  assert.match(await healFault(world, entry), /claimed by the stack/)
   assert.deepEqual([await healAll(world), await stopped(world)], [{ healed: [], left: [] }, dormant])
 })
 
@@ -65,16 +62,13 @@ void test('a fault on a resource that the provisioner claims is refused without 
   const [pilot, warm] = [await withStandby('pilot-light'), await withStandby('warm-standby')]
   await assert.rejects(
     injectFault(pilot, 'drill', fault('container-kill', 'app.*')),
-    /app\.b is dormant until the provisioner starts it/,
+    /app\.b is dormant until the stack starts it/,
   )
   await assert.rejects(
     injectFault(pilot, 'drill', fault('region-freeze', 'region b')),
-    /is dormant until the provisioner starts it/,
+    /is dormant until the stack starts it/,
   )
-  await assert.rejects(
-    injectFault(warm, 'drill', fault('cpu-starvation', 'app.b')),
-    /the provisioner sets the .* of app/,
-  )
+  await assert.rejects(injectFault(warm, 'drill', fault('cpu-starvation', 'app.b')), /the stack sets the .* of app/)
   assert.deepEqual([await stopped(pilot), await stopped(warm)], [dormant, []])
 })
 

@@ -5,7 +5,7 @@ import { generateSchedule } from '#lab/fuzz/schedule.ts'
 import { checkTopology } from '#harness/runbook/topology-file.ts'
 import { patternNames } from '#services/shared/reference/patterns/patterns.ts'
 import { SeededRandom } from '#runtime/seeded-random.ts'
-import { fuzzProfileOf, generateFault } from '#lab/fuzz/profile.ts'
+import { generateFault } from '#lab/fuzz/profile.ts'
 import { linkDegrade } from '#chaos/faults/link-degrade.ts'
 import type { DataSetEvidence } from '#protocol/fuzz.ts'
 import '#cli/stacks.ts'
@@ -14,8 +14,8 @@ void test('a link between client areas is not degraded for a class that only reg
   const stated = { pattern: 'pilot-light', backups: true }
   const { topology } = checkTopology(stated)
   assert.ok(topology)
-  const [random, profile] = [new SeededRandom(1, 0), fuzzProfileOf(topology)]
-  const classes = Array.from({ length: 2000 }, () => generateFault(linkDegrade, random, topology, profile)?.spec)
+  const random = new SeededRandom(1, 0)
+  const classes = Array.from({ length: 2000 }, () => generateFault(linkDegrade, random, topology)?.spec)
     .filter((spec) => /^(na|eu|ap) \S+ (na|eu|ap)$/.test(spec?.target ?? ''))
     .map((spec) => spec?.class ?? 'app')
   assert.deepEqual(new Set(classes), new Set(['app']))

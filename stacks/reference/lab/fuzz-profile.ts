@@ -1,8 +1,7 @@
 // Random faults for the reference stack: those that force its control plane to make a decision.
-import { conflictWithStack, type FuzzProfile, servicesOf } from '#harness/plugin.ts'
+import { servicesOf, type Stack } from '#harness/plugin.ts'
 import { isRemoteArea, majorityOf, otherRegions } from '#protocol/layout.ts'
-import { dataSetsOf } from '#services/shared/reference/data-set.ts'
-import { hasObjectStores, hostsOf } from '#services/shared/reference/hosts.ts'
+import { hostsOf } from '#services/shared/reference/hosts.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { type LinkClass, linkClasses, type Region } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
@@ -10,10 +9,9 @@ import type { SeededRandom } from '#runtime/seeded-random.ts'
 import { regionOf } from '#protocol/fault-target.ts'
 import type { GeneratedFault } from '#protocol/fuzz.ts'
 import { steeringContainers } from '#protocol/steering/modes.ts'
-import { dormantTargets, hasStandbySize } from '../control/sizes.ts'
+import { dormantTargets } from '../control/sizes.ts'
 import { referenceScenarios } from './fuzz-scenarios.ts'
 import { recoveryInvariants } from './recovery-invariants.ts'
-import { provisionerClaims } from '../faults/standby-claims.ts'
 import { moveInvariant } from './planned-moves.ts'
 
 /** Killing only these services must cause neither a failover nor an outage. */
@@ -100,13 +98,12 @@ export function isSurvivable(topology: Topology, faults: readonly GeneratedFault
   return new Set(hit.flatMap((each) => each ?? [])).size <= topology.regions.length - majorityOf(topology)
 }
 
-/** Whether a fault needs containers, or traffic of containers, that are stopped at standby size. */
+/** Whether a fault needs a container that is stopped at standby size, although its target does not name it. */
 function needsDormant(topology: ReferenceTopology, spec: GeneratedFault['spec']): boolean {
   const standbys = otherRegions(topology, topology.home)
   const dormant = dormantTargets(topology, standbys).map(({ service }) => service)
   if (spec.kind === 'postgres-crash') return dormant.includes('postgres') && spec.target !== `region ${topology.home}`
-  if (spec.class !== undefined) return dormant.includes(senderOf(spec.class))
-  return conflictWithStack(topology, provisionerClaims(topology, standbys), spec) !== null
+  return spec.class !== undefined && dormant.includes(senderOf(spec.class))
 }
 
 function withOwnTargets(fault: GeneratedFault, random: SeededRandom, topology: Topology): GeneratedFault {
@@ -118,31 +115,15 @@ function withOwnTargets(fault: GeneratedFault, random: SeededRandom, topology: T
   return fault
 }
 
-function timeLimits(topology: ReferenceTopology): FuzzProfile['within'] {
-  if (hasStandbySize(topology)) return { steady: 90_000, resynced: 120_000, run: 240_000 }
-  const isLarge = hasObjectStores(topology) || dataSetsOf(topology).length > 1
-  return { steady: 40_000, resynced: 60_000, run: isLarge ? 150_000 : 60_000 }
-}
-
-export function referenceFuzzProfile(topology: ReferenceTopology): FuzzProfile {
-  const { pattern, steering, commit, home } = topology
-  const recovery = topology.backups ? recoveryInvariants() : { names: [] }
-  return {
-    refine(generated, random, current) {
-      const fault = withOwnTargets(generated, random, current)
-      return needsDormant(topology, fault.spec) ? null : fault
-    },
-    scenarios: referenceScenarios(topology),
-    // A planned move would wait for a faulty region to scale up, and then stop the targets of later faults.
-    commands: hasStandbySize(topology) ? ['failover'] : ['switchover', 'switchover', 'failback', 'failover'],
-    invariants: { ...recovery, names: [moveInvariant, ...recovery.names] },
-    settings: {
-      topology: { pattern, steering, commit, home },
-      objectives: commit === 'quorum' ? { rpo: '0s' } : {},
-      'steady-state-hypothesis': { 'success-rate': '>= 95%', p99: '<= 3s' },
-    },
-    // Generous, because machines vary and fuzzing does not test recovery time.
-    within: timeLimits(topology),
-    mustSurvive: (faults) => commit === 'quorum' && isSurvivable(topology, faults),
-  }
-}
+export const referenceFuzzProfile = {
+  refineFault(topology, generated, random) {
+    const fault = withOwnTargets(generated, random, topology)
+    return needsDormant(topology, fault.spec) ? null : fault
+  },
+  mustSurvive: (topology, faults) => topology.commit === 'quorum' && isSurvivable(topology, faults),
+  fuzzScenarios: referenceScenarios,
+  fuzzInvariants(topology) {
+    const recovery = topology.backups ? recoveryInvariants() : { names: [] }
+    return { ...recovery, names: [moveInvariant, ...recovery.names] }
+  },
+} satisfies Partial<Stack<ReferenceTopology>>

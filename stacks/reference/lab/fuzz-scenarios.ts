@@ -6,7 +6,7 @@ import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { SeededRandom } from '#runtime/seeded-random.ts'
 import type { FaultOpening, FuzzScript } from '#protocol/fuzz.ts'
-import type { FuzzProfile } from '#harness/plugin.ts'
+import type { FuzzScenario } from '#harness/plugin.ts'
 import { hasStandbySize } from '../control/sizes.ts'
 import { moveScript, type ScriptStep } from './planned-moves.ts'
 
@@ -110,8 +110,8 @@ function lostStoreDisk(random: SeededRandom, topology: ReferenceTopology, isCut:
   }
 }
 
-export function referenceScenarios(topology: ReferenceTopology): FuzzProfile['scenarios'] {
-  const withStores: FuzzProfile['scenarios'] = [
+export function referenceScenarios(topology: ReferenceTopology): readonly FuzzScenario[] {
+  const withStores: readonly FuzzScenario[] = [
     { name: 'lost store disk', opening: (random) => lostStoreDisk(random, topology, false) },
     { name: 'lost store disk while cut off', opening: (random) => lostStoreDisk(random, topology, true) },
   ]

@@ -6,7 +6,7 @@ import type { Region } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { SeededRandom } from '#runtime/seeded-random.ts'
 import { waitUntil } from '#runtime/wait.ts'
-import type { FuzzProfile, RunningWorld } from '#harness/plugin.ts'
+import type { FuzzInvariants, RunningWorld } from '#harness/plugin.ts'
 import { asReference, type DataSetView, dataSetViews } from '../control/data-set-view.ts'
 import { readRecoveryWindows } from '../control/recovery-windows.ts'
 import {
@@ -120,9 +120,9 @@ async function readRestoredKeys(
   return new Set(rows.map((row) => String(row['idempotency_key'])))
 }
 
-export function recoveryInvariants(): FuzzProfile['invariants'] {
+export function recoveryInvariants(): FuzzInvariants {
   const earlier = new WeakMap<RunningWorld, { runs: readonly (readonly RunHistory[])[]; hadClockStep: boolean }>()
-  const watch: FuzzProfile['invariants']['watch'] = async (world, signal) => {
+  const watch: FuzzInvariants['watch'] = async (world, signal) => {
     // The Postgres client is slow to load.
     const { sampleWal } = await import('./sample-wal.ts')
     const stop = new AbortController()
