@@ -126,7 +126,7 @@ void test('an unread store or a slow run is inconclusive', () => {
   )
   assert.deepEqual(evaluateRun(measure(fuzzed()), maxRunMs + 1, null), {
     violations: [],
-    unknown: ['took 194.0 s, at most 194 s are allowed'],
+    unknown: ['took 60.0 s, at most 60 s are allowed'],
   })
 })
 
@@ -147,7 +147,7 @@ void test('a run is printed as one line, followed by any violations and its fold
   })
   assert.deepEqual(describeRun(failed).slice(1), ['  violation  rpo: 1 lost', '  files      drills/x'])
   assert.deepEqual(formatFuzzSummary([endedRun(schedule, measure(fuzzed())), failed], 3, 61_000, maxRunMs), [
-    '2 of 3 runs in 1 min 1 s, the longest 20.0s (at most 194.0s): 1 with violations, 0 unknown',
+    '2 of 3 runs in 1 min 1 s, the longest 20.0s (at most 60.0s): 1 with violations, 0 unknown',
     'violation: run 1, drills/x',
   ])
 })

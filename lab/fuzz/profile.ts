@@ -13,7 +13,6 @@ import { conflictWithStack } from '#chaos/conflicts.ts'
 
 /** Every fault of a schedule ends by this time, multiplied by the profile's `timeScale`. */
 export const scheduleEndMs = 14_000
-const scaleUpMs = 30_000
 
 export interface CompleteProfile {
   /** The kinds to generate. Changing their order changes what a seed produces. */
@@ -41,13 +40,21 @@ export function fuzzProfileOf(topology: Topology): CompleteProfile {
   const generators = supportedFaults(topology).filter(
     (fault) => fault.generate !== undefined && (hasLinks || fault.cuts === undefined),
   )
-  // A stack's own scenarios are already timed for it.
-  const isTimed = stackOf(topology).fuzzScenarios !== undefined
-  const timeScale = isTimed ? 1 : Math.max(1, Math.floor(defaults.within['failover-complete'] / scheduleEndMs))
-  const steady = defaults.within.steady + (scalesStandbys(topology) ? scaleUpMs : 0)
-  const { resynced } = defaults.within
+  const usesRoles = commands.length === 0
+  if (stackOf(topology).fuzzScenarios !== undefined)
+    return { generators, usesRoles, commands, timeScale: 1, within: scenarioLimits(topology) }
+  const { steady, resynced, 'failover-complete': failoverMs } = defaults.within
+  const timeScale = Math.max(1, Math.floor(failoverMs / scheduleEndMs))
   const within = { steady, resynced, run: timeScale * scheduleEndMs + steady + resynced }
-  return { generators, usesRoles: commands.length === 0, timeScale, commands, within }
+  return { generators, usesRoles, commands, timeScale, within }
+}
+
+/** A stack that has its own scenarios fails over within an unscaled schedule, so its limits can be tight. */
+function scenarioLimits(topology: Topology): CompleteProfile['within'] {
+  if (scalesStandbys(topology)) return { steady: 90_000, resynced: 120_000, run: 240_000 }
+  const stack = stackOf(topology)
+  const isLarge = stack.fuzzInvariants?.(topology).watch !== undefined || stack.dataSets(topology).length > 1
+  return { steady: 40_000, resynced: 60_000, run: isLarge ? 150_000 : 60_000 }
 }
 
 /** The objectives and the hypothesis of a generated runbook. */
