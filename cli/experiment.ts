@@ -2,7 +2,6 @@
 import { hash, randomInt } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { runDrill } from '#harness/drill/run-drill.ts'
 import { renderPage } from '#lab/experiment/page.ts'
 import type { Plan, Trial } from '#lab/experiment/plan.ts'
 import { renderJunit, renderMarkdown } from '#lab/experiment/render.ts'
@@ -15,9 +14,7 @@ import { slugOf } from '#protocol/names.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { ensureCompose } from '#world/docker/compose.ts'
-import { connectEngine } from '#world/docker/docker-engine.ts'
 import { prepareInputs } from '#world/prepare.ts'
-import { drillProgress } from './drill-progress.ts'
 import type { ExperimentOptions } from './experiment-options.ts'
 import { writeJunitError, writeOutput } from './output-file.ts'
 import { requireWritableOut } from './out-option.ts'
@@ -26,6 +23,7 @@ import { commandOf } from './run-settings.ts'
 import { createInterruptSignal, hostConfig, print, printNotice } from './shared.ts'
 import { withTemporaryWorld } from './temporary-world.ts'
 import { printExperiment } from './print-experiment.ts'
+import { WorldManager } from './world-manager.ts'
 
 const confirmAboveMs = 3_600_000
 
@@ -64,9 +62,9 @@ interface Execution {
 class StackChanged extends EnvironmentError {}
 
 /** @returns a hash of the stack's files, variables and images. @throws StackChanged if an earlier run had others */
-async function verifyInputs({ loaded, series }: Trial, signal: AbortSignal): Promise<string> {
+async function verifyInputs({ loaded, series }: Trial, { engine, signal }: WorldManager): Promise<string> {
   const config = hostConfig()
-  const [engine, compose] = [await connectEngine(config, printNotice), await ensureCompose(config, printNotice)]
+  const compose = await ensureCompose(config, printNotice)
   const { images, stack } = await prepareInputs(loaded.runbook.topology, { engine, config, compose, signal })
   const inputs = hash('sha256', images.tag + stack.fingerprint).slice(0, 8)
   if (series.runs.every((run) => (run.inputs ?? inputs) === inputs)) return inputs
@@ -84,21 +82,20 @@ async function runTrial(
   const random = randomizeRun(trial, seed)
   const command = commandOf(loaded, { ...variant, allowExec: options.allowExec }, random.seed)
   if (targetChoice !== undefined) command.push('--vary', 'target=each')
-  const drill = { ...random, loaded, targetChoice, command, drillsFolder: folder, progress: drillProgress }
+  const drill = { ...random, loaded, targetChoice, command, drillsFolder: folder }
   const startedMs = performance.now()
-  await withTemporaryWorld({ name, doing: 'an experiment', interrupted }, async (ready, signal, lost) => {
+  await withTemporaryWorld({ name, doing: 'an experiment', interrupted }, async (manager) => {
     let run: Omit<Run, 'durationMs'>
     try {
-      const inputs = await verifyInputs(trial, signal)
-      const world = await ready(loaded.runbook)
-      const { journal } = await runDrill({ ...drill, world, signal, lost, approve: () => Promise.resolve(true) })
+      const inputs = await verifyInputs(trial, manager)
+      const { journal } = await manager.drill({ ...drill, approve: () => Promise.resolve(true) })
       run = { ...runOf(journal, variant['write-path']), inputs }
     } catch (error) {
       if (error instanceof StackChanged) throw error
       run = { verdict: 'error', problems: { error: messageOf(error) }, metrics: {} }
     }
     if (interrupted.aborted) return
-    lost.throwIfAborted()
+    manager.lock.lost.throwIfAborted()
     series.runs.push({ ...run, durationMs: performance.now() - startedMs })
     await save()
     printNotice(`${series.variant}: ${run.problems['error'] ?? run.verdict.toUpperCase()}`)
@@ -131,9 +128,9 @@ export async function runExperiment(plan: Plan, options: ExperimentOptions): Pro
   // The same command gets the same name, and so removes the world that a killed attempt has left.
   const world = `${options.world.slice(0, 22)}-${hash('sha256', options.out + plan.id).slice(0, 8)}`
   const execution = { options, world, folder, interrupted, save, seed: options.seed ?? randomInt(2 ** 31) }
-  await withTemporaryWorld({ name: world, doing: 'an experiment', interrupted, isOwnName: true }, async () => {
+  await withTemporaryWorld({ name: world, doing: 'an experiment', interrupted, isOwnName: true }, async (manager) => {
     // Finished variants are verified too, or their old runs could pass a stack that has since been broken.
-    for (const trial of trials) if (trial.series.runs.length > 0) await verifyInputs(trial, interrupted)
+    for (const trial of trials) if (trial.series.runs.length > 0) await verifyInputs(trial, manager)
     await save()
   })
   try {

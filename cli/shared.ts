@@ -2,7 +2,7 @@
 import { Option } from 'commander'
 import { toLogEntry, toPrintable, worldNameOf } from '#protocol/names.ts'
 import { load } from '#protocol/runbook-load.ts'
-import { parseDuration } from '#protocol/values.ts'
+import { maxSeed, parseDuration } from '#protocol/values.ts'
 import { type HostConfig, loadHostConfig } from '#runtime/config.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { hypothesis } from '#protocol/runbook.ts'
@@ -24,6 +24,10 @@ export function printEntry(text: string): void {
 /** Returns ` --world NAME` for a suggested command line, or an empty string for the default world. */
 export function formatWorldFlag(world: string): string {
   return world === 'default' ? '' : ` --world ${world}`
+}
+
+export function stillRunningHint(world: string): string {
+  return `world ${world} is still running; to remove it, run ./firedrill down${formatWorldFlag(world)}`
 }
 
 export function worldOption(): Option {
@@ -70,6 +74,8 @@ export function integerParser(name: string, min: number, max: number): (text: st
 export function rateParser(min: number): (text: string) => number {
   return (text) => integerParser('--rate', min, 1000)(String(load.shape.rate.safeParse(text).data ?? text))
 }
+
+export const parseSeed = integerParser('--seed', 0, maxSeed)
 
 /** Returns an option parser that converts a duration such as `1m30s` to milliseconds, or throws EnvironmentError. */
 export function durationParser(name: string): (text: string) => number {

@@ -6,13 +6,14 @@ import { prepareWorld } from '#harness/drill/ready-world.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { lockWorld, type WorldLock } from '#world/locks/world-lock.ts'
-import type { Engine } from '#world/docker/docker-engine.ts'
+import { connectEngine, type Engine } from '#world/docker/docker-engine.ts'
 import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { topologyDifferences } from '#protocol/topology-difference.ts'
 import { recreateCommand } from '#world/topology-environment.ts'
 import { bringUp } from '#world/up.ts'
 import type { LockOwner } from '#protocol/locks.ts'
+import type { DrillOptions, DrillResult } from '#harness/drill/run-drill.ts'
 import { canPrompt, promptYesNo } from './prompt.ts'
 import { drillProgress } from './drill-progress.ts'
 import { ensureWatchdog } from './watchdog.ts'
@@ -34,7 +35,6 @@ export function addRecreateOption(command: Command): Command {
 }
 
 export interface WorldManagerOptions extends RecreateOptions {
-  readonly engine: Engine
   readonly world: string
   /** The activity that the lock reports to other commands. */
   readonly doing: string
@@ -45,6 +45,7 @@ export interface WorldManagerOptions extends RecreateOptions {
 }
 
 export class WorldManager implements AsyncDisposable {
+  readonly engine: Engine
   readonly lock: WorldLock
   /** Aborted when the command is interrupted or loses the lock. */
   readonly signal: AbortSignal
@@ -52,29 +53,29 @@ export class WorldManager implements AsyncDisposable {
   #world: DockerWorld | null = null
   #mayDelete = false
 
-  private constructor(options: WorldManagerOptions, lock: WorldLock) {
+  private constructor(options: WorldManagerOptions, engine: Engine, lock: WorldLock) {
+    this.engine = engine
     this.#options = options
     this.lock = lock
     this.signal = AbortSignal.any([options.interrupted, lock.lost])
   }
 
-  /** Locks the world until the manager is disposed. */
+  /** Connects to Docker, and locks the world until the manager is disposed. */
   static async open(options: WorldManagerOptions): Promise<WorldManager> {
-    const { engine, world, doing, purpose } = options
-    return new WorldManager(
-      options,
-      await lockWorld({ docker: engine.docker, world, doing, purpose, say: printNotice }),
-    )
+    const { world, doing, purpose } = options
+    const engine = await connectEngine(hostConfig(), printNotice)
+    const lock = await lockWorld({ docker: engine.docker, world, doing, purpose, say: printNotice })
+    return new WorldManager(options, engine, lock)
   }
 
   /** Starts or reuses the world. @throws EnvironmentError, in which case an existing world is left unchanged */
   async start(topology: Topology): Promise<DockerWorld> {
     if (this.#world !== null && topologyDifferences(topology, this.#world.topology).length === 0) return this.#world
-    const { engine, world: name, interrupted: signal } = this.#options
+    const { world: name, interrupted: signal } = this.#options
     await this.disconnect()
-    const startWatchdog = (): Promise<void> => ensureWatchdog(engine, name, { injects: this.lock })
+    const startWatchdog = (): Promise<void> => ensureWatchdog(this.engine, name, { injects: this.lock })
     const up = await bringUp({
-      engine,
+      engine: this.engine,
       config: hostConfig(),
       world: name,
       topology,
@@ -99,10 +100,19 @@ export class WorldManager implements AsyncDisposable {
     return prepareWorld(world, { recreate, progress: drillProgress, signal: this.signal, ...(runbook && { runbook }) })
   }
 
+  /** Prepares the world and runs one drill in it. */
+  async drill(options: Omit<DrillOptions, 'world' | 'progress' | 'signal' | 'lost'>): Promise<DrillResult> {
+    const { runbook } = options.loaded
+    const world = await this.ready(runbook.topology, runbook)
+    // Dry runs and invalid runbooks do not need the database clients.
+    const { runDrill } = await import('#harness/drill/run-drill.ts')
+    return runDrill({ ...options, world, progress: drillProgress, signal: this.signal, lost: this.lock.lost })
+  }
+
   /** False if the world does not exist or is unreachable. */
   async isDueForRecreation(): Promise<boolean> {
     try {
-      await using world = await openWorldOn(this.#options.engine.docker, this.#options.world)
+      await using world = await openWorldOn(this.engine.docker, this.#options.world)
       return await isDueForRecreation(world)
     } catch {
       return false

@@ -5,7 +5,7 @@ import { EnvironmentError } from '#runtime/environment-error.ts'
 import { addExperimentOptions, type ExperimentOptions, planWithOptions } from '../experiment-options.ts'
 import { runExperiment } from '../experiment.ts'
 import { outOption } from '../out-option.ts'
-import { integerParser, rateParser, worldOption } from '../shared.ts'
+import { parseSeed, rateParser, worldOption } from '../shared.ts'
 import { runbookSettingOption } from '../topology-options.ts'
 
 interface Options extends ExperimentOptions {
@@ -24,11 +24,7 @@ export function registerCompare(program: Command): void {
     .option('--runbook <name>', 'runbook for all tables')
     .addOption(runbookSettingOption())
     .option('--rate <number>', 'operations per second; short for --set load.rate=<number>/s', rateParser(1))
-    .option(
-      '--seed <number>',
-      'random seed of the experiment (default: generated)',
-      integerParser('--seed', 0, 2 ** 31 - 1),
-    )
+    .option('--seed <number>', 'random seed of the experiment (default: generated)', parseSeed)
     .option('--dry-run', 'validate and list the drills; does not need Docker')
     .option('--yes', 'confirm approve steps, and a duration of more than an hour')
     .option('--allow-exec', 'let exec steps run commands on this machine')

@@ -44,14 +44,9 @@ interface InjectOptions {
 
 async function inject(kind: string, target: readonly string[], options: InjectOptions): Promise<void> {
   checkFaultKind(kind)
-  const { set } = options
   const engine = await requireEngine(hostConfig())
-  const spec = parseFaultArguments(await worldTopology(engine, options.world), {
-    kind,
-    target: target.join(' '),
-    set,
-    ...(options.for === undefined ? {} : { for: options.for }),
-  })
+  const topology = await worldTopology(engine, options.world)
+  const spec = parseFaultArguments(topology, { ...options, kind, target: target.join(' ') })
   await beforeManualFault(engine, options.world)
   await using world = await openWorldOn(engine.docker, options.world)
   const { entry, proven } = await injectManualFault(world, spec)

@@ -1,18 +1,15 @@
 import { join } from 'node:path'
 import { type Command, Option } from 'commander'
-import { runDrill } from '#harness/drill/run-drill.ts'
 import { generateSoak } from '#lab/soak/generate.ts'
 import { defaultSlo, saveSoak, soakText } from '#lab/soak/soak-folder.ts'
 import { renderSoak } from '#lab/soak/format.ts'
 import { exitCodes } from '#protocol/journal.ts'
 import { formatCount, positiveDurationText } from '#protocol/values.ts'
-import { connectEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { deploymentOf } from '#world/registry.ts'
 import { shellQuote } from '#world/topology-environment.ts'
-import { drillProgress } from '../drill-progress.ts'
 import { type OutOptions, requireWritableOut } from '../out-option.ts'
-import { createInterruptSignal, formatWorldFlag, hostConfig, parseSlo, print, printNotice } from '../shared.ts'
+import { createInterruptSignal, parseSlo, print, printNotice, stillRunningHint } from '../shared.ts'
 import { mergeTopologyOptions, topologyFromOptions, type TopologyOptions } from '../topology-options.ts'
 import { type RecreateOptions, WorldManager } from '../world-manager.ts'
 
@@ -61,46 +58,23 @@ export async function soak(forMs: number, options: SoakOptions): Promise<void> {
   const { mtbf: mtbfMs, mttr: mttrMs, rate, slo = defaultSlo, world: name } = options
   const seed = options.seed ?? Math.floor(Math.random() * 2 ** 31)
   const topology = await topologyFromOptions(options)
-  const loaded = generateSoak({
-    seed,
-    forMs,
-    mtbfMs,
-    mttrMs,
-    rate,
-    topology,
-    stated: await mergeTopologyOptions(options),
-  })
+  const stated = await mergeTopologyOptions(options)
+  const loaded = generateSoak({ seed, forMs, mtbfMs, mttrMs, rate, topology, stated })
   if (options.dryRun === true) return print(loaded.text)
   const command = ['./firedrill', 'fuzz', '--soak', `${forMs / 1000}s`]
   command.push('--mtbf', `${mtbfMs / 1000}s`, '--mttr', `${mttrMs / 1000}s`, '--rate', `${rate}`, '--seed', `${seed}`)
   command.push(...deploymentOf(topology).commandOptions(topology))
   const interrupted = createInterruptSignal('healing the injected faults and reporting the results so far')
   requireWritableOut(options)
-  const engine = await connectEngine(hostConfig(), printNotice)
-  await using manager = await WorldManager.open({
-    ...options,
-    engine,
-    interrupted,
-    doing: `a soak test with seed ${seed}`,
-  })
-  const world = await manager.ready(topology, loaded.runbook)
+  await using manager = await WorldManager.open({ ...options, interrupted, doing: `a soak test with seed ${seed}` })
   const faults = loaded.runbook.method.filter(({ fault }) => fault !== undefined)
   const commandLine = command.map(shellQuote).join(' ')
   printNotice(`${formatCount(faults.length, 'fault')} scheduled in world ${name}; to reproduce: ${commandLine}`)
-  const { folder } = await runDrill({
-    world,
-    loaded,
-    drillsFolder: options.out,
-    seed,
-    command,
-    progress: drillProgress,
-    approve: () => Promise.resolve(false),
-    signal: manager.signal,
-    lost: manager.lock.lost,
-  })
+  const approve = () => Promise.resolve(false)
+  const { folder } = await manager.drill({ loaded, seed, command, approve, drillsFolder: options.out })
   const result = await saveSoak(folder, loaded, slo)
   print(options.json === true ? soakText(result) : renderSoak(result))
   process.exitCode = exitCodes[result.verdict]
   printNotice(`report: ${join(folder, 'report.html')}`)
-  printNotice(`world ${name} is still running; to remove it, run ./firedrill down${formatWorldFlag(name)}`)
+  printNotice(stillRunningHint(name))
 }

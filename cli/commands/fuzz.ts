@@ -9,7 +9,7 @@ import type { Progress } from '#harness/drill/progress.ts'
 import { exitCodes } from '#protocol/journal.ts'
 import type { WorldLock } from '#world/locks/world-lock.ts'
 import { stateFolder } from '#world/host/checkout.ts'
-import { connectEngine, type Engine } from '#world/docker/docker-engine.ts'
+import type { Engine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { describeStuckNetworks, removeWorld } from '#world/down.ts'
 import { removeWatchdogLog, stopWatchdog } from '#world/stop-watchdog.ts'
@@ -18,8 +18,8 @@ import { drillProgress } from '../drill-progress.ts'
 import { outOption, requireWritableOut } from '../out-option.ts'
 import {
   createInterruptSignal,
-  hostConfig,
   integerParser,
+  parseSeed,
   print,
   printNotice,
   rateParser,
@@ -45,7 +45,7 @@ export function registerFuzz(program: Command): void {
     .description('run random faults to find bugs, or to measure availability')
     .addOption(worldOption())
     .option('--runs <number>', 'number of runs', integerParser('--runs', 1, maxRuns), 10)
-    .option('--seed <number>', 'random seed (default: generated and printed)', integerParser('--seed', 0, 2 ** 31 - 1))
+    .option('--seed <number>', 'random seed (default: generated and printed)', parseSeed)
     .option('--only <number>', 'replay only this run of the seed, counted from 1', integerParser('--only', 1, maxRuns))
     .option('--rate <number>', 'operations per second', rateParser(1), defaultFuzzRate)
     .addOption(outOption())
@@ -61,7 +61,6 @@ async function fuzz(options: FuzzCommandOptions, command: Command): Promise<void
   const misplaced = soakOnlyOptions.find((name) => command.getOptionValueSource(name) === 'cli')
   if (misplaced !== undefined)
     throw new EnvironmentError(`--${misplaced} applies only to a soak test; specify --soak with a duration`)
-  const config = hostConfig()
   const seed = options.seed ?? Math.floor(Math.random() * 2 ** 31)
   const topology = await topologyFromOptions(options)
   if (topology.regions.length < 2)
@@ -77,15 +76,9 @@ async function fuzz(options: FuzzCommandOptions, command: Command): Promise<void
   }
   const interrupted = createInterruptSignal('healing the injected faults')
   requireWritableOut(options)
-  const engine = await connectEngine(config, printNotice)
-  await using manager = await WorldManager.open({
-    ...options,
-    engine,
-    interrupted,
-    doing: `fuzz --seed ${seed}`,
-    purpose: 'drill',
-  })
-  const { lock, signal } = manager
+  const doing = `fuzz --seed ${seed}`
+  await using manager = await WorldManager.open({ ...options, interrupted, doing, purpose: 'drill' })
+  const { engine, lock, signal } = manager
   const found = (await listContainers(engine.docker, options.world)).length > 0
   await using ends = new AsyncDisposableStack()
   const world = await manager.start(topology)

@@ -7,9 +7,9 @@ import { makeFolder } from '#runtime/make-folder.ts'
 import { guessTopology } from '#stacks/compose/guess-topology.ts'
 import { readOutline, readVariables } from '#stacks/compose/outline.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { hostConfig, print, printNotice } from '../shared.ts'
 import { shellQuote } from '#world/topology-environment.ts'
-import { starterFiles } from '../starter-files.ts'
+import { hostConfig, print, printNotice } from '../shared.ts'
+import { type StarterFile, starterFiles } from '../starter-files.ts'
 
 export function registerInit(program: Command): void {
   program
@@ -48,10 +48,7 @@ async function initRunbook(folder: string): Promise<void> {
 }
 
 /** Never overwrites a file. @throws EnvironmentError if a file already exists or cannot be written */
-async function writeNewFiles(
-  folder: string,
-  files: readonly { readonly name: string; readonly text: string }[],
-): Promise<void> {
+async function writeNewFiles(folder: string, files: readonly StarterFile[]): Promise<void> {
   const existing = files.map(({ name }) => join(folder, name)).filter((file) => existsSync(file))
   if (existing.length > 0)
     throw new EnvironmentError(

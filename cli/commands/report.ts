@@ -13,6 +13,7 @@ import { historiesOf, renderHistoryText } from '#harness/report/history.ts'
 import { recomputeSoak, soakText } from '#lab/soak/soak-folder.ts'
 import { renderSoak } from '#lab/soak/format.ts'
 import { recomputeDrill } from '#harness/drill/recompute.ts'
+import { messageOf } from '#runtime/message-of.ts'
 import { outOption, type OutOptions } from '../out-option.ts'
 import { parseSlo, print, printNotice } from '../shared.ts'
 import { printExperiment } from '../print-experiment.ts'
@@ -73,7 +74,7 @@ async function report(names: readonly string[], options: ReportOptions): Promise
     throw new EnvironmentError('--junit applies only to an experiment or --compare; for a drill, specify it with run')
   if (options.history === true) return showHistory(name, options)
   if (options.soak === true) return showSoak(name, options)
-  return showDrill(name, options)
+  return showDrill(name, options).catch(explainDamagedFiles)
 }
 
 async function showExperiment(result: Result, options: ReportOptions): Promise<void> {
@@ -130,11 +131,8 @@ async function showSoak(drill: string | undefined, { out, slo, json }: ReportOpt
 }
 
 async function showDrill(drill: string | undefined, options: ReportOptions): Promise<void> {
-  const drillsFolder = options.out
-  if (options.recompute === true) return recompute(drillsFolder, drill, options)
-  const { journal, folder, screen, summary, integrity } = await explainDamagedFiles(() =>
-    reportDrill(drillsFolder, drill),
-  )
+  if (options.recompute === true) return recompute(drill, options)
+  const { journal, folder, screen, summary, integrity } = await reportDrill(options.out, drill)
   if (options.json === true) print(JSON.stringify(journal, null, 2))
   else if (options.markdown === true) print(renderMarkdown(journal, integrity.changed))
   else print(options.verbose === true ? screen : summary)
@@ -144,15 +142,11 @@ async function showDrill(drill: string | undefined, options: ReportOptions): Pro
   reportProblems(integrity.changed)
 }
 
-async function recompute(drillsFolder: string, drill: string | undefined, options: ReportOptions): Promise<void> {
-  const { folder, journal, integrity, different, seedMismatches } = await explainDamagedFiles(() =>
-    recomputeDrill(drillsFolder, drill),
-  )
+async function recompute(drill: string | undefined, options: ReportOptions): Promise<void> {
+  const { folder, journal, integrity, different, seedMismatches } = await recomputeDrill(options.out, drill)
   if (options.json === true) print(JSON.stringify(journal, null, 2))
   else if (options.markdown === true) print(renderMarkdown(journal, integrity.changed))
-  reportProblems(integrity.changed)
-  reportProblems(seedMismatches)
-  reportProblems(different)
+  reportProblems([...integrity.changed, ...seedMismatches, ...different])
   if (different.length === 0)
     printNotice(`recomputed the journal from the raw files in ${folder}: the results are the same`)
 }
@@ -162,17 +156,12 @@ function reportProblems(problems: readonly string[]): void {
   if (problems.length > 0) process.exitCode = exitCodes.fail
 }
 
-async function explainDamagedFiles<Result>(work: () => Promise<Result>): Promise<Result> {
-  try {
-    return await work()
-  } catch (error) {
-    const { code, syscall } = error as NodeJS.ErrnoException
-    // System errors such as a full disk do not indicate a damaged drill, except for a missing or misplaced file.
-    const isSystemError = syscall !== undefined && code !== 'ENOENT' && code !== 'EISDIR'
-    if (error instanceof UserError || isSystemError) throw error
-    throw new EnvironmentError(
-      `the drill's files are missing or damaged (${(error as Error).message}); choose another drill`,
-      { cause: error },
-    )
-  }
+function explainDamagedFiles(error: unknown): never {
+  const { code, syscall } = error as NodeJS.ErrnoException
+  // System errors such as a full disk do not indicate a damaged drill, except for a missing or misplaced file.
+  const isSystemError = syscall !== undefined && code !== 'ENOENT' && code !== 'EISDIR'
+  if (error instanceof UserError || isSystemError) throw error
+  throw new EnvironmentError(`the drill's files are missing or damaged (${messageOf(error)}); choose another drill`, {
+    cause: error,
+  })
 }

@@ -12,26 +12,25 @@ import { renderPlan } from '#harness/drill/plan.ts'
 import { renderJunit } from '#harness/report/junit.ts'
 import { reportDrill } from '#harness/report/past-drill.ts'
 import type { DrillResult } from '#harness/drill/run-drill.ts'
-import { type LoadedRunbook, loadRunbooks, RunbookInvalid } from '#harness/runbook/validate.ts'
+import { type LoadedRunbook, loadRunbooks } from '#harness/runbook/validate.ts'
 import { loadTopology, reloadTopology } from '#harness/runbook/topology-file.ts'
 import { dataSetJournals, type Journal } from '#protocol/journal.ts'
 import type { Topology } from '#protocol/topology.ts'
-import { connectEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
+import { RunbookInvalid } from '#harness/runbook/problems.ts'
 import { canPrompt, promptYesNo } from '../prompt.ts'
 import { checkDiskMemory } from '../disk-memory.ts'
-import { drillProgress } from '../drill-progress.ts'
 import { readExistingTopology } from '../existing-topology.ts'
 import { writeJunitError } from '../output-file.ts'
 import { outOption, requireWritableOut } from '../out-option.ts'
 import {
   createInterruptSignal,
   formatWorldFlag,
-  hostConfig,
-  integerParser,
+  parseSeed,
   print,
   printNotice,
   rateParser,
+  stillRunningHint,
   worldOption,
 } from '../shared.ts'
 import { addTopologyFile, runbookSettingOption, steeringModeOption } from '../topology-options.ts'
@@ -63,7 +62,7 @@ export function registerRun(program: Command): void {
     .addOption(runbookSettingOption())
     .addOption(steeringModeOption())
     .option('--rate <number>', 'operations per second; short for --set load.rate=<number>/s', rateParser(1))
-    .option('--seed <number>', 'random seed for the load (default: generated)', integerParser('--seed', 0, 2 ** 31 - 1))
+    .option('--seed <number>', 'random seed for the load (default: generated)', parseSeed)
     .option('--dry-run', 'print the steps, their targets and the duration; does not need Docker')
     .option('--yes', 'confirm approve steps, --recreate, and an experiment of more than an hour')
     .option('--allow-exec', 'let exec steps run commands on this machine')
@@ -99,17 +98,10 @@ async function run(names: readonly string[], options: RunOptions): Promise<void>
   const interrupted = createInterruptSignal('rolling back and healing the injected faults')
   const doing = runbooks.length === 1 ? runbooks[0]?.name : `${runbooks.length} runbooks`
   requireWritableOut(options)
-  const engine = await connectEngine(hostConfig(), printNotice)
-  // If connectEngine had to start Docker, an existing world only becomes visible now.
+  await using manager = await WorldManager.open({ ...options, interrupted, doing: `run ${doing}`, purpose: 'drill' })
+  // If Docker had to be started, an existing world only becomes visible now.
   const started = present === null ? await findInheritedTopology(options) : null
   if (started !== null) runbooks = await loadAll(names, options, started)
-  await using manager = await WorldManager.open({
-    ...options,
-    engine,
-    interrupted,
-    doing: `run ${doing}`,
-    purpose: 'drill',
-  })
   if (options.all !== true && names.length === 1 && runbooks[0] !== undefined)
     return printResult(await drillIn(manager, runbooks[0], options), options)
   const outcomes = await runGameDay({
@@ -128,9 +120,7 @@ async function run(names: readonly string[], options: RunOptions): Promise<void>
   if (options.junit !== undefined) await writeFile(options.junit, renderGameDayJunit(outcomes))
   const journals = outcomes.flatMap(({ result }) => (result === null ? [] : [result.journal]))
   print(options.json === true ? JSON.stringify(journals, null, 2) : renderSummary(outcomes))
-  printNotice(
-    `world ${options.world} is still running; to remove it, run ./firedrill down${formatWorldFlag(options.world)}`,
-  )
+  printNotice(stillRunningHint(options.world))
   process.exitCode = worstExitCode(outcomes)
 }
 
@@ -191,23 +181,11 @@ async function listCompatibleRunbooks(selection: TopologySelection): Promise<rea
 }
 
 async function drillIn(manager: WorldManager, loaded: LoadedRunbook, options: RunOptions): Promise<DrillResult> {
-  const world = await manager.ready(loaded.runbook.topology, loaded.runbook)
   const seed = options.seed ?? Math.floor(Math.random() * 2 ** 31)
-  // Dry runs and invalid runbooks do not need the database clients.
-  const { runDrill } = await import('#harness/drill/run-drill.ts')
-  const result = await runDrill({
-    world,
-    loaded,
-    drillsFolder: options.out,
-    seed,
-    command: commandOf(loaded, options, seed),
-    progress: drillProgress,
-    approve: approver(options),
-    signal: manager.signal,
-    lost: manager.lock.lost,
-  })
+  const command = commandOf(loaded, options, seed)
+  const result = await manager.drill({ loaded, seed, command, drillsFolder: options.out, approve: approver(options) })
   if (await manager.isDueForRecreation())
-    printNotice(`the next drill will recreate world ${world.name} and delete its data, to start from the same state`)
+    printNotice(`the next drill will recreate world ${options.world} and delete its data, to start from the same state`)
   return result
 }
 
@@ -242,7 +220,7 @@ function cleanupHints(journal: Journal): readonly string[] {
     ...(away.length === 0
       ? []
       : [`${away.join(', ')}; once all replicas are streaming, run ./firedrill failback${where}`]),
-    `world ${world} is still running; to remove it, run ./firedrill down${where}`,
+    stillRunningHint(world),
   ]
 }
 

@@ -55,21 +55,19 @@ export function registerUp(program: Command): void {
 async function up(options: UpOptions): Promise<void> {
   if (options.buildOnly === true) return build(await topologyFromOptions(options))
   if (options.printCompose === true) return print(await composeText(await topologyFromOptions(options)))
-  const config = hostConfig()
   // Plain `up` must not replace a world of another stack with the default one.
   const isPlain = options.topology === undefined && Object.keys(await mergeTopologyOptions(options)).length === 0
   const existing = isPlain ? await readExistingTopology(options.world) : null
   const topology = existing !== null && stackOf(existing) !== plugins[0] ? existing : await topologyFromOptions(options)
   for (const note of topologyNotes(topology)) printNotice(note)
   if (options.dryRun === true) {
-    const engine = await requireEngine(config)
+    const engine = await requireEngine(hostConfig())
     print(await planUp(engine.docker, options.world, topology, options.recreate === true))
     print(`requested: ${describeTopology(topology, describeStack(topology).summary)}`)
     return
   }
   const interrupted = createInterruptSignal('stopping, and removing the world if this command created it')
-  const engine = await connectEngine(config, printNotice)
-  await using manager = await WorldManager.open({ ...options, engine, interrupted, doing: 'up', purpose: 'lifecycle' })
+  await using manager = await WorldManager.open({ ...options, interrupted, doing: 'up', purpose: 'lifecycle' })
   const world = await manager.ready(topology)
   await keepWorld(world)
   if (interrupted.aborted) throw new EnvironmentError(`interrupted; world ${world.name} is still running`)

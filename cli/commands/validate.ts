@@ -3,11 +3,12 @@ import { join } from 'node:path'
 import type { Command } from 'commander'
 import { runbookSchema } from '#harness/runbook/schema.ts'
 import { loadTopology, topologyNotes } from '#harness/runbook/topology-file.ts'
-import { loadRunbooks, RunbookInvalid, shippedRunbooks } from '#harness/runbook/validate.ts'
+import { loadRunbooks, shippedRunbooks } from '#harness/runbook/validate.ts'
 import { EnvironmentError, environmentExitCode } from '#runtime/environment-error.ts'
+import { RunbookInvalid } from '#harness/runbook/problems.ts'
 import { checkDiskMemory } from '../disk-memory.ts'
 import { print, printNotice } from '../shared.ts'
-import { addTopologyFile, topologyFromOptions, runbookSettingOption } from '../topology-options.ts'
+import { addTopologyFile, runbookSettingOption, topologyFromOptions } from '../topology-options.ts'
 
 export function registerValidate(program: Command): void {
   const command = program

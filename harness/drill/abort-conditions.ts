@@ -1,5 +1,5 @@
 // Evaluates a runbook's abort conditions against the operations and events collected so far. Pure.
-import { type ClientOperation, toClientOperation } from '#harness/measure/history/operations.ts'
+import { type ClientOperation, isAcked, toClientOperation } from '#harness/measure/history/operations.ts'
 import { sinceMs } from '#protocol/nanoseconds.ts'
 import type { ProbeSpec } from '#protocol/custom-steps.ts'
 import type { AbortConditions } from '#protocol/runbook.ts'
@@ -113,7 +113,7 @@ function describeHanging({ hanging }: AreaWindow): string {
 }
 
 function checkSuccessRate(
-  { text, below, forMs }: { readonly text: string; readonly below: number; readonly forMs: number },
+  { text, below, forMs }: NonNullable<AbortConditions['success-rate']>,
   view: AbortView,
 ): string | null {
   for (const each of recentWindows(view, forMs, view.endsWithinMs)) {
@@ -124,10 +124,7 @@ function checkSuccessRate(
   return null
 }
 
-function checkLatency(
-  { text, aboveMs, forMs }: { readonly text: string; readonly aboveMs: number; readonly forMs: number },
-  view: AbortView,
-): string | null {
+function checkLatency({ text, aboveMs, forMs }: NonNullable<AbortConditions['p99']>, view: AbortView): string | null {
   // Use a window old enough that any pending operation has already exceeded the limit.
   for (const each of recentWindows(view, forMs, Math.max(view.endsWithinMs, aboveMs))) {
     const { area, succeededMs, all, hanging } = each
@@ -146,17 +143,13 @@ function checkLatency(
 function checkRecentAck(silenceMs: number, view: AbortView): string | null {
   const sinceLoadMs = sinceMs(view.fromNs, view.nowNs)
   if (!view.isComplete || sinceLoadMs < silenceMs) return null
-  if (endedWithin(view, silenceMs).some((each) => isAck(each) && each.doneMs > -silenceMs)) return null
+  if (endedWithin(view, silenceMs).some((each) => isAcked(each) && each.doneMs > -silenceMs)) return null
   // Scan the full history only now, to report the time of the last ack.
   const sinceAckMs = endedWithin(view, sinceLoadMs).reduce(
-    (min, each) => (isAck(each) ? Math.min(min, -each.doneMs) : min),
+    (min, each) => (isAcked(each) ? Math.min(min, -each.doneMs) : min),
     sinceLoadMs,
   )
   return `no write was acked for ${formatMs(sinceAckMs)} (limit ${formatMs(silenceMs)})`
-}
-
-function isAck({ kind, outcome }: ClientOperation): boolean {
-  return kind === 'write' && outcome === 'ok'
 }
 
 function checkEpochCount(maxEpochs: number, view: AbortView): string | null {

@@ -46,7 +46,7 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
   const checks: Check[] = []
   const interruptions: string[] = []
   try {
-    await steps.startWatching()
+    await steps.liveFaults.start()
     await beginLoad(run)
     for (const abortWatch of abortWatches) abortWatch.start()
     await steps.method()
@@ -62,7 +62,7 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
         return note('skipped: another command has locked the world')
       }
       if (interruptions.length === 0) await steps.survivors.readNow()
-      interruptions.push(...(await steps.healRest(note)))
+      interruptions.push(...(await steps.liveFaults.healRest(note)))
       await steps.waitForCommands()
       try {
         if (interruptions.length === 0) checks.push(...(await steps.waitForSample(note)))
@@ -75,7 +75,7 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
       for (const { reason } of collector.loads.flatMap(({ result }) => Object.values(result?.areas ?? {})))
         if (reason !== null) note(reason)
     })
-    if (!steps.faults.some(({ permanent }) => permanent)) checks.push(await steps.stopWatching())
+    if (!steps.faults.some(({ permanent }) => permanent)) checks.push(await steps.liveFaults.stop())
     live.checking()
   }
   return { checks, interruptions }
@@ -84,11 +84,13 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
 /** Heals the permanent faults, which stayed active and monitored during the final reads. Awaits no recovery. */
 export async function returnLostRegions({ options, steps }: ExecutionContext): Promise<readonly Check[]> {
   if (!steps.faults.some(({ permanent }) => permanent)) return []
-  if (options.lost?.aborted === true) return [await steps.stopWatching()]
-  const errors = await options.progress.step('Heal the permanent faults', (note) => steps.healRest(note, true))
+  if (options.lost?.aborted === true) return [await steps.liveFaults.stop()]
+  const errors = await options.progress.step('Heal the permanent faults', (note) =>
+    steps.liveFaults.healRest(note, true),
+  )
   const failures = errors.map((reason) => ({ reason, isExcused: true }))
   const healed = checkFromFailures('permanent faults healed', failures, { kind: 'validity', passed: 'after the reads' })
-  return [healed, await steps.stopWatching()]
+  return [healed, await steps.liveFaults.stop()]
 }
 
 async function beginLoad({ options, drill, collector }: ExecutionContext): Promise<void> {

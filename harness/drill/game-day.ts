@@ -38,15 +38,14 @@ export async function runGameDay({ runbooks, drill, signal, ended }: GameDay): P
   for (const loaded of runbooks) {
     const startedMs = performance.now()
     const startedAt = new Date().toISOString()
-    const done = signal.aborted
-      ? { result: null, refused: 'not started: the game day was interrupted' }
-      : await drill(loaded)
-          .then((result) => ({ result, refused: null }))
-          .catch((error: unknown) => ({
-            result: null,
-            refused: messageOf(error),
-          }))
-    const outcome: GameDayOutcome = { loaded, startedAt, tookMs: performance.now() - startedMs, ...done }
+    let result: DrillResult | null = null
+    let refused = signal.aborted ? 'not started: the game day was interrupted' : null
+    try {
+      if (refused === null) result = await drill(loaded)
+    } catch (error) {
+      refused = messageOf(error)
+    }
+    const outcome = { loaded, startedAt, tookMs: performance.now() - startedMs, result, refused }
     outcomes.push(outcome)
     ended(outcome)
   }

@@ -1,14 +1,15 @@
 // Publishes a running drill's state in a file (see protocol/live-drill.ts) and reads approvals from another file.
 import { randomUUID } from 'node:crypto'
-import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { mkdir, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Verdict } from '#protocol/journal.ts'
 import { approvalAnswer, type ApprovalAnswer, liveDrill, type LiveDrill } from '#protocol/live-drill.ts'
 import type { Runbook } from '#protocol/runbook.ts'
-import { liveDrillFile, liveFolder } from '#world/host/world-files.ts'
+import { approvalFile, liveDrillFile, liveFolder } from '#world/host/world-files.ts'
 import { methodLeaves, rollbackLeaves } from '#protocol/runbook-steps.ts'
 import { kindOf, titleOf } from '#harness/runbook/titles.ts'
+import { readJsonFile } from '#runtime/json-file.ts'
 
 const pollMs = 200
 
@@ -29,6 +30,7 @@ export type ConfirmPrompt = (question: string, signal: AbortSignal) => Promise<b
 
 export class LiveDrillFile {
   readonly #folder: string
+  readonly #approvalFile: string
   readonly #places: readonly string[]
   #drill: LiveDrill
   #written: Promise<void> = Promise.resolve()
@@ -37,6 +39,7 @@ export class LiveDrillFile {
 
   constructor(options: LiveOptions) {
     this.#folder = liveFolder(options.world)
+    this.#approvalFile = approvalFile(options.world)
     const method = methodLeaves(options.runbook)
     const rollback = rollbackLeaves(options.runbook)
     this.#places = [...method, ...rollback].map((each) => each.at)
@@ -149,23 +152,10 @@ export class LiveDrillFile {
   async #answerFromFile(id: string, signal: AbortSignal): Promise<Omit<ApprovalAnswer, 'id'>> {
     for (;;) {
       signal.throwIfAborted()
-      const answer = await this.#readAnswer()
+      const answer = await readJsonFile(this.#approvalFile, approvalAnswer)
       if (answer?.id === id) return { approved: answer.approved, from: answer.from }
       await sleep(pollMs, undefined, { signal })
     }
-  }
-
-  async #readAnswer(): Promise<ApprovalAnswer | null> {
-    try {
-      return approvalAnswer.parse(JSON.parse(await readFile(this.#approvalFile, 'utf8')))
-    } catch {
-      // The file is missing or only partly written.
-      return null
-    }
-  }
-
-  get #approvalFile(): string {
-    return join(this.#folder, 'approval.json')
   }
 
   #change(at: string, change: Partial<LiveStep>): void {
@@ -196,10 +186,6 @@ export class LiveDrillFile {
 }
 
 /** Returns the published state of the world's latest drill, or null if there is none. */
-export async function readLiveDrill(world: string): Promise<LiveDrill | null> {
-  try {
-    return liveDrill.parse(JSON.parse(await readFile(liveDrillFile(world), 'utf8')))
-  } catch {
-    return null
-  }
+export function readLiveDrill(world: string): Promise<LiveDrill | null> {
+  return readJsonFile(liveDrillFile(world), liveDrill)
 }

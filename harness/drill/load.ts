@@ -6,6 +6,7 @@ import { waitUntil } from '#runtime/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import type { DataSet } from '#protocol/data-set.ts'
 import type { Runbook } from '#protocol/runbook.ts'
+import { settleAllOrThrow } from '#runtime/all-done.ts'
 
 const statusTimeoutMs = 3000
 const pollMs = 100
@@ -31,9 +32,7 @@ export async function startLoad(
   port: number = ports.control,
 ): Promise<void> {
   const call = { method: 'POST', path: '/load', port, body: plan, reply: loadStatus, timeoutMs: 5000 } as const
-  const answers = await Promise.allSettled(from.map((area) => world.gateway.control(`client.${area}`, call)))
-  const failed = answers.find((each) => each.status === 'rejected')
-  if (failed !== undefined) throw failed.reason
+  await settleAllOrThrow(from.map((area) => world.gateway.control(`client.${area}`, call)))
 }
 
 /** Writes a few `set` keys from each area, which represent the data from before the drill. @throws as `startLoad` does */
@@ -96,10 +95,8 @@ export async function loadedAreas(
   among: readonly Area[] = areasOf(world.topology),
   port: number = ports.control,
 ): Promise<readonly Area[]> {
-  const statuses = await Promise.all(
-    among.map(async (area) => ({ area, running: (await clientOf(world, area, port).status()).running })),
-  )
-  return statuses.filter((each) => each.running).map((each) => each.area)
+  const statuses = await Promise.all(among.map((area) => clientOf(world, area, port).status()))
+  return among.filter((_, index) => statuses[index]!.running)
 }
 
 /** Completed operations, in order of completion. */

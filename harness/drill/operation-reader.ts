@@ -8,6 +8,7 @@ import { ArrivalSchedule } from '#runtime/arrivals.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { formatMs } from '#protocol/values.ts'
 import type { AreaLoad } from '#harness/measure/record.ts'
+import { firstIndex } from '#harness/measure/sorted.ts'
 import type { ClientAccess } from './load.ts'
 import { describeMissingOperations } from './missing-operations.ts'
 import { oneAtATime } from './one-at-a-time.ts'
@@ -90,13 +91,7 @@ export class OperationReader {
 
   /** Returns the operations that completed at or after `ns`, without probe writes. */
   endedSince(ns: bigint): readonly Operation[] {
-    let [low, high] = [0, this.#ended.length]
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if (BigInt(this.#ended[middle]!.doneNs) < ns) low = middle + 1
-      else high = middle
-    }
-    return this.#ended.slice(low)
+    return this.#ended.slice(firstIndex(this.#ended.length, (index) => BigInt(this.#ended[index]!.doneNs) >= ns))
   }
 
   /** Stops the load, waits for operations in flight and reads the rest. Retries until `giveUpAtMs`. Never rejects. */

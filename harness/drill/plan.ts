@@ -7,7 +7,7 @@ import { type FaultSpec, isPermanent } from '#protocol/faults.ts'
 import { type AwaitedEvent, parameterValues, type Runbook, type SingleStep } from '#protocol/runbook.ts'
 import { meanGaps } from '#harness/runbook/measurability.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
-import { branchesOf, type LeafStep, rollbackLeaves } from '#protocol/runbook-steps.ts'
+import { branchesOf, type LeafStep, methodLeaves, rollbackLeaves } from '#protocol/runbook-steps.ts'
 import { formatExactPercent } from '#harness/report/format-metrics.ts'
 import { durationOf } from '#harness/runbook/duration.ts'
 import { titleOf } from '#harness/runbook/titles.ts'
@@ -42,20 +42,18 @@ function describeFaultDuration(fault: FaultSpec): string {
 }
 
 function detailsOf(topology: Topology, step: SingleStep): readonly string[] {
-  const notes = step.notes === undefined ? [] : [`notes: ${step.notes}`]
-  if (step.skipped !== undefined) return [...notes, `skipped: ${step.skipped}`]
+  if (step.skipped !== undefined) return [`skipped: ${step.skipped}`]
   const custom = step.exec ?? step.http
   if (custom !== undefined) {
     const required = Object.entries({ ...(step.http && { status: '2xx' }), ...custom.expect }).map(([name, value]) =>
       name === 'output' || name === 'body' ? `${name} contains "${value}"` : `${name} ${value}`,
     )
-    return [...notes, `requires: ${required.join(', ')}; fails after ${formatExactMs(custom.within)}`]
+    return [`requires: ${required.join(', ')}; fails after ${formatExactMs(custom.within)}`]
   }
   if (step.fault !== undefined) {
     const fault = nominalTarget(topology, step.fault)
     const handler = faultOf(topology, step.fault.kind)
     return [
-      ...notes,
       ...(hasRole(step.fault) ? [`target: resolved at injection, for example ${fault.target}`] : []),
       `expected: ${handler.expected?.(topology, fault) ?? handler.summary}`,
       `affects: ${touchedBy(topology, fault).join(', ')}`,
@@ -64,12 +62,11 @@ function detailsOf(topology: Topology, step: SingleStep): readonly string[] {
   }
   if (step['wait-for'] !== undefined) {
     const { event, within } = step['wait-for']
-    return [...notes, `until ${eventDescriptions[event]}; fails after ${formatExactMs(within)}`]
+    return [`until ${eventDescriptions[event]}; fails after ${formatExactMs(within)}`]
   }
   if (step.expect !== undefined) {
     const { failed, acked, from } = step.expect
     return [
-      ...notes,
       ...(failed === undefined ? [] : [`requires: at most ${failed} operations fail during this step`]),
       ...(acked === undefined ? [] : [`requires: at most ${acked} writes are acked during this step`]),
       ...(from === undefined ? [] : [`counts only the clients in ${from.join(', ')}`]),
@@ -77,15 +74,16 @@ function detailsOf(topology: Topology, step: SingleStep): readonly string[] {
   }
   if (step.action !== undefined)
     return [
-      ...notes,
       `an operator command moves the primary${step.action['accept-data-loss'] ? ', even if acked writes are lost' : ''}`,
     ]
-  return notes
+  return []
 }
 
 function stepLines(topology: Topology, leaf: LeafStep, label: string, indent: string): readonly string[] {
   const inner = `${indent}${' '.repeat(label.length + 1)}`
-  return [`${indent}${label} ${titleOf(leaf.step)}`, ...detailsOf(topology, leaf.step).map((line) => `${inner}${line}`)]
+  const details = [...detailsOf(topology, leaf.step)]
+  if (leaf.step.notes !== undefined) details.unshift(`notes: ${leaf.step.notes}`)
+  return [`${indent}${label} ${titleOf(leaf.step)}`, ...details.map((line) => `${inner}${line}`)]
 }
 
 function methodLines({ topology, method }: Runbook): readonly string[] {
@@ -143,9 +141,7 @@ export function renderPlan({ name, runbook: stated }: LoadedRunbook, secrets: re
   const { load, 'steady-state-hypothesis': hypothesis, 'abort-when': conditions } = runbook
   const parameters = parameterValues(runbook)
   const { minMs, maxMs } = durationOf(runbook)
-  const questions = [...runbook.method]
-    .flatMap((step) => [step, ...(step.parallel ?? []).flat()])
-    .filter((each) => each.approve !== undefined)
+  const questions = methodLeaves(runbook).filter(({ step }) => step.approve !== undefined)
   const row = (title: string, text: string): string => `${title.padEnd(12)} ${text}`
   const parameterLines = Object.entries(runbook.parameters).map(([key, each]) => {
     const about = typeof each === 'object' && each.description !== undefined ? `  (${each.description})` : ''

@@ -8,11 +8,12 @@ import { journalText } from '#harness/record/drill-folder.ts'
 import { checkManifest, type IntegrityResult } from '#harness/record/drill-manifest.ts'
 import { firedrillVersion } from '#harness/record/environment.ts'
 import { measure } from '#harness/measure/measure.ts'
-import { parseRecord, type RecordLines } from '#harness/record/record-files.ts'
+import { parseRecord } from '#harness/record/record-files.ts'
 import { analyzeWithStack } from '#harness/registry.ts'
-import { splitByDataSet } from '#harness/measure/record.ts'
+import { type DrillRecord, splitByDataSet } from '#harness/measure/record.ts'
 import { diffJournalResults } from '#harness/report/differences.ts'
 import { findDrill, operationsOf, readEventsAndSamples, requireRegularFiles } from '#harness/report/past-drill.ts'
+import { messageOf } from '#runtime/message-of.ts'
 import { findSeedMismatches } from './seed-mismatches.ts'
 
 export interface RecomputedDrill {
@@ -38,16 +39,10 @@ export async function recomputeDrill(drillsFolder: string, drill: string | undef
     )
   await requireRegularFiles(folder)
   const integrity = await checkManifest(folder)
-  const lines = { ...(await readEventsAndSamples(folder)), operations: await Array.fromAsync(operationsOf(folder)) }
-  const texts = await Promise.all(
-    ['record.json', 'final-reads.json', 'journal.json'].map((name) => readFile(join(folder, name), 'utf8')),
-  )
-  const [recordJson = '', finalReadsJson = '', journalJson = ''] = texts
-  const record = readRecord(folder, recordJson, finalReadsJson, lines)
+  const record = await readRecord(folder)
   const journal = measure(record, analyzeWithStack)
-  const recomputed = journalText(journal)
   // Messages may be reworded between versions. The manifest still detects any edit to the stored text.
-  const mismatches = diffJournalResults(journalJson, recomputed)
+  const mismatches = diffJournalResults(await readFile(join(folder, 'journal.json'), 'utf8'), journalText(journal))
   const different =
     mismatches.length === 0
       ? []
@@ -68,17 +63,13 @@ function otherVersion(recorded: Version | undefined, here: Version): readonly st
   return [`recorded by firedrill ${name(recorded)}, recomputed by ${name(here)}: versions may measure differently`]
 }
 
-function readRecord(
-  folder: string,
-  recordJson: string,
-  finalReadsJson: string,
-  lines: RecordLines,
-): ReturnType<typeof parseRecord> {
+async function readRecord(folder: string): Promise<DrillRecord> {
+  const lines = { ...(await readEventsAndSamples(folder)), operations: await Array.fromAsync(operationsOf(folder)) }
+  const recordJson = await readFile(join(folder, 'record.json'), 'utf8')
+  const finalReadsJson = await readFile(join(folder, 'final-reads.json'), 'utf8')
   try {
     return parseRecord(recordJson, finalReadsJson, lines)
-  } catch (error) {
-    throw new EnvironmentError(`${folder}: ${(error as Error).message}. Restore the file or choose another drill`, {
-      cause: error,
-    })
+  } catch (cause) {
+    throw new EnvironmentError(`${folder}: ${messageOf(cause)}. Restore the file or choose another drill`, { cause })
   }
 }

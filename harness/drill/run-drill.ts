@@ -89,8 +89,6 @@ export interface DrillOptions {
   readonly lost?: AbortSignal | undefined
 }
 
-export type { Progress } from './progress.ts'
-
 export interface DrillResult {
   readonly journal: Journal
   readonly folder: string

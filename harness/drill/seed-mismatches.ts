@@ -28,13 +28,11 @@ export function findSeedMismatches({ load, runbook, drill, seed, operations }: D
       const isOther = arrival === undefined || (arrival.kind === 'write' && kind === 'read')
       return isOther || BigInt(intendedNs) !== load.fromNs + arrival.offsetNs
     })
-    return [
-      ...(planned === undefined || planned === inLoad
-        ? []
-        : [`${area}: record.json says ${planned} operations were planned, but the seed generates ${inLoad}`]),
-      ...(others.length === 0
-        ? []
-        : [`${area}: ${others.length} operations do not match the seed, starting with number ${others[0]?.seq}`]),
-    ]
+    const mismatches: string[] = []
+    if (planned !== undefined && planned !== inLoad)
+      mismatches.push(`record.json says ${planned} operations were planned, but the seed generates ${inLoad}`)
+    if (others.length > 0)
+      mismatches.push(`${others.length} operations do not match the seed, starting with number ${others[0]?.seq}`)
+    return mismatches.map((mismatch) => `${area}: ${mismatch}`)
   })
 }

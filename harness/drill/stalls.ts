@@ -68,7 +68,7 @@ export class StallTracker {
     this.#lastProbeNs = answeredNs
     this.#silentSinceNs ??= askedNs
     if (wanNs === null) return
-    this.#silence(this.#silentSinceNs, answeredNs)
+    this.#found.push(...silenceOf(this.#silentSinceNs, answeredNs))
     this.#silentSinceNs = null
     const probe = { askedNs, answeredNs, wanNs }
     // A slow response gives an imprecise offset.
@@ -89,10 +89,6 @@ export class StallTracker {
       .flatMap((each) => this.#withoutDuplicate(each))
       .map((each) => this.#toWanTime(each))
       .toSorted((left, right) => (BigInt(left.fromNs) < BigInt(right.fromNs) ? -1 : 1))
-  }
-
-  #silence(sinceNs: bigint, untilNs: bigint): void {
-    this.#found.push(...silenceOf(sinceNs, untilNs))
   }
 
   /** Records a suspension if the clocks drifted apart by more than request latency can explain. */

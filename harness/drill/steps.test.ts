@@ -119,7 +119,7 @@ void test('heals an optional crash in the background', async () => {
   assert.equal(steps.faults[0]?.healedNs, null)
   assert.equal(fake.ledger.length, 1)
   fake.responses.set('postgres.a', [fakeAgentStatus(a, b, {})])
-  assert.deepEqual(await steps.healRest(() => {}), [])
+  assert.deepEqual(await steps.liveFaults.healRest(() => {}), [])
   assert.notEqual(steps.faults[0]?.healedNs, null)
   assert.deepEqual(fake.ledger, [])
 })

@@ -107,6 +107,7 @@ export interface StepsContext {
 
 export class StepRunner {
   readonly countedAreas: CountedAreas
+  readonly liveFaults: LiveFaults
   readonly survivors: SurvivorReader
   readonly scopeOf: ReturnType<typeof createTargetScopes>
   readonly #context: StepsContext
@@ -115,7 +116,6 @@ export class StepRunner {
   readonly #startedNs = new Map<string, bigint>()
   readonly #commands = new Map<string, Pick<ExecutedStep, 'command' | 'traffic'>>()
   readonly #taken = new Map<string, ExecutedStep>()
-  readonly #faults: LiveFaults
   readonly #pendingCommands: PendingCommand[] = []
   /** Progress of each operator command, by step path and then by data set. */
   readonly #commandProgress = new Map<string, ReadonlyMap<string, CommandProgress>>()
@@ -129,16 +129,16 @@ export class StepRunner {
     const { world, collector } = context
     this.#context = context
     this.scopeOf = createTargetScopes(context)
-    this.#faults = new LiveFaults(this.#context)
+    this.liveFaults = new LiveFaults(this.#context)
     this.survivors = new SurvivorReader(world, collector, () => this.faults)
-    this.countedAreas = trackIsolation(context.runbook, collector.loads[0], () => this.#faults.isolating)
+    this.countedAreas = trackIsolation(context.runbook, collector.loads[0], () => this.liveFaults.isolating)
     this.#events = new AwaitedEvents(world, collector, this.countedAreas)
     const before = { epochs: context.epochsBefore, primaries: [], atNs: 0n }
     this.#last = { before, disturbedNs: 0n, isUnsettled: false }
   }
 
   get faults(): readonly FaultRecord[] {
-    return this.#faults.records
+    return this.liveFaults.records
   }
 
   /** The executed steps for one data set, by start time. A command that did not apply to it has `action: null`. */
@@ -316,25 +316,10 @@ export class StepRunner {
 
   /** Keeps the load running for the error-rate sample, unless nothing was disturbed. @throws Interrupted */
   async waitForSample(note: Note): Promise<readonly Check[]> {
-    const faults = this.#faults.isolating.filter(({ areas, background }) => !background || areas.length > 0)
+    const faults = this.liveFaults.isolating.filter(({ areas, background }) => !background || areas.length > 0)
     const commands = [...this.#taken.values()].filter((step) => commandKind(step) !== null)
     const ends = [...faults.map(({ endNs }) => endNs ?? this.#last.disturbedNs), ...commands.map(({ toNs }) => toNs)]
     return ends.length === 0 ? [] : this.#events.waitForSample(ends.map(BigInt), this.#context.signal, note)
-  }
-
-  /** Starts monitoring the world for external faults. */
-  startWatching(): Promise<void> {
-    return this.#faults.start()
-  }
-
-  /** @returns a check of whether monitoring had gaps */
-  stopWatching(): Promise<Check> {
-    return this.#faults.stop()
-  }
-
-  /** Heals this drill's remaining faults, newest first. @returns one message per failure */
-  healRest(note: Note, includesPermanent = false): Promise<readonly string[]> {
-    return this.#faults.healRest(note, includesPermanent)
   }
 
   /** Updates agents that were down during a traffic step, or replaces the overrides. Requires an earlier traffic step. */
@@ -382,10 +367,10 @@ export class StepRunner {
     if (step.action?.wait === true) await this.#runCommand(at, step.action, branch, note)
     if (step.action?.wait === false) await this.#startCommand(at, step.action, branch, note)
     if (step.heal !== undefined) {
-      await this.#faults.heal(step.heal, note)
+      await this.liveFaults.heal(step.heal, note)
       await this.syncTraffic(note)
       branch.isUnsettled = false
-      if (branch.rollingBack && !this.#faults.isKnown(step.heal)) note('skipped: the fault was not injected')
+      if (branch.rollingBack && !this.liveFaults.isKnown(step.heal)) note('skipped: the fault was not injected')
     }
   }
 
@@ -447,7 +432,7 @@ export class StepRunner {
     if (spec.for !== undefined) this.survivors.readBefore(spec.for)
     if (!spec.background) await startBurst(world, this.#context.collector.loads, branch.followsFault)
     const members = describeMembers(world.topology, spec.target, roles)
-    const effect = await this.#faults.inject(spec, note, requested.target, members)
+    const effect = await this.liveFaults.inject(spec, note, requested.target, members)
     // Writes acked during the injection do not show recovery.
     if (effect !== null) branch.disturbedNs = effect.lastNs
   }

@@ -1,7 +1,7 @@
 // Binary search over sorted times. A drill can have half a million operations.
 
 /** Returns the first index that satisfies a monotonic predicate, or `length` if none does. */
-function firstIndex(length: number, holds: (index: number) => boolean): number {
+export function firstIndex(length: number, holds: (index: number) => boolean): number {
   let [low, high] = [0, length]
   while (low < high) {
     const middle = (low + high) >> 1

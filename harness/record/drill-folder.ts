@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { createWriteStream } from 'node:fs'
 import { mkdir, rename, rm, statfs, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { finished, pipeline } from 'node:stream/promises'
+import { finished } from 'node:stream/promises'
 import type { Journal } from '#protocol/journal.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { Sample } from '#protocol/sample.ts'
@@ -105,10 +105,7 @@ export async function createDrillFolder(drillsFolder: string, name: string, need
     if (bavail * bsize < neededBytes)
       throw new Error(`${formatMegabytes(bavail * bsize)} are free, and ${formatMegabytes(neededBytes)} are needed`)
     const drill = await createUniqueFolder(drillsFolder, name)
-    // Replace the link atomically, because another drill may be updating it too.
-    const link = join(drillsFolder, 'latest')
-    await symlink(drill, `${link}.${drill}`)
-    await rename(`${link}.${drill}`, link)
+    await linkLatest(drillsFolder, drill)
     return await openDrillFolder(join(drillsFolder, drill))
   } catch (error) {
     throw new EnvironmentError(
@@ -116,6 +113,13 @@ export async function createDrillFolder(drillsFolder: string, name: string, need
       { cause: error },
     )
   }
+}
+
+/** Replaces the link atomically, because another drill may be updating it too. */
+export async function linkLatest(drillsFolder: string, drill: string): Promise<void> {
+  const link = join(drillsFolder, 'latest')
+  await symlink(drill, `${link}.${drill}`)
+  await rename(`${link}.${drill}`, link)
 }
 
 async function createUniqueFolder(drillsFolder: string, name: string): Promise<string> {
@@ -177,15 +181,13 @@ export async function restoreLineFiles(folder: string, changed: readonly string[
 }
 
 export async function writeLines(file: string, lines: readonly unknown[]): Promise<void> {
-  await pipeline(batchesOf(lines).map(textOf), createWriteStream(file))
+  await writeFile(file, batchesOf(lines))
 }
 
 /** Batching is needed because a long drill's file can exceed the maximum string length. */
-function batchesOf(lines: readonly unknown[]): readonly (readonly unknown[])[] {
+function* batchesOf(lines: readonly unknown[]): Generator<string> {
   const size = 10_000
-  return Array.from({ length: Math.ceil(lines.length / size) }, (_, index) =>
-    lines.slice(index * size, (index + 1) * size),
-  )
+  for (let from = 0; from < lines.length; from += size) yield textOf(lines.slice(from, from + size))
 }
 
 /** Writes journal.json and those of its inputs that were not streamed to disk during the drill. */

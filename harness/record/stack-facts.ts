@@ -11,6 +11,7 @@ import { faultOf, supportsFault } from '#chaos/library.ts'
 import type { DataSetRecord } from '#harness/measure/record.ts'
 import type { Service } from '#protocol/service.ts'
 import { capacityBySite } from '#protocol/capacity.ts'
+import { parseOrDefault } from '#protocol/fault-target.ts'
 
 /** A sentence for each part of the stack that no drill tests. */
 function describeNotCovered(services: readonly Service[]): readonly string[] {
@@ -40,13 +41,8 @@ export function stackFactsOf(topology: Topology): StackFacts {
 }
 
 function affectedRegionsOf(topology: Topology, fault: FaultRecord): readonly Region[] {
-  try {
-    return [...new Set(regionsAffectedBy(topology, fault))]
-  } catch (error) {
-    // An external fault can have an unknown kind or target. It then explains no failover.
-    if (error instanceof RangeError) return []
-    throw error
-  }
+  // An external fault can have an unknown kind or target. It then explains no failover.
+  return [...new Set(parseOrDefault(() => regionsAffectedBy(topology, fault), []))]
 }
 
 function withFaultFacts(topology: Topology, fault: FaultRecord): FaultRecord {

@@ -76,19 +76,16 @@ export function renderMissingDataHatching({ collection }: Journal, area: Area, {
 
 /** @param hatched the label for hatched areas; null if the chart has none */
 export function backgroundLegend(journal: Journal, hatched: string | null): readonly string[] {
-  return [
-    ...(journal.faults.length > 0 ? [legendItem('<rect class="shade" width="26" height="12"/>', 'fault active')] : []),
-    ...(journal.incidents.length > 0
-      ? [
-          legendItem(
-            '<rect class="shade incident" x="4" width="22" height="12"/><path class="t0" d="M4 0V12"/>',
-            `incident, from t0 until restored${journal.incidents.length > maxBars ? ` (the first ${maxBars})` : ''}`,
-          ),
-        ]
-      : []),
-    ...(hatched !== null ? [legendItem(`<path class="hatch" d="M1 12L7 0M9 12L15 0M17 12L23 0"/>`, hatched)] : []),
-    ...(journal.epochs.length + journal.promotions.length === 0
-      ? []
-      : [legendItem('<path class="mark" d="M13 0V12"/>', journal.epochs.length > 0 ? 'new epoch' : 'new primary')]),
-  ]
+  const { faults, incidents, epochs, promotions } = journal
+  const items: string[] = []
+  if (faults.length > 0) items.push(legendItem('<rect class="shade" width="26" height="12"/>', 'fault active'))
+  if (incidents.length > 0) {
+    const shape = '<rect class="shade incident" x="4" width="22" height="12"/><path class="t0" d="M4 0V12"/>'
+    const limit = incidents.length > maxBars ? ` (the first ${maxBars})` : ''
+    items.push(legendItem(shape, `incident, from t0 until restored${limit}`))
+  }
+  if (hatched !== null) items.push(legendItem('<path class="hatch" d="M1 12L7 0M9 12L15 0M17 12L23 0"/>', hatched))
+  if (epochs.length + promotions.length > 0)
+    items.push(legendItem('<path class="mark" d="M13 0V12"/>', epochs.length > 0 ? 'new epoch' : 'new primary'))
+  return items
 }

@@ -48,18 +48,12 @@ export function xOf(axis: Axis, atS: number): number {
 }
 
 export function linePath(axis: Axis, points: readonly Point[]): string {
-  let pen = 'M'
-  return points
-    .flatMap(({ atS, value }) => {
-      if (value === null) {
-        pen = 'M'
-        return []
-      }
-      const point = `${pen}${xOf(axis, atS).toFixed(1)} ${(height * (1 - value)).toFixed(1)}`
-      pen = 'L'
-      return [point]
-    })
-    .join('')
+  const commands = points.map(({ atS, value }, index) => {
+    if (value === null) return ''
+    const pen = points[index - 1]?.value == null ? 'M' : 'L'
+    return `${pen}${xOf(axis, atS).toFixed(1)} ${(height * (1 - value)).toFixed(1)}`
+  })
+  return commands.join('')
 }
 
 /** Returns evenly spaced ticks. Narrow screens hide the minor ones, keeping every third tick. */

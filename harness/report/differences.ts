@@ -1,3 +1,4 @@
+import { parseJson } from '#runtime/parse-json.ts'
 // Compares a stored journal with a recomputed one and lists the differences by path.
 
 const maxDifferences = 20
@@ -85,12 +86,8 @@ function adoptWording(stored: unknown, recomputed: unknown, path: string): unkno
 
 /** Compares numbers, statuses, IDs and structure, but not the wording of messages. Returns no messages if they match. */
 export function diffJournalResults(journalJson: string, recomputedJson: string): readonly string[] {
-  let stored: unknown
-  try {
-    stored = JSON.parse(journalJson)
-  } catch {
-    return ['journal.json is not valid JSON']
-  }
+  const stored = parseJson(journalJson)
+  if (stored === null) return ['journal.json is not valid JSON']
   const recomputed: unknown = JSON.parse(recomputedJson)
   return diffJournals(adoptWording(stored, recomputed, ''), recomputed)
 }

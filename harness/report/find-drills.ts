@@ -106,9 +106,6 @@ export async function findGroup(
 /** Returns the names of two groups that contain the same drills, or null. */
 export function findDuplicateGroups(groups: readonly DrillGroup[]): readonly [string, string] | null {
   const keyOf = ({ drills }: DrillGroup): string => drills.map(identityOf).toSorted().join('; ')
-  for (const [index, one] of groups.entries()) {
-    const other = groups.slice(index + 1).find((each) => keyOf(each) === keyOf(one))
-    if (other !== undefined) return [one.name, other.name]
-  }
-  return null
+  const same = [...Map.groupBy(groups, keyOf).values()].find(({ length }) => length > 1)
+  return same === undefined ? null : [same[0]!.name, same[1]!.name]
 }

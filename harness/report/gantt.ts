@@ -2,6 +2,7 @@
 import { commandKinds } from '#protocol/runbook.ts'
 import type { Incident, Journal, Phases } from '#protocol/journal.ts'
 import { formatMs } from '#protocol/values.ts'
+import type { Span } from '#protocol/nanoseconds.ts'
 import { type Axis, ticksRow, xOf } from './chart.ts'
 import { escapeMarkup } from './escape.ts'
 import { phaseErrorSuffix, phaseNames, phaseSpans } from './format.ts'
@@ -17,20 +18,18 @@ const meanings: Readonly<Record<(typeof phaseNames)[number], string>> = {
   recover: 'until success rate and latency stayed within their limits in every client area',
 }
 
-interface Span {
+interface Row extends Span {
   readonly name: string
-  readonly fromMs: number
-  readonly toMs: number
   readonly isSum?: boolean
 }
 
-function row(axis: Axis, { name, fromMs, toMs, isSum = false }: Span): string {
+function row(axis: Axis, { name, fromMs, toMs, isSum = false }: Row): string {
   const left = xOf(axis, fromMs / 1000) / 10
   const width = xOf(axis, toMs / 1000) / 10 - left
   return `<div class="row${isSum ? ' sum' : ''}" role="listitem"><div class="name">${escapeMarkup(name)}</div><div class="track"><div class="bar" style="left:${left.toFixed(2)}%;width:${width.toFixed(2)}%"></div></div><div class="value">${formatMs(toMs - fromMs)}</div></div>`
 }
 
-function gantt(caption: string, phases: Phases, sums: readonly Span[]): string {
+function gantt(caption: string, phases: Phases, sums: readonly Row[]): string {
   const spans = phaseSpans(phases)
   const rows = [...spans, ...sums]
   const axis = { fromS: 0, toS: Math.max(0.001, ...rows.map((each) => each.toMs / 1000)) * 1.02 }
@@ -43,7 +42,7 @@ ${ticksRow(axis, '', label)}
 </figure>`
 }
 
-function sum(name: string, ms: number | null): readonly Span[] {
+function sum(name: string, ms: number | null): readonly Row[] {
   return ms === null ? [] : [{ name, fromMs: 0, toMs: ms, isSum: true }]
 }
 

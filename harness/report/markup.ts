@@ -3,24 +3,9 @@ import type { ReportTable, Value } from './content.ts'
 import { escapeMarkup, escapeProse } from './escape.ts'
 
 /** A table cell. Numeric cells are right-aligned. */
-export interface Cell {
+interface Cell {
   readonly html: string
   readonly isNumeric?: boolean
-}
-
-export interface Table {
-  readonly caption: string
-  readonly heads: readonly string[]
-  /** The first cell of each row is its header. */
-  readonly rows: readonly (readonly Cell[])[]
-}
-
-function textCell(text: string): Cell {
-  return { html: escapeProse(text) }
-}
-
-function numberCell(text: string): Cell {
-  return { html: escapeMarkup(text), isNumeric: true }
 }
 
 export const marks: Readonly<Record<string, string>> = { pass: '✓', met: '✓', fail: '✕', missed: '✕', unknown: '?' }
@@ -30,23 +15,25 @@ function statusBadge(value: string): string {
   return `<span class="state ${escapeMarkup(value)}"><span aria-hidden="true">${marks[value] ?? ''}</span> ${escapeMarkup(value)}</span>`
 }
 
-export function table({ caption, heads, rows }: Table): string {
+/** The first cell of each row is its header. Without rows the result is empty, as that of the other tables is. */
+export function renderResultTable({ note, columns, rows: values }: Omit<ReportTable, 'title'>): string {
+  if (values.length === 0) return ''
+  const rows = values.map((row) => row.map(cellOf))
   const kind = (column: number): string =>
-    rows.length > 0 && rows.every((row) => row[column]?.isNumeric === true) ? ' class="number"' : ''
-  const head = heads.map((each, column) => `<th scope="col"${kind(column)}>${escapeMarkup(each)}</th>`).join('')
+    rows.every((row) => row[column]?.isNumeric === true) ? ' class="number"' : ''
+  const head = columns.map((name, column) => `<th scope="col"${kind(column)}>${escapeMarkup(name)}</th>`).join('')
   const line = (row: readonly Cell[]): string =>
     row
       .map((cell, column) => {
         const shape = cell.isNumeric === true ? ' class="number"' : ''
         return column === 0
           ? `<th scope="row"${shape}>${cell.html}</th>`
-          : `<td${shape} data-head="${escapeMarkup(heads[column] ?? '')}">${cell.html}</td>`
+          : `<td${shape} data-head="${escapeMarkup(columns[column] ?? '')}">${cell.html}</td>`
       })
       .join('')
   const body = rows.map((row) => `<tr>${line(row)}</tr>`).join('\n')
-  const label = escapeMarkup(caption)
   // Scrollable regions must be focusable by keyboard.
-  return `<div class="table" tabindex="0"><table class="stack"><caption>${label}</caption><thead><tr>${head}</tr></thead><tbody>\n${body}\n</tbody></table></div>`
+  return `<div class="table" tabindex="0"><table class="stack"><caption>${escapeMarkup(note)}</caption><thead><tr>${head}</tr></thead><tbody>\n${body}\n</tbody></table></div>`
 }
 
 export function section(id: string, title: string, ...parts: readonly string[]): string {
@@ -55,19 +42,14 @@ export function section(id: string, title: string, ...parts: readonly string[]):
 }
 
 function cellOf(value: Value): Cell {
-  if (typeof value === 'string') return textCell(value)
-  if (typeof value === 'number') return numberCell(String(value))
+  if (typeof value === 'string') return { html: escapeProse(value) }
+  if (typeof value === 'number') return { html: String(value), isNumeric: true }
   if ('status' in value) return { html: statusBadge(value.status) }
   if ('href' in value) return { html: `<a href="${escapeMarkup(value.href)}">${escapeMarkup(value.text)}</a>` }
   if ('detail' in value)
     return { html: `${escapeProse(value.text)} <small class="why">${escapeProse(value.detail)}</small>` }
   const { text, why } = value
   return { ...cellOf(why === null ? text : { text, detail: why }), isNumeric: true }
-}
-
-/** Returns an empty string if there are no rows, as `tableSection` and `collapsibleTable` do. */
-export function renderResultTable({ note, columns, rows }: Omit<ReportTable, 'title'>): string {
-  return rows.length === 0 ? '' : table({ caption: note, heads: columns, rows: rows.map((row) => row.map(cellOf)) })
 }
 
 export function tableSection(id: string, content: ReportTable, ...more: readonly string[]): string {

@@ -1,32 +1,28 @@
 // Maps journal paths to readable metric names.
 import type { Journal } from '#protocol/journal.ts'
 
-const names: readonly (readonly [RegExp, (...found: readonly string[]) => string])[] = [
-  [/^firstWriteMs$/, () => 'first write'],
-  [/^restoredMs$/, () => 'restored'],
-  [/^longestGapMs$/, () => 'longest gap'],
-  [/^failed$/, () => 'failed requests'],
-  [/^areas\.([\w-]+)\.firstWriteMs$/, (_, area) => `first write from ${area}`],
-  [/^areas\.([\w-]+)\.restoredMs$/, (_, area) => `restored from ${area}`],
-  [/^rto\.(.+)$/, (_, rest = '') => `RTO ${labelFor(rest)}`],
-  [/^outage\.longestMs$/, () => 'longest gap'],
-  [/^failback\.outageMs$/, () => 'failback gap'],
-  [/^failback\.failed$/, () => 'failback failed'],
-  [/^rpo\.([^.]+)(\.lostCount)?$/, (_, store) => `lost in ${store}`],
-  [/^rpo\.([^.]+)\.windowMs$/, (_, store) => `RPO window of ${store}`],
-  [/^splitBrain(\.\w+)?$/, () => 'split brain'],
-  [/^requests(\.\w+)?$/, () => 'requests'],
-  [/^duplicates\.delivered$/, () => 'events delivered twice'],
-  [/^duplicates\.appliedTwice$/, () => 'events applied twice'],
-  [/^falseFailovers$/, () => 'false failovers'],
-  [/^staleReads$/, () => 'stale reads'],
+const names: readonly (readonly [RegExp, replacement: string])[] = [
+  [/^firstWriteMs$/, 'first write'],
+  [/^restoredMs$/, 'restored'],
+  [/^(longestGapMs|outage\.longestMs)$/, 'longest gap'],
+  [/^failed$/, 'failed requests'],
+  [/^areas\.([\w-]+)\.firstWriteMs$/, 'first write from $1'],
+  [/^areas\.([\w-]+)\.restoredMs$/, 'restored from $1'],
+  [/^failback\.outageMs$/, 'failback gap'],
+  [/^failback\.failed$/, 'failback failed'],
+  [/^rpo\.([^.]+)(\.lostCount)?$/, 'lost in $1'],
+  [/^rpo\.([^.]+)\.windowMs$/, 'RPO window of $1'],
+  [/^splitBrain(\.\w+)?$/, 'split brain'],
+  [/^requests(\.\w+)?$/, 'requests'],
+  [/^duplicates\.delivered$/, 'events delivered twice'],
+  [/^duplicates\.appliedTwice$/, 'events applied twice'],
+  [/^falseFailovers$/, 'false failovers'],
+  [/^staleReads$/, 'stale reads'],
 ]
 
 function labelFor(path: string): string {
-  for (const [pattern, name] of names) {
-    const found = pattern.exec(path)
-    if (found !== null) return name(...found)
-  }
+  if (path.startsWith('rto.')) return `RTO ${labelFor(path.slice('rto.'.length))}`
+  for (const [pattern, replacement] of names) if (pattern.test(path)) return path.replace(pattern, replacement)
   return path
 }
 

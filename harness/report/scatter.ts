@@ -15,11 +15,8 @@ export interface Axes {
   readonly minMs: number
 }
 
-export interface Size {
-  readonly width: number
-  readonly height: number
-}
-
+const width = 860
+const height = 400
 /** The right margin excludes the width of the longest label. */
 const margin = { left: 38, right: 18, top: 28, bottom: 44 }
 const letterWidth = 7
@@ -58,11 +55,7 @@ function timeTicks(points: readonly Point[], minMs: number): readonly number[] {
 const rounded = (value: number): number => Math.round(value * 10) / 10
 
 /** @param points must not be empty */
-export function renderScatterPlot(
-  points: readonly Point[],
-  { xTitle, yTitle, minMs }: Axes,
-  { width, height }: Size,
-): string {
+export function renderScatterPlot(points: readonly Point[], { xTitle, yTitle, minMs }: Axes): string {
   const labelWidth = letterWidth * Math.max(...points.map(({ label }) => label.length))
   const [right, bottom] = [width - margin.right - labelWidth, height - margin.bottom]
   const times = timeTicks(points, minMs)

@@ -10,16 +10,12 @@ import { primaryOf, replicaRegions } from './series.ts'
 import { legendItem } from './chart.ts'
 import { type Box, fitText, mapGeometry, visibleSegment } from './map-geometry.ts'
 
-interface Ground {
+interface MapState extends TopologySnapshot {
   readonly replicas: readonly Region[]
   readonly layout: Layout
   readonly width: number
   readonly height: number
   readonly placeOf: (site: Site) => Box
-}
-
-interface MapState extends TopologySnapshot {
-  readonly ground: Ground
   readonly primary: Region | null
   /** The region that acknowledged an area's last write by then. */
   readonly writesTo: WriteRegionByArea
@@ -39,7 +35,7 @@ function pairsOf({ regions }: Layout): readonly (readonly [Region, Region])[] {
   )
 }
 
-function regionLinks({ sample, ground: { layout, placeOf } }: MapState): readonly string[] {
+function regionLinks({ sample, layout, placeOf }: MapState): readonly string[] {
   return pairsOf(layout).map(([left, right]) => {
     const { start, middle, end } = visibleSegment(placeOf(left), placeOf(right))
     const line = `M${start.x} ${start.y}L${end.x} ${end.y}`
@@ -57,10 +53,10 @@ function regionLinks({ sample, ground: { layout, placeOf } }: MapState): readonl
 }
 
 function roleOf(
-  { sample, primary, ground }: MapState,
+  { sample, primary, replicas }: MapState,
   region: Region,
 ): { readonly text: string; readonly kind: string } {
-  if (!ground.replicas.includes(region)) return { text: 'no replica', kind: '' }
+  if (!replicas.includes(region)) return { text: 'no replica', kind: '' }
   const node = sample.nodes[region]
   if (node === undefined) return { text: 'unreachable', kind: 'dead' }
   // Without epochs, no claim to be primary outranks another.
@@ -81,7 +77,7 @@ function box({ x, y, width, height }: Box, name: string, role: string, kind: str
 }
 
 function describe(snapshot: MapState): string {
-  const { layout } = snapshot.ground
+  const { layout } = snapshot
   const roles = layout.regions.map((region) => `${region} is ${roleOf(snapshot, region).text}`)
   const writes = areasOf(layout).flatMap((area) => {
     const region = snapshot.writesTo[area]
@@ -92,7 +88,7 @@ function describe(snapshot: MapState): string {
 }
 
 function map(snapshot: MapState): string {
-  const { layout, width, height, placeOf } = snapshot.ground
+  const { layout, width, height, placeOf } = snapshot
   const writes = areasOf(layout).flatMap((area) => {
     const region = snapshot.writesTo[area]
     return region === undefined || placeOf(region) === placeOf(area)
@@ -114,10 +110,10 @@ export function renderTopology(input: ReportInput): string {
   const { journal, samples, load } = input
   const layout = journal.topology
   const { width, height, sites } = mapGeometry('compact', layout.regions, remoteAreasOf(layout))
-  const ground: Ground = { layout, width, height, replicas: replicaRegions(input), placeOf: (site) => sites.get(site)! }
+  const ground = { layout, width, height, replicas: replicaRegions(input), placeOf: (site: Site) => sites.get(site)! }
   const snapshots = topologySnapshots(journal, samples).map((snapshot, index): MapState => ({
     ...snapshot,
-    ground,
+    ...ground,
     primary: primaryOf(snapshot.sample),
     writesTo: load.writesTo[index] ?? {},
   }))

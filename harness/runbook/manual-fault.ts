@@ -64,20 +64,17 @@ export function readFault(
   if (parsed.success && unknown === null) return { spec: parsed.data }
   const named = problems.map((each) => ({ ...each, expected: insertSiteNames(topology, each.expected) }))
   const all: readonly Problem[] = unknown === null ? named : [...named, { path: ['target'], ...unknown }]
-  return { problems: all.map(toFaultProblem('kind')) }
+  return { problems: toFaultProblems(all, 'kind') }
 }
 
 /** Finds problems that the schema cannot detect: contradictory settings, or a fault without any effect. */
 export function checkFaultSemantics(topology: Topology, spec: FaultSpec): readonly FaultProblem[] {
-  return faultSemanticProblems(topology, spec).map(toFaultProblem('target'))
+  return toFaultProblems(faultSemanticProblems(topology, spec), 'target')
 }
 
-const toFaultProblem =
-  (defaultField: string) =>
-  (problem: Problem): FaultProblem => ({
-    field: problem.path.length === 0 ? defaultField : problem.path.join('.'),
-    message: problemText(problem),
-  })
+function toFaultProblems(problems: readonly Problem[], defaultField: string): readonly FaultProblem[] {
+  return problems.map((problem) => ({ field: problem.path.join('.') || defaultField, message: problemText(problem) }))
+}
 
 /** @throws FaultInvalid */
 export function parseFaultArguments(topology: Topology, args: FaultArguments): FaultSpec {

@@ -7,12 +7,13 @@ import { test } from 'node:test'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import { checkout } from '#world/host/checkout.ts'
 import {
+  type MalformedRunbook,
   malformedRunbooks,
   mutationNames,
   type RunbookSource,
-  type MalformedRunbook,
 } from '#test/fixtures/runbook-mutations.ts'
-import { parseRunbook, RunbookInvalid, shippedRunbooks } from './validate.ts'
+import { parseRunbook, shippedRunbooks } from './validate.ts'
+import { RunbookInvalid } from './problems.ts'
 
 /** Covers features that the built-in runbooks rarely use. */
 const own: RunbookSource = {

@@ -17,7 +17,7 @@ export interface OptionFile extends YamlKind {
 
 const root = join(import.meta.dirname, '..', '..')
 
-export async function shippedNames({ folder }: OptionFile): Promise<readonly string[]> {
+export async function shippedNames({ folder }: Pick<OptionFile, 'folder'>): Promise<readonly string[]> {
   const files = await readdir(join(root, folder))
   return files.filter((file) => file.endsWith('.yaml')).map((file) => basename(file, '.yaml'))
 }

@@ -62,7 +62,7 @@ export class RunbookInvalid extends UserError {
   }
 }
 
-function valueAt(root: unknown, path: readonly PropertyKey[]): unknown {
+export function valueAt(root: unknown, path: readonly PropertyKey[]): unknown {
   let value = root
   // A string may be the short form of a mapping, such as `links: 20ms`.
   for (const key of path)

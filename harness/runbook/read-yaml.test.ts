@@ -10,7 +10,8 @@ import { test } from 'node:test'
 import { toPrintable } from '#protocol/names.ts'
 import { createDrillFolder, drillName } from '#harness/record/drill-folder.ts'
 import { readText } from './read-yaml.ts'
-import { loadRunbook, parseRunbook, RunbookInvalid } from './validate.ts'
+import { loadRunbook, parseRunbook } from './validate.ts'
+import { RunbookInvalid } from './problems.ts'
 
 const good = `title: A drill
 load: { rate: 10/s }

@@ -3,7 +3,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { renderPlan } from '#harness/drill/plan.ts'
 import { assertRunbookRejected, buildRunbookYaml, partitionStep, problems } from '#test/fixtures/runbook-validation.ts'
-import { parseRunbook, RunbookInvalid } from './validate.ts'
+import { parseRunbook } from './validate.ts'
+import { RunbookInvalid } from './problems.ts'
 
 void test('rejects values that a container or the WAN would reject, and accepts a max-loss of zero', () => {
   const slow = (delay: string): string => `fault: { id: slow, kind: link-degrade, target: 'a <-> b', delay: ${delay} }`

@@ -3,12 +3,9 @@ import { z } from 'zod'
 import { methodSchema, runbookFile } from '#protocol/runbook.ts'
 import { faultSchema } from '#chaos/fault-schema.ts'
 import { configurableStacks } from './topology-file.ts'
+import { isMapping } from './read-yaml.ts'
 
 type Json = { readonly [key: string]: unknown }
-
-function isJson(value: unknown): value is Json {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
-}
 
 /** Any constrained scalar may instead be a string that contains `${name}`. */
 const parameterReference = { type: 'string', pattern: '\\$\\{[a-z][a-z0-9-]*\\}' }
@@ -21,19 +18,14 @@ function takesParameter({ type, enum: enumValues, pattern }: Json): boolean {
 
 function allowParameters(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(allowParameters)
-  if (!isJson(value)) return value
+  if (!isMapping(value)) return value
   // Constants such as `kind` select a branch of the schema, so they must be literal.
   if (takesParameter(value) && value['const'] === undefined) {
     const { description, examples, default: fallback, ...rest } = value
-    return {
-      ...(description === undefined ? {} : { description }),
-      ...(examples === undefined ? {} : { examples }),
-      // Omit a default that zod gives in parsed form, such as milliseconds for a duration.
-      ...(fallback === undefined || typeof fallback !== String(rest['type']).replace('integer', 'number')
-        ? {}
-        : { default: fallback }),
-      anyOf: [rest, { $ref: '#/definitions/parameter' }],
-    }
+    // Omit a default that zod gives in parsed form, such as milliseconds for a duration.
+    const isAsWritten = typeof fallback === String(rest['type']).replace('integer', 'number')
+    const anyOf = [rest, { $ref: '#/definitions/parameter' }]
+    return { description, examples, default: isAsWritten ? fallback : undefined, anyOf }
   }
   return Object.fromEntries(
     Object.entries(value).map(([key, each]) => [key, isDeclaration(key, each) ? each : allowParameters(each)]),
@@ -42,7 +34,7 @@ function allowParameters(value: unknown): unknown {
 
 /** Keys and parameter declarations cannot reference parameters. */
 function isDeclaration(key: string, value: unknown): boolean {
-  return key === 'propertyNames' || (key === 'parameters' && isJson(value) && 'propertyNames' in value)
+  return key === 'propertyNames' || (key === 'parameters' && isMapping(value) && 'propertyNames' in value)
 }
 
 /** The content of runbooks/runbook.schema.json. Uses draft 7, which has the widest editor support. */
@@ -54,12 +46,12 @@ export function runbookSchema(): string {
     target: 'draft-7',
   })
   const generated = allowParameters(plain)
-  const { $schema, definitions, ...rest } = isJson(generated) ? generated : {}
+  const { $schema, definitions, ...rest } = isMapping(generated) ? generated : {}
   const schema = {
     $schema,
     title: 'firedrill runbook',
     ...rest,
-    definitions: { parameter: parameterReference, ...(isJson(definitions) ? definitions : {}) },
+    definitions: { parameter: parameterReference, ...(isMapping(definitions) ? definitions : {}) },
   }
   return `${JSON.stringify(schema, null, 2)}\n`
 }

@@ -2,7 +2,7 @@
 import { parseFaultTarget } from '#protocol/fault-target.ts'
 import { servicesOf } from '#chaos/proof/targets.ts'
 import { targetName } from '#protocol/service.ts'
-import { describeStack, stackOf } from '#harness/registry.ts'
+import { dataSetsOf, describeStack } from '#harness/registry.ts'
 import { type FaultSpec, isPermanent } from '#protocol/faults.ts'
 import type { ActionSpec, AwaitedEvent, Runbook, SingleStep } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
@@ -47,7 +47,7 @@ export function semanticProblems(loaded: Runbook, permissions: Permissions): rea
 /** Each data set is measured separately, so its own part of the load must suffice. */
 function loadProblems(runbook: Runbook): readonly Problem[] {
   const { topology, load } = runbook
-  for (const { name, areas } of stackOf(topology).dataSets(topology)) {
+  for (const { name, areas } of dataSetsOf(topology)) {
     const part = loadFromAreas(load, areas)
     if (part.from.length === 0) {
       const message = `data set ${name} gets no load from ${load.from.join(', ')}. Add ${areas.join(' or ')} to the list.`
@@ -125,9 +125,7 @@ function targetProblems(topology: Topology, path: Path, target: string): readonl
 function actionProblems(path: Path, action: ActionSpec, topology: Topology): readonly Problem[] {
   const { regions } = topology
   const { kind, to, 'data-set': dataSet } = action
-  const names = stackOf(topology)
-    .dataSets(topology)
-    .map(({ name }) => name)
+  const names = dataSetsOf(topology).map(({ name }) => name)
   const unknown = dataSet === undefined ? null : unknownAmong(names, dataSet)
   if (unknown !== null) return [{ path: [...path, 'data-set'], ...unknown }]
   // A rollback skips a switchover to the current primary, so it is valid even with one region.

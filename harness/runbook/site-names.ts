@@ -19,8 +19,9 @@ import { messageOf } from '#runtime/message-of.ts'
 import { formatPath, type Path } from '#protocol/runbook-steps.ts'
 import { listServices } from '#world/registry.ts'
 import { modes } from '#protocol/steering/modes.ts'
+import { stringsIn } from '#runtime/json-strings.ts'
 import { unsupportedBySteering } from './capabilities.ts'
-import type { Problem, SchemaProblem } from './problems.ts'
+import { type Problem, type SchemaProblem, valueAt } from './problems.ts'
 import {
   chooseFirst,
   isRegionRole,
@@ -40,11 +41,6 @@ export function insertSiteNames(layout: Layout, expected: string): string {
   return expected.replace(regionNameRule, oneOf(layout.regions)).replace(areaNameRule, oneOf(areasOf(layout)))
 }
 
-/** Returns null if the region exists. */
-function unknownRegion(layout: Layout, name: string): Mismatch | null {
-  return unknownAmong(layout.regions, name)
-}
-
 export function unknownAmong(names: readonly string[], name: string): Mismatch | null {
   return names.includes(name) ? null : { expected: `expected ${oneOf(names)}`, found: JSON.stringify(name) }
 }
@@ -56,7 +52,7 @@ export function areaProblems(topology: Layout, hasExplicitAreas: boolean): reado
     const path = ['areas', area]
     if (isRegion(topology, area))
       return [{ path, message: `"${area}" is already the name of a region. Rename the area.`, atKey: true }]
-    const unknown = unknownRegion(topology, nearest)
+    const unknown = unknownAmong(topology.regions, nearest)
     return unknown === null ? [] : [{ path, ...unknown }]
   })
   if (hasExplicitAreas || problems.length === 0) return problems
@@ -109,13 +105,6 @@ function unknownInTarget(topology: Topology, target: string): NameProblem | null
   return { expected: `expected sites among ${sitesOf(topology).join(', ')}`, found: `${unknown} in ${found}` }
 }
 
-function steeringWith(service: string): readonly string[] {
-  const owners = Object.entries(modes).filter(([, { area, region }]) =>
-    [area.service, region?.service].includes(service),
-  )
-  return owners.map(([mode]) => `topology.steering: ${mode}`)
-}
-
 function unknownService(topology: Topology, target: string): NameProblem | null {
   try {
     servicesOf(topology, target)
@@ -123,35 +112,23 @@ function unknownService(topology: Topology, target: string): NameProblem | null 
   } catch (error) {
     const known = listServices(topology).map(({ service }) => service)
     const absent = servicesInTarget(target).find(({ service }) => !known.includes(service))
-    const [setting] = steeringWith(absent?.service ?? '')
-    if (setting === undefined) return { message: messageOf(error) }
-    return { expected: `expected a world with ${setting}`, found: JSON.stringify(absent?.name) }
+    const owner = Object.entries(modes).find(([, { area, region }]) =>
+      [area.service, region?.service].includes(absent?.service ?? ''),
+    )
+    if (owner === undefined) return { message: messageOf(error) }
+    return { expected: `expected a world with topology.steering: ${owner[0]}`, found: JSON.stringify(absent?.name) }
   }
 }
 
-interface Text {
-  readonly path: Path
-  readonly text: string
-  /** The `kind` key of the same mapping. */
-  readonly kind: unknown
-}
-
-function textsIn(value: unknown, path: Path, kind?: unknown): readonly Text[] {
-  if (typeof value === 'string') return [{ path, text: value, kind }]
-  if (typeof value !== 'object' || value === null) return []
-  if (Array.isArray(value)) return value.flatMap((each, index) => textsIn(each, [...path, index]))
-  return Object.entries(value).flatMap(([key, each]) => textsIn(each, [...path, key], Reflect.get(value, 'kind')))
-}
-
-function unknownAt(topology: Topology, { path, text, kind }: Text): NameProblem | null {
+function unknownAt(topology: Topology, root: unknown, path: Path, text: string): NameProblem | null {
   const [block, key] = path
   const place = path.slice(-2).join('.')
   if (path.includes('json')) return null
-  if (block === 'topology' && key === 'home') return unknownRegion(topology, text)
+  if (block === 'topology' && key === 'home') return unknownAmong(topology.regions, text)
   if (block === 'load' && key === 'from') return unknownAmong(areasOf(topology), text)
-  if (place === 'action.to' && text !== 'standby') return unknownRegion(topology, text)
+  if (place === 'action.to' && text !== 'standby') return unknownAmong(topology.regions, text)
   if (/^(shift-traffic\.(from|to)|\d+\.(un)?drain)$/.test(place) && !isRegionRole(text))
-    return unknownRegion(topology, text)
+    return unknownAmong(topology.regions, text)
   if (place === 'exec.in')
     return unlessUnresolved(() => {
       resolveService(topology, text, nominalRoles(topology), chooseFirst)
@@ -162,7 +139,8 @@ function unknownAt(topology: Topology, { path, text, kind }: Text): NameProblem 
     const hosts = [...services.map(({ hostname }) => hostname), ...services.map(targetName)]
     return unknownAmong([...new Set(hosts.map((host) => host.toLowerCase()))], URL.parse(text)?.hostname ?? text)
   }
-  return place === 'fault.target' ? findUnknownSiteInTarget(topology, kind, text) : null
+  if (place !== 'fault.target') return null
+  return findUnknownSiteInTarget(topology, valueAt(root, path.with(-1, 'kind')), text)
 }
 
 /**
@@ -183,9 +161,9 @@ export function withSiteProblems(
     atKey === true && (path.length === 1 || path[0] === 'topology')
   if (found.some(isMisspelt)) return found
   const reported = new Set(found.map(({ path }) => formatPath(path)))
-  const unknown = textsIn(root, []).flatMap((text): Problem[] => {
-    const problem = reported.has(formatPath(text.path)) ? null : unknownAt(topology, text)
-    return problem === null ? [] : [{ path: text.path, ...problem }]
+  const unknown = stringsIn(root).flatMap(({ path, text }): Problem[] => {
+    const problem = reported.has(formatPath(path)) ? null : unknownAt(topology, root, path, text)
+    return problem === null ? [] : [{ path, ...problem }]
   })
   return [...found.map((each) => ({ ...each, expected: insertSiteNames(topology, each.expected) })), ...unknown]
 }

@@ -7,7 +7,8 @@ import { statedSteering, steeringOf } from '#protocol/steering/settings.ts'
 import { deploymentOf } from '#world/registry.ts'
 import { topologyDifferences } from '#protocol/topology-difference.ts'
 import { loadTopology } from './topology-file.ts'
-import { loadRunbooks, parseRunbook, type RunbookInvalid } from './validate.ts'
+import { loadRunbooks, parseRunbook } from './validate.ts'
+import type { RunbookInvalid } from './problems.ts'
 
 function parse(steering: string, set: readonly string[] = []) {
   const text = `title: Test\ntopology:\n  steering: ${steering}\nload: { rate: 100/s }\nmethod: [hold: 1s]\n`

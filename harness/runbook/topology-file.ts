@@ -68,11 +68,6 @@ export function selectedStack(stated: unknown): string {
   ])
 }
 
-/** The topology of a runbook that states none. @throws RunbookInvalid if no plug-in supplies one */
-export function topologyOfDefaultStack(): Topology {
-  return schemaFor({}).parse({ stack: selectedStack({}) })
-}
-
 /** Assumes that `wrongStackProblems` found nothing. */
 export function schemaFor(stated: unknown): SettingsSchema {
   return configurableStacks().get(selectedStack(stated))!

@@ -24,9 +24,10 @@ import { drillName } from '#harness/record/drill-folder.ts'
 import { overrideGateway } from '#test/fixtures/override-gateway.ts'
 import { fenceBreak } from '#services/shared/reference/fence.ts'
 import { loadWorldConfig } from '#services/shared/reference/config.ts'
-import { createLoadPlan } from './load-plan.ts'
 import { methodLeaves } from '#protocol/runbook-steps.ts'
-import { parseRunbook, RunbookInvalid } from './validate.ts'
+import { createLoadPlan } from './load-plan.ts'
+import { parseRunbook } from './validate.ts'
+import { RunbookInvalid } from './problems.ts'
 
 /** Values at, below and above every parser's bounds. */
 const durations = [

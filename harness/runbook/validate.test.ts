@@ -362,7 +362,7 @@ void test('a parameter error is reported at its line or its --set option', () =>
   )
   assert.match(
     errorsFor(withParameters, 'were=a'),
-    /^--set were=a: expected a parameter of the runbook \(where, rate, long\) or a path such as topology\.commit, found "were" \(did you mean "where"\?\)$/,
+    /^--set were=a: expected a parameter of the runbook \(where, rate, long\) or a path such as topology\.links, found "were" \(did you mean "where"\?\)$/,
   )
   assert.equal(
     errorsFor(withParameters.replace('default: a', 'default: c').replace("'region ${where}'", 'region a')),

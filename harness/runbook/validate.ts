@@ -1,6 +1,5 @@
 // Loads and validates runbooks, reporting every problem with its file, line and column.
 import { existsSync } from 'node:fs'
-import { readdir } from 'node:fs/promises'
 import { basename, dirname, join, sep } from 'node:path'
 import { type Document, isMap, isScalar, isSeq, LineCounter } from 'yaml'
 import { z } from 'zod'
@@ -42,6 +41,7 @@ import {
   wrongStackProblems,
 } from './topology-file.ts'
 import { overrideLink, setsTopology } from './topology-overrides.ts'
+import { shippedNames } from './option-file.ts'
 
 export interface ValidateOptions {
   /** Settings from `--topology`. They override the runbook, and `--set` overrides them. */
@@ -57,8 +57,6 @@ export interface ValidateOptions {
 /** Limits the cost of resolving a path, which is quadratic in its length. */
 const maxSettingLength = 5000
 
-export { RunbookInvalid } from './problems.ts'
-
 export interface LoadedRunbook {
   /** The file name without its extension, sanitized for printing but not for use in paths. */
   readonly name: string
@@ -73,8 +71,7 @@ const shippedFolder = join(import.meta.dirname, '..', '..', 'runbooks')
 
 /** Names of the built-in runbooks. */
 export async function shippedRunbooks(): Promise<readonly string[]> {
-  const files = await readdir(shippedFolder)
-  return files.filter((file) => file.endsWith('.yaml')).map((file) => basename(file, '.yaml'))
+  return shippedNames({ folder: 'runbooks' })
 }
 
 async function locate(nameOrPath: string): Promise<string> {
@@ -127,17 +124,13 @@ async function parseSource(source: Source, options: ValidateOptions): Promise<Lo
   return { name, file: toPrintable(file), ...parseWithLocations(source, { ...options, topology, set }) }
 }
 
-async function readDocument(nameOrPath: string): Promise<ReturnType<typeof readYaml>> {
-  const { shown, text } = await readSource(nameOrPath)
-  return readYaml(shown, text, new LineCounter())
-}
-
 /**
  * The settings that a runbook inherits from a running world; none if it names another stack.
  * @throws RunbookInvalid
  */
 export async function inheritedTopology(nameOrPath: string, world: Topology): Promise<TopologySettings> {
-  const document = await readDocument(nameOrPath)
+  const { shown, text } = await readSource(nameOrPath)
+  const document = readYaml(shown, text, new LineCounter())
   if ((document.getIn(['topology', 'stack']) ?? world.stack) !== world.stack) return {}
   selectStack(document, world.stack)
   const block = document.get('topology', true)
@@ -198,9 +191,10 @@ function parseWithLocations(
   const stack = overridden ?? topology['stack'] ?? document.getIn(['topology', 'stack'])
   const stackProblems = selectStack(document, selectedStack({ stack }), isShipped)
   const changed = applyOptions(document, whole === null ? withoutRunbookDefaults(topology) : {}, set, optionPrefix)
+  const placeOf = (problem: Problem): string =>
+    optionBehind(problem, changed) ?? formatLocation(file, document, lineCounter, problem)
   const excess = expansionProblem(document)
-  if (excess !== null)
-    throw new RunbookInvalid([`${placeOf(excess, file, document, lineCounter, changed)}: ${formatProblem(excess)}`])
+  if (excess !== null) throw new RunbookInvalid([`${placeOf(excess)}: ${formatProblem(excess)}`])
   const { problems: parameterProblems, templates, skipped } = substituteParameters(document, used)
   const {
     runbook,
@@ -222,11 +216,10 @@ function parseWithLocations(
   // Locating a problem is linear in the file size, so truncate the list first.
   throw new RunbookInvalid(
     sortByLocation(document, problems.slice(0, maxReportedProblems)).map((problem) => {
-      const where = placeOf(problem, file, document, lineCounter, changed)
       const template = templates.get(formatPath(problem.path))
       const from =
         template === undefined || unfilled.has(formatPath(problem.path)) ? '' : ` (from ${truncate(template)})`
-      return `${where}: ${formatProblem(problem)}${from}`
+      return `${placeOf(problem)}: ${formatProblem(problem)}${from}`
     }),
     problems.length - maxReportedProblems,
   )
@@ -338,7 +331,7 @@ function applySettings(document: Document, settings: readonly string[]): Readonl
     const match = /^([\w-]+(?:\.[\w-]+(?: <?-> [\w-]+)?|\[\d+\])*)=(.*)$/s.exec(setting)
     if (match === null)
       throw new RunbookInvalid([
-        `--set: expected path=value such as topology.commit=async or method[0].hold=5s, found ${JSON.stringify(shown)}`,
+        `--set: expected path=value such as topology.links=20ms or method[0].hold=5s, found ${JSON.stringify(shown)}`,
       ])
     const keys = [...(match[1] ?? '').matchAll(/\[(\d+)\]|[\w-]+(?: <?-> [\w-]+)?/g)]
     const path = keys.map(([key, index]) => (index === undefined ? key : Number(index)))
@@ -355,7 +348,7 @@ function applyOne(document: Document, path: Path, text: string, setting: string)
   if (path.length === 1 && !isParameter && !Object.hasOwn(runbookFile.shape, name)) {
     const names = declaredNames(document).join(', ') || 'none is declared'
     throw new RunbookInvalid([
-      `--set ${setting}: expected a parameter of the runbook (${names}) or a path such as topology.commit, found ${JSON.stringify(name)}${didYouMean(String(name), declaredNames(document))}`,
+      `--set ${setting}: expected a parameter of the runbook (${names}) or a path such as topology.links, found ${JSON.stringify(name)}${didYouMean(String(name), declaredNames(document))}`,
     ])
   }
   try {
@@ -411,13 +404,7 @@ function checkPath(document: Document, path: Path): void {
   }
 }
 
-function placeOf(
-  { path, atKey = false }: Problem,
-  file: string,
-  document: Document,
-  lineCounter: LineCounter,
-  changed: ReadonlyMap<string, string>,
-): string {
+function optionBehind({ path, atKey }: Problem, changed: ReadonlyMap<string, string>): string | undefined {
   for (let length = path.length; length > 0; length -= 1) {
     const setting = changed.get(formatPath(path.slice(0, length)))
     if (setting !== undefined) return setting
@@ -425,6 +412,5 @@ function placeOf(
   // A setting also creates any missing parent keys, so it may be the source of an unknown key.
   const text = formatPath(path)
   const maker = atKey ? [...changed.keys()].find((each) => each.startsWith(`${text}.`)) : undefined
-  if (maker !== undefined) return changed.get(maker) ?? ''
-  return formatLocation(file, document, lineCounter, { path, atKey })
+  return maker && changed.get(maker)
 }

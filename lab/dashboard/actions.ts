@@ -18,13 +18,7 @@ import { messageOf } from '#runtime/message-of.ts'
 import { readLiveDrill } from '#harness/drill/live-drill.ts'
 import { healWorld } from '#harness/drill/heal-world.ts'
 import { checkFaultSemantics, injectManualFault } from '#harness/runbook/manual-fault.ts'
-import {
-  inheritedTopology,
-  type LoadedRunbook,
-  loadRunbook,
-  RunbookInvalid,
-  shippedRunbooks,
-} from '#harness/runbook/validate.ts'
+import { type LoadedRunbook, loadRunbooks, shippedRunbooks } from '#harness/runbook/validate.ts'
 import { stackOf } from '#harness/registry.ts'
 import { describeTopologyMismatch, requiresApproval } from './catalogue.ts'
 import { readForm } from './fault-form.ts'
@@ -170,8 +164,6 @@ export class DashboardActions {
       )
     const { state, holder } = await inspectWorldLock(this.#context.docker, this.#name, this.#watch.world)
     if (state === 'held') throw new ActionRefused(worldLockedError(this.#name, holder).message)
-    const topology = await inheritedTopology(runbook, present)
-    const approves = await requiresApproval(runbook, { topology, set })
     const logFile = drillLogFile(this.#name)
     const detached = startDetached({
       program: [
@@ -181,7 +173,7 @@ export class DashboardActions {
         '--world',
         this.#name,
         ...set.flatMap((each) => ['--set', each]),
-        ...(approves ? ['--approve-in-dashboard'] : []),
+        ...(requiresApproval(loaded) ? ['--approve-in-dashboard'] : []),
         ...(differing.length > 0 ? ['--recreate', '--yes'] : []),
       ],
       cwd: process.cwd(),
@@ -203,16 +195,11 @@ export class DashboardActions {
 
   async #loadForDrill(runbook: string, set: readonly string[]): Promise<LoadedRunbook> {
     if (!(await shippedRunbooks()).includes(runbook)) refuseField('runbook', 'expected one of the shipped runbooks')
-    try {
-      const topology = await inheritedTopology(runbook, this.#watch.observed.topology)
-      return await loadRunbook(runbook, { topology, set, canApprove: true })
-    } catch (error) {
-      if (!(error instanceof RunbookInvalid)) throw error
-      throw new ActionRefused(
-        'the runbook is invalid with these settings',
-        error.problems.map((message) => ({ field: 'set', message })),
-      )
-    }
+    const world = this.#watch.observed.topology
+    const { valid, problems } = await loadRunbooks([runbook], { world, set, canApprove: true })
+    if (valid[0] !== undefined) return valid[0]
+    const fieldProblems = problems.map((message) => ({ field: 'set', message }))
+    throw new ActionRefused('the runbook is invalid with these settings', fieldProblems)
   }
 
   async approve({ id, approved }: z.infer<typeof approvalRequest>): Promise<string> {

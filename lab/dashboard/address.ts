@@ -1,13 +1,13 @@
 // Finds the address of a world's dashboard, and starts the dashboard if it is not running.
 import { readFile } from 'node:fs/promises'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { z } from 'zod'
 import { lastLines } from '#runtime/child-process.ts'
 import { startDetached } from '#world/host/detached.ts'
 import { dashboardFile, dashboardLockFile, dashboardLogFile } from '#world/host/world-files.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { inspectFileLock } from '#world/host/process-lock.ts'
-import { parseJson } from '#runtime/parse-json.ts'
+import { readJsonFile } from '#runtime/json-file.ts'
+import { pollUntil } from '#runtime/wait.ts'
 
 export const dashboardAddress = z.object({ pid: z.number(), port: z.number(), token: z.string() })
 export type DashboardAddress = z.infer<typeof dashboardAddress>
@@ -24,8 +24,7 @@ export function urlOf({ port, token }: DashboardAddress): string {
 async function running(world: string): Promise<DashboardAddress | null> {
   const { state, holder } = await inspectFileLock(dashboardLockFile(world))
   if (state !== 'held') return null
-  const text = await readFile(dashboardFile(world), 'utf8').catch(() => null)
-  const { data: address } = dashboardAddress.safeParse(parseJson(text))
+  const address = await readJsonFile(dashboardFile(world), dashboardAddress)
   return address?.pid === holder.pid ? address : null
 }
 
@@ -46,15 +45,12 @@ export async function ensureDashboard(
     logFile,
     environment,
   })
-  let exitCode: number | null = null
-  void ended.then((code) => (exitCode = code))
-  for (let waitedMs = 0; waitedMs < startsWithinMs; waitedMs += pollIntervalMs) {
-    await sleep(pollIntervalMs)
-    // Check before the exit code, because another command may have started a dashboard first.
-    const address = await running(world)
-    if (address !== null) return urlOf(address)
-    if (exitCode !== null && exitCode !== 0) break
-  }
+  let hasFailed = false
+  // It exits with 0 if another command has started a dashboard first.
+  void ended.then((code) => (hasFailed = code !== 0))
+  const isSettled = (found: DashboardAddress | null): boolean => found !== null || hasFailed
+  const address = await pollUntil(() => running(world), isSettled, startsWithinMs, pollIntervalMs)
+  if (address !== null) return urlOf(address)
   const lastLine = lastLines(await readFile(logFile, 'utf8').catch(() => ''), 1).replace(/^firedrill: /, '')
   throw new EnvironmentError(
     `the dashboard of world ${world} did not start: ${lastLine || 'no output'}. See ${logFile}`,

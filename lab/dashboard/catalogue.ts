@@ -1,14 +1,8 @@
 // Lists the built-in runbooks for the dashboard, with their parameters and their differences from this world's topology.
 import type { Topology } from '#protocol/topology.ts'
-import {
-  loadRunbook,
-  type LoadedRunbook,
-  RunbookInvalid,
-  shippedRunbooks,
-  inheritedTopology,
-  type ValidateOptions,
-} from '#harness/runbook/validate.ts'
+import { type LoadedRunbook, loadRunbooks, shippedRunbooks } from '#harness/runbook/validate.ts'
 import { topologyDifferences } from '#protocol/topology-difference.ts'
+import { allLeaves } from '#protocol/runbook-steps.ts'
 import type { RunbookEntry, RunbookParameter } from './model/catalogue.ts'
 
 export async function runbookCatalogue(topology: Topology): Promise<readonly RunbookEntry[]> {
@@ -17,29 +11,23 @@ export async function runbookCatalogue(topology: Topology): Promise<readonly Run
   return entries.filter((each) => each !== null)
 }
 
-/** Omits runbooks that are invalid for this world's stack or sites. */
-function ignoreInvalid(error: unknown): null {
-  if (error instanceof RunbookInvalid) return null
-  throw error
-}
-
+/** Returns null if the runbook is invalid for this world's stack or sites. */
 async function entryOf(name: string, world: Topology): Promise<RunbookEntry | null> {
-  const topology = await inheritedTopology(name, world)
-  const loaded = await loadRunbook(name, { topology, set: [], canApprove: true }).catch(ignoreInvalid)
+  const [loaded] = (await loadRunbooks([name], { world, set: [], canApprove: true })).valid
   if (loaded?.runbook.topology.stack !== world.stack) return null
   return {
     name,
     title: loaded.runbook.title,
     steps: loaded.runbook.method.length,
-    asksForApproval: await requiresApproval(name, { topology, set: [] }),
+    asksForApproval: requiresApproval(loaded),
     parameters: parametersOf(loaded),
     otherTopology: describeTopologyMismatch(loaded, world),
   }
 }
 
 /** Whether the runbook has a step that waits for a person's approval. */
-export async function requiresApproval(name: string, options: Omit<ValidateOptions, 'canApprove'>): Promise<boolean> {
-  return (await loadRunbook(name, { ...options, canApprove: false }).catch(ignoreInvalid)) === null
+export function requiresApproval({ runbook }: LoadedRunbook): boolean {
+  return allLeaves(runbook).some(({ step }) => step.approve !== undefined && step.skipped === undefined)
 }
 
 function parametersOf({ runbook }: LoadedRunbook): readonly RunbookParameter[] {

@@ -34,10 +34,7 @@ export function composeState(observed: WorldObservations, nowMs: number): Dashbo
     links: linksOf(observed),
     faults: faultsOf(observed),
     timeline: timelineOf(observed, Object.keys(stack.dataSets).length > 0),
-    drill:
-      observed.drill === null
-        ? null
-        : { ...observed.drill, hasReport: observed.drillHasReport, isAlive: observed.drillIsAlive },
+    drill: observed.drill,
     launch: observed.launch,
     watchdog: observed.watchdog,
     busyWith: observed.busyWith,
@@ -120,31 +117,18 @@ function conditionOf(
   if (isFenced) return { condition: 'fenced', delayMs, note: 'cut by the fence device' }
   const down = classes.filter((each) => !each.up)
   if (classes.length > 0 && down.length === classes.length) return { condition: 'down', delayMs, note: 'cut' }
-  const notes = [
-    ...(down.length > 0 ? [`cut for ${down.map((each) => each.class).join(', ')}`] : []),
-    ...(isDelayed ? [`delay ${delayMs} ms`] : []),
-    ...percentNote('loss', classes, (each) => each.loss),
-    ...percentNote('jitter', classes, (each) => each.jitter),
-    ...percentNote('reorder', classes, (each) => each.reorder),
-    ...slowest(classes),
-  ]
+  const notes: string[] = []
+  if (down.length > 0) notes.push(`cut for ${down.map((link) => link.class).join(', ')}`)
+  if (isDelayed) notes.push(`delay ${delayMs} ms`)
+  for (const setting of ['loss', 'jitter', 'reorder'] as const) {
+    const max = Math.max(0, ...classes.map((link) => link[setting]))
+    if (max > 0) notes.push(`${setting} ${Math.round(max * 100)} %`)
+  }
+  const limits = classes.map(({ bandwidthBps }) => bandwidthBps).filter((limit) => limit > 0)
+  if (limits.length > 0) notes.push(`at most ${formatBits(Math.min(...limits))}`)
   return notes.length === 0
     ? { condition: 'up', delayMs, note: null }
     : { condition: 'degraded', delayMs, note: notes.join(', ') }
-}
-
-function percentNote(
-  word: string,
-  classes: readonly EffectiveLink[],
-  value: (each: EffectiveLink) => number,
-): readonly string[] {
-  const max = Math.max(0, ...classes.map(value))
-  return max === 0 ? [] : [`${word} ${Math.round(max * 100)} %`]
-}
-
-function slowest(classes: readonly EffectiveLink[]): readonly string[] {
-  const limited = classes.map((each) => each.bandwidthBps).filter((each) => each > 0)
-  return limited.length === 0 ? [] : [`at most ${formatBits(Math.min(...limited))}`]
 }
 
 function formatBits(bits: number): string {

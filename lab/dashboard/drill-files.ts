@@ -24,9 +24,8 @@ export class DrillFiles {
   async read(keep: (event: TimelineEvent) => void): Promise<void> {
     const observed = this.#observed
     const drill = await readLiveDrill(observed.world)
-    observed.drill = drill
-    observed.drillIsAlive = drill !== null && isAlive(drill.pid)
-    observed.drillHasReport = drill !== null && existsSync(join(drill.folder, 'report.html'))
+    const hasReport = drill !== null && existsSync(join(drill.folder, 'report.html'))
+    observed.drill = drill && { ...drill, hasReport, isAlive: isAlive(drill.pid) }
     const newLines = await this.#watchdogLog.read()
     observed.watchdog = [...observed.watchdog, ...newLines].slice(-shownWatchdogLines)
     if (drill === null) return

@@ -1,7 +1,6 @@
 // The latest raw results of the dashboard's probes.
 import type { HostEstimate } from '#protocol/hosts.ts'
 import { areasOf, mapSites } from '#protocol/layout.ts'
-import type { LiveDrill } from '#protocol/live-drill.ts'
 import type { Area, Site } from '#protocol/sites.ts'
 import type { AgentStatus } from '#protocol/steering/agent.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
@@ -11,7 +10,7 @@ import { type ContainerFacts, includesTarget, type Target } from '#protocol/serv
 import { listServices } from '#world/registry.ts'
 import type { ContainerState, StackState } from '#protocol/stack-state.ts'
 import { LoadSeries } from './load-series.ts'
-import type { LaunchState } from './model/state.ts'
+import type { DashboardState, LaunchState } from './model/state.ts'
 
 export const pollMs = 700
 export const slowPollMs = 3000
@@ -43,9 +42,7 @@ export interface WorldObservations {
   traffic: ReadonlyMap<string, number>
   readonly faults: Map<string, TrackedFault>
   readonly events: Map<string, TimelineEvent>
-  drill: LiveDrill | null
-  drillHasReport: boolean
-  drillIsAlive: boolean
+  drill: DashboardState['drill']
   launch: LaunchState | null
   watchdog: readonly string[]
   /** Wall time of this host minus the world's monotonic clock, ms. Null before the clock was read. */
@@ -69,8 +66,6 @@ export function emptyObservations(world: string, topology: Topology): WorldObser
     faults: new Map(),
     events: new Map(),
     drill: null,
-    drillHasReport: false,
-    drillIsAlive: false,
     launch: null,
     watchdog: [],
     clockOffsetMs: null,

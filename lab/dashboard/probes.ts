@@ -1,5 +1,5 @@
 // The probes that the dashboard repeats. Each has its own timeout, so an unresponsive component does not delay the others.
-import { loadStatus, type LoadStatus, type Operation } from '#protocol/operation.ts'
+import type { Operation } from '#protocol/operation.ts'
 import type { Area } from '#protocol/sites.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { counters, type LedgerEntry, ledgerReply, linksReply, type LinksReply } from '#protocol/wan.ts'
@@ -23,11 +23,11 @@ export interface WanObservation {
 
 export async function probeWan(world: RunningWorld): Promise<WanObservation> {
   const get = { method: 'GET', timeoutMs: probeTimeoutMs } as const
-  const [links, ledger, counted, clock, dormant] = await Promise.all([
+  const [links, ledger, counted, clockOffsetMs, dormant] = await Promise.all([
     world.gateway.wan({ ...get, path: '/links', reply: linksReply }),
     world.gateway.wan({ ...get, path: '/ledger', reply: ledgerReply }),
     world.gateway.wan({ ...get, path: '/counters', reply: counters }),
-    readClock(world),
+    readClockOffsetMs(world),
     dormantTargets(world),
   ])
   const bytes = new Map<string, number>()
@@ -35,24 +35,14 @@ export async function probeWan(world: RunningWorld): Promise<WanObservation> {
     const key = `${each.from}>${each.to}`
     bytes.set(key, (bytes.get(key) ?? 0) + each.bytes)
   }
-  return { links, dormant, ledger: ledger.entries, bytes, nowNs: BigInt(counted.atNs), ...clock }
+  return { links, dormant, ledger: ledger.entries, bytes, nowNs: BigInt(counted.atNs), clockOffsetMs }
 }
 
-async function readClock(world: RunningWorld): Promise<{ readonly clockOffsetMs: number }> {
+async function readClockOffsetMs(world: RunningWorld): Promise<number> {
   const beforeMs = Date.now()
   const nowNs = await world.wan.clockNs(probeTimeoutMs)
   const middleMs = (beforeMs + Date.now()) / 2
-  return { clockOffsetMs: middleMs - Number(nowNs / 1000n) / 1000 }
-}
-
-export function probeLoad(world: RunningWorld, area: Area, port: number): Promise<LoadStatus> {
-  return world.gateway.control(`client.${area}`, {
-    method: 'GET',
-    path: '/load',
-    port,
-    timeoutMs: probeTimeoutMs,
-    reply: loadStatus,
-  })
+  return middleMs - Number(nowNs / 1000n) / 1000
 }
 
 /** Polls event sources. Each numbers its own events, and starts again at 0 when its process restarts. */

@@ -5,8 +5,7 @@ import type { AddressInfo } from 'node:net'
 import { openWorldOn } from '#world/docker/docker-world.ts'
 import { dashboardFile, dashboardLockFile } from '#world/host/world-files.ts'
 import { tryLock } from '#world/host/process-lock.ts'
-import { findContainer, readInventory } from '#world/docker/world-containers.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { findContainer, requireInventory } from '#world/docker/world-containers.ts'
 import { type ActionsContext, DashboardActions } from './actions.ts'
 import type { DashboardAddress } from './address.ts'
 import { composeState } from './compose-state.ts'
@@ -36,11 +35,7 @@ export async function runDashboard(options: DashboardOptions): Promise<void> {
   await using _lock = attempt.lock
   const live = new StateBroadcaster()
   const publishing = debounced(publishMs, () => live.publish(composeState(observed, Date.now())))
-  const { topology } = await readInventory(docker, world)
-  if (topology === null)
-    throw new EnvironmentError(
-      `the topology of world ${world} cannot be read. Recreate it with ./firedrill up --recreate`,
-    )
+  const { topology } = await requireInventory(docker, world)
   const observed = emptyObservations(world, topology)
   const watch = new WorldWatcher(docker, observed, publishing)
   const token = randomBytes(24).toString('base64url')

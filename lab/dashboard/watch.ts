@@ -18,9 +18,10 @@ import { eventSourcesOf } from '#harness/drill/event-sources.ts'
 import { listServices } from '#world/registry.ts'
 import { targetName } from '#protocol/service.ts'
 import type { Topology } from '#protocol/topology.ts'
+import { clientOf } from '#harness/drill/load.ts'
 import { DrillFiles } from './drill-files.ts'
 import { pollMs, slowPollMs, type WorldObservations } from './observed.ts'
-import { EventFollower, OperationFollower, probeLoad, probeWan, type WanObservation } from './probes.ts'
+import { EventFollower, OperationFollower, probeWan, type WanObservation } from './probes.ts'
 import { cachingProbe, dataSetShownFor, pollProblems, pollStackState } from './stack-status.ts'
 
 const presenceMs = 2000
@@ -32,10 +33,10 @@ const maxEvents = 600
 
 export class WorldWatcher {
   readonly observed: WorldObservations
+  readonly changed: () => void
   readonly #docker: Engine['docker']
   readonly #probe = cachingProbe()
   readonly #events = new EventFollower()
-  readonly #onChange: () => void
   readonly #drillFiles: DrillFiles
   readonly #stopping = new AbortController()
   readonly #operations: Readonly<Record<Area, OperationFollower>>
@@ -49,7 +50,7 @@ export class WorldWatcher {
 
   constructor(docker: Engine['docker'], observed: WorldObservations, onChange: () => void) {
     this.#docker = docker
-    this.#onChange = onChange
+    this.changed = onChange
     this.observed = observed
     this.#operations = mapSites(siteKeys(observed.loads), () => new OperationFollower())
     this.#drillFiles = new DrillFiles(this.observed)
@@ -81,11 +82,7 @@ export class WorldWatcher {
     if (this.observed.clockOffsetMs === null) return
     const nowNs = BigInt(Math.round((Date.now() - this.observed.clockOffsetMs) * 1e6))
     this.#keep({ atNs: nowNs.toString(), source: 'harness', site: 'dashboard', kind, reason })
-    this.#onChange()
-  }
-
-  changed(): void {
-    this.#onChange()
+    this.changed()
   }
 
   /** Resolves when the world is removed or `stop` is called. */
@@ -135,7 +132,7 @@ export class WorldWatcher {
       await this.#openIfNeeded()
       const doing = await this.#lockingCommand()
       observed.busyWith = doing
-      this.#onChange()
+      this.changed()
       this.#receivedAtMs = performance.now()
       return observed.containers.length > 0 || (doing !== null && !doing.startsWith('down'))
     } catch (error) {
@@ -180,7 +177,7 @@ export class WorldWatcher {
 
   #unreachable(error: unknown): void {
     this.observed.unreachable = messageOf(error)
-    this.#onChange()
+    this.changed()
   }
 
   /** Repeats `poll` while there are viewers and the world is connected. Errors are ignored. */
@@ -192,7 +189,7 @@ export class WorldWatcher {
         continue
       }
       await poll(this.#world).catch(() => {})
-      this.#onChange()
+      this.changed()
       await sleep(everyMs, undefined, { signal }).catch(() => {})
     }
   }
@@ -219,7 +216,7 @@ export class WorldWatcher {
     const { loads, clockOffsetMs } = this.observed
     const dataSets = dataSetsOf(world.topology)
     const { controlPort } = dataSets.find(({ name }) => name === dataSetShownFor(this.observed, area)) ?? dataSets[0]
-    const status = await probeLoad(world, area, controlPort)
+    const status = await clientOf(world, area, controlPort).status()
     const series = valueForSite(loads, area)
     series.running = status.running
     series.inFlight = status.inFlight
@@ -258,10 +255,8 @@ export class WorldWatcher {
     const key = `${event.atNs} ${event.source} ${event.site} ${event.kind}`
     events.set(key, event)
     if (events.size <= maxEvents) return
-    const oldest = [...events.keys()].sort((left, right) =>
-      Number(BigInt(left.split(' ')[0] ?? 0) - BigInt(right.split(' ')[0] ?? 0)),
-    )
-    for (const each of oldest.slice(0, events.size - maxEvents)) events.delete(each)
+    const [oldest] = [...events].toSorted(([, left], [, right]) => Number(BigInt(left.atNs) - BigInt(right.atNs)))
+    events.delete(oldest![0])
   }
 }
 

@@ -48,7 +48,7 @@ function renderScatter(result: Result): string {
   if (points.length === 0) return ''
   const axes = { xTitle: metrics[x]!.title, yTitle: `${metrics[y]!.title}${isRatio ? ' (%)' : ''}`, minMs: 1 }
   const caption = 'Medians, with the range of the runs. A variant is omitted if one of its times was not measured.'
-  return `<figure><div class="table" tabindex="0">${renderScatterPlot(points, axes, { width: 860, height: 400 })}</div><figcaption>${caption}</figcaption></figure>`
+  return `<figure><div class="table" tabindex="0">${renderScatterPlot(points, axes)}</div><figcaption>${caption}</figcaption></figure>`
 }
 
 function listRuns({ series }: Result): string {

@@ -6,13 +6,14 @@ import { allLeaves } from '#protocol/runbook-steps.ts'
 import { formatMs } from '#protocol/values.ts'
 import { countTargetChoices } from '#harness/runbook/role-targets.ts'
 import { loadTopology } from '#harness/runbook/topology-file.ts'
-import { type LoadedRunbook, loadRunbooks, RunbookInvalid } from '#harness/runbook/validate.ts'
+import { type LoadedRunbook, loadRunbooks, type ValidateOptions } from '#harness/runbook/validate.ts'
 import { describeStack } from '#harness/registry.ts'
 import { isRemoteArea, nearestRegion, roundTripMs } from '#protocol/layout.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { findSecrets } from '#runtime/secrets.ts'
 import { UserError } from '#runtime/user-error.ts'
+import { RunbookInvalid } from '#harness/runbook/problems.ts'
 import type { Definition, Variant } from './definition.ts'
 import { tally } from './measurement.ts'
 import { formatRoundTrips } from './metrics.ts'
@@ -36,11 +37,7 @@ export interface Plan {
   readonly result: Result
 }
 
-export interface PlanOptions {
-  /** `--set` options, which override the file. */
-  readonly set: readonly string[]
-  readonly canApprove: boolean
-  readonly allowExec?: boolean | undefined
+export interface PlanOptions extends Omit<ValidateOptions, 'topology'> {
   /** A running world's topology, for the variants that name none. */
   readonly world?: Topology | null
 }

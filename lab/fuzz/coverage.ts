@@ -1,6 +1,6 @@
 // Coverage of a fuzzing session: how often each fault kind ran, and which kinds overlapped each other or an operator command.
 import { renderTable } from '#runtime/text-table.ts'
-import type { FuzzSchedule, PlannedFault } from './schedule.ts'
+import { type FuzzSchedule, overlap } from './schedule.ts'
 
 /** Approximate duration of a switchover. */
 const commandDurationMs = 1000
@@ -12,10 +12,6 @@ export interface Coverage {
   readonly overlaps: ReadonlyMap<string, number>
   /** Number of operator commands issued during or just before a fault of each kind. */
   readonly withCommand: Readonly<Record<string, number>>
-}
-
-function overlap(one: PlannedFault, other: PlannedFault): boolean {
-  return one.fromMs <= other.toMs && other.fromMs <= one.toMs
 }
 
 function pairName(one: string, other: string): string {

@@ -109,22 +109,22 @@ export function generateSchedule(options: ScheduleOptions): FuzzSchedule {
       ? planScript(scenario.script(random), profile)
       : planFaults(random, scenario.opening(random), options, profile)
   const name = `fuzz-${options.seed}-${options.run}`
-  const isWhole: boolean = isWholeTopology(topology)
   const input = {
     title: `Run ${options.run} of seed ${options.seed}: ${scenario.name}`,
     ...fuzzCriteria(topology),
-    ...(isWhole ? {} : { topology: { ...stack.inherit?.(stated, topology), ...withoutRunbookDefaults(stated) } }),
+    topology: { ...stack.inherit?.(stated, topology), ...stated },
     load: { rate: `${options.rate ?? defaultFuzzRate}/s`, reads: 0.3 },
     ...sections,
   }
-  const text = stringify(input, { lineWidth: 120, aliasDuplicateObjects: false })
-  return {
-    name,
-    scenario: scenario.name,
-    ...plan,
-    text,
-    runbook: parseRunbook(`${name}.yaml`, text, { set: [], canApprove: false, ...(isWhole && { topology }) }),
-  }
+  return { name, scenario: scenario.name, ...plan, ...renderRunbook(`${name}.yaml`, input, topology) }
+}
+
+/** Converts a generated runbook to YAML and parses that. A whole topology cannot be stated in a runbook. */
+export function renderRunbook(file: string, input: { readonly topology: TopologySettings }, topology: Topology) {
+  const whole = isWholeTopology(topology) ? topology : undefined
+  const block = whole === undefined ? withoutRunbookDefaults(input.topology) : undefined
+  const text = stringify({ ...input, topology: block }, { lineWidth: 120, aliasDuplicateObjects: false })
+  return { text, runbook: parseRunbook(file, text, { set: [], canApprove: false, topology: whole }) }
 }
 
 function generateFaults(
@@ -158,8 +158,8 @@ function generateFaults(
       const generated = generateFault(generator, random, topology)
       if (generated === null) continue
       const fault = place(generated, planned.length === 0 ? 0 : randomStartMs(random))
-      if (planned.some((other) => conflict(topology, fault, other)) || loseEverything(topology, [...planned, fault]))
-        continue
+      if (planned.some((other) => overlap(fault, other) && shareContainer(topology, fault, other))) continue
+      if (loseEverything(topology, [...planned, fault])) continue
       if (hasHiddenFault(topology, [...planned, fault])) continue
       planned.push(fault)
       break
@@ -173,9 +173,8 @@ function randomStartMs(random: SeededRandom): number {
   return random.pick([0, random.between(50, 2000, 50), random.between(0, 8000, 250), random.between(0, 8000, 250)])
 }
 
-function conflict(topology: Topology, one: PlannedFault, other: PlannedFault): boolean {
-  if (one.toMs < other.fromMs || other.toMs < one.fromMs) return false
-  return shareContainer(topology, one, other)
+export function overlap(one: PlannedFault, other: PlannedFault): boolean {
+  return one.fromMs <= other.toMs && other.fromMs <= one.toMs
 }
 
 function lostRegions(topology: Topology, faults: readonly PlannedFault[]): readonly (string | null)[] {

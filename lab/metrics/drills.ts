@@ -52,31 +52,26 @@ export function createDrillMetrics(drills: readonly PastDrill[], live: LiveDrill
     help: 'Stored drills, by verdict.',
     labels: ['verdict'],
     values: () =>
-      verdicts.map((verdict) => [{ verdict }, drills.filter(({ journal }) => journal.verdict === verdict).length]),
+      verdicts.map((verdict) => [{ verdict }, drills.filter((drill) => drill.journal.verdict === verdict).length]),
   })
+  if (last === null) return registry
+  const { journal, endedMs } = last
   registerGauge(
     registry,
     'firedrill_drill_last_ended_timestamp_seconds',
     'When the last drill ended.',
-    () => last && last.endedMs / 1000,
+    () => endedMs / 1000,
   )
   registerGauges(registry, {
     name: 'firedrill_drill_last_verdict',
     help: '1 for the verdict of the last drill and 0 for the others, labelled with its runbook.',
     labels: ['runbook', 'verdict'],
     values: () =>
-      last === null
-        ? []
-        : verdicts.map((verdict) => [
-            { runbook: last.journal.runbook, verdict },
-            Number(verdict === last.journal.verdict),
-          ]),
+      verdicts.map((verdict) => [{ runbook: journal.runbook, verdict }, Number(verdict === journal.verdict)]),
   })
-  if (last !== null) {
-    describeResults(registry, last.journal)
-    describeIncidents(registry, last.journal)
-    describeCollection(registry, last.journal)
-  }
+  describeResults(registry, journal)
+  describeIncidents(registry, journal)
+  describeCollection(registry, journal)
   return registry
 }
 

@@ -1,10 +1,8 @@
 // Generates a soak's runbook from a seed: one fault at a time, with exponentially distributed up and repair times.
-import { stringify } from 'yaml'
 import { describeStack } from '#harness/registry.ts'
-import { isWholeTopology, withoutRunbookDefaults } from '#harness/runbook/topology-file.ts'
 import type { Topology, TopologySettings } from '#protocol/topology.ts'
 import { maxDrillMs } from '#protocol/values.ts'
-import { type LoadedRunbook, parseRunbook } from '#harness/runbook/validate.ts'
+import type { LoadedRunbook } from '#harness/runbook/validate.ts'
 import { SeededRandom } from '#runtime/seeded-random.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
@@ -12,6 +10,7 @@ import type { GeneratedFault, StepInput } from '#protocol/fuzz.ts'
 import { scalesStandbys } from '#world/registry.ts'
 import { withRoleTarget } from '../fuzz/faults.ts'
 import { type CompleteProfile, fuzzProfileOf, generateFault, longRunHypothesis } from '../fuzz/profile.ts'
+import { renderRunbook } from '../fuzz/schedule.ts'
 
 export interface SoakPlan {
   readonly seed: number
@@ -46,28 +45,21 @@ const lastHoldMs = 5000
 export function generateSoak(plan: SoakPlan): GeneratedSoak {
   validatePlan(plan)
   const { topology } = plan
-  const isWhole: boolean = isWholeTopology(topology)
   const input = {
     title: `Soak of seed ${plan.seed}: ${formatExactMs(plan.mtbfMs)} between faults and ${formatExactMs(plan.mttrMs)} to heal, on average`,
-    ...(isWhole ? {} : { topology: withoutRunbookDefaults(plan.stated) }),
+    topology: plan.stated,
     load: { rate: `${plan.rate}/s`, reads: 0.3 },
     'steady-state-hypothesis': longRunHypothesis(topology),
     method: generateMethod(plan),
   }
-  const text = stringify(input, { lineWidth: 120, aliasDuplicateObjects: false })
   const file = 'soak.yaml'
-  return {
-    name: 'soak',
-    file,
-    text,
-    runbook: parseRunbook(file, text, { set: [], canApprove: false, ...(isWhole && { topology }) }),
-  }
+  return { name: 'soak', file, ...renderRunbook(file, input, topology) }
 }
 
 function validatePlan({ forMs, mtbfMs, mttrMs, topology }: SoakPlan): void {
   if (scalesStandbys(topology))
     throw new EnvironmentError(
-      `a soak test cannot use ${describeStack(topology).label}, because the first failover would leave the standbys scaled up. Use a pattern with full-size regions, or use fuzz`,
+      `a soak test cannot use ${describeStack(topology).label}, because the first failover would leave the standbys scaled up. Use a topology with full-size regions, or use fuzz`,
     )
   const faults = forMs / (mtbfMs + mttrMs)
   if (faults > maxFaults)

@@ -37,8 +37,9 @@ export async function benchBridge({ world: name, rate, json }: KindOptions): Pro
   const measured: BridgeMetrics[] = []
   for (const bridge of bridgeNames) {
     const topology = await topologyFromOptions({ topology: 'multi-writer', set: [`bridge=${bridge}`] })
-    await withTemporaryWorld({ name, doing: 'bench bridge', interrupted }, async (ready, signal) => {
-      const world = await ready({ topology })
+    await withTemporaryWorld({ name, doing: 'bench bridge', interrupted }, async (manager) => {
+      const { signal } = manager
+      const world = await manager.ready(topology)
       measured.push(await drillProgress.step(`Measure the ${bridge} bridge`, () => measureBridge(world, rate, signal)))
     })
   }
@@ -61,12 +62,13 @@ export async function benchScale({ world: name, regions, set, rate, json }: Kind
   const report = json === true ? printNotice : print
   const result = { rate, rows: [] as ScaleRow[], wan: null as WanCapacity | null }
   for (const topology of topologies)
-    await withTemporaryWorld({ name, doing: 'bench scale', interrupted }, async (ready, signal) => {
+    await withTemporaryWorld({ name, doing: 'bench scale', interrupted }, async (manager) => {
+      const { signal } = manager
       await buildImages(engine, hostConfig(), imagesOf(topology), signal)
       const row: ScaleRow = { regions: topology.regions.length }
       const startMs = performance.now()
       try {
-        const world = await ready({ topology })
+        const world = await manager.ready(topology)
         row.startUpSeconds = (performance.now() - startMs) / 1000
         row.containers = (await world.containers()).length
         row.idle = await drillProgress.step('Measure the idle world', () => measureUsage(world, signal))
@@ -94,11 +96,9 @@ export async function runBenchmark(
 ): Promise<void> {
   const interrupted = createInterruptSignal('healing the injected faults')
   requireWritableOut(options)
-  const engine = await connectEngine(hostConfig(), printNotice)
   const dashboard = kind === 'footprint'
   await using manager = await WorldManager.open({
     ...options,
-    engine,
     interrupted,
     dashboard,
     doing: `bench ${kind}`,

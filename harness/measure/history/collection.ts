@@ -184,18 +184,6 @@ export function auditOperations(record: DrillRecord): OperationAudit {
   }
 }
 
-/** Returns the runs of missing operations that overlap `span`. */
-function collectionGapsIn(
-  { areas: accounts }: OperationAudit,
-  span: { readonly fromMs: number; readonly toMs: number },
-  area?: Area,
-): readonly CollectionGap[] {
-  return [...accounts]
-    .filter(([each]) => area === undefined || each === area)
-    .flatMap(([, { holes }]) => holes)
-    .filter(({ kind, fromMs, toMs }) => kind === 'missing' && fromMs < span.toMs && toMs > span.fromMs)
-}
-
 /** Example: `not collected: 12 operations from na (client.na was restarted)`. Null if none are missing. */
 export function describeMissingOperations(
   { areas: accounts }: OperationAudit,
@@ -212,7 +200,11 @@ export function describeMissingOperations(
 
 /** Describes the uncollected operations that were scheduled in `span`; null if there are none. */
 export function missingIn(account: OperationAudit, span: Span, area?: Area): string | null {
-  return describeMissingOperations(account, collectionGapsIn(account, span, area))
+  const gaps = [...account.areas.values()]
+    .flatMap(({ holes }) => holes)
+    .filter((gap) => gap.kind === 'missing' && (area === undefined || gap.area === area))
+    .filter(({ fromMs, toMs }) => fromMs < span.toMs && toMs > span.fromMs)
+  return describeMissingOperations(account, gaps)
 }
 
 export function collectionOf(

@@ -48,16 +48,11 @@ export function checkLoadAsPlanned({ areas }: OperationAudit): Check {
 }
 
 export function checkNoDuplicateOperations({ areas }: OperationAudit): Check {
-  const repeated = [...areas].filter(([, each]) => each.repeated > 0)
-  return {
-    name: 'each operation once',
-    kind: 'validity',
-    status: repeated.length === 0 ? 'pass' : 'unknown',
-    reason:
-      repeated.length === 0
-        ? 'no operation was collected twice'
-        : repeated.map(([area, each]) => `${each.repeated} operations from ${area} were collected twice`).join('; '),
-  }
+  const failures = [...areas].flatMap(([area, { repeated }]) =>
+    repeated === 0 ? [] : { reason: `${repeated} operations from ${area} were collected twice`, isExcused: true },
+  )
+  const passed = 'no operation was collected twice'
+  return checkFromFailures('each operation once', failures, { kind: 'validity', passed })
 }
 
 /** Milliseconds since the load started. Messages must name this origin, because reports may use a different one. */
@@ -172,23 +167,12 @@ export function checkFaultsStayedActive(record: DrillRecord, healed: ReadonlySet
   )
   const check = { name: 'faults active until healed', kind: 'validity' } as const
   if (early.length > 0) return { ...check, status: 'fail', reason: early.join('; ') }
-  if (unproven.length > 0)
-    return { ...check, status: 'unknown', reason: unproven.map(({ id, endedBy }) => `${id}: ${endedBy}`).join('; ') }
-  if (unended.length > 0)
-    return { ...check, status: 'unknown', reason: `no heal was recorded for ${unended.map(({ id }) => id).join(', ')}` }
+  const doubts = (reasons: readonly string[]): Check => ({ ...check, status: 'unknown', reason: reasons.join('; ') })
+  if (unproven.length > 0) return doubts(unproven.map(({ id, endedBy }) => `${id}: ${endedBy}`))
+  if (unended.length > 0) return doubts([`no heal was recorded for ${unended.map(({ id }) => id).join(', ')}`])
   if (blind.length > 0)
-    return {
-      ...check,
-      status: 'unknown',
-      reason: blind
-        .map(({ id, unmonitoredMs }) => `${id} could not be monitored for ${formatMs(unmonitoredMs)}`)
-        .join('; '),
-    }
-  return {
-    ...check,
-    status: 'pass',
-    reason: lasting.length === 0 ? 'no persistent faults' : lasting.map(({ id }) => id).join(', '),
-  }
+    return doubts(blind.map(({ id, unmonitoredMs }) => `${id} could not be monitored for ${formatMs(unmonitoredMs)}`))
+  return { ...check, status: 'pass', reason: lasting.map(({ id }) => id).join(', ') || 'no persistent faults' }
 }
 
 /** Lists an unplanned host loss first, and makes the checks that failed only after it `unknown`. */
@@ -261,21 +245,12 @@ export function checkNoUnexplainedOutage(metrics: DrillMetrics): Check {
 
 /** Errors too rare to form an incident can still add up to a failed steady-state check. */
 export function checkSteadyState(noisy: readonly NoisyArea[], { p99Ms }: Thresholds): Check {
-  const details = noisy.map(
-    ({ areas, isCausedByStarvation, all, failed, slow }) =>
-      `${areas.join(', ')}: ${failed} of ${all} operations failed and ${slow} took longer than ${formatMs(p99Ms)}${isCausedByStarvation ? ', but CPU starvation can explain the excess' : ''}`,
-  )
-  return {
-    name: 'steady state between incidents',
-    kind: 'liveness',
-    status:
-      details.length === 0
-        ? 'pass'
-        : noisy.every(({ isCausedByStarvation }) => isCausedByStarvation)
-          ? 'unknown'
-          : 'fail',
-    reason: details.join('; ') || 'the steady-state hypothesis was met within random variation',
-  }
+  const failures = noisy.map(({ areas, isCausedByStarvation, all, failed, slow }) => ({
+    reason: `${areas.join(', ')}: ${failed} of ${all} operations failed and ${slow} took longer than ${formatMs(p99Ms)}${isCausedByStarvation ? ', but CPU starvation can explain the excess' : ''}`,
+    isExcused: isCausedByStarvation,
+  }))
+  const passed = 'the steady-state hypothesis was met within random variation'
+  return checkFromFailures('steady state between incidents', failures, { kind: 'liveness', passed })
 }
 
 /**

@@ -3,7 +3,15 @@ import type { Check, IncidentCause, ObjectiveResult, StoreLoss, Verdict } from '
 import type { Objectives } from '#protocol/runbook.ts'
 import { formatMs } from '#protocol/values.ts'
 import { formatMeasuredCount, judgeCount, type MeasuredCount } from '#protocol/counts.ts'
-import { evaluateTiming, isWorse, measuredTiming, type ObjectiveStatus, resolutionOf, type Timing } from '../timing.ts'
+import {
+  evaluateTiming,
+  isWorse,
+  measuredTiming,
+  type ObjectiveStatus,
+  resolutionOf,
+  type Timing,
+  worstOf,
+} from '../timing.ts'
 
 export interface StoreLossMetrics extends StoreLoss {
   readonly atLeast: number
@@ -87,7 +95,6 @@ function withoutRefused(
 }
 
 const timingsOf = (incident: IncidentMetrics, metric: TimeMetric): readonly Timing[] => [incident[metric]].flat()
-const worseOf = (left: Timing, right: Timing): Timing => (isWorse(right, left) ? right : left)
 
 function evaluateIncident(
   incident: IncidentMetrics,
@@ -99,7 +106,7 @@ function evaluateIncident(
   const timings = timingsOf(incident, metric)
   const status = worstStatus(timings.map((each) => evaluateTiming(each, targetMs)))
   const ofStatus = timings.filter((each) => evaluateTiming(each, targetMs) === status)
-  const worst = ofStatus.reduce(worseOf, ofStatus[0] as Timing)
+  const worst = worstOf(ofStatus)!
   const isOpen = worst.ms !== null && worst.highMs === Number.POSITIVE_INFINITY
   const isInconclusive = status === 'unknown' && worst.ms !== null && !isOpen && worst.unverified === undefined
   const rate = meanGapMs === null ? null : Math.ceil((1000 / meanGapMs) * 3)
@@ -145,7 +152,7 @@ function evaluateTimeObjective(
   { none, meanGapMs }: { readonly none: string; readonly meanGapMs: number | null },
 ): readonly ObjectiveResult[] {
   if (targetMs === undefined) return []
-  const worstOfId = new Map(incidents.map((each) => [each.id, timingsOf(each, metric).reduce(worseOf)] as const))
+  const worstOfId = new Map(incidents.map((each) => [each.id, worstOf(timingsOf(each, metric))] as const))
   const all = withoutRefused(incidents, (each) => evaluateIncident(each, metric, targetMs, meanGapMs))
   const sorted = worstFirst(all, (id) => worstOfId.get(id) as Timing)
   return [combineEvaluations(name, `at most ${formatMs(targetMs)}`, sorted, none)]

@@ -4,7 +4,7 @@ import { sinceMs } from '#protocol/nanoseconds.ts'
 import { type LeafStep, methodLeaves, trafficCommandOf } from '#protocol/runbook-steps.ts'
 import { notApplicable } from './evaluate-objective.ts'
 import { missingIn } from '../history/collection.ts'
-import { type ClientOperation, failuresIn } from '../history/operations.ts'
+import { type ClientOperation, failuresIn, isAcked } from '../history/operations.ts'
 import { commandKind } from '../incidents/causes.ts'
 import type { DrillRecord } from '../record.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
@@ -59,7 +59,7 @@ function failedIn(operations: readonly ClientOperation[], span: HoldSpan, p99Ms:
 /** Excludes writes sent before the step, whose acknowledgement may have been in flight when the fault took effect. */
 function ackedIn(operations: readonly ClientOperation[], span: HoldSpan): readonly ClientOperation[] {
   const inside = operations.filter((each) => each.sentMs >= span.fromMs && each.doneMs <= span.toMs)
-  return inside.filter((each) => each.kind === 'write' && each.outcome === 'ok')
+  return inside.filter(isAcked)
 }
 
 /**
@@ -88,43 +88,26 @@ export function evaluateExpectations({ context, excuses }: DrillMetrics): readon
       if (limit === undefined) return []
       const objective = { name: `${stepName(leaf)}: ${metric}`, target: `at most ${limit} ${scope}`, incidents: [] }
       if (skipped !== undefined) return [notApplicable(skipped)(objective)]
+      const result = (status: ObjectiveResult['status'], measured: string) => [{ ...objective, measured, status }]
+      if (span === null) return result('unknown', 'unknown: the hold step did not finish')
       const isRelevant = ({ intendedMs, kind, outcome, shed }: ClientOperation): boolean =>
-        span !== null &&
         intendedMs >= span.fromMs &&
         intendedMs < span.toMs &&
         shed !== true &&
         (metric === 'failed' || kind === 'write') &&
         (outcome === 'ok' || !stalled.some(({ fromMs, toMs }) => intendedMs >= fromMs && intendedMs < toMs))
-      const selected = span === null ? [] : select(operations, span, p99Ms)
-      const count = operations.some(isRelevant) ? selected.length : null
-      const missing = span === null ? null : missingIn(audit, { fromMs: span.sinceFaultMs - p99Ms, toMs: span.toMs })
-      const period = span === null ? null : { fromMs: span.sinceFaultMs, toMs: span.toMs }
-      const excuse =
-        period === null
-          ? null
-          : (disturbedBy(period) ?? describeWanStall(period) ?? starvation.excuseFailures(selected, limit))
-      const isMissed = count !== null && count > limit
-      const isDisturbed = isMissed && metric === 'failed' && excuse !== null
+      const missing = missingIn(audit, { fromMs: span.sinceFaultMs - p99Ms, toMs: span.toMs })
       const noun = metric === 'failed' ? 'operation' : 'write'
-      const why =
-        missing ??
-        (span === null ? 'the hold step did not finish' : `no measurable ${noun} was attempted during the step`)
-      return [
-        {
-          ...objective,
-          measured:
-            count === null || missing !== null
-              ? `unknown: ${why}${count === null || count === 0 ? '' : `; at least ${count}`}`
-              : `${count}${isDisturbed ? `, ${excuse}` : ''}`,
-          status: isDisturbed
-            ? 'unknown'
-            : isMissed
-              ? 'missed'
-              : count === null || missing !== null
-                ? 'unknown'
-                : 'met',
-        },
-      ]
+      if (!operations.some(isRelevant))
+        return result('unknown', `unknown: ${missing ?? `no measurable ${noun} was attempted during the step`}`)
+      const selected = select(operations, span, p99Ms)
+      const lowerBound = selected.length === 0 ? '' : `; at least ${selected.length}`
+      const measured = missing === null ? `${selected.length}` : `unknown: ${missing}${lowerBound}`
+      if (selected.length <= limit) return result(missing === null ? 'met' : 'unknown', measured)
+      const period = { fromMs: span.sinceFaultMs, toMs: span.toMs }
+      const excuse = disturbedBy(period) ?? describeWanStall(period) ?? starvation.excuseFailures(selected, limit)
+      if (metric === 'acked' || excuse === null) return result('missed', measured)
+      return result('unknown', missing === null ? `${measured}, ${excuse}` : measured)
     }
     return [...judged('failed', step.expect?.failed, failedIn), ...judged('acked', step.expect?.acked, ackedIn)]
   })
