@@ -35,14 +35,3 @@ export function describeClaims(targets: readonly Target[], type: SharedClaimType
   return [...byFault].map(([id, each]) => `; ${each.map(targetName).join(', ')} claimed by ${id}`).join('')
 }
 
-/** Joins the recovery evidence of each container and lists remaining claims. Returns null if any evidence is still null. */
-export function describeRecovery(
-  evidence: readonly (string | null)[],
-  targets: readonly Target[],
-  type: SharedClaimType,
-  claimOwners: ClaimOwners,
-): string | null {
-  return evidence.includes(null)
-    ? null
-    : `${evidence.join('; ')}${describeClaims(targets, type, claimOwners)}`.replace(/^; /, '')
-}

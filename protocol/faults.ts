@@ -25,10 +25,6 @@ export const regionTarget = z
   )
   .meta({ description: 'A region, such as `region a`, `region of primary`, `region of a standby` or `random region`.' })
 
-/** Schema for the only target of a fault, which is neither a site nor a service. */
-export function namedTarget(name: string): z.ZodLiteral<string> {
-  return z.literal(name, { error: `expected "${name}"` }).meta({ description: `Always \`${name}\`.` })
-}
 
 /** Schema for a list of services, such as `controller.a`, `controller.*` or `controller.*, etcd.*`. Null allows any. */
 export function servicesTarget(services: readonly string[] | null, example: string): z.ZodString {

@@ -4,21 +4,6 @@ export const siteLabel = 'firedrill.site'
 export const serviceLabel = 'firedrill.service'
 export const roleLabel = 'failover_role'
 
-/** The values of `roleLabel`. See docs/reference/failover-roles.md. */
-export const failoverRoles = [
-  'primary',
-  'standby',
-  'arbiter',
-  'quorum-member',
-  'steering',
-  'replica',
-  'service',
-  'job',
-  'client',
-  'wan',
-] as const
-export type FailoverRole = (typeof failoverRoles)[number]
-
 /**
  * Worlds and locks are found by label, so a user's image or service could otherwise hide or disguise its containers.
  * The exceptions describe firedrill's own images, on which a user's image may be based.

@@ -61,10 +61,6 @@ export function configuredDelayMs(links: Links | undefined, from: string, to: st
   return links?.[`${from} -> ${to}`] ?? links?.[linkName(from, to)] ?? links?.[linkName(to, from)]
 }
 
-/** Converts links to their YAML form. The inverse of `linksInText`. */
-export function linksText(links: Links = {}): Readonly<Record<string, string>> {
-  return Object.fromEntries(Object.entries(links).map(([link, ms]) => [link, `${ms}ms`]))
-}
 
 /** A canonical form for comparing links, such as `a <-> b: 35ms, a -> c: 75ms`. */
 export function encodeLinks(links: Links = {}): string {

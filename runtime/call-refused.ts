@@ -1,4 +1,3 @@
-import { messageOf } from './message-of.ts'
 import { UserError } from './user-error.ts'
 
 /** The server responded with an error status. */
@@ -11,10 +10,4 @@ export class CallRefused extends UserError {
     this.status = status
     this.body = body
   }
-}
-
-/** The `reason` field of an error response if there is one, and otherwise the error's message. */
-export function refusalReason(error: unknown): string {
-  const { reason } = (error instanceof CallRefused ? (error.body ?? {}) : {}) as { readonly reason?: unknown }
-  return typeof reason === 'string' ? reason : messageOf(error)
 }

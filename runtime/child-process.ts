@@ -29,10 +29,10 @@ export async function runProcess(
   const [program, ...rest] = argv
   const child = spawn(program, rest, {
     stdio: ['ignore', 'pipe', 'pipe'],
-    ...(options.cwd === undefined ? {} : { cwd: options.cwd }),
-    ...(options.environment === undefined ? {} : { env: { ...options.environment } }),
-    ...(options.signal === undefined ? {} : { signal: options.signal }),
-    ...(options.timeoutMs === undefined ? {} : { timeout: options.timeoutMs }),
+    cwd: options.cwd,
+env: options.environment && { ...options.environment },
+signal: options.signal,
+timeout: options.timeoutMs,
   })
   const output = { stdout: '', stderr: '' }
   const { silentMs } = options

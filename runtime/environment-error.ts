@@ -4,8 +4,5 @@ import { UserError } from './user-error.ts'
 export const environmentExitCode = 3
 
 export class EnvironmentError extends UserError {
-  constructor(message: string, options?: ErrorOptions) {
-    super(message, options)
-    this.name = 'EnvironmentError'
-  }
+  override name = 'EnvironmentError'
 }

@@ -8,6 +8,7 @@ import { attemptRequest } from './attempt.ts'
 import { CallRefused } from './call-refused.ts'
 import { firstIssue } from './first-issue.ts'
 import { hybridClock } from './hybrid-clock.ts'
+import { callbackify } from 'node:util'
 
 /**
  * Creates a keep-alive pool, because a new connection costs a WAN round trip. Each connection carries one request at a
@@ -29,22 +30,14 @@ export function createPoolWithConnector(
   open: (host: string, port: number) => Promise<Socket>,
   perTarget: number,
 ): Agent {
-  return new Agent({
+  const connect = ({ hostname, port }: buildConnector.Options) => open(hostname, Number(port || 80))
+return new Agent({
     pipelining: 1,
     connections: perTarget,
-    connect: ({ hostname, port }, callback) => void passSocket(open(hostname, Number(port || 80)), callback),
+    connect: callbackify(connect) as buildConnector.connector,
   })
 }
 
-async function passSocket(opening: Promise<Socket>, callback: buildConnector.Callback): Promise<void> {
-  let socket: Socket
-  try {
-    socket = await opening
-  } catch (error) {
-    return callback(error as Error, null)
-  }
-  callback(null, socket)
-}
 
 const dispatcher = createKeepAlivePool()
 

@@ -8,6 +8,7 @@ import { siteLabel } from '#protocol/labels.ts'
 import { worldsFolder } from './host/checkout.ts'
 import { containersOf, ownNetworks, recordedHosts, worldFilter } from './docker/world-containers.ts'
 import { dockerAt, readHost, requireHost } from './swarm/host-client.ts'
+import { hasStatus } from './docker/docker-client.ts'
 
 const removalTimeoutMs = 60_000
 /** How long after the last removal to wait for Docker to notice that a network is unused. */
@@ -102,12 +103,8 @@ async function removePart(part: Part, settleMs: number, removed: RemovalResult):
 
 /** Also false if the network no longer exists, which the next pass detects. */
 async function isUnused(network: Dockerode.Network): Promise<boolean> {
-  try {
-    const facts = (await network.inspect()) as { readonly Containers?: Readonly<Record<string, unknown>> }
-    return Object.keys(facts.Containers ?? {}).length === 0
-  } catch {
-    return false
-  }
+  const facts = await network.inspect().catch(() => null)
+  return facts !== null && Object.keys(facts.Containers ?? {}).length === 0
 }
 
 /** Removes containers first, because networks and volumes in use cannot be removed. Returns the failures. */
@@ -126,7 +123,7 @@ async function removeOnce(
       await work
       removed[kind] += 1
     } catch (error) {
-      if ((error as { statusCode?: number }).statusCode === 404) return
+      if (hasStatus(error, 404)) return
       const why = (error as Error).message
       const isMiscounted =
         kind === 'networks' && why.includes('has active endpoints') && (await isUnused(docker.getNetwork(name)))

@@ -4,7 +4,7 @@ import type { LockOwner } from '#protocol/locks.ts'
 import { pollFor } from '#runtime/wait.ts'
 import { openWorldOn } from './docker/docker-world.ts'
 import { describeLockOwner, ownerProcessState } from './locks/lock-owner.ts'
-import { readLocks, requestWatchdogStop } from './locks/lock-state.ts'
+import { callLease, readLocks } from './locks/lock-state.ts'
 import type { RunningWorld } from './running-world.ts'
 import { watchdogLogFile } from './host/world-files.ts'
 import type Dockerode from 'dockerode'
@@ -30,7 +30,9 @@ export async function stopWatchdog(docker: Dockerode, world: string, by: LockOwn
 export async function stopWatchdogIn(world: RunningWorld, by: LockOwner): Promise<boolean> {
   const { watchdog } = await readLocks(world)
   if (watchdog.state !== 'held') return false
-  await requestWatchdogStop(world, watchdog.holder.id, `stop requested by ${describeLockOwner(by)}`)
+  // The ID protects a newer watchdog.
+  const release = { id: watchdog.holder.id, reason: `stop requested by ${describeLockOwner(by)}` }
+  await callLease(world.gateway, 'watchdog', 'release', release)
   await pollFor(async () => ownerProcessState(watchdog.holder) !== 'lives', endsWithinMs, pollIntervalMs)
   return true
 }

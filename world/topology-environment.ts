@@ -1,5 +1,6 @@
 // Reads a topology from a container's environment, and formats the options that select it.
 import { storedTopology, type Topology } from '#protocol/topology.ts'
+import { parseJson } from '#runtime/parse-json.ts'
 import { deploymentOf } from './registry.ts'
 
 /** @param variables a container's environment, `NAME=value` each */
@@ -9,18 +10,9 @@ export function parseVariables(variables: readonly string[]): Readonly<Partial<R
   )
 }
 
-/** @param variables a container's environment as `NAME=value` entries */
-export function topologyOf(variables: readonly string[]): Topology {
-  return storedTopology.parse(JSON.parse(parseVariables(variables)['FIREDRILL_TOPOLOGY'] ?? 'null'))
-}
-
-/** Like `topologyOf`, but returns null if the variables are invalid. */
+/** Returns null if a container's environment has no valid topology. */
 export function readTopology(variables: readonly string[]): Topology | null {
-  try {
-    return topologyOf(variables)
-  } catch {
-    return null
-  }
+  return storedTopology.safeParse(parseJson(parseVariables(variables)['FIREDRILL_TOPOLOGY'] ?? null)).data ?? null
 }
 
 /** Returns the command line that recreates a world. @param topology null for the default topology */

@@ -17,7 +17,7 @@ import {
 } from '#protocol/wan.ts'
 import { wanSnapshot, type WanSnapshot } from '#protocol/wan-snapshot.ts'
 import { healedReply } from '#protocol/locks.ts'
-import type { Gateway } from './gateway.ts'
+import type { Gateway, GatewayCall } from './gateway.ts'
 
 const timeoutMs = 3000
 const anything = z.unknown()
@@ -27,6 +27,10 @@ export class WanClient {
 
   constructor(gateway: Gateway) {
     this.#gateway = gateway
+  }
+
+  #call<Shape extends z.ZodType>(method: GatewayCall<Shape>['method'], path: string, reply: Shape, body?: unknown) {
+    return this.#gateway.wan({ method, path, reply, body, timeoutMs })
   }
 
   /** Monotonic ns of the hub, which the WAN and the load clients share. */
@@ -44,20 +48,13 @@ export class WanClient {
 
   /** Applies all changes at one instant. @returns that instant */
   async changeLinks(changes: readonly LinkChange[]): Promise<bigint> {
-    const reply = await this.#gateway.wan({
-      method: 'POST',
-      path: '/links',
-      body: { changes },
-      reply: linkReply,
-      timeoutMs,
-    })
+    const reply = await this.#call('POST', '/links', linkReply, { changes })
     return BigInt(reply.atNs)
   }
 
   /** Removes all changes with this ID, if any. @returns the time of the removal */
   async removeLinkChange(id: string): Promise<bigint> {
-    const path = `/links/${encodeURIComponent(id)}`
-    const { atNs } = await this.#gateway.wan({ method: 'DELETE', path, reply: linkReply, timeoutMs })
+    const { atNs } = await this.#call('DELETE', `/links/${encodeURIComponent(id)}`, linkReply)
     return BigInt(atNs)
   }
 
@@ -68,7 +65,7 @@ export class WanClient {
 
   /** Returns the link changes and the resulting link settings. */
   async readLinksState(): Promise<LinksReply> {
-    return this.#gateway.wan({ method: 'GET', path: '/links', reply: linksReply, timeoutMs })
+    return this.#call('GET', '/links', linksReply)
   }
 
   /** Every change of links that is neither healed nor expired, base excluded. */
@@ -77,29 +74,25 @@ export class WanClient {
   }
 
   async linkCounters(): Promise<Counters> {
-    return this.#gateway.wan({ method: 'GET', path: '/counters', reply: counters, timeoutMs })
+    return this.#call('GET', '/counters', counters)
   }
 
   async writeLedgerEntry(entry: LedgerEntry): Promise<void> {
-    const path = `/ledger/${encodeURIComponent(entry.id)}`
-    await this.#gateway.wan({ method: 'PUT', path, body: entry, reply: anything, timeoutMs })
+    await this.#call('PUT', `/ledger/${encodeURIComponent(entry.id)}`, anything, entry)
   }
 
   async deleteLedgerEntry(id: string): Promise<void> {
-    await this.#gateway.wan({ method: 'DELETE', path: `/ledger/${encodeURIComponent(id)}`, reply: anything, timeoutMs })
+    await this.#call('DELETE', `/ledger/${encodeURIComponent(id)}`, anything)
   }
 
   /** Marks a fault as being healed, so that other healers ignore its claims. @returns the updated ledger */
   async markHealing(id: string): Promise<readonly LedgerEntry[]> {
-    const path = `/ledger/${encodeURIComponent(id)}/healing`
-    return (await this.#gateway.wan({ method: 'POST', path, reply: ledgerReply, timeoutMs })).entries
+    return (await this.#call('POST', `/ledger/${encodeURIComponent(id)}/healing`, ledgerReply)).entries
   }
 
   /** @returns false if there is no such entry */
   async renewLedgerEntry(id: string, expiresInMs: number): Promise<boolean> {
-    const path = `/ledger/${encodeURIComponent(id)}/renew`
-    return (await this.#gateway.wan({ method: 'POST', path, body: { expiresInMs }, reply: renewReply, timeoutMs }))
-      .renewed
+    return (await this.#call('POST', `/ledger/${encodeURIComponent(id)}/renew`, renewReply, { expiresInMs })).renewed
   }
 
   async readLedger(): Promise<readonly LedgerEntry[]> {
@@ -108,21 +101,21 @@ export class WanClient {
 
   /** Returns current and past ledger entries. */
   async readLedgerHistory(): Promise<LedgerHistory> {
-    return this.#gateway.wan({ method: 'GET', path: '/ledger', reply: ledgerHistory, timeoutMs })
+    return this.#call('GET', '/ledger', ledgerHistory)
   }
 
   /** Stores a message about a heal, for the next command to print. */
   async recordHealNotice(sentence: string): Promise<void> {
     const body = { sentence: sentence.slice(0, 5000) }
-    await this.#gateway.wan({ method: 'POST', path: '/healed', body, reply: healedReply, timeoutMs })
+    await this.#call('POST', '/healed', healedReply, body)
   }
 
   /** Returns and clears the messages stored by `recordHealNotice`. */
   async takeHealNotices(): Promise<readonly string[]> {
-    return (await this.#gateway.wan({ method: 'POST', path: '/healed/taken', reply: healedReply, timeoutMs })).sentences
+    return (await this.#call('POST', '/healed/taken', healedReply)).sentences
   }
 
   readHostEstimates(): Promise<z.infer<typeof hostsReply>> {
-    return this.#gateway.wan({ method: 'GET', path: '/hosts', reply: hostsReply, timeoutMs })
+    return this.#call('GET', '/hosts', hostsReply)
   }
 }

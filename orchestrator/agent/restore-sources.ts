@@ -1,8 +1,8 @@
 // Chooses the object store and backup for a restore, and falls back to others.
 import { comparePositions } from '#services/shared/reference/epoch.ts'
 import { ambiguousTime, type RecoveryPlan, type RecoveryTarget } from '#services/shared/reference/recovery.ts'
-import { refusalReason } from '#runtime/call-refused.ts'
 import { messageOf } from '#runtime/message-of.ts'
+import { refusalReason } from '#services/shared/reference/refusal.ts'
 import { BackupUnusable, type PlannedRestore, type RestoreStore } from './restore.ts'
 
 export interface RestoreSources {

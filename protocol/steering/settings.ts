@@ -134,11 +134,6 @@ export function steeringOf({ steering }: { readonly steering?: StatedSteering | 
   return steering ? steeringSettings.parse(steering) : null
 }
 
-/** How long a client that obeys the TTL may keep using a region's address, in ms; 0 without DNS steering. */
-export function cacheLifetimeMs(topology: Parameters<typeof steeringOf>[0]): number {
-  const settings = steeringOf(topology)
-  return settings?.mode === 'dns' ? settings.ttl : 0
-}
 
 /** Whether steering sends writes to the primary of the latest epoch, regardless of its policy and of traffic overrides. */
 export function routesWrites(

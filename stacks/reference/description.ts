@@ -5,10 +5,11 @@ import type { Placement } from '#services/shared/reference/placement.ts'
 import { storeLabels, storeNames } from '#services/shared/reference/stores.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import type { RunbookDefaults } from '#protocol/runbook.ts'
-import { cacheLifetimeMs, steeringOf } from '#protocol/steering/settings.ts'
+import { steeringOf } from '#protocol/steering/settings.ts'
 import { workloadNames } from '#protocol/workload.ts'
 import type { StackDescription } from '#harness/plugin.ts'
 import { formatSettingValue } from '#protocol/topology-difference.ts'
+import { cacheLifetimeMs } from '#services/shared/topology-settings.ts'
 
 const defaultsWith = (cacheMs: number, movesRoute: boolean): RunbookDefaults => ({
   // If a failback stops a region's app, its anycast route moves, which resets connections.

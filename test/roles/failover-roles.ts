@@ -1,7 +1,7 @@
 // Validates the `failover_role` label, which states the designed role of each container, network and volume. Pure.
 // See docs/reference/failover-roles.md for the values.
 import type { Topology } from '#protocol/topology.ts'
-import { type FailoverRole, failoverRoles, roleLabel } from '#protocol/labels.ts'
+import { roleLabel } from '#protocol/labels.ts'
 import { configuredRole, type Host, hosts } from '#stacks/reference/deployment/services.ts'
 import { latestAgents, type RoleLayout, siteRole } from '#stacks/reference/deployment/roles.ts'
 import type { AgentStatus } from '#services/shared/reference/agent.ts'
@@ -11,6 +11,7 @@ import { isRegion, isSite } from '#protocol/layout.ts'
 import type { EpochRecord } from '#services/shared/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { ControllerStatus } from '#services/shared/reference/controller.ts'
+import { type FailoverRole, failoverRoles } from '#stacks/reference/deployment/failover-roles.ts'
 
 export interface Resource {
   readonly kind: 'service' | 'network' | 'volume'

@@ -4,7 +4,6 @@ import { workerData } from 'node:worker_threads'
 import type { Addressing } from './addressing.ts'
 import { slotBytes } from './delay-queue.ts'
 import { Forwarder, maxCoalesceMs } from './forwarder.ts'
-import { seededRandom } from './random.ts'
 import { SharedTable, type SharedMemory } from './shared-table.ts'
 import { createPacketWaiter, readPacket, reduceTimerSlack, shortenSchedulerSlice, writePacket } from './tun.ts'
 
@@ -12,7 +11,6 @@ export interface DataPlaneStart {
   readonly memory: SharedMemory
   readonly fd: number
   readonly addressing: Addressing
-  readonly seed: number
 }
 
 // 12 MB of full packets in flight: 200 Mbit/s for half a second.
@@ -26,7 +24,7 @@ const bulkAfterPackets = 4
 
 function run(start: DataPlaneStart): void {
   const { fd } = start
-  const forwarder = new Forwarder(new SharedTable(start.memory), start.addressing, slotCount, seededRandom(start.seed))
+  const forwarder = new Forwarder(new SharedTable(start.memory), start.addressing, slotCount, Math.random)
   const { queue } = forwarder
   const buffers = Array.from(
     { length: slotCount },

@@ -17,14 +17,8 @@ function writeTemporary(path: string, text: string, mode: number): string {
   mkdirSync(dirname(path), { recursive: true })
   const temporary = `${path}.${process.pid}.new`
   rmSync(temporary, { force: true })
-  const file = openSync(temporary, 'wx', mode)
-  try {
-    writeFileSync(file, text)
-    fsyncSync(file)
-  } finally {
-    closeSync(file)
-  }
-  return temporary
+  writeFileSync(temporary, text, { flag: 'wx', mode, flush: true })
+return temporary
 }
 
 function syncFolder(path: string): void {

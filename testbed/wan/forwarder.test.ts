@@ -7,11 +7,11 @@ import { type LinkClass, linkClasses, type Site } from '#protocol/sites.ts'
 import { regionHosts } from '#services/shared/reference/host-numbers.ts'
 import type { LinkChange } from '#protocol/wan.ts'
 import { a, b, c, standardPlan } from '#test/fixtures/layouts.ts'
+import { createRandom } from '#runtime/random.ts'
 import { slotBytes } from './delay-queue.ts'
 import { netNumber } from './addressing.ts'
 import { Forwarder, queueLimitBytes } from './forwarder.ts'
 import { addLayers, effectiveSetting, type Layer } from './layers.ts'
-import { seededRandom } from './random.ts'
 import { createSharedMemory, SharedTable } from './shared-table.ts'
 import * as fc from 'fast-check'
 
@@ -36,7 +36,7 @@ class Bench {
   #layers: readonly Layer[] = []
 
   constructor(changes: readonly LinkChange[] = [], capacity = 4096) {
-    this.forwarder = new Forwarder(this.table, standardPlan, capacity, seededRandom(7))
+    this.forwarder = new Forwarder(this.table, standardPlan, capacity, createRandom(7, 0))
     this.change(changes)
   }
 

@@ -68,7 +68,7 @@ async function start(): Promise<void> {
   const estimates = transit && measureHosts(transit, (index, delayMs) => table.setRealDelay(index, delayMs))
   const extension = stack?.createExtension({ config, links, stateFolder, log })
   const ledger = new Ledger(`${stateFolder}/ledger.json`)
-  const workerData: DataPlaneStart = { memory, fd, addressing, seed: randomBytes(4).readInt32LE() }
+  const workerData: DataPlaneStart = { memory, fd, addressing }
   const worker = new Worker(new URL('data-plane.ts', import.meta.url), { workerData })
   worker.on('error', (error) => end(`the data plane failed: ${String(error)}`, 1))
   worker.on('exit', () => end('the data plane exited', 1))

@@ -1,15 +1,15 @@
 // Finds an address range for a world that overlaps no Docker network, host route or reservation by another `up`.
 import { readdir } from 'node:fs/promises'
-import { readFileSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
-import type Dockerode from 'dockerode'
-import { machineFolder } from '../host/checkout.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
+import { type AddressRange, parseNetwork } from '#runtime/parse-network.ts'
+import { tryReadFile } from '#runtime/try-read.ts'
+import { machineFolder } from '../host/checkout.ts'
 import { tryLock } from '../host/process-lock.ts'
 import { worldLabel } from './world-containers.ts'
 import type { PreparedWorld } from '../deployment.ts'
-import { type AddressRange, parseNetwork } from '#runtime/parse-network.ts'
+import type Dockerode from 'dockerode'
 
 const siteSize = 2 ** 8
 /** A /21: the minimum size of a world and the unit of reservation. */
@@ -156,15 +156,7 @@ const widestRoute = 2 ** 24
 export function machineRanges(): AddressRange[] {
   const own = Object.values(networkInterfaces()).flatMap((each) => each ?? [])
   const ranges = own.flatMap(({ cidr, family }) => (family === 'IPv4' && cidr !== null ? [parseNetwork(cidr)] : []))
-  return [...ranges, ...linuxRoutes()]
-}
-
-function linuxRoutes(): AddressRange[] {
-  try {
-    return parseRoutes(readFileSync('/proc/net/route', 'utf8'))
-  } catch {
-    return []
-  }
+  return [...ranges, ...parseRoutes(tryReadFile('/proc/net/route') ?? '')]
 }
 
 /** @param table as in /proc/net/route */

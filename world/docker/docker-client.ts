@@ -149,3 +149,16 @@ export function setStreamTimeout(stream: NodeJS.ReadableStream, problem: string,
   const timer = setTimeout(() => readable.destroy(new DockerTimeoutError(problem, limitMs)), limitMs)
   readable.once('close', () => clearTimeout(timer))
 }
+
+/** Whether Docker refused a request with this HTTP status. */
+export function hasStatus(error: unknown, status: number): boolean {
+return (error as { readonly statusCode?: number }).statusCode === status
+}
+
+/** A rejection handler that returns null for these statuses, and rethrows every other error. */
+export function ignoreStatus(...statuses: readonly number[]): (error: unknown) => null {
+return (error) => {
+if (statuses.some((status) => hasStatus(error, status))) return null
+throw error
+}
+}

@@ -6,6 +6,8 @@ import { join } from 'node:path'
 import { z } from 'zod'
 import type { HostConfig } from '#runtime/config.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
+import { parseJson } from '#runtime/parse-json.ts'
+import { tryReadFile } from '#runtime/try-read.ts'
 import type { ClientOptions } from './docker-client.ts'
 
 export interface Endpoint {
@@ -107,11 +109,7 @@ function currentContext(configFile: string): string {
 
 /** Returns null if the file is missing or is not valid JSON. */
 export function readJson(file: string): unknown {
-  try {
-    return JSON.parse(readFileSync(file, 'utf8'))
-  } catch {
-    return null
-  }
+  return parseJson(tryReadFile(file))
 }
 
 function optionsOf(host: string, tlsFolder: string | null): ClientOptions {

@@ -8,12 +8,15 @@ import { createKeepAlivePool, createPoolWithConnector, type HttpResponse, parseR
 import { GatewayFailed } from '#runtime/gateway-failed.ts'
 import { type Gateway, type GatewayCall, sendViaGateway, type SiteRequest, toGatewayError } from '../gateway.ts'
 import { connectOverSsh, httpAgentOverSsh } from './ssh-forward.ts'
+import { once } from 'node:events'
 
 /** An ES import would evaluate the lazy `WebSocket` export and load Node's bundled undici in every command. */
 const http = process.getBuiltinModule('node:http')
 
 const connectTimeoutMs = 3000
 const findAgainEveryMs = 1000
+
+type ConnectEvent = [response: { readonly statusCode?: number }, socket: net.Socket, head: Buffer]
 
 export interface GatewayAddress {
   readonly host: string
@@ -100,8 +103,7 @@ export class DockerGateway implements Gateway {
     const target = `${host}:${port}`
     const { login } = this.address
     const knownPort = this.knownPort()
-    return new Promise((resolve, reject) => {
-      const request = http.request({
+    const request = http.request({
         host: this.address.host,
         port: knownPort,
         method: 'CONNECT',
@@ -113,28 +115,21 @@ export class DockerGateway implements Gateway {
         () => request.destroy(new GatewayFailed(`the gateway did not reach ${target} within ${timeoutMs} ms`)),
         timeoutMs,
       )
-      const settle = (settled: () => void): void => {
-        clearTimeout(timer)
-        settled()
-      }
-      request.once('error', (error) => settle(() => reject(toGatewayError(`CONNECT ${target}`, error))))
-      request.once('response', (response) => {
-        response.resume()
-        settle(() => reject(new CallRefused(`CONNECT ${target}`, response.statusCode ?? 0, null)))
-      })
-      request.once('connect', (response, socket, head) => {
-        if (response.statusCode !== 200) {
-          socket.destroy()
-          settle(() => reject(new CallRefused(`CONNECT ${target}`, response.statusCode ?? 0, head.toString())))
-          return
-        }
-        socket.setNoDelay(true)
-        if (head.length > 0) socket.unshift(head)
-        settle(() => resolve(socket))
-      })
-      request.end()
-    })
-  }
+      try {
+// Node emits `connect` for every response to CONNECT, whatever its status.
+const [{ statusCode = 0 }, socket, head] = (await once(request.end(), 'connect')) as ConnectEvent
+if (statusCode !== 200) {
+socket.destroy()
+throw new CallRefused(`CONNECT ${target}`, statusCode, head.toString())
+}
+if (head.length > 0) socket.unshift(head)
+return socket.setNoDelay(true)
+} catch (error) {
+throw toGatewayError(`CONNECT ${target}`, error as Error)
+} finally {
+clearTimeout(timer)
+}
+}
 
   async forward(host: string, port: number): Promise<{ readonly port: number; close(): Promise<void> }> {
     const open = new Set<net.Socket>()
@@ -144,11 +139,8 @@ export class DockerGateway implements Gateway {
       near.on('error', () => near.destroy())
       void this.carry(near, host, port)
     })
-    await new Promise<void>((resolve, reject) => {
-      server.once('error', reject)
-      server.listen(0, '127.0.0.1', resolve)
-    })
-    this.forwards.add(server)
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+this.forwards.add(server)
     const close = async (): Promise<void> => {
       this.forwards.delete(server)
       for (const each of open) each.destroy()

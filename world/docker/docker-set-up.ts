@@ -5,8 +5,9 @@ import { join } from 'node:path'
 import { loadHostConfig } from '#runtime/config.ts'
 import { pollFor } from '#runtime/wait.ts'
 import { lastLines, runProcess } from '#runtime/child-process.ts'
-import { stateFolder } from '../host/checkout.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
+import { tryReadFile } from '#runtime/try-read.ts'
+import { stateFolder } from '../host/checkout.ts'
 
 const pidFile = '/var/run/docker.pid'
 const answerTimeoutMs = 60_000
@@ -102,10 +103,5 @@ function startDirectly(dockerd: string): string {
 function removeStalePidFile(): void {
   if (!existsSync(pidFile)) return
   const pid = Number(readFileSync(pidFile, 'utf8').trim())
-  try {
-    if (readFileSync(`/proc/${pid}/comm`, 'utf8').trim() === 'dockerd') return
-  } catch {
-    // no such process
-  }
-  rmSync(pidFile, { force: true })
+  if (tryReadFile(`/proc/${pid}/comm`)?.trim() !== 'dockerd') rmSync(pidFile, { force: true })
 }

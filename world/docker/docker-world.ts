@@ -55,6 +55,7 @@ import { redactorOf } from '../redact.ts'
 import { buildImages } from '../images/build-images.ts'
 import { createJob, runInToolbox } from './toolbox.ts'
 import { WanClient } from '../wan-client.ts'
+import { hasStatus, ignoreStatus } from './docker-client.ts'
 
 /** Version of the compose that created a container. */
 const composeVersionLabel = 'com.docker.compose.version'
@@ -121,15 +122,15 @@ export class DockerWorld implements RunningWorld {
   async kill(targets: readonly Target[]): Promise<void> {
     await this.each(targets, async (container) => {
       await container.kill().catch(async (error: unknown) => {
-        if ((error as { statusCode?: number }).statusCode !== 409) throw error
+        if (!hasStatus(error, 409)) throw error
         // It has no process, but its restart policy may be about to start one.
-        await unlessAlready(container.stop({ t: 0 }))
+        await container.stop({ t: 0 }).catch(ignoreUnchanged)
       })
     })
   }
 
   async stop(targets: readonly Target[]): Promise<void> {
-    await this.each(targets, async (container) => unlessAlready(container.stop()))
+    await this.each(targets, async (container) => container.stop().catch(ignoreUnchanged))
   }
 
   async start(
@@ -203,7 +204,7 @@ export class DockerWorld implements RunningWorld {
   }
 
   private async launch(target: Target): Promise<void> {
-    await this.each([target], async (container) => unlessAlready(container.start()))
+    await this.each([target], async (container) => container.start().catch(ignoreUnchanged))
   }
 
   private async stateOf(target: Target): Promise<Dockerode.ContainerInspectInfo['State']> {
@@ -314,7 +315,7 @@ export class DockerWorld implements RunningWorld {
       return await work(docker.getContainer(id), docker)
     } catch (error) {
       if (host !== undefined) await readHost(this.docker, host, () => docker.ping())
-      if ((error as { statusCode?: number }).statusCode !== 404) throw error
+      if (!hasStatus(error, 404)) throw error
       await this.containers()
       const now = await this.id(target)
       if (now === id) throw error
@@ -339,7 +340,7 @@ export class DockerWorld implements RunningWorld {
 
   private async each(
     targets: readonly Target[],
-    act: (container: Dockerode.Container) => Promise<void>,
+    act: (container: Dockerode.Container) => Promise<unknown>,
   ): Promise<void> {
     const change = async (container: Dockerode.Container, docker: Dockerode): Promise<void> => {
       await act(container)
@@ -406,10 +407,4 @@ async function readSecrets(container: Dockerode.Container): Promise<{ secrets: S
 }
 
 /** Docker responds with 304 if the container is already in the requested state. */
-async function unlessAlready(work: Promise<unknown>): Promise<void> {
-  try {
-    await work
-  } catch (error) {
-    if ((error as { statusCode?: number }).statusCode !== 304) throw error
-  }
-}
+const ignoreUnchanged = ignoreStatus(304)

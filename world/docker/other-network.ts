@@ -1,10 +1,11 @@
 // Detects when this process cannot reach ports published on Docker's loopback address because it is in another network
 // namespace, such as a CI container with Docker's socket mounted.
-import { readFileSync } from 'node:fs'
 import { release } from 'node:os'
-import type Dockerode from 'dockerode'
+import { tryReadFile } from '#runtime/try-read.ts'
 import type { Endpoint } from './docker-endpoint.ts'
 import type { DockerProduct } from './docker-product.ts'
+import { ignoreStatus } from './docker-client.ts'
+import type Dockerode from 'dockerode'
 
 export interface NetworkFacts {
   readonly endpoint: Endpoint
@@ -52,15 +53,10 @@ export async function checkNetworkNamespace(options: {
 }
 
 async function bridgeOf(docker: Dockerode): Promise<string | null> {
-  try {
-    const { IPAM } = (await docker.getNetwork('bridge').inspect()) as { readonly IPAM?: Dockerode.IPAM }
-    const [config] = (IPAM?.Config ?? []).filter(({ Subnet }) => Subnet?.includes('.'))
-    // Until a container has used the bridge, Docker reports only the subnet.
-    return config?.Gateway ?? config?.Subnet?.replace(/\.\d+\/\d+$/, '.1') ?? null
-  } catch (error) {
-    if ((error as { statusCode?: number }).statusCode === 404) return null
-    throw error
-  }
+  const bridge = await docker.getNetwork('bridge').inspect().catch(ignoreStatus(404))
+  const config = bridge?.IPAM?.Config?.find(({ Subnet }) => Subnet?.includes('.'))
+  // Until a container has used the bridge, Docker reports only the subnet.
+  return config?.Gateway ?? config?.Subnet?.replace(/\.\d+\/\d+$/, '.1') ?? null
 }
 
 /**
@@ -68,10 +64,7 @@ async function bridgeOf(docker: Dockerode): Promise<string | null> {
  * `os.networkInterfaces()` would omit a bridge that has no containers.
  */
 function localAddresses(): readonly string[] | null {
-  try {
-    const table = readFileSync('/proc/net/fib_trie', 'utf8')
-    return [...table.matchAll(/\|-- (\S+)\n\s+\/32 host LOCAL/g)].map(([, address = '']) => address)
-  } catch {
-    return null
-  }
+  const table = tryReadFile('/proc/net/fib_trie')
+  if (table === null) return null
+  return [...table.matchAll(/\|-- (\S+)\n\s+\/32 host LOCAL/g)].map(([, address = '']) => address)
 }

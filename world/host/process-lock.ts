@@ -6,7 +6,6 @@ import {
   ftruncateSync,
   mkdirSync,
   openSync,
-  readFileSync,
   rmSync,
   statSync,
   writeSync,
@@ -15,6 +14,8 @@ import { dirname } from 'node:path'
 import { tryLock as lockFile } from 'fs-native-extensions'
 import { z } from 'zod'
 import { pause, pollFor } from '#runtime/wait.ts'
+import { parseJson } from '#runtime/parse-json.ts'
+import { tryReadFile } from '#runtime/try-read.ts'
 
 const ownerShape = z.object({ pid: z.number().int().positive(), doing: z.string(), since: z.string() })
 export type FileLockOwner = z.infer<typeof ownerShape>
@@ -114,11 +115,7 @@ export function isAlive(pid: number): boolean {
 
 /** Returns null if the file is missing, empty or invalid. */
 function readOwner(path: string): FileLockOwner | null {
-  try {
-    return ownerShape.parse(JSON.parse(readFileSync(path, 'utf8')))
-  } catch {
-    return null
-  }
+  return ownerShape.safeParse(parseJson(tryReadFile(path))).data ?? null
 }
 
 function held(path: string, file: number, tookOverFrom: FileLockOwner | null): ProcessLock {

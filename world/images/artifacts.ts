@@ -1,15 +1,16 @@
 // Build inputs from outside the checkout, placed in .firedrill/artifacts: npm packages and jars (cached by the hash of their
 // lock files), and this machine's CA bundle.
 import { createHash } from 'node:crypto'
-import { chmod, mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile, copyFile } from 'node:fs/promises'
-import { existsSync, globSync, readFileSync, unlinkSync } from 'node:fs'
+import { chmod, copyFile, mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { globSync, readFileSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { getCACertificates } from 'node:tls'
 import type { HostConfig } from '#runtime/config.ts'
 import { removeChild } from '#runtime/remove-child.ts'
-import { artifactsFolder, checkout, npmCommand } from '../host/checkout.ts'
 import { lastLines, runProcess } from '#runtime/child-process.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
+import { tryReadFile } from '#runtime/try-read.ts'
+import { artifactsFolder, checkout, npmCommand } from '../host/checkout.ts'
 import { isAlive } from '../host/process-lock.ts'
 import { artifactStamp } from './context.ts'
 import { downloadJars } from './jars.ts'
@@ -101,8 +102,7 @@ function hashOf(parts: readonly string[]): string {
 
 async function makeOnce(name: string, content: string, fill: (folder: string) => Promise<void>): Promise<void> {
   const stamp = join(artifactsFolder, name, artifactStamp)
-  if (existsSync(stamp) && (await readFile(stamp, 'utf8')) === content) return
-  await replaceFolder(name, content, fill)
+  if (tryReadFile(stamp) !== content) await replaceFolder(name, content, fill)
 }
 
 /**

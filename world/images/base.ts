@@ -1,11 +1,11 @@
 // Provides the base image: FIREDRILL_BASE if set, else Debian's slim image, else one built locally with mmdebstrap.
 import { spawn } from 'node:child_process'
-import type Dockerode from 'dockerode'
 import type { HostConfig } from '#runtime/config.ts'
 import { lastLines } from '#runtime/child-process.ts'
-import { followProgress } from '../docker/docker-client.ts'
-import { canInstallPackages, findProgram, installPackages } from '../docker/docker-set-up.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
+import { followProgress, ignoreStatus } from '../docker/docker-client.ts'
+import { canInstallPackages, findProgram, installPackages } from '../docker/docker-set-up.ts'
+import type Dockerode from 'dockerode'
 
 const pulledBase = 'debian:trixie-slim'
 const builtBase = 'firedrill-base:trixie'
@@ -59,12 +59,8 @@ async function checkArchitecture({ docker, arch }: BaseRequest, reference: strin
 }
 
 export async function imageId(docker: Dockerode, reference: string): Promise<string | null> {
-  try {
-    return (await docker.getImage(reference).inspect()).Id
-  } catch (error) {
-    if ((error as { statusCode?: number }).statusCode === 404) return null
-    throw error
-  }
+  const image = await docker.getImage(reference).inspect().catch(ignoreStatus(404))
+  return image?.Id ?? null
 }
 
 /** Returns false if the pull fails or the registry does not respond in time. */

@@ -3,13 +3,13 @@ import { globSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import type { HostConfig } from '#runtime/config.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { artifactsFolder, checkout, machineFolder } from '../host/checkout.ts'
 import { lastLines } from '#runtime/child-process.ts'
+import { artifactsFolder, checkout, machineFolder } from '../host/checkout.ts'
 import { followProgress } from '../docker/docker-client.ts'
 import { dockerFolder } from '../docker/docker-endpoint.ts'
 import type { Engine } from '../docker/docker-engine.ts'
 import { type FileLockOwner, waitForLock } from '../host/process-lock.ts'
-import { showSteps } from '../host/progress.ts'
+import { type ProgressCallback, showSteps } from '../host/progress.ts'
 import { ensureArtifact } from './artifacts.ts'
 import { ensureBaseImage, imageId } from './base.ts'
 import { findBuildProxies } from './build-proxies.ts'
@@ -78,13 +78,15 @@ export async function buildImages(
   }
 }
 
+type Image = Readonly<{ id: string; content: string; built: boolean }>
+
 class ImageBuild {
   private readonly engine: Engine
   private readonly config: HostConfig
   private readonly signal: AbortSignal
   private base: Promise<string> | null = null
   private readonly artifacts = new Map<string, Promise<void>>()
-  private readonly results = new Map<string, Promise<{ id: string; content: string; built: boolean }>>()
+  private readonly results = new Map<string, Promise<Image>>()
 
   constructor(engine: Engine, config: HostConfig, signal: AbortSignal) {
     this.engine = engine
@@ -112,18 +114,13 @@ class ImageBuild {
     return { tag, images: results.map(({ name, id, built }) => ({ name, id, built })) }
   }
 
-  private image(name: string, note: (text: string) => void): Promise<{ id: string; content: string; built: boolean }> {
-    const known = this.results.get(name)
-    if (known !== undefined) return known
-    const result = this.make(name, note)
+  private image(name: string, note: ProgressCallback): Promise<Image> {
+    const result = this.results.get(name) ?? this.make(name, note)
     this.results.set(name, result)
     return result
   }
 
-  private async make(
-    name: string,
-    note: (text: string) => void,
-  ): Promise<{ id: string; content: string; built: boolean }> {
+  private async make(name: string, note: ProgressCallback): Promise<Image> {
     const context = contextOf(name)
     const bases = context.bases.map(async (parent) => {
       return [parent, await (parent === 'BASE' ? this.baseId(note) : this.ownId(parent, note))] as const
@@ -132,27 +129,27 @@ class ImageBuild {
     const [found] = await Promise.all([Promise.all(bases), ...bringing])
     const parents = Object.fromEntries(found)
     const content = hashContext(checkout, artifactsFolder, context, [this.engine.arch, JSON.stringify(parents)])
-    const present = await findByContent(this.engine.docker, name, content)
+    const present = await imageId(this.engine.docker, contentReference(name, content))
     if (present !== null) return { id: present, content, built: false }
     const id = await this.build(name, context, parents, content, note)
     return { id, content, built: true }
   }
 
-  private baseId(note: (text: string) => void): Promise<string> {
+  private baseId(note: ProgressCallback): Promise<string> {
     this.base ??= ensureBaseImage({ ...this.engine, config: this.config, note, signal: this.signal })
     return this.base
   }
 
-  private async ownId(argument: string, note: (text: string) => void): Promise<string> {
+  private async ownId(argument: string, note: ProgressCallback): Promise<string> {
     const name = argument.toLowerCase()
     note(`waiting for image ${name}`)
     return (await this.image(name, note)).id
   }
 
-  private artifact(name: string, note: (text: string) => void): Promise<void> {
-    const known = this.artifacts.get(name)
-    if (known !== undefined) return known
-    const result = ensureArtifact(name, { arch: this.engine.arch, config: this.config, note, signal: this.signal })
+  private artifact(name: string, note: ProgressCallback): Promise<void> {
+    const result =
+      this.artifacts.get(name) ??
+      ensureArtifact(name, { arch: this.engine.arch, config: this.config, note, signal: this.signal })
     this.artifacts.set(name, result)
     return result
   }
@@ -162,7 +159,7 @@ class ImageBuild {
     context: BuildContext,
     parents: Readonly<Record<string, string>>,
     content: string,
-    note: (text: string) => void,
+    note: ProgressCallback,
   ): Promise<string> {
     const { docker } = this.engine
     this.signal.throwIfAborted()
@@ -191,7 +188,7 @@ class ImageBuild {
         cause: error,
       })
     })
-    const id = await findByContent(docker, name, content)
+    const id = await imageId(docker, contentReference(name, content))
     if (id === null)
       throw new EnvironmentError(
         `image ${name} is missing after its build. The disk may be full; see: docker system df`,
@@ -209,11 +206,6 @@ class ImageBuild {
       ...(onLoopback ? { networkmode: 'host' } : {}),
     }
   }
-}
-
-/** Searches by tag rather than by label, because derived images inherit labels. */
-async function findByContent(docker: Dockerode, name: string, content: string): Promise<string | null> {
-  return imageId(docker, contentReference(name, content))
 }
 
 function contentReference(name: string, content: string): string {

@@ -2,10 +2,11 @@
 // needs, so an image's last tag time is the time of its last use.
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type Dockerode from 'dockerode'
 import { machineFolder, worldsFolder } from '../host/checkout.ts'
 import { waitForLock } from '../host/process-lock.ts'
 import { imageNames } from './build-images.ts'
+import { ignoreStatus } from '../docker/docker-client.ts'
+import type Dockerode from 'dockerode'
 
 /** On a remote host, a stack's own images are versions of `firedrill-sent`. */
 export const sentImageName = 'sent'
@@ -124,12 +125,6 @@ async function brokenStates(docker: Dockerode): Promise<readonly string[]> {
 
 /** Returns false if a container has started using the image. */
 async function untag(docker: Dockerode, tag: string): Promise<boolean> {
-  try {
-    await docker.getImage(tag).remove()
-    return true
-  } catch (error) {
-    const { statusCode } = error as { statusCode?: number }
-    if (statusCode !== 404 && statusCode !== 409) throw error
-    return statusCode === 404
-  }
+  const removal = docker.getImage(tag).remove().catch(ignoreStatus(404))
+  return (await removal.then(() => true, ignoreStatus(409))) ?? false
 }

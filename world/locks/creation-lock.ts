@@ -1,10 +1,14 @@
 // The creation lock protects a world while it has no WAN: during creation and removal. The lock is a container that is
 // never started. Docker's unique container names provide the mutual exclusion.
 import type Dockerode from 'dockerode'
-import { lockOwner as holderShape, type LockOwner } from '#protocol/locks.ts'
+import { once } from 'node:events'
+import { type LockOwner, lockOwner as holderShape } from '#protocol/locks.ts'
 import { pause } from '#runtime/wait.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
+import { parseJson } from '#runtime/parse-json.ts'
 import { ownerProcessState } from './lock-owner.ts'
+import { ignoreStatus } from '../docker/docker-client.ts'
+import { imageId } from '../images/base.ts'
 
 const makerLabel = 'firedrill.maker'
 const ownerLabel = 'firedrill.maker.holder'
@@ -35,7 +39,7 @@ export async function findCreationLockOwner(docker: Dockerode, world: string): P
 export async function clearStaleCreationLock(docker: Dockerode, world: string): Promise<LockOwner | null> {
   const found = await find(docker, world)
   if (found === null || !(await isStale(docker, found))) return null
-  await remove(docker, found.containerId)
+  await releaseCreationLock(docker, found)
   return found.holder
 }
 
@@ -55,7 +59,7 @@ export async function acquireCreationLock(
     if (found !== null) {
       if (!(await isStale(docker, found))) return { taken: false, holder: found.holder }
       from = found.holder
-      await remove(docker, found.containerId)
+      await releaseCreationLock(docker, found)
     } else if (performance.now() > deadline) {
       const name = nameOf(world)
       throw new EnvironmentError(
@@ -68,34 +72,20 @@ export async function acquireCreationLock(
 
 /** False if the lock container was removed, in which case another command may be changing the world. */
 export async function isCreationLockValid(docker: Dockerode, { containerId }: CreationLock): Promise<boolean> {
-  try {
-    await docker.getContainer(containerId).inspect()
-    return true
-  } catch (error) {
-    if (statusOf(error) === 404) return false
-    throw error
-  }
+  return (await docker.getContainer(containerId).inspect().catch(ignoreStatus(404))) !== null
 }
 
 export async function releaseCreationLock(docker: Dockerode, { containerId }: CreationLock): Promise<void> {
-  await remove(docker, containerId)
+  // The container may be already removed (404) or being removed (409).
+  await docker.getContainer(containerId).remove({ force: true }).catch(ignoreStatus(404, 409))
 }
 
 /** @returns the container's ID, or null if the name is taken or the attempt should be retried */
 async function create(docker: Dockerode, world: string, self: LockOwner): Promise<string | null> {
-  try {
-    const container = await docker.createContainer({
-      name: nameOf(world),
-      Image: emptyImage,
-      Labels: { [makerLabel]: world, [ownerLabel]: JSON.stringify(self) },
-      NetworkDisabled: true,
-    })
-    return container.id
-  } catch (error) {
-    // 404 means that the image was removed in the meantime.
-    if (statusOf(error) === 409 || statusOf(error) === 404) return null
-    throw error
-  }
+  const Labels = { [makerLabel]: world, [ownerLabel]: JSON.stringify(self) }
+  const creation = docker.createContainer({ name: nameOf(world), Image: emptyImage, Labels, NetworkDisabled: true })
+  // 404 means that the image was removed in the meantime.
+  return (await creation.catch(ignoreStatus(404, 409)))?.id ?? null
 }
 
 interface ExistingLock extends CreationLock {
@@ -107,7 +97,8 @@ async function find(docker: Dockerode, world: string): Promise<ExistingLock | nu
   const filters = { label: [`${makerLabel}=${world}`] }
   const [found] = await docker.listContainers({ all: true, filters })
   if (found === undefined) return null
-  return { containerId: found.Id, holder: parse(found.Labels[ownerLabel]), createdS: found.Created }
+  const holder = holderShape.safeParse(parseJson(found.Labels[ownerLabel] ?? null)).data ?? unknownOwner
+  return { containerId: found.Id, holder, createdS: found.Created }
 }
 
 async function isStale(docker: Dockerode, { holder, createdS }: ExistingLock): Promise<boolean> {
@@ -118,42 +109,21 @@ async function isStale(docker: Dockerode, { holder, createdS }: ExistingLock): P
   return Date.parse(SystemTime ?? '') - createdS * 1000 > remoteOwnerTtlMs
 }
 
-function parse(text: string | undefined): LockOwner {
-  try {
-    return holderShape.parse(JSON.parse(text ?? ''))
-  } catch {
-    const unknown = 'unknown'
-    return {
-      id: `${unknown}-maker`,
-      doing: 'create a world',
-      user: unknown,
-      pid: 1,
-      host: unknown,
-      machine: unknown,
-      started: null,
-      checkout: unknown,
-      since: unknown,
-    }
-  }
-}
-
-async function remove(docker: Dockerode, id: string): Promise<void> {
-  try {
-    await docker.getContainer(id).remove({ force: true })
-  } catch (error) {
-    // The container is already removed (404) or being removed (409).
-    if (statusOf(error) !== 404 && statusOf(error) !== 409) throw error
-  }
+const unknownOwner: LockOwner = {
+  id: 'unknown-maker',
+  doing: 'create a world',
+  user: 'unknown',
+  pid: 1,
+  host: 'unknown',
+  machine: 'unknown',
+  started: null,
+  checkout: 'unknown',
+  since: 'unknown',
 }
 
 /** Imports an empty image, which needs neither a registry nor a build. */
 async function ensureEmptyImage(docker: Dockerode): Promise<void> {
-  try {
-    await docker.getImage(emptyImage).inspect()
-    return
-  } catch (error) {
-    if (statusOf(error) !== 404) throw error
-  }
+  if ((await imageId(docker, emptyImage)) !== null) return
   const [repo, tag] = emptyImage.split(':')
   const endOfTar = Buffer.alloc(1024)
   const answer = await docker.importImage(endOfTar as unknown as string, {
@@ -161,11 +131,5 @@ async function ensureEmptyImage(docker: Dockerode): Promise<void> {
     tag,
     changes: 'CMD ["never-started"]',
   })
-  await new Promise<void>((resolve, reject) => {
-    answer.once('end', resolve).once('error', reject).resume()
-  })
-}
-
-function statusOf(error: unknown): number | undefined {
-  return (error as { readonly statusCode?: number }).statusCode
+  await once(answer.resume(), 'end')
 }

@@ -1,8 +1,9 @@
 // Identifies this process as a lock owner, and checks whether another owner's process is still running.
 import { createHash, randomUUID } from 'node:crypto'
-import { readFileSync, readlinkSync } from 'node:fs'
+import { readlinkSync } from 'node:fs'
 import { hostname } from 'node:os'
 import type { LockOwner } from '#protocol/locks.ts'
+import { tryReadFile } from '#runtime/try-read.ts'
 import { checkout, userName } from '../host/checkout.ts'
 import { isAlive } from '../host/process-lock.ts'
 
@@ -41,7 +42,7 @@ export function describeLockOwner({ doing, user, pid, host, checkout, since }: L
 
 /** Identifies the host, boot and PID namespace. Independent of the wall clock and the user. */
 function thisMachine(): string {
-  const boot = read('/proc/sys/kernel/random/boot_id') ?? ''
+  const boot = tryReadFile('/proc/sys/kernel/random/boot_id')?.trim() ?? ''
   return createHash('sha256').update(`${hostname()}\n${boot}\n${pidNamespace()}`).digest('hex').slice(0, 32)
 }
 
@@ -56,15 +57,7 @@ function pidNamespace(): string {
 
 /** Fields 3 and 22 of `stat`; the start time is in ticks since boot. The command name before them may contain spaces. */
 function processStat(pid: number): { readonly isZombie: boolean; readonly started: string | null } {
-  const text = read(`/proc/${pid}/stat`) ?? ''
+  const text = tryReadFile(`/proc/${pid}/stat`) ?? ''
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ')
   return { isZombie: fields[0] === 'Z', started: fields[19] ?? null }
-}
-
-function read(path: string): string | null {
-  try {
-    return readFileSync(path, 'utf8').trim()
-  } catch {
-    return null
-  }
 }

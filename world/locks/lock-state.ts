@@ -63,10 +63,6 @@ export async function readLocks({ gateway }: Pick<RunningWorld, 'gateway'>): Pro
   return { driver: leaseStatus(driver), watchdog: leaseStatus(watchdog) }
 }
 
-/** Asks the watchdog with this ID to exit. A newer watchdog is not affected. */
-export async function requestWatchdogStop(world: RunningWorld, id: string, reason: string): Promise<void> {
-  await callLease(world.gateway, 'watchdog', 'release', { id, reason })
-}
 
 export function locateWan(docker: Dockerode, world: string): LocateWan {
   return async () => {

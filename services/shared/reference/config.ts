@@ -12,10 +12,10 @@ import {
 } from '#runtime/config.ts'
 import type { AddressPlan } from '#protocol/site-networks.ts'
 import { electorateOf } from '#protocol/layout.ts'
-import { cacheLifetimeMs } from '#protocol/steering/settings.ts'
 import { type DataSet, dataSetsOf } from './data-set.ts'
 import type { ReferenceLayout } from './hosts.ts'
 import { isReference, type ReferenceTopology } from './topology.ts'
+import { cacheLifetimeMs } from '../topology-settings.ts'
 
 const environment = z.object({
   /** How long a failover waits for a standby to read a pushed timeline history file. Postgres otherwise fetches it itself. */

@@ -8,10 +8,10 @@ import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import type { MetricsEndpoint, Service } from '#protocol/service.ts'
 import { servicePorts } from '#services/shared/ports.ts'
 import { cpuShares } from '#protocol/capacity.ts'
-import type { FailoverRole } from '#protocol/labels.ts'
 import { dataSetsOf, portsOf } from '#services/shared/reference/data-set.ts'
 import type { SiteService } from '#services/shared/site-containers.ts'
 import { connectCommands } from '#services/shared/connect-commands.ts'
+import type { FailoverRole } from './failover-roles.ts'
 
 export type Host = RegionHost | AreaHost
 

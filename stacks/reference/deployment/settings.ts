@@ -1,10 +1,11 @@
 // Converts a topology back to the settings that a user would write.
 import { stringify } from 'yaml'
 import { type Layout, regionAt } from '#protocol/layout.ts'
-import { encodeLinks, linksText } from '#protocol/links.ts'
+import { encodeLinks } from '#protocol/links.ts'
 import { encodePlacement, type Placement } from '#services/shared/reference/placement.ts'
 import { referenceTopology, type ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { topologyDifferences } from '#protocol/topology-difference.ts'
+import { linksText } from '#services/shared/topology-settings.ts'
 
 /** Returns the `links` setting in topology syntax, or `{}` if all links have their defaults. */
 export function explicitLinks({ links }: Layout): { readonly links?: Readonly<Record<string, string>> } {

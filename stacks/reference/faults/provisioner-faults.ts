@@ -1,13 +1,13 @@
 // Failures of the cloud's control plane: an outage, or a lack of capacity. They affect only patterns that must start or
 // scale up a region during a failover.
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
-import { refusalReason } from '#runtime/call-refused.ts'
 import { formatExactMs } from '#runtime/exact-ms.ts'
 import { type Fault, FaultUnproven } from '#harness/plugin.ts'
 import { faultDurationMs } from '#protocol/fault-lease.ts'
 import { faultTimeText } from '#protocol/values.ts'
 import { provisionerFailure } from '#services/shared/reference/provisioner.ts'
 import { servicePorts } from '#services/shared/ports.ts'
+import { refusalReason } from '#services/shared/reference/refusal.ts'
 import { deviceFault, probeDevice } from './wan-device.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
 import { readProvisioner, repairProvisioner } from '../control/device-calls.ts'

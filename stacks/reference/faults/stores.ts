@@ -8,7 +8,14 @@ import { type KafkaSession, withTopicPrefix } from '#services/shared/clients/kaf
 import type { Target } from '#protocol/service.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { regionsDependingOn } from '#protocol/fault-target.ts'
-import { claimOn, describeRecovery, noClaims, unclaimedTargets } from '#protocol/claims.ts'
+import {
+  claimOn,
+  type ClaimOwners,
+  describeClaims,
+  noClaims,
+  type SharedClaimType,
+  unclaimedTargets,
+} from '#protocol/claims.ts'
 import { containerFaultStatus } from '#protocol/fault-status.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { servicePorts } from '#services/shared/ports.ts'
@@ -113,4 +120,16 @@ export function storeLoss({ disk, checkRecovered }: StoreLoss) {
       return describeRecovery(await Promise.all(evidence), targets, 'dead', claimOwners)
     },
   } satisfies Partial<Fault<ReferenceTopology>>
+}
+
+/** Joins the recovery evidence of each container and lists remaining claims. Returns null if any evidence is still null. */
+export function describeRecovery(
+  evidence: readonly (string | null)[],
+  targets: readonly Target[],
+  type: SharedClaimType,
+  claimOwners: ClaimOwners,
+): string | null {
+  return evidence.includes(null)
+    ? null
+    : `${evidence.join('; ')}${describeClaims(targets, type, claimOwners)}`.replace(/^; /, '')
 }

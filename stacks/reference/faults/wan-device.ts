@@ -6,9 +6,9 @@ import { electorateOf, otherElectors } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { type Fault, runInside, runningContainerNames } from '#harness/plugin.ts'
 import { deviceFaultState } from '#services/shared/reference/device-fault.ts'
-import { namedTarget } from '#protocol/faults.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
+import { namedTarget } from './named-target.ts'
 
 export interface WanDevice {
   /** The fault's target. */
