@@ -127,13 +127,8 @@ async function rollBack(world: RunningWorld, entry: LedgerEntry, error: unknown)
 
 async function entriesBefore(world: RunningWorld, id: string): Promise<readonly LedgerEntry[]> {
   const entries = await world.wan.readLedger()
-  return entries.slice(
-    0,
-    Math.max(
-      0,
-      entries.findIndex((each) => each.id === id),
-    ),
-  )
+  const own = entries.findIndex((entry) => entry.id === id)
+return own < 0 ? [] : entries.slice(0, own)
 }
 
 const healAgainMs = 5000

@@ -6,7 +6,7 @@ import { type TransitNetwork, transitNetwork } from '#protocol/hosts.ts'
 import { areasOf, sitesOf } from '#protocol/layout.ts'
 import { worldName } from '#protocol/names.ts'
 import { type SharedNetwork, sharedNetwork } from '#protocol/shared-network.ts'
-import { type AddressPlan, hostTable, type SiteNetworks } from '#protocol/site-networks.ts'
+import type { AddressPlan } from '#protocol/site-networks.ts'
 import type { Area, Site } from '#protocol/sites.ts'
 import { type Origins, origins } from '#protocol/steering/agent.ts'
 import { steeringOf, type SteeringSettings } from '#protocol/steering/settings.ts'
@@ -27,7 +27,7 @@ const environment = z.object({
   FIREDRILL_TOPOLOGY: jsonText.pipe(storedTopology),
   FIREDRILL_SHARED_NETWORK: jsonText.pipe(sharedNetwork).optional(),
   FIREDRILL_TRANSIT: jsonText.pipe(transitNetwork).optional(),
-  FIREDRILL_HOSTS: jsonText.pipe(hostTable).default({}),
+  FIREDRILL_ADDRESSING: z.string().optional(),
   FIREDRILL_ORIGINS: jsonText.pipe(origins).optional(),
   FIREDRILL_CLIENT: jsonText.pipe(clientSettings).optional(),
   /** The world's address prefixes by site, `198.18.0,198.18.1,…`: the regions', then the areas'. */
@@ -45,8 +45,10 @@ export type TestbedConfig = Readonly<{
   topology: Topology
   /** The WAN's address table; null if each site has its own network. */
   sharedNetwork: SharedNetwork | null
-  /** Applies if `sharedNetwork` is null. Only the WAN is given the hosts. */
-  siteNetworks: SiteNetworks
+  /** Applies if `sharedNetwork` is null. */
+  addressPlan: AddressPlan
+  /** For the WAN and the uplinks: the path of the stack's alternative to `sharedNetwork`. */
+  addressingModule: string | null
   /** Only for the WAN and the uplinks of a world with remote hosts. */
   transit: TransitNetwork | null
   /** For the WAN and the load clients: the path of the stack's own code. */
@@ -81,11 +83,8 @@ export function loadTestbedConfig(source: Variables = process.env): TestbedConfi
     world: value.FIREDRILL_WORLD,
     topology: value.FIREDRILL_TOPOLOGY,
     sharedNetwork: value.FIREDRILL_SHARED_NETWORK ?? null,
-    siteNetworks: {
-      ...value.FIREDRILL_TOPOLOGY,
-      nets: value.FIREDRILL_NETS.split(','),
-      hostTable: value.FIREDRILL_HOSTS,
-    },
+    addressPlan: { ...value.FIREDRILL_TOPOLOGY, nets: value.FIREDRILL_NETS.split(',') },
+    addressingModule: value.FIREDRILL_ADDRESSING ?? null,
     transit: value.FIREDRILL_TRANSIT ?? null,
     module: value.FIREDRILL_MODULE ?? null,
     secretsFile: value.FIREDRILL_SECRETS,
@@ -113,10 +112,10 @@ export type SteeringConfig = Pick<TestbedConfig, 'topology' | 'secretsFile' | 'l
 
 /** Returns null in a container that takes no part in steering. @throws Error if a variable is invalid */
 export function loadSteeringConfig(source: Variables = process.env): SteeringConfig | null {
-  const { siteNetworks, ...config } = loadTestbedConfig(source)
+  const config = loadTestbedConfig(source)
   const [settings, stated] = [steeringOf(config.topology), readVariables(environment, source).FIREDRILL_ORIGINS]
   if (settings === null || stated === undefined) return null
-  const addressPlan = 'FIREDRILL_NETS' in source ? siteNetworks : null
+  const addressPlan = 'FIREDRILL_NETS' in source ? config.addressPlan : null
   return { ...config, site: ownSite(sitesOf(config.topology), source), settings, origins: stated, addressPlan }
 }
 

@@ -8,7 +8,6 @@ import { attemptRequest } from './attempt.ts'
 import { CallRefused } from './call-refused.ts'
 import { firstIssue } from './first-issue.ts'
 import { hybridClock } from './hybrid-clock.ts'
-import { callbackify } from 'node:util'
 
 /**
  * Creates a keep-alive pool, because a new connection costs a WAN round trip. Each connection carries one request at a
@@ -30,14 +29,22 @@ export function createPoolWithConnector(
   open: (host: string, port: number) => Promise<Socket>,
   perTarget: number,
 ): Agent {
-  const connect = ({ hostname, port }: buildConnector.Options) => open(hostname, Number(port || 80))
-return new Agent({
+  return new Agent({
     pipelining: 1,
     connections: perTarget,
-    connect: callbackify(connect) as buildConnector.connector,
+    connect: ({ hostname, port }, callback) => void passSocket(open(hostname, Number(port || 80)), callback),
   })
 }
 
+async function passSocket(opening: Promise<Socket>, callback: buildConnector.Callback): Promise<void> {
+  let socket: Socket
+  try {
+    socket = await opening
+  } catch (error) {
+    return callback(error as Error, null)
+  }
+  callback(null, socket)
+}
 
 const dispatcher = createKeepAlivePool()
 

@@ -1,4 +1,4 @@
-/** Imports the module that a stack names in FIREDRILL_MODULE. @param path relative to the source root */
+/** Imports a module that a stack names in a container's environment. @param path relative to the source root */
 export async function importStackModule(path: string): Promise<unknown> {
   return import(new URL(`../${path}`, import.meta.url).href)
 }

@@ -5,18 +5,10 @@ import type { ContainerFacts, Target } from '#protocol/service.ts'
 import type { UnsupportedFault } from './docker/fault-support.ts'
 import type { WanClient } from './wan-client.ts'
 import type { Gateway } from './gateway.ts'
+import type { Environment } from '#protocol/journal.ts'
 
 /** The Docker that a world runs on, for reports. */
-export interface EngineFacts {
-  readonly version: string
-  /** Version of the compose that created the world, or null if unknown. */
-  readonly compose: string | null
-  /** CPUs and memory available to containers. With Docker Desktop, these are the virtual machine's. */
-  readonly cpus: number
-  readonly memoryBytes: number
-  readonly kernel: string
-  readonly system: string
-}
+export type EngineFacts = NonNullable<Environment['docker']>
 
 /** A container's resource limits. Null means unlimited. */
 export interface ContainerLimits {

@@ -2,8 +2,6 @@
 // monitoring. Each snapshot is also passed to a listener.
 import type { LedgerEntry } from '#protocol/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { type FaultEffect, isMomentary } from '../fault.ts'
-import { WorldPoller } from '../proof/poller.ts'
 import { leaseMs } from '#protocol/fault-lease.ts'
 import {
   combineStatuses,
@@ -12,6 +10,9 @@ import {
   type FaultStatus,
   ledgerEntryStatus,
 } from '#protocol/fault-status.ts'
+import { repeat, type Repetition } from '#runtime/repeat.ts'
+import { type FaultEffect, isMomentary } from '../fault.ts'
+import { WorldPoller } from '../proof/poller.ts'
 import { faultOf } from '../library.ts'
 import { claimsOf } from '../conflicts.ts'
 
@@ -52,7 +53,7 @@ export class FaultMonitor {
   readonly #ports: FaultMonitorPorts
   readonly #watched = new Map<string, MonitoredFault>()
   #last: Promise<void> = Promise.resolve()
-  #timer: NodeJS.Timeout | undefined
+  #timer: Repetition | undefined
   #stopped = false
 
   constructor(world: RunningWorld, ports: FaultMonitorPorts) {
@@ -66,7 +67,8 @@ export class FaultMonitor {
     await this.#poller.open().catch(() => {})
     if (this.#timer !== undefined) return
     await this.poll()
-    this.#schedule()
+    if (this.#stopped) return
+    this.#timer ??= repeat({ everyMs: pollIntervalMs, fixedDelay: true, unref: true }, () => this.#enqueue())
   }
 
   begin(entry: LedgerEntry, effect: FaultEffect): void {
@@ -110,7 +112,7 @@ export class FaultMonitor {
 
   stop(): void {
     this.#stopped = true
-    clearTimeout(this.#timer)
+    this.#timer?.stop()
     this.#poller.close()
   }
 
@@ -135,16 +137,6 @@ export class FaultMonitor {
     const received = { ...snapshot, containers: null, wan: null, ledger: null }
     for (const each of this.#watched.values()) this.#judge(each, watched.has(each) ? snapshot : received)
     this.#ports.onSnapshot(snapshot)
-  }
-
-  #schedule(): void {
-    if (!this.#stopped) this.#timer ??= setTimeout(() => void this.#pollAgain(), pollIntervalMs).unref()
-  }
-
-  async #pollAgain(): Promise<void> {
-    await this.#enqueue()
-    this.#timer = undefined
-    this.#schedule()
   }
 
   #judge(watched: MonitoredFault, snapshot: FaultSnapshot): void {

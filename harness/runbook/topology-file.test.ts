@@ -5,7 +5,7 @@ import { areasOf, baseDelayMs } from '#protocol/layout.ts'
 import { defaultTopology } from '#test/fixtures/reference-runbook.ts'
 import { a, b, c, na } from '#test/fixtures/layouts.ts'
 import { topologyDifferences } from '#protocol/topology-difference.ts'
-import { recreateCommand, topologyOf } from '#world/topology-environment.ts'
+import { recreateCommand, readTopology } from '#world/topology-environment.ts'
 import { RunbookInvalid } from './problems.ts'
 import { checkTopology, loadTopology, parseTopology, shippedTopologies, topologyNotes } from './topology-file.ts'
 import { loadRunbook, loadRunbooks } from './validate.ts'
@@ -244,7 +244,7 @@ test('link delays are stored in the world, compared between topologies and inher
   const links = { 'c <-> b': '90ms', 'a <-> b': '35ms', 'a <-> c': '75ms' }
   const { topology } = checkTopology({ links })
   assert.ok(topology)
-  const world = topologyOf([`FIREDRILL_TOPOLOGY=${JSON.stringify(topology)}`])
+  const world = readTopology([`FIREDRILL_TOPOLOGY=${JSON.stringify(topology)}`])
   assert.deepEqual([baseDelayMs(world, b, c), baseDelayMs(world, c, b), baseDelayMs(world, na, a)], [90, 90, 10])
   assert.deepEqual(topologyDifferences(topology, world), [])
   assert.deepEqual(topologyDifferences(defaultTopology, world), [
@@ -294,7 +294,7 @@ test('rejects invalid replicas and stores with one located message each', () => 
 test('data placement is stored in the world and included in the recreate command', async () => {
   const { topology } = checkTopology({ ...(await loadTopology('placed-data')), stores: { redis: [] } })
   assert.ok(topology !== null)
-  assert.deepEqual(topologyOf([`FIREDRILL_TOPOLOGY=${JSON.stringify(topology)}`]), topology)
+  assert.deepEqual(readTopology([`FIREDRILL_TOPOLOGY=${JSON.stringify(topology)}`]), topology)
   assert.match(
     recreateCommand('x', topology),
     /--set 'topology.replicas={ stock: \[ b, c, d \] }' --set 'topology.stores={ redis: \[\] }'$/,

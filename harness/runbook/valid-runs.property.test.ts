@@ -19,7 +19,7 @@ import { environmentOf, referenceComposeFile } from '#test/fixtures/compose-file
 import { referenceRunbook } from '#test/fixtures/valid-runbook.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import type { GatewayCall } from '#world/gateway.ts'
-import { topologyOf } from '#world/topology-environment.ts'
+import { readTopology } from '#world/topology-environment.ts'
 import { drillName } from '#harness/record/drill-folder.ts'
 import { overrideGateway } from '#test/fixtures/override-gateway.ts'
 import { fenceBreak } from '#services/shared/reference/fence.ts'
@@ -187,7 +187,7 @@ function topologyRuns(runbook: Runbook): void {
   const variables = environmentOf(services['wan'])
   for (const site of sitesOf(topology)) loadSiteConfig({ ...variables, FIREDRILL_SITE: site })
   loadWorldConfig(variables)
-  assert.deepEqual(topologyOf(Object.entries(variables).map(([name, value]) => `${name}=${value}`)), topology)
+  assert.deepEqual(readTopology(Object.entries(variables).map(([name, value]) => `${name}=${value}`)), topology)
   if (topology.disk !== null) assert.match(JSON.stringify(volumes), /"o":"size=\d+,mode=0755"/)
 }
 

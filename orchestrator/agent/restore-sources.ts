@@ -1,8 +1,8 @@
 // Chooses the object store and backup for a restore, and falls back to others.
 import { comparePositions } from '#services/shared/reference/epoch.ts'
-import { ambiguousTime, type RecoveryPlan, type RecoveryTarget } from '#services/shared/reference/recovery.ts'
+import type { RecoveryPlan, RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import { messageOf } from '#runtime/message-of.ts'
-import { refusalReason } from '#services/shared/reference/refusal.ts'
+import { isAmbiguousTime, refusalReason } from '#services/shared/reference/refusal.ts'
 import { BackupUnusable, type PlannedRestore, type RestoreStore } from './restore.ts'
 
 export interface RestoreSources {
@@ -29,6 +29,7 @@ export async function restoreFromBestSource(sources: RestoreSources): Promise<Pl
   const { stores, target, signal } = sources
   const failures = new Map<RestoreStore, string>()
   const offers = new Map<RestoreStore, PlannedRestore & { readonly exclude: readonly string[] }>()
+  let isAmbiguous = false
   const fail = (store: RestoreStore, reason: string): void => {
     offers.delete(store)
     if (!failures.has(store)) failures.set(store, reason)
@@ -40,6 +41,7 @@ export async function restoreFromBestSource(sources: RestoreSources): Promise<Pl
       if (problem === null) offers.set(store, { store, plan, exclude })
       else fail(store, problem)
     } catch (error) {
+      isAmbiguous ||= isAmbiguousTime(error)
       fail(store, refusalReason(error))
     }
   }
@@ -49,7 +51,7 @@ export async function restoreFromBestSource(sources: RestoreSources): Promise<Pl
   let first = ranked().find(({ store }) => store === stores[0])
   // A store that lags may lack the commits that make a time ambiguous.
   if (first === undefined || target.kind === 'time') await Promise.all(requests)
-  if (failures.values().some((reason) => reason.includes(ambiguousTime))) offers.clear()
+  if (isAmbiguous) offers.clear()
   for (let attempt = ranked()[0]; attempt !== undefined; attempt = ranked()[0]) {
     const { store, plan, exclude } = attempt
     first ??= attempt

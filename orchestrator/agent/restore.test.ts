@@ -4,9 +4,10 @@ import { mkdir, mkdtempDisposable, readdir, readFile, writeFile } from 'node:fs/
 import { tmpdir } from 'node:os'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
-import { ambiguousTime, type RecoveryPlan } from '#services/shared/reference/recovery.ts'
+import type { RecoveryPlan } from '#services/shared/reference/recovery.ts'
 import { segmentBytes, segmentName } from '#services/shared/reference/wal.ts'
 import { a } from '#test/fixtures/layouts.ts'
+import { CallRefused } from '#runtime/call-refused.ts'
 import { executePlan, type RestoreStore } from './restore.ts'
 import { restoreFromBestSource } from './restore-sources.ts'
 
@@ -87,14 +88,16 @@ void test('a missing or corrupt WAL file never shortens the restore', async () =
   }
 })
 
+const ambiguity = new CallRefused('POST /plan', 409, { reason: 'it is ambiguous', isAmbiguous: true })
+
 void test('no store resolves a time that another one finds ambiguous', async () => {
-  await assert.rejects(restore({ ...local, plan: () => Promise.reject(new Error(ambiguousTime)) }, remote), /ambiguous/)
+  await assert.rejects(restore({ ...local, plan: () => Promise.reject(ambiguity) }, remote), /ambiguous/)
 })
 
 void test('a time target waits for the refusal of a slower store', async () => {
   const plan = async (): Promise<never> => {
     await setImmediate()
-    throw new Error(ambiguousTime)
+    throw ambiguity
   }
   const restoring = restoreFromBestSource({
     stores: [local, { ...remote, plan }],

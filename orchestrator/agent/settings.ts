@@ -1,7 +1,8 @@
 // The settings that differ by node or change while Postgres runs. Kept outside the cluster, rewritten before each start.
 import { rename, writeFile } from 'node:fs/promises'
 import { regionHosts } from '#services/shared/reference/host-numbers.ts'
-import { addressOf, type AddressPlan } from '#protocol/site-networks.ts'
+import { addressOf } from '#services/shared/site-addresses.ts'
+import type { AddressPlan } from '#protocol/site-networks.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#services/shared/reference/topology.ts'
 import { followerName } from './core/decisions.ts'

@@ -52,7 +52,8 @@ export class Catalog {
       // A failed restore suggests damage that file metadata does not show.
       await (exclude.length > 0 ? this.#store.scrub(`${dataSet}/`) : this.#store.check())
       const plan = planRecovery((await this.#snapshot(dataSet)).repositories, target, exclude)
-      return 'refusal' in plan ? reply.code(409).send({ error: 'refused', reason: plan.refusal }) : plan
+      if (!('refusal' in plan)) return plan
+return reply.code(409).send({ error: 'refused', reason: plan.refusal, isAmbiguous: plan.isAmbiguous })
     })
   }
 

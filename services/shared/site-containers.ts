@@ -1,20 +1,15 @@
 // The compose file of a stack in which each site has its own network (protocol/site-networks.ts).
 import { sitesOf } from '#protocol/layout.ts'
-import { addressOf, type AddressPlan, lastOctet, siteHosts, type SiteNetworks } from '#protocol/site-networks.ts'
+import type { AddressPlan } from '#protocol/site-networks.ts'
 import type { Site } from '#protocol/sites.ts'
 import type { Origins } from '#protocol/steering/agent.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { Resources, Service } from '#protocol/service.ts'
-import {
-  type ComposeEntry,
-  composeKey,
-  secretsMount,
-  type StackComposeFile,
-  type WorldAllocation,
-} from '#protocol/compose-file.ts'
+import { type ComposeEntry, composeKey, secretsMount, type StackComposeFile, type WorldAllocation } from '#protocol/compose-file.ts'
 import { defaultMemoryMiB, parseBytes } from '#protocol/capacity.ts'
 import { roleLabel, siteLabel } from '#protocol/labels.ts'
 import { steeringContainers } from '#protocol/steering/modes.ts'
+import { addressOf, lastOctet, siteHosts, type SiteNetworks } from './site-addresses.ts'
 
 export interface SiteService extends Service {
   readonly site: Site
@@ -133,8 +128,9 @@ export function siteComposeFile(
     services: {
       ...Object.fromEntries(containers.map((container) => [composeKey(container), entryOf(container)])),
       wan: {
-        ...stack.wan,
-        environment: { ...nets, FIREDRILL_HOSTS: JSON.stringify(hostTableOf(containers)), ...stack.wan?.environment },
+        image: `firedrill-services:${allocation.tag}`,
+...stack.wan,
+        environment: { ...nets, FIREDRILL_ADDRESSING: 'services/wan/site-addressing.ts', FIREDRILL_HOSTS: JSON.stringify(hostTableOf(containers)), ...stack.wan?.environment },
         networks: bySite('site', (site) => ({ ipv4_address: addressOf(plan, site, site, siteHosts.wan) })),
       },
     },

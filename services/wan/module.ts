@@ -2,13 +2,13 @@
 import { electorateOf, sitesOf } from '#protocol/layout.ts'
 import { ports } from '#protocol/sites.ts'
 import { referenceSecrets, requireReference } from '#services/shared/reference/config.ts'
-import { wanAddress } from '#testbed/wan/addressing.ts'
 import type { WanContext, WanExtension } from '#testbed/wan/extension.ts'
 import { servicePorts } from '#services/shared/ports.ts'
 import { createFenceListener, FenceDevice } from './fence-device.ts'
 import { addIntentRoutes } from './intents.ts'
 import { createProvisionerListener, Provisioner } from './provisioner.ts'
 import { addFenceMetrics, addFenceRoutes, addProvisionerRoutes } from './routes.ts'
+import { wanAddress } from './site-addressing.ts'
 
 export const secretNames = Object.keys(referenceSecrets.shape)
 
@@ -22,11 +22,11 @@ export function createExtension({ config, links, stateFolder, log }: WanContext)
       const fencePath = layout['fence-path']
       for (const site of sitesOf(layout)) {
         const listener = createFenceListener({ layout, device, links, token: tokens.fence, fencePath })
-        await listener.listen({ host: wanAddress(config.siteNetworks, site), port: ports.control })
+        await listener.listen({ host: wanAddress(config.addressPlan, site), port: ports.control })
       }
       for (const site of electorateOf(layout)) {
         const listener = createProvisionerListener(provisioner, tokens.provisioner, () => links.isControlCut(site))
-        await listener.listen({ host: wanAddress(config.siteNetworks, site), port: servicePorts.provisioner })
+        await listener.listen({ host: wanAddress(config.addressPlan, site), port: servicePorts.provisioner })
       }
     },
     addRoutes(gateway, metrics) {

@@ -13,7 +13,7 @@ import { ensureCompose } from '#world/docker/compose.ts'
 import { composeYaml } from '#world/docker/compose-yaml.ts'
 import { roleLabel } from '#protocol/labels.ts'
 import { configuredRole } from '#stacks/reference/deployment/services.ts'
-import { topologyOf } from '#world/topology-environment.ts'
+import { readTopology } from '#world/topology-environment.ts'
 import { loadWorldConfig } from '#services/shared/reference/config.ts'
 import { loadSiteConfig } from '../fixtures/layouts.ts'
 import { referenceComposeFile } from '../fixtures/compose-files.ts'
@@ -49,7 +49,7 @@ for (const settings of [
         const given = Object.fromEntries(Object.entries(environment).map(([key, value]) => [key, String(value)]))
         if (name === 'wan') loadWorldConfig(given)
         else loadSiteConfig(given)
-        assert.deepEqual(topologyOf(Object.entries(given).map(([key, value]) => `${key}=${value}`)), wanted, name)
+        assert.deepEqual(readTopology(Object.entries(given).map(([key, value]) => `${key}=${value}`)), wanted, name)
       }
       for (const region of standardLayout.regions) {
         const { labels } = volumes[`postgres-${region}`] ?? {}

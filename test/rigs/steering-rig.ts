@@ -3,20 +3,13 @@ import assert from 'node:assert/strict'
 import { fileURLToPath } from 'node:url'
 import { request } from 'undici'
 import { areasOf, mapSites, standardLayout } from '#protocol/layout.ts'
-import { lastOctet, siteHosts } from '#protocol/site-networks.ts'
+import { lastOctet, siteHosts } from '#services/shared/site-addresses.ts'
 import { ports as sitePorts, type Region, type Site } from '#protocol/sites.ts'
 import { type AgentStatus, agentStatus, type Origins, type TrafficOverrides } from '#protocol/steering/agent.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { a, topologyVariable } from '#test/fixtures/layouts.ts'
 import { regionHosts } from '#services/shared/reference/host-numbers.ts'
-import {
-  eventually,
-  type ImageName,
-  type PublishedPort,
-  Rig,
-  type RigNetwork,
-  type StartedRigContainer,
-} from './rig.ts'
+import { eventually, type ImageName, type PublishedPort, Rig, type RigNetwork, type StartedRigContainer } from './rig.ts'
 import type { FakeCounts, FakeSettings } from './steering-fake-app.ts'
 
 export const controlToken = 'steering-test-control-token'

@@ -3,9 +3,8 @@ import '#cli/stacks.ts'
 import { fileURLToPath } from 'node:url'
 import { isSite, sitesOf, standardLayout } from '#protocol/layout.ts'
 import { hostsOf } from '#services/shared/reference/hosts.ts'
-import { lastOctet } from '#protocol/site-networks.ts'
+import { lastOctet, siteHosts } from '#services/shared/site-addresses.ts'
 import { ports, type Site } from '#protocol/sites.ts'
-import { siteHosts } from '#protocol/site-networks.ts'
 import { wanSysctls } from '#protocol/wan.ts'
 import { standardPlan, topologyVariable } from '../fixtures/layouts.ts'
 import { eventually, type ImageName, Rig, type RigContainer, type RigNetwork, type StartedRigContainer } from './rig.ts'
@@ -138,7 +137,7 @@ export class WanWorld implements AsyncDisposable {
       .withEnvironment({
         ...topologyVariable({}),
         FIREDRILL_MODULE: 'services/wan/module.ts',
-        FIREDRILL_HOSTS: JSON.stringify(hostTable),
+        FIREDRILL_ADDRESSING: 'services/wan/site-addressing.ts', FIREDRILL_HOSTS: JSON.stringify(hostTable),
         FIREDRILL_NETS: sites.map((site) => this.#network(site).net).join(','),
       })
       .withExposedPorts(ports.gateway)

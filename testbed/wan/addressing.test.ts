@@ -5,7 +5,7 @@ import { layoutSchema, sitesOf } from '#protocol/layout.ts'
 import { sharedNetwork } from '#protocol/shared-network.ts'
 import { linkClasses } from '#protocol/sites.ts'
 import { createLog } from '#runtime/log.ts'
-import { createRouter, hostAddresses, netNumber } from './addressing.ts'
+import { netNumber, sharedAddressing } from './addressing.ts'
 import { connectTarget } from './connect.ts'
 import { slotBytes } from './delay-queue.ts'
 import { Forwarder } from './forwarder.ts'
@@ -25,7 +25,7 @@ const layout = layoutSchema.parse({
   links: { 'r-0 -> r-1': 0.1, 'r-1 -> r-0': 500 },
 })
 const sites = [...sitesOf(layout)]
-const network = sharedNetwork.parse({
+const addresses = sharedNetwork.parse({
   wanAddresses: ['10.0.0.9', '192.168.0.9'],
   hosts: [
     { name: 'My_db-1.r-0', site: 'r-0', class: 'replication', addresses: ['10.0.0.1', '192.168.0.1'] },
@@ -35,6 +35,7 @@ const network = sharedNetwork.parse({
     { name: 'balancer', site: null, class: 'app', addresses: ['10.0.0.5'] },
   ],
 })
+const network = sharedAddressing(addresses)
 
 function packet(source: string, destination: string): Uint8Array {
   const view = new DataView(new ArrayBuffer(20))
@@ -46,7 +47,7 @@ function packet(source: string, destination: string): Uint8Array {
 
 void test('the table determines the link and class of a packet, which is not changed', () => {
   const table = new SharedTable(createSharedMemory(sites))
-  const route = createRouter(table, network)
+  const route = network.createRouter(table)
   for (const [source, destination, flow] of [
     ['10.0.0.1', '10.0.0.2', table.flowIndex(0, 1, linkClasses.indexOf('replication'))],
     ['10.0.0.2', '10.0.0.3', table.flowIndex(1, 0, linkClasses.indexOf('app'))],
@@ -84,7 +85,7 @@ void test('delays can be switched off, and then return per direction with at mos
 void test('CONNECT resolves the names in the table, also in lower case', () => {
   const targets = ['My_db-1.r-0:80', 'my_db-1.r-0:80', 'balancer:80']
   assert.deepEqual(
-    targets.map((each) => connectTarget(each, hostAddresses(network)).host),
+    targets.map((each) => connectTarget(each, network.hosts).host),
     ['10.0.0.1', '10.0.0.1', '10.0.0.5'],
   )
 })

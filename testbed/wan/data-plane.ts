@@ -1,16 +1,16 @@
 // Worker thread that forwards packets in a synchronous read, delay and write loop. It never returns to its event loop,
 // so the main thread communicates with it only through shared memory.
 import { workerData } from 'node:worker_threads'
-import type { Addressing } from './addressing.ts'
+import { loadTestbedConfig } from '#runtime/config.ts'
+import { type Addressing, loadAddressing } from './addressing.ts'
 import { slotBytes } from './delay-queue.ts'
 import { Forwarder, maxCoalesceMs } from './forwarder.ts'
-import { SharedTable, type SharedMemory } from './shared-table.ts'
+import { type SharedMemory, SharedTable } from './shared-table.ts'
 import { createPacketWaiter, readPacket, reduceTimerSlack, shortenSchedulerSlice, writePacket } from './tun.ts'
 
 export interface DataPlaneStart {
   readonly memory: SharedMemory
   readonly fd: number
-  readonly addressing: Addressing
 }
 
 // 12 MB of full packets in flight: 200 Mbit/s for half a second.
@@ -22,9 +22,8 @@ const maxWaitMs = 200
 // After this many packets without a pause, the device is drained without polling before each read.
 const bulkAfterPackets = 4
 
-function run(start: DataPlaneStart): void {
-  const { fd } = start
-  const forwarder = new Forwarder(new SharedTable(start.memory), start.addressing, slotCount, Math.random)
+function run({ memory, fd }: DataPlaneStart, addressing: Addressing): void {
+  const forwarder = new Forwarder(new SharedTable(memory), addressing, slotCount, Math.random)
   const { queue } = forwarder
   const buffers = Array.from(
     { length: slotCount },
@@ -56,4 +55,4 @@ function run(start: DataPlaneStart): void {
   }
 }
 
-run(workerData as DataPlaneStart)
+run(workerData as DataPlaneStart, await loadAddressing(loadTestbedConfig()))

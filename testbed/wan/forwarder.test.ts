@@ -2,12 +2,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { sitesOf } from '#protocol/layout.ts'
-import { addressOf } from '#protocol/site-networks.ts'
+import { addressOf } from '#services/shared/site-addresses.ts'
 import { type LinkClass, linkClasses, type Site } from '#protocol/sites.ts'
 import { regionHosts } from '#services/shared/reference/host-numbers.ts'
 import type { LinkChange } from '#protocol/wan.ts'
 import { a, b, c, standardPlan } from '#test/fixtures/layouts.ts'
 import { createRandom } from '#runtime/random.ts'
+import { siteAddressing } from '#services/wan/site-addressing.ts'
 import { slotBytes } from './delay-queue.ts'
 import { netNumber } from './addressing.ts'
 import { Forwarder, queueLimitBytes } from './forwarder.ts'
@@ -36,7 +37,7 @@ class Bench {
   #layers: readonly Layer[] = []
 
   constructor(changes: readonly LinkChange[] = [], capacity = 4096) {
-    this.forwarder = new Forwarder(this.table, standardPlan, capacity, createRandom(7, 0))
+    this.forwarder = new Forwarder(this.table, siteAddressing(standardPlan), capacity, createRandom(7, 0))
     this.change(changes)
   }
 

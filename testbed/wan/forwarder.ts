@@ -1,7 +1,7 @@
 // Classifies, delays, drops and readdresses packets between sites. It uses no device or clock, so tests can drive it.
-import { type Addressing, createRouter, netNumber, type Router } from './addressing.ts'
+import { type Addressing, netNumber, type Router } from './addressing.ts'
 import { DelayQueue, slotBytes } from './delay-queue.ts'
-import { ipv4, isIpv4Packet } from './rewrite.ts'
+import { ipv4, isIpv4Packet } from './ipv4.ts'
 import {
   classCount,
   counterFields,
@@ -56,7 +56,7 @@ export class Forwarder {
     this.#ownSlotsFree = this.#ownSlots * linkCount
     this.#table = table
     this.#random = random
-    this.#route = createRouter(table, addressing)
+    this.#route = addressing.createRouter(table)
     for (const [index, { containers }] of table.uplinks.entries())
       for (const address of containers) this.#uplinkOf.set(netNumber(address), index)
     this.#lastDueMs = new Float64Array(flowCount)

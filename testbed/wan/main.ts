@@ -12,18 +12,18 @@ import { createLog } from '#runtime/log.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import { importStackModule } from '#testbed/stack-module.ts'
 import { listenDns } from '../steering/dns/listener.ts'
-import { hostAddresses } from './addressing.ts'
 import type { DataPlaneStart } from './data-plane.ts'
 import { failQuery } from './dns-sink.ts'
 import { createOnce } from './durable.ts'
 import { measureHosts } from './host-estimates.ts'
 import { Ledger } from './ledger.ts'
 import { Links } from './links.ts'
-import { attachRemoteSites, checkSysctls, configureNetwork, findInterfaces, tunDeviceName } from './network.ts'
+import { checkSysctls, configureNetwork, findInterfaces, tunDeviceName } from './network.ts'
 import { createSharedMemory, SharedTable } from './shared-table.ts'
 import { openTun } from './tun.ts'
 import { createGateway } from './gateway.ts'
 import type { WanModule } from './extension.ts'
+import { loadAddressing } from './addressing.ts'
 
 const stateFolder = '/var/lib/firedrill/wan'
 const interfacesTimeoutMs = 10_000
@@ -51,9 +51,9 @@ async function start(): Promise<void> {
   const token = createOnce(tokenFile, newSecret, 0o600).trim()
 
   checkSysctls()
-  const addressing = config.sharedNetwork ?? config.siteNetworks
+  const addressing = await loadAddressing(config)
   const { topology: layout, transit } = config
-  if (transit && 'nets' in addressing) attachRemoteSites(addressing, remoteHostsOf(layout), transit)
+  if (transit) addressing.attachRemoteSites?.(remoteHostsOf(layout), transit)
   const interfaces = await findInterfaces(addressing, interfacesTimeoutMs, transit?.wan)
   const fd = openTun(tunDeviceName)
   configureNetwork(addressing, interfaces)
@@ -68,13 +68,13 @@ async function start(): Promise<void> {
   const estimates = transit && measureHosts(transit, (index, delayMs) => table.setRealDelay(index, delayMs))
   const extension = stack?.createExtension({ config, links, stateFolder, log })
   const ledger = new Ledger(`${stateFolder}/ledger.json`)
-  const workerData: DataPlaneStart = { memory, fd, addressing }
+  const workerData: DataPlaneStart = { memory, fd }
   const worker = new Worker(new URL('data-plane.ts', import.meta.url), { workerData })
   worker.on('error', (error) => end(`the data plane failed: ${String(error)}`, 1))
   worker.on('exit', () => end('the data plane exited', 1))
 
   await extension?.listen(secrets)
-  const hosts = hostAddresses(addressing)
+  const { hosts } = addressing
   const gateway = createGateway({ tokenFile, locksFile, token, layout, hosts, links, extension, ledger, log })
   gateway.get('/hosts', () => ({ atNs: monotonicNs().toString(), hosts: estimates?.() ?? {} }))
   await gateway.listen({ host: interfaces.outOfBand.address, port: ports.gateway })

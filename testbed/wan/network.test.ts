@@ -2,10 +2,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { sitesOf } from '#protocol/layout.ts'
 import { standardPlan } from '#test/fixtures/layouts.ts'
+import { siteAddressing, wanAddress } from '#services/wan/site-addressing.ts'
 import { connectTarget } from './connect.ts'
-import { hostAddresses, wanAddress } from './addressing.ts'
 import { classifyInterfaces } from './network.ts'
 
+const addressing = siteAddressing(standardPlan)
 const inSites = sitesOf(standardPlan).map((site, index) => ({
   name: `eth${7 - index}`,
   address: wanAddress(standardPlan, site),
@@ -13,21 +14,21 @@ const inSites = sitesOf(standardPlan).map((site, index) => ({
 
 void test('interfaces are identified regardless of their order', () => {
   const outOfBand = { name: 'eth0', address: '172.20.0.2' }
-  const found = classifyInterfaces([outOfBand, ...inSites.toReversed()], standardPlan)
+  const found = classifyInterfaces([outOfBand, ...inSites.toReversed()], addressing)
   assert.equal(found.inBand[1]?.address, '198.19.1.31')
   assert.deepEqual(found.outOfBand, outOfBand)
 })
 
 void test('a missing interface is named', () => {
   assert.throws(
-    () => classifyInterfaces(inSites.slice(1), standardPlan),
+    () => classifyInterfaces(inSites.slice(1), addressing),
     /has no interface with address 198\.19\.0\.15 \(found .*attach/,
   )
-  assert.throws(() => classifyInterfaces(inSites, standardPlan), /exactly one out-of-band interface, but has 0/)
+  assert.throws(() => classifyInterfaces(inSites, addressing), /exactly one out-of-band interface, but has 0/)
 })
 
 void test('every site routes every other site and not itself', () => {
-  const { inBand } = classifyInterfaces([{ name: 'eth0', address: '172.20.0.2' }, ...inSites], standardPlan)
+  const { inBand } = classifyInterfaces([{ name: 'eth0', address: '172.20.0.2' }, ...inSites], addressing)
   const firstHosts = inBand.flatMap(({ proxied }) => proxied).filter((each) => Number(each.split('.')[3]) % 16 === 1)
   assert.equal(firstHosts.length, 30)
   assert.ok(firstHosts.includes('198.19.1.1'))
@@ -35,7 +36,7 @@ void test('every site routes every other site and not itself', () => {
 })
 
 void test('CONNECT targets', () => {
-  const hosts = hostAddresses(standardPlan)
+  const hosts = addressing.hosts
   assert.deepEqual(connectTarget('postgres.b:5432', hosts), {
     host: '198.19.1.18',
     port: 5432,

@@ -2,13 +2,9 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'
-import type { RemoteHost, TransitNetwork } from '#protocol/hosts.ts'
-import { siteIndex, sitesOf } from '#protocol/layout.ts'
-import { addressOf, hostsIn, type SiteNetworks, uplinkOctet } from '#protocol/site-networks.ts'
-import type { Site } from '#protocol/sites.ts'
 import { wanSysctls } from '#protocol/wan.ts'
 import { retryUntilSuccess } from '#runtime/wait.ts'
-import { type Addressing, wanAddress } from './addressing.ts'
+import type { Addressing, Attachment } from './addressing.ts'
 import { announceAddresses } from './arp.ts'
 
 export const tunDeviceName = 'fd0'
@@ -21,27 +17,9 @@ export interface NetworkInterface {
   readonly address: string
 }
 
-interface Attachment {
-  readonly address: string
-  /** The addresses that stand for the hosts of other sites on this network. The WAN answers ARP requests for them. */
-  readonly proxied: readonly string[]
-}
-
 export interface WanInterfaces {
   readonly inBand: readonly (NetworkInterface & Attachment)[]
   readonly outOfBand: NetworkInterface
-}
-
-function attachmentsOf(addressing: Addressing): readonly Attachment[] {
-  if ('wanAddresses' in addressing) return addressing.wanAddresses.map((address) => ({ address, proxied: [] }))
-  const sites = sitesOf(addressing)
-  return sites.map((site) => ({
-    address: wanAddress(addressing, site),
-    proxied: sites.flatMap((other) => {
-      const hosts = other === site ? [] : hostsIn(addressing, other)
-      return [...new Set(hosts.map(([, [host]]) => addressOf(addressing, site, other, host)))]
-    }),
-  }))
 }
 
 /**
@@ -54,7 +32,7 @@ export function classifyInterfaces(
   transitAddress?: string,
 ): WanInterfaces {
   const transit = transitAddress === undefined ? [] : [{ address: transitAddress, proxied: [] }]
-  const inBand = [...attachmentsOf(addressing), ...transit].map((expected) => {
+  const inBand = [...addressing.attachments, ...transit].map((expected) => {
     const found = all.find((each) => each.address === expected.address)
     if (found !== undefined) return { ...found, ...expected }
     const actual = all.map((each) => each.address).join(', ')
@@ -96,7 +74,7 @@ export function checkSysctls(): void {
 }
 
 /** Runs all commands in one process. One process per command takes over ten seconds while a world is starting. */
-function ip(requested: readonly string[]): void {
+export function ip(requested: readonly string[]): void {
   // The sites on remote hosts share one interface and its rules.
   const commands = [...new Set(requested)]
   try {
@@ -114,11 +92,7 @@ function ip(requested: readonly string[]): void {
  * through the TUN device. Everything else is dropped. No packet leaves by the interface on which it
  * arrived, so the kernel sends no ICMP redirects.
  */
-export function configureNetwork(addressing: Addressing, { inBand, outOfBand }: WanInterfaces): void {
-  const routed =
-    'wanAddresses' in addressing
-      ? addressing.hosts.flatMap(({ addresses }) => addresses)
-      : inBand.flatMap(({ proxied }) => proxied)
+export function configureNetwork({ routed }: Addressing, { inBand, outOfBand }: WanInterfaces): void {
   ip([
     `link set ${tunDeviceName} addrgenmode none`,
     `link set ${tunDeviceName} mtu 1500 txqueuelen 5000 up`,
@@ -138,31 +112,8 @@ export function configureNetwork(addressing: Addressing, { inBand, outOfBand }: 
   for (const { name, address, proxied } of inBand) announceAddresses(name, [address, ...proxied])
 }
 
-function deviceWith(address: string): string {
+export function deviceWith(address: string): string {
   const found = readInterfaces().find((each) => each.address === address)
   if (found === undefined) throw new Error(`no interface has the address ${address}; attach its network`)
   return found.name
-}
-
-/** Gives the WAN its address in each site on a remote host, and routes the site's network to that host's uplink. */
-export function attachRemoteSites(plan: SiteNetworks, hosts: readonly RemoteHost[], transit: TransitNetwork): void {
-  const attach = (site: Site, uplink: string): string[] => [
-    `address add ${wanAddress(plan, site)}/32 dev ${deviceWith(transit.wan)}`,
-    `route add ${plan.nets[siteIndex(plan, site)]}.0/24 via ${uplink} src ${wanAddress(plan, site)}`,
-  ]
-  ip(hosts.flatMap(({ sites }, index) => sites.flatMap((site) => attach(site, transit.uplinks[index]!.address))))
-}
-
-/** Makes an uplink answer ARP requests in the WAN's place, and forward those packets to the WAN's transit address. */
-export function configureUplink(plan: SiteNetworks, sites: readonly Site[], wan: string): void {
-  for (const index of sites.map((site) => siteIndex(plan, site))) {
-    const device = deviceWith(`${plan.nets[index]}.${uplinkOctet}`)
-    const { address, proxied } = attachmentsOf(plan)[index]!
-    const addresses = [address, ...proxied]
-    ip([
-      `ntable change name arp_cache dev ${device} proxy_delay 0`,
-      ...addresses.flatMap((each) => [`route add ${each} via ${wan}`, `neigh add proxy ${each} dev ${device}`]),
-    ])
-    announceAddresses(device, addresses)
-  }
 }

@@ -6,12 +6,14 @@ import { monotonicMs } from '#runtime/clock.ts'
 import { loadTestbedConfig } from '#runtime/config.ts'
 import { readCpuTimes } from './cpu-times.ts'
 import type { ClockResponse } from './host-estimates.ts'
-import { configureUplink } from './network.ts'
+import { loadAddressing } from './addressing.ts'
 
-const { topology, transit, sharedNetwork, siteNetworks } = loadTestbedConfig()
+const config = loadTestbedConfig()
+const { topology, transit } = config
 const host = topology.swarm?.hosts.find(({ name }) => name === process.argv[2])
 if (transit === null || host === undefined) throw new Error(`${process.argv[2]} is not a remote host of this world`)
-if (sharedNetwork === null) configureUplink(siteNetworks, host.sites, transit.wan)
+const addressing = await loadAddressing(config)
+addressing.configureUplink?.(host.sites, transit.wan)
 
 const socket = createSocket('udp4', (request, { address, port }) => {
   const [receivedMs, wallMs] = [monotonicMs(), Date.now()]

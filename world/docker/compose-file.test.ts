@@ -6,16 +6,9 @@ import { test } from 'node:test'
 import { LineCounter, parse, parseDocument } from 'yaml'
 import { layoutSchema, sitesOf, standardLayout } from '#protocol/layout.ts'
 import { hostsOf } from '#services/shared/reference/hosts.ts'
-import { addressOf, siteHosts } from '#protocol/site-networks.ts'
+import { addressOf, siteHosts } from '#services/shared/site-addresses.ts'
 import { ports, type Site } from '#protocol/sites.ts'
-import {
-  cloudLayout,
-  loadSiteConfig,
-  smallLayout,
-  topologyWith,
-  wideLayout,
-  witnessedLayout,
-} from '#test/fixtures/layouts.ts'
+import { cloudLayout, loadSiteConfig, smallLayout, topologyWith, wideLayout, witnessedLayout } from '#test/fixtures/layouts.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { composeText } from '#cli/compose-text.ts'
 import { environmentOf, referenceComposeFile } from '#test/fixtures/compose-files.ts'
@@ -23,7 +16,7 @@ import { loadWorldConfig } from '#services/shared/reference/config.ts'
 import { readComposeRoles } from '#test/roles/compose-roles.ts'
 import { checkRoleLabel } from '#test/roles/failover-roles.ts'
 import { checkout } from '../host/checkout.ts'
-import { topologyOf } from '../topology-environment.ts'
+import { readTopology } from '../topology-environment.ts'
 import { targetsOf } from './world-containers.ts'
 import { composeYaml } from './compose-yaml.ts'
 import { imagesOf } from '../registry.ts'
@@ -221,7 +214,7 @@ test('a topology survives the round trip through a container environment', () =>
   const prefixes = [...sites, 'oob'].map((_, index) => `198.19.${40 + index}`)
   const { services, networks } = readComposeFile(composeYaml(referenceComposeFile(wanted, { prefixes }, 7777)))
   const environment = Object.entries(environmentOf(services['wan'])).map(([name, value]) => `${name}=${value}`)
-  assert.deepEqual(topologyOf(environment), wanted)
+  assert.deepEqual(readTopology(environment), wanted)
   assert.equal(services['wan']?.ports?.[0], '127.0.0.1:7777:7000')
   assert.equal(services['app-c']?.networks['site-c']?.ipv4_address, '198.19.42.33')
   assert.equal(networks['oob']?.ipam?.config[0]?.subnet, '198.19.46.0/24')

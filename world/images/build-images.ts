@@ -14,7 +14,6 @@ import { ensureArtifact } from './artifacts.ts'
 import { ensureBaseImage, imageId } from './base.ts'
 import { findBuildProxies } from './build-proxies.ts'
 import { artifactPattern, artifactsOf, type BuildContext, hashContext, packContext, readContext } from './context.ts'
-import type Dockerode from 'dockerode'
 
 /** The folder NAME that contains a Dockerfile becomes the image firedrill-NAME. */
 const dockerfiles = new Map(

@@ -1,7 +1,6 @@
 // Resolves a recovery target to an LSN, and selects the backup and the WAL files that reach it (docs/decisions/023).
 import type { ListedBackup } from '#services/shared/reference/backups.ts'
 import {
-  ambiguousTime,
   formatTarget,
   type RecoveryPlan,
   type RecoveryTarget,
@@ -16,6 +15,8 @@ interface Stop {
   readonly chain: Chain
   readonly lsn: number
 }
+/** A stop, or the reason why the target is out of reach or ambiguous. */
+type Resolution = Stop | string | { readonly ambiguity: string }
 type Commit = Stop & Transaction & { readonly epoch: number }
 /** Adjacent archived commits, between which the clock passed the target time. */
 interface Crossing {
@@ -116,7 +117,7 @@ function stopInOneChain(chains: readonly Chain[], us: number): Stop | null {
   return chains.flatMap((chain) => findCrossings([chain], us)).flatMap((each) => stopAt(each, us) ?? [])[0] ?? null
 }
 
-function resolveTime(archive: Archive, us: number): Stop | string {
+function resolveTime(archive: Archive, us: number): Resolution {
   const crossings = findCrossings(archive.all, us)
   const stops = crossings.map((each) => stopAt(each, us))
   // Reordered commits on both sides of a short gap can move the only crossing out of a range that covers the time.
@@ -130,11 +131,11 @@ function resolveTime(archive: Archive, us: number): Stop | string {
     const works = stop !== null && isRestorable(stop) && archive.current.includes(stop.chain)
     return works ? `--before ${formatLsn(stop.lsn)}` : 'a point outside the recovery window'
   })
-  return `${ambiguousTime}, because commit timestamps go back over it (a clock step, or skew between primaries); the candidate LSNs are, oldest first: ${candidates.join(' or ')}`
+  const ambiguity = `the time is ambiguous, because commit timestamps go back over it (a clock step, or skew between primaries); the candidate LSNs are, oldest first: ${candidates.join(' or ')}`
+return { ambiguity }
 }
 
-/** @returns the reason if the target is refused */
-function resolve(archive: Archive, target: RecoveryTarget): Stop | string {
+function resolve(archive: Archive, target: RecoveryTarget): Resolution {
   if (target.kind === 'lsn') return resolveLsn(archive, skipBackOverHeader(offsetOf(target.lsn)))
   if (target.kind === 'xid') return resolveXid(archive, target.xid)
   if (target.kind === 'time') return resolveTime(archive, target.us)
@@ -171,7 +172,7 @@ export function planRecovery(
   repositories: readonly Repository[],
   target: RecoveryTarget,
   exclude: readonly string[] = [],
-): RecoveryPlan | { readonly refusal: string } {
+): RecoveryPlan | { readonly refusal: string; readonly isAmbiguous?: true } {
   const usable = repositories.map((each) => ({
     ...each,
     backups: each.backups.filter(({ label }) => !exclude.includes(label)),
@@ -181,7 +182,8 @@ export function planRecovery(
   if (archive.all.every(({ backups }) => backups.length === 0))
     return { refusal: ['the store has no usable backup', ...computeWindow(usable).errors.slice(-3)].join('; ') }
   const stop = resolve(archive, target)
-  return typeof stop === 'string'
-    ? { refusal: `cannot restore to ${formatTarget(target)}: ${stop}` }
-    : planTo(stop.chain, skipBackOverHeader(stop.lsn))
+  const problem = `cannot restore to ${formatTarget(target)}`
+if (typeof stop === 'string') return { refusal: `${problem}: ${stop}` }
+if ('ambiguity' in stop) return { refusal: `${problem}: ${stop.ambiguity}`, isAmbiguous: true }
+return planTo(stop.chain, skipBackOverHeader(stop.lsn))
 }

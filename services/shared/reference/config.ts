@@ -83,7 +83,7 @@ export function loadWorldConfig(source?: Variables): WorldConfig {
     cacheLifetimeMs: cacheLifetimeMs(topology),
     diskBytes: topology.disk,
     timelineWaitMs: readVariables(environment, source).FIREDRILL_TIMELINE_LOOK_MS,
-    nets: config.siteNetworks.nets,
+    nets: config.addressPlan.nets,
     secretsFile: config.secretsFile,
     clock: readVariables(clockEnvironment, source),
     logLevel: config.logLevel,

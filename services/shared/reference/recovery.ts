@@ -50,7 +50,7 @@ export function formatTarget(target: RecoveryTarget): string {
 
 /**
  * POST /plan on a store. Returns 409 if the target is out of reach, naming the nearest one that works, or if it is
- * ambiguous, listing the candidate LSNs.
+ * ambiguous, listing the candidate LSNs and setting `isAmbiguous`.
  */
 export const recoveryPlanRequest = z.strictObject({
   dataSet: z.string(),
@@ -58,8 +58,6 @@ export const recoveryPlanRequest = z.strictObject({
   /** Labels of backups that the caller failed to restore. */
   exclude: z.array(z.string()).default([]),
 })
-/** Part of the reason with which a store refuses an ambiguous target. */
-export const ambiguousTime = 'the time is ambiguous'
 export const recoveryPlan = z.object({
   backup,
   /** Timeline history files, then WAL segments in replay order, each with its repository and a segment's checksum. */

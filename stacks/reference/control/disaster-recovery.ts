@@ -1,16 +1,15 @@
 // Restores a whole data set from backups when lost disks have left it without a primary.
 import { isCold } from '#services/shared/reference/patterns/patterns.ts'
 import { comparePositions } from '#services/shared/reference/epoch.ts'
-import { recoveryPlan, type RecoveryPlan, type RecoveryTarget } from '#services/shared/reference/recovery.ts'
+import type { RecoveryPlan, RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
 import { refusalReason } from '#services/shared/reference/refusal.ts'
 import { primaryOf, runSql } from './backups.ts'
 import type { DataSetView } from './data-set-view.ts'
 import { readDisks, survives, windowEnds } from './disk-loss.ts'
 import { failover } from './moves.ts'
-import { queryObjectStore } from './object-stores.ts'
 import { queryAgent } from './query-status.ts'
-import { describePoint, readRecoveryWindows } from './recovery-windows.ts'
+import { describePoint, readRecoveryWindows, requestPlan } from './recovery-windows.ts'
 
 export async function needsFullRestore(view: DataSetView): Promise<boolean> {
   return (await readDisks(view)).needsRecovery
@@ -21,8 +20,7 @@ async function planRestore(view: DataSetView, target: RecoveryTarget): Promise<R
   const [end] = windowEnds(await readRecoveryWindows(view))
   if (end === undefined)
     throw new Error(`no responding store has a usable backup; see: ./firedrill backup list --world ${view.world.name}`)
-  const body = { dataSet: view.dataSet.name, target }
-  return queryObjectStore(view.world, end.region, { method: 'POST', path: '/plan', body, reply: recoveryPlan })
+  return requestPlan(view, end.region, target)
 }
 
 /**

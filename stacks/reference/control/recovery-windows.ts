@@ -2,7 +2,10 @@
 import { lsnToBigInt } from '#services/shared/reference/epoch.ts'
 import {
   type ArchiveGap,
+  type RecoveryPlan,
+  recoveryPlan,
   type RecoveryPoint,
+  type RecoveryTarget,
   recoveryWindow,
   type RecoveryWindow,
 } from '#services/shared/reference/recovery.ts'
@@ -48,4 +51,10 @@ export function isOpenGap({ ranges }: Pick<RecoveryWindow, 'ranges'>, { epoch, f
   return segment === undefined
     ? epoch > start.epoch
     : (segmentNumber(segment) + 1) * segmentBytes > lsnToBigInt(start.lsn)
+}
+
+/** @throws CallRefused if the store cannot restore to the target */
+export function requestPlan(view: DataSetView, store: Region, target: RecoveryTarget): Promise<RecoveryPlan> {
+  const body = { dataSet: view.dataSet.name, target }
+  return queryObjectStore(view.world, store, { method: 'POST', path: '/plan', body, reply: recoveryPlan })
 }

@@ -137,7 +137,6 @@ export function referenceEntries(topology: ReferenceTopology, allocation: WorldA
     origins: originsOf(topology),
     siteRole: (site) => siteRole(topology, site),
     wan: {
-      image: `firedrill-services:${allocation.tag}`,
       environment: { FIREDRILL_MODULE: 'services/wan/module.ts' },
       ...(disks.length > 0 && memoryLimit(topology, defaultMemoryMiB, disks.length)),
       volumes: disks.map((region) => `postgres-${region}:${diskFolder(region)}`),

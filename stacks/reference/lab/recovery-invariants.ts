@@ -1,22 +1,16 @@
 // The fuzzer's checks of the recovery windows: each store covers the run, and a random point restores correctly.
 import type { DataSetEvidence, InvariantCheck } from '#protocol/fuzz.ts'
 import { lsnFromBigInt } from '#services/shared/reference/epoch.ts'
-import { ambiguousTime, type RecoveryRange, type RecoveryTarget } from '#services/shared/reference/recovery.ts'
+import type { RecoveryRange, RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import type { Region } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/message-of.ts'
 import type { SeededRandom } from '#runtime/seeded-random.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import type { FuzzInvariants, RunningWorld } from '#harness/plugin.ts'
+import { isAmbiguousTime } from '#services/shared/reference/refusal.ts'
 import { asReference, type DataSetView, dataSetViews } from '../control/data-set-view.ts'
-import { readRecoveryWindows } from '../control/recovery-windows.ts'
-import {
-  checkRestoredKeys,
-  type ClientWrite,
-  confirmedSamples,
-  pickRestorePoint,
-  rangeCovering,
-  type WalSample,
-} from './restore-oracle.ts'
+import { readRecoveryWindows, requestPlan } from '../control/recovery-windows.ts'
+import { checkRestoredKeys, type ClientWrite, confirmedSamples, pickRestorePoint, rangeCovering, type WalSample } from './restore-oracle.ts'
 
 const windowInvariant = 'every recovery window covers the run'
 const restoreInvariant = 'a point in the window restores correctly'
@@ -81,21 +75,26 @@ export interface RestoreTrial {
   readonly runs: readonly RunHistory[]
   readonly store: StoreRanges
   readonly hadClockStep: boolean
+  readonly isAmbiguous: (target: RecoveryTarget) => Promise<boolean>
   readonly restoreKeys: (target: RecoveryTarget) => Promise<ReadonlySet<string>>
 }
 
 /** Returns no check if the window has no sampled point. A time that is refused as ambiguous is restored by LSN. */
 export async function checkRandomRestore(
   random: SeededRandom,
-  { runs, store, hadClockStep, restoreKeys }: RestoreTrial,
+  { runs, store, hadClockStep, isAmbiguous, restoreKeys }: RestoreTrial,
 ): Promise<readonly InvariantCheck[]> {
   const [samples, writes] = [runs.flatMap((run) => run.samples), runs.flatMap((run) => run.writes)]
   const point = pickRestorePoint(random, samples, store.ranges, runs.at(-1)?.samples[0]?.firstNs ?? 0n)
   if (point === null) return []
+  let wasRefused = false
   const restore = async (target: RecoveryTarget): Promise<InvariantCheck> => {
     const { status, reason } = await restoreKeys(target).then(
       (keys) => checkRestoredKeys(point, writes, keys),
-      (error: unknown) => ({ status: 'fail' as const, reason: messageOf(error) }),
+      (error: unknown) => {
+        wasRefused = true
+        return { status: 'fail' as const, reason: messageOf(error) }
+      },
     )
     const variant = `by ${target.kind}${point.isAtEpochChange ? ' at an epoch change' : ''}`
     const source = `${target.kind === 'time' ? `Unix time ${target.us / 1e6}` : point.lsn} from store ${store.region}`
@@ -103,8 +102,9 @@ export async function checkRandomRestore(
   }
   const byLsn = { kind: 'lsn', lsn: point.lsn } as const
   if (point.us === null || random.withProbability(0.4)) return [await restore(byLsn)]
-  const byTime = await restore({ kind: 'time', us: point.us })
-  if (!byTime.reason.includes(ambiguousTime)) return [byTime]
+  const time = { kind: 'time', us: point.us } as const
+  const byTime = await restore(time)
+  if (!wasRefused || !(await isAmbiguous(time))) return [byTime]
   // An existing world may have had a clock step before this session.
   return [...(hadClockStep ? [] : [{ ...byTime, status: 'unknown' as const }]), await restore(byLsn)]
 }
@@ -146,7 +146,10 @@ export function recoveryInvariants(): FuzzInvariants {
         const [store] = random.shuffle(await readRecoveryWindows(view))
         if (store === undefined) return checks
         const restoreKeys = (target: RecoveryTarget) => readRestoredKeys(view, runs, { store: store.region, target })
-        return [...checks, ...(await checkRandomRestore(random, { runs, store, hadClockStep, restoreKeys }))]
+        const isAmbiguous = (target: RecoveryTarget) =>
+          requestPlan(view, store.region, target).then(() => false, isAmbiguousTime)
+        const trial = { runs, store, hadClockStep, isAmbiguous, restoreKeys }
+        return [...checks, ...(await checkRandomRestore(random, trial))]
       },
     }
   }

@@ -1,15 +1,14 @@
 // Rewrites the addresses of one IPv4 packet from one site's /24 to another's, statelessly, with incremental checksums
 // (RFC 1624, equation 3): IP, TCP, UDP, and the packet quoted inside an ICMP error.
 
+import { ipv4 } from '#testbed/wan/ipv4.ts'
+
 const protocolIcmp = 1
 const protocolTcp = 6
 const protocolUdp = 17
 
 /** ICMP error types that include the offending packet (RFC 792). */
 const quotingIcmpTypes: ReadonlySet<number> = new Set([3, 4, 5, 11, 12])
-
-/** Offsets inside an IPv4 header. */
-export const ipv4 = { totalLength: 2, fragment: 6, protocol: 9, checksum: 10, source: 12, destination: 16 } as const
 
 /** The checksum after one of the words that it covers changed from `before` to `after`. */
 export function updatedChecksum(checksum: number, before: number, after: number): number {
@@ -92,18 +91,6 @@ function rewriteQuoted(view: DataView, icmpAt: number, length: number, fromNet: 
   view.setUint16(icmpAt + 2, checksum)
 }
 
-/** True if the bytes at `at` are one complete IPv4 packet with a valid header. */
-export function isIpv4Packet(view: DataView, at: number, length: number): boolean {
-  if (length < 20) return false
-  const first = view.getUint8(at)
-  const headerLength = (first & 15) * 4
-  return (
-    first >>> 4 === 4 &&
-    headerLength >= 20 &&
-    headerLength <= length &&
-    view.getUint16(at + ipv4.totalLength) === length
-  )
-}
 
 /**
  * Rewrites the packet of `length` bytes at `at`: outer addresses become `source` and `destination`; the packet quoted in an
