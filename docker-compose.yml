@@ -708,6 +708,7 @@ services:
     ports: [ '${FIREDRILL_PUBLISH:-127.0.0.1}:${FIREDRILL_PORT:-}:7000' ]
     environment:
       <<: [ *settings, *node-tuning, *nets ]
+      FIREDRILL_ADDRESSING: services/wan/site-addressing.ts
       FIREDRILL_HOSTS: '{"a":{"app":[1,"app"],"postgres":[2,"replication"],"redis":[3,"kafka"],"kafka":[4,"kafka"],"etcd":[5,"control"],"controller":[6,"control"],"bridge":[7,"kafka"],"gate":[9,"app"]},"b":{"app":[1,"app"],"postgres":[2,"replication"],"redis":[3,"kafka"],"kafka":[4,"kafka"],"etcd":[5,"control"],"controller":[6,"control"],"bridge":[7,"kafka"],"gate":[9,"app"]},"c":{"app":[1,"app"],"postgres":[2,"replication"],"redis":[3,"kafka"],"kafka":[4,"kafka"],"etcd":[5,"control"],"controller":[6,"control"],"bridge":[7,"kafka"],"gate":[9,"app"]},"na":{"client":[1,"app"],"glb":[13,"app"]},"eu":{"client":[1,"app"],"glb":[13,"app"]},"ap":{"client":[1,"app"],"glb":[13,"app"]}}'
       FIREDRILL_MODULE: services/wan/module.ts
     volumes: [ 'secrets:/run/firedrill', 'wan:/var/lib/firedrill/wan' ]

@@ -128,7 +128,7 @@ async function rollBack(world: RunningWorld, entry: LedgerEntry, error: unknown)
 async function entriesBefore(world: RunningWorld, id: string): Promise<readonly LedgerEntry[]> {
   const entries = await world.wan.readLedger()
   const own = entries.findIndex((entry) => entry.id === id)
-return own < 0 ? [] : entries.slice(0, own)
+  return own < 0 ? [] : entries.slice(0, own)
 }
 
 const healAgainMs = 5000

@@ -34,4 +34,3 @@ export function describeClaims(targets: readonly Target[], type: SharedClaimType
   )
   return [...byFault].map(([id, each]) => `; ${each.map(targetName).join(', ')} claimed by ${id}`).join('')
 }
-

@@ -25,7 +25,6 @@ export const regionTarget = z
   )
   .meta({ description: 'A region, such as `region a`, `region of primary`, `region of a standby` or `random region`.' })
 
-
 /** Schema for a list of services, such as `controller.a`, `controller.*` or `controller.*, etcd.*`. Null allows any. */
 export function servicesTarget(services: readonly string[] | null, example: string): z.ZodString {
   const allowed = services === null ? '' : ` (allowed: ${services.join(', ')})`

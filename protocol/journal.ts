@@ -186,9 +186,9 @@ export const environment = z.object({
   docker: z
     .object({
       version: z.string(),
-/** Version of the compose that created the world, or null if unknown. */
-compose: z.string().nullable(),
-/** CPUs and memory available to containers. With Docker Desktop, these are the virtual machine's. */
+      /** Version of the compose that created the world, or null if unknown. */
+      compose: z.string().nullable(),
+      /** CPUs and memory available to containers. With Docker Desktop, these are the virtual machine's. */
       cpus: z.number(),
       memoryBytes: z.number(),
       kernel: z.string(),

@@ -61,7 +61,6 @@ export function configuredDelayMs(links: Links | undefined, from: string, to: st
   return links?.[`${from} -> ${to}`] ?? links?.[linkName(from, to)] ?? links?.[linkName(to, from)]
 }
 
-
 /** A canonical form for comparing links, such as `a <-> b: 35ms, a -> c: 75ms`. */
 export function encodeLinks(links: Links = {}): string {
   const entries = Object.entries(links).map(([link, ms]) => {

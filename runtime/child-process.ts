@@ -30,9 +30,9 @@ export async function runProcess(
   const child = spawn(program, rest, {
     stdio: ['ignore', 'pipe', 'pipe'],
     cwd: options.cwd,
-env: options.environment && { ...options.environment },
-signal: options.signal,
-timeout: options.timeoutMs,
+    env: options.environment && { ...options.environment },
+    signal: options.signal,
+    timeout: options.timeoutMs,
   })
   const output = { stdout: '', stderr: '' }
   const { silentMs } = options

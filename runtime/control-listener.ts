@@ -28,10 +28,8 @@ export interface ControlListenerOptions {
 export function createControlListener(token: string, options: ControlListenerOptions = {}): FastifyInstance {
   const { tokenDescription: whichToken = 'the bearer token of this world', onError: failed } = options
   const server = fastify({ logger: false, forceCloseConnections: true })
-  const expected = Buffer.from(`Bearer ${token}`)
   server.addHook('onRequest', async (incoming, reply) => {
-    const provided = Buffer.from(incoming.headers.authorization ?? '')
-    if (provided.length !== expected.length || !timingSafeEqual(provided, expected)) {
+    if (!sameText(incoming.headers.authorization ?? '', `Bearer ${token}`)) {
       await reply.code(401).send({ error: 'unauthorized', reason: `missing or invalid token; send ${whichToken}` })
       return
     }
@@ -53,4 +51,10 @@ export function createControlListener(token: string, options: ControlListenerOpt
   server.get('/clock', () => ({ monotonicNs: monotonicNs().toString(), wallMs: Date.now() }))
   server.get('/cpu-wait', (request) => cpuWait.since(BigInt(expectShape(cpuWaitQuery, request.query).afterNs)))
   return server
+}
+
+/** Compares in constant time. */
+export function sameText(left: string, right: string): boolean {
+  const [one, other] = [Buffer.from(left), Buffer.from(right)]
+  return one.length === other.length && timingSafeEqual(one, other)
 }

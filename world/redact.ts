@@ -2,6 +2,7 @@
 import type Dockerode from 'dockerode'
 import { z } from 'zod'
 import { type Redact, redactor } from '#runtime/secrets.ts'
+import { wanTarget } from '#protocol/service.ts'
 import { listServices } from './registry.ts'
 import { findContainer, readInventory } from './docker/world-containers.ts'
 import { parseVariables } from './topology-environment.ts'
@@ -24,6 +25,6 @@ export async function readRedactor(docker: Dockerode, world: string): Promise<Re
   const { containers, topology } = await readInventory(docker, world)
   const isForeign = topology === null || listServices(topology).some(({ kind }) => kind === 'pod')
   if (!isForeign && containers.every(({ service }) => service !== 'wan')) return redactor([])
-  const { id } = await findContainer(docker, world, { site: null, service: 'wan' })
+  const { id } = await findContainer(docker, world, wanTarget)
   return redactorOf((await docker.getContainer(id).inspect()).Config.Env)
 }

@@ -2,6 +2,7 @@
 import type Dockerode from 'dockerode'
 import { retryUntilSuccess } from '#runtime/wait.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
+import { wanTarget } from '#protocol/service.ts'
 import { openWorldOn } from './docker/docker-world.ts'
 import { currentRecreateCommand, findContainer } from './docker/world-containers.ts'
 
@@ -13,7 +14,7 @@ const answersWithinMs = 20_000
  * @throws EnvironmentError if it does not start or respond; the world must then be recreated
  */
 export async function startWan(docker: Dockerode, world: string): Promise<string | null> {
-  const { id, state } = await findContainer(docker, world, { site: null, service: 'wan' })
+  const { id, state } = await findContainer(docker, world, wanTarget)
   try {
     const container = docker.getContainer(id)
     if (state === 'paused') await container.unpause()

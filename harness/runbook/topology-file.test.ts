@@ -245,6 +245,7 @@ test('link delays are stored in the world, compared between topologies and inher
   const { topology } = checkTopology({ links })
   assert.ok(topology)
   const world = readTopology([`FIREDRILL_TOPOLOGY=${JSON.stringify(topology)}`])
+  assert.ok(world)
   assert.deepEqual([baseDelayMs(world, b, c), baseDelayMs(world, c, b), baseDelayMs(world, na, a)], [90, 90, 10])
   assert.deepEqual(topologyDifferences(topology, world), [])
   assert.deepEqual(topologyDifferences(defaultTopology, world), [

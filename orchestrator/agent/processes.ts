@@ -1,17 +1,10 @@
 // Finds, signals and inspects Postgres processes through /proc.
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync } from 'node:fs'
 import { pollUntil } from '#runtime/wait.ts'
+import { tryReadFile } from '#runtime/try-read.ts'
 import { type Cluster, paths } from './paths.ts'
 
 const names = new Set(['postgres', 'pg_rewind', 'pg_basebackup'])
-
-function readOrNull(path: string): string | null {
-  try {
-    return readFileSync(path, 'utf8')
-  } catch {
-    return null
-  }
-}
 
 /**
  * Postgres child processes show the cluster name in their title once initialized. Before that, their command line
@@ -22,10 +15,10 @@ export function belongsToCluster(commandLine: string, { name, folder }: Pick<Clu
 }
 
 function isPostgres(pid: string, cluster: Cluster): boolean {
-  const stat = readOrNull(`/proc/${pid}/stat`)
+  const stat = tryReadFile(`/proc/${pid}/stat`)
   const match = stat === null ? null : /^\d+ \((.*)\) (\S)/s.exec(stat)
   if (match === null || !names.has(match[1] ?? '') || match[2] === 'Z') return false
-  return belongsToCluster(readOrNull(`/proc/${pid}/cmdline`) ?? '', cluster)
+  return belongsToCluster(tryReadFile(`/proc/${pid}/cmdline`) ?? '', cluster)
 }
 
 export function postgresProcesses(cluster: Cluster): number[] {
@@ -62,7 +55,7 @@ export function sendSignal(pid: number, signal: NodeJS.Signals): void {
 
 /** The number of voluntary context switches of a process; 0 if it has exited. */
 export function countSleeps(pid: number): number {
-  const status = readOrNull(`/proc/${pid}/status`) ?? ''
+  const status = tryReadFile(`/proc/${pid}/status`) ?? ''
   return Number(/^voluntary_ctxt_switches:\s+(\d+)$/m.exec(status)?.[1] ?? 0)
 }
 

@@ -134,7 +134,6 @@ export function steeringOf({ steering }: { readonly steering?: StatedSteering | 
   return steering ? steeringSettings.parse(steering) : null
 }
 
-
 /** Whether steering sends writes to the primary of the latest epoch, regardless of its policy and of traffic overrides. */
 export function routesWrites(
   topology: { readonly steering?: StatedSteering | undefined },

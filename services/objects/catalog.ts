@@ -53,7 +53,7 @@ export class Catalog {
       await (exclude.length > 0 ? this.#store.scrub(`${dataSet}/`) : this.#store.check())
       const plan = planRecovery((await this.#snapshot(dataSet)).repositories, target, exclude)
       if (!('refusal' in plan)) return plan
-return reply.code(409).send({ error: 'refused', reason: plan.refusal, isAmbiguous: plan.isAmbiguous })
+      return reply.code(409).send({ error: 'refused', reason: plan.refusal, isAmbiguous: plan.isAmbiguous })
     })
   }
 

@@ -5,7 +5,13 @@ import type { Site } from '#protocol/sites.ts'
 import type { Origins } from '#protocol/steering/agent.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { Resources, Service } from '#protocol/service.ts'
-import { type ComposeEntry, composeKey, secretsMount, type StackComposeFile, type WorldAllocation } from '#protocol/compose-file.ts'
+import {
+  type ComposeEntry,
+  composeKey,
+  secretsMount,
+  type StackComposeFile,
+  type WorldAllocation,
+} from '#protocol/compose-file.ts'
 import { defaultMemoryMiB, parseBytes } from '#protocol/capacity.ts'
 import { roleLabel, siteLabel } from '#protocol/labels.ts'
 import { steeringContainers } from '#protocol/steering/modes.ts'
@@ -129,8 +135,13 @@ export function siteComposeFile(
       ...Object.fromEntries(containers.map((container) => [composeKey(container), entryOf(container)])),
       wan: {
         image: `firedrill-services:${allocation.tag}`,
-...stack.wan,
-        environment: { ...nets, FIREDRILL_ADDRESSING: 'services/wan/site-addressing.ts', FIREDRILL_HOSTS: JSON.stringify(hostTableOf(containers)), ...stack.wan?.environment },
+        ...stack.wan,
+        environment: {
+          ...nets,
+          FIREDRILL_ADDRESSING: 'services/wan/site-addressing.ts',
+          FIREDRILL_HOSTS: JSON.stringify(hostTableOf(containers)),
+          ...stack.wan?.environment,
+        },
         networks: bySite('site', (site) => ({ ipv4_address: addressOf(plan, site, site, siteHosts.wan) })),
       },
     },

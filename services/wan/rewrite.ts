@@ -91,7 +91,6 @@ function rewriteQuoted(view: DataView, icmpAt: number, length: number, fromNet: 
   view.setUint16(icmpAt + 2, checksum)
 }
 
-
 /**
  * Rewrites the packet of `length` bytes at `at`: outer addresses become `source` and `destination`; the packet quoted in an
  * ICMP error moves from `fromNet` to `toNet` (first 24 bits of an address). The packet must satisfy `isIpv4Packet`.

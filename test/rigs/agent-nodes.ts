@@ -1,7 +1,21 @@
 // Three Postgres nodes with their agents on one network. There are no controllers; the tests send the commands.
 import assert from 'node:assert/strict'
 import { z } from 'zod'
-import { agentCommandBody, agentStatus, type AgentStatus, followReply, type FollowReply, markOriginalReply, promiseReply, type PromiseReply, promoteReply, type PromoteReply, type TimelineNotice, timelineReply, type TimelineReply } from '#services/shared/reference/agent.ts'
+import {
+  agentCommandBody,
+  agentStatus,
+  type AgentStatus,
+  followReply,
+  type FollowReply,
+  markOriginalReply,
+  promiseReply,
+  type PromiseReply,
+  promoteReply,
+  type PromoteReply,
+  type TimelineNotice,
+  timelineReply,
+  type TimelineReply,
+} from '#services/shared/reference/agent.ts'
 import type { History, Position } from '#services/shared/reference/epoch.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import { lastOctet } from '#services/shared/site-addresses.ts'

@@ -9,7 +9,14 @@ import { type AgentStatus, agentStatus, type Origins, type TrafficOverrides } fr
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { a, topologyVariable } from '#test/fixtures/layouts.ts'
 import { regionHosts } from '#services/shared/reference/host-numbers.ts'
-import { eventually, type ImageName, type PublishedPort, Rig, type RigNetwork, type StartedRigContainer } from './rig.ts'
+import {
+  eventually,
+  type ImageName,
+  type PublishedPort,
+  Rig,
+  type RigNetwork,
+  type StartedRigContainer,
+} from './rig.ts'
 import type { FakeCounts, FakeSettings } from './steering-fake-app.ts'
 
 export const controlToken = 'steering-test-control-token'

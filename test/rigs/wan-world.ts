@@ -137,7 +137,8 @@ export class WanWorld implements AsyncDisposable {
       .withEnvironment({
         ...topologyVariable({}),
         FIREDRILL_MODULE: 'services/wan/module.ts',
-        FIREDRILL_ADDRESSING: 'services/wan/site-addressing.ts', FIREDRILL_HOSTS: JSON.stringify(hostTable),
+        FIREDRILL_ADDRESSING: 'services/wan/site-addressing.ts',
+        FIREDRILL_HOSTS: JSON.stringify(hostTable),
         FIREDRILL_NETS: sites.map((site) => this.#network(site).net).join(','),
       })
       .withExposedPorts(ports.gateway)

@@ -1,5 +1,5 @@
 // HTTP CONNECT handler of the gateway. It tunnels the harness to any host in any site, bypassing the emulated links.
-import type { IncomingMessage } from 'node:http'
+import { type IncomingMessage, STATUS_CODES } from 'node:http'
 import { connect } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { Log } from '#runtime/log.ts'
@@ -7,18 +7,11 @@ import { MalformedRequest } from '#runtime/malformed.ts'
 
 const connectTimeoutMs = 3000
 
-const phrases = {
-  400: 'Bad Request',
-  407: 'Proxy Authentication Required',
-  502: 'Bad Gateway',
-  504: 'Gateway Timeout',
-} as const
-
-function refuse(client: Duplex, status: keyof typeof phrases, error: string, reason: string): void {
+function refuse(client: Duplex, status: number, error: string, reason: string): void {
   const body = JSON.stringify({ error, reason })
   const challenge = status === 407 ? 'proxy-authenticate: Bearer\r\n' : ''
   client.end(
-    `HTTP/1.1 ${status} ${phrases[status]}\r\ncontent-type: application/json\r\n${challenge}` +
+    `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\ncontent-type: application/json\r\n${challenge}` +
       `content-length: ${Buffer.byteLength(body)}\r\nconnection: close\r\n\r\n${body}`,
   )
 }

@@ -18,7 +18,7 @@ function writeTemporary(path: string, text: string, mode: number): string {
   const temporary = `${path}.${process.pid}.new`
   rmSync(temporary, { force: true })
   writeFileSync(temporary, text, { flag: 'wx', mode, flush: true })
-return temporary
+  return temporary
 }
 
 function syncFolder(path: string): void {

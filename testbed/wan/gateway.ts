@@ -1,12 +1,11 @@
 // The gateway is the harness's out-of-band API: links, counters, ledger, locks and tunnels.
-import { timingSafeEqual } from 'node:crypto'
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
 import { type Layout, sitesOf } from '#protocol/layout.ts'
 import { ledgerEntry, type LinkChange, linkRequest, renewRequest } from '#protocol/wan.ts'
 import type { WanSnapshot } from '#protocol/wan-snapshot.ts'
 import { monotonicNs } from '#runtime/clock.ts'
-import { createControlListener } from '#runtime/control-listener.ts'
+import { createControlListener, sameText } from '#runtime/control-listener.ts'
 import type { Log } from '#runtime/log.ts'
 import { expectShape, expectSite, MalformedRequest } from '#runtime/malformed.ts'
 import { addMetricsRoute } from '#runtime/metrics.ts'
@@ -31,11 +30,6 @@ export interface GatewayDependencies {
   readonly ledger: Ledger
   readonly locksFile: string
   readonly log: Log
-}
-
-function sameText(left: string, right: string): boolean {
-  const [one, other] = [Buffer.from(left), Buffer.from(right)]
-  return one.length === other.length && timingSafeEqual(one, other)
 }
 
 /** Rejects unknown sites, because cutting a nonexistent link would appear to succeed. @throws MalformedRequest */

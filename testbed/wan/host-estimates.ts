@@ -7,6 +7,7 @@ import { ports } from '#protocol/sites.ts'
 import { cpuTimes } from '#protocol/wan.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { repeat } from '#runtime/repeat.ts'
+import { parseJson } from '#runtime/parse-json.ts'
 
 /** `originMs` echoes the request's time. The others are the host's, and `wallMs` is read together with `receivedMs`. */
 const clockResponse = z.object({
@@ -82,8 +83,8 @@ export function measureHosts(
     const filter = new ClockFilter()
     const socket = createSocket('udp4', (datagram) => {
       const nowMs = monotonicMs()
-      const response = parseResponse(datagram)
-      if (response === null) return
+      const response = clockResponse.safeParse(parseJson(datagram.toString())).data
+      if (response === undefined) return
       filter.add(response, nowMs)
       filters.set(host, filter)
       onDelay(index, filter.estimate(nowMs, Date.now()).roundTripMs / 2)
@@ -95,12 +96,4 @@ export function measureHosts(
     })
   }
   return () => Object.fromEntries([...filters].map(([host, each]) => [host, each.estimate(monotonicMs(), Date.now())]))
-}
-
-function parseResponse(datagram: Buffer): ClockResponse | null {
-  try {
-    return clockResponse.parse(JSON.parse(datagram.toString()))
-  } catch {
-    return null
-  }
 }

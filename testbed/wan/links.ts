@@ -80,10 +80,8 @@ export class Links {
 
   /** Directed pairs of sites that are fenced or pass no packets of any class. */
   cut(): WanSnapshot['cut'] {
-    const isDown = ({ from, to, up, loss }: LinksReply['effective'][number]): boolean =>
-      !up || loss >= 1 || this.#fenced.has(from) || this.#fenced.has(to)
     this.#cut ??= [...Map.groupBy(this.state().effective, ({ from, to }) => `${from}>${to}` as const)]
-      .filter(([, flows]) => flows.every(isDown))
+      .filter(([, flows]) => flows.every(({ up, loss }) => !up || loss >= 1))
       .map(([pair]) => pair)
     return this.#cut
   }

@@ -152,13 +152,13 @@ export function setStreamTimeout(stream: NodeJS.ReadableStream, problem: string,
 
 /** Whether Docker refused a request with this HTTP status. */
 export function hasStatus(error: unknown, status: number): boolean {
-return (error as { readonly statusCode?: number }).statusCode === status
+  return (error as { readonly statusCode?: number }).statusCode === status
 }
 
 /** A rejection handler that returns null for these statuses, and rethrows every other error. */
 export function ignoreStatus(...statuses: readonly number[]): (error: unknown) => null {
-return (error) => {
-if (statuses.some((status) => hasStatus(error, status))) return null
-throw error
-}
+  return (error) => {
+    if (statuses.some((status) => hasStatus(error, status))) return null
+    throw error
+  }
 }

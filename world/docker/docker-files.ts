@@ -1,7 +1,7 @@
 // Reads and writes small files through Docker's archive API, which also works on stopped and paused containers.
 import { posix } from 'node:path'
 import { buffer } from 'node:stream/consumers'
-import { pack } from 'tar-stream'
+import { pack } from 'tar-fs'
 import { dockerTimeouts, ignoreStatus, setStreamTimeout } from './docker-client.ts'
 import type Dockerode from 'dockerode'
 
@@ -18,7 +18,8 @@ export async function readContainerFile(container: Dockerode.Container, path: st
 
 export async function writeContainerFile(container: Dockerode.Container, path: string, text: string): Promise<void> {
   const { dir, base } = posix.parse(path)
-  const archive = pack()
+  // An empty archive, for an entry that is not on disk.
+  const archive = pack('.', { entries: [], finalize: false })
   archive.entry({ name: base, mode: 0o644 }, text)
   archive.finalize()
   await container.putArchive(await buffer(archive), { path: dir })

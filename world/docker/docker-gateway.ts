@@ -104,32 +104,32 @@ export class DockerGateway implements Gateway {
     const { login } = this.address
     const knownPort = this.knownPort()
     const request = http.request({
-        host: this.address.host,
-        port: knownPort,
-        method: 'CONNECT',
-        path: target,
-        headers: { 'proxy-authorization': `Bearer ${this.address.token}`, host: target },
-        agent: login ? httpAgentOverSsh({ login, remote: `${this.address.host}:${knownPort}` }) : false,
-      })
-      const timer = setTimeout(
-        () => request.destroy(new GatewayFailed(`the gateway did not reach ${target} within ${timeoutMs} ms`)),
-        timeoutMs,
-      )
-      try {
-// Node emits `connect` for every response to CONNECT, whatever its status.
-const [{ statusCode = 0 }, socket, head] = (await once(request.end(), 'connect')) as ConnectEvent
-if (statusCode !== 200) {
-socket.destroy()
-throw new CallRefused(`CONNECT ${target}`, statusCode, head.toString())
-}
-if (head.length > 0) socket.unshift(head)
-return socket.setNoDelay(true)
-} catch (error) {
-throw toGatewayError(`CONNECT ${target}`, error as Error)
-} finally {
-clearTimeout(timer)
-}
-}
+      host: this.address.host,
+      port: knownPort,
+      method: 'CONNECT',
+      path: target,
+      headers: { 'proxy-authorization': `Bearer ${this.address.token}`, host: target },
+      agent: login ? httpAgentOverSsh({ login, remote: `${this.address.host}:${knownPort}` }) : false,
+    })
+    const timer = setTimeout(
+      () => request.destroy(new GatewayFailed(`the gateway did not reach ${target} within ${timeoutMs} ms`)),
+      timeoutMs,
+    )
+    try {
+      // Node emits `connect` for every response to CONNECT, whatever its status.
+      const [{ statusCode = 0 }, socket, head] = (await once(request.end(), 'connect')) as ConnectEvent
+      if (statusCode !== 200) {
+        socket.destroy()
+        throw new CallRefused(`CONNECT ${target}`, statusCode, head.toString())
+      }
+      if (head.length > 0) socket.unshift(head)
+      return socket.setNoDelay(true)
+    } catch (error) {
+      throw toGatewayError(`CONNECT ${target}`, error as Error)
+    } finally {
+      clearTimeout(timer)
+    }
+  }
 
   async forward(host: string, port: number): Promise<{ readonly port: number; close(): Promise<void> }> {
     const open = new Set<net.Socket>()
@@ -140,7 +140,7 @@ clearTimeout(timer)
       void this.carry(near, host, port)
     })
     await once(server.listen(0, '127.0.0.1'), 'listening')
-this.forwards.add(server)
+    this.forwards.add(server)
     const close = async (): Promise<void> => {
       this.forwards.delete(server)
       for (const each of open) each.destroy()

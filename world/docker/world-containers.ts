@@ -7,7 +7,7 @@ import { siteName } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { jsonText } from '#runtime/config.ts'
 import { EnvironmentError } from '#runtime/environment-error.ts'
-import { type ContainerFacts, type Target, targetName } from '#protocol/service.ts'
+import { type ContainerFacts, type Target, targetName, wanTarget } from '#protocol/service.ts'
 import { roleLabel, serviceLabel, siteLabel } from '#protocol/labels.ts'
 import { parseVariables, readTopology, recreateCommand } from '../topology-environment.ts'
 import { hostOfTarget, jobsOf, listServices } from '../registry.ts'
@@ -22,7 +22,7 @@ export const hubLabel = 'firedrill.hub'
 
 /** Every container of a world, the WAN first. */
 export function targetsOf(topology: Topology): readonly Target[] {
-  return [{ site: null, service: 'wan' }, ...listServices(topology).map(({ site, service }) => ({ site, service }))]
+  return [wanTarget, ...listServices(topology).map(({ site, service }) => ({ site, service }))]
 }
 
 /** Returns null if the topology has no container with this name. */
@@ -253,7 +253,7 @@ export async function requireInventory(
 ): Promise<WorldInventory & { readonly topology: Topology }> {
   const { containers, topology } = await readInventory(docker, world)
   if (topology !== null) return { containers, topology }
-  await findContainer(docker, world, { site: null, service: 'wan' })
+  await findContainer(docker, world, wanTarget)
   throw invalidSettingsError(world)
 }
 

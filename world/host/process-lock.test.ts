@@ -25,17 +25,15 @@ test('a held lock reports its owner, and a released lock can be acquired', async
   assert.equal(existsSync(file), false)
   const third = await tryLock(file, 'up')
   assert.ok(third.taken)
-  assert.equal(third.lock.tookOverFrom, null)
   await third.lock.release()
 })
 
-test('takes over the lock of a dead process and reports the previous owner', async (context) => {
+test('takes over the lock of a dead process', async (context) => {
   const file = lockFile(context)
   const dead = spawnSync(process.execPath, ['-e', '']).pid
   writeFileSync(file, JSON.stringify({ pid: dead, doing: 'run region-freeze', since: 'then' }))
   const attempt = await tryLock(file, 'up')
   assert.ok(attempt.taken)
-  assert.equal(attempt.lock.tookOverFrom?.doing, 'run region-freeze')
   await attempt.lock.release()
 })
 
@@ -116,11 +114,10 @@ for (let round = 0; round < Number(rounds); round += 1) {
   let attempt = await tryLock(file, 'contend')
   while (!attempt.taken) attempt = await tryLock(file, 'contend')
   await using lock = attempt.lock
-  if (lock.tookOverFrom !== null) rmSync(file + '.inside', { force: true })
   closeSync(openSync(file + '.inside', 'wx'))
   await new Promise((resolve) => setImmediate(resolve))
-  if (dies === 'yes' && round === Number(rounds) - 1) process.kill(process.pid, 'SIGKILL')
   rmSync(file + '.inside')
+  if (dies === 'yes' && round === Number(rounds) - 1) process.kill(process.pid, 'SIGKILL')
 }
 `
 

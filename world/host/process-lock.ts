@@ -21,8 +21,6 @@ const ownerShape = z.object({ pid: z.number().int().positive(), doing: z.string(
 export type FileLockOwner = z.infer<typeof ownerShape>
 
 export interface ProcessLock extends AsyncDisposable {
-  /** The previous owner, if it died without releasing the lock. */
-  readonly tookOverFrom: FileLockOwner | null
   release(): Promise<void>
 }
 
@@ -43,9 +41,8 @@ export async function tryLock(path: string, doing: string): Promise<LockAttempt>
   const attempt = async (): Promise<LockAttempt | null> => {
     const file = openSync(path, constants.O_RDWR | constants.O_CREAT | constants.O_NOFOLLOW, 0o600)
     if (lockFile(file) && isAt(path, file)) {
-      const tookOverFrom = readOwner(path)
       writeName(path, file, { pid: process.pid, doing, since: new Date().toISOString() })
-      return { taken: true, lock: held(path, file, tookOverFrom) }
+      return { taken: true, lock: held(path, file) }
     }
     closeSync(file)
     const owner = readOwner(path)
@@ -118,7 +115,7 @@ function readOwner(path: string): FileLockOwner | null {
   return ownerShape.safeParse(parseJson(tryReadFile(path))).data ?? null
 }
 
-function held(path: string, file: number, tookOverFrom: FileLockOwner | null): ProcessLock {
+function held(path: string, file: number): ProcessLock {
   // Remove the file before unlocking it. Afterwards, another process could own it.
   const onExit = (): void => rmSync(path, { force: true })
   process.once('exit', onExit)
@@ -130,7 +127,7 @@ function held(path: string, file: number, tookOverFrom: FileLockOwner | null): P
     onExit()
     closeSync(file)
   }
-  return { tookOverFrom, release, [Symbol.asyncDispose]: release }
+  return { release, [Symbol.asyncDispose]: release }
 }
 
 /** Waits for the lock until `signal` aborts. Calls `onWait` once if another process has the lock. */

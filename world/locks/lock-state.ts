@@ -63,7 +63,6 @@ export async function readLocks({ gateway }: Pick<RunningWorld, 'gateway'>): Pro
   return { driver: leaseStatus(driver), watchdog: leaseStatus(watchdog) }
 }
 
-
 export function locateWan(docker: Dockerode, world: string): LocateWan {
   return async () => {
     const wan = (await listContainers(docker, world)).find(({ service }) => service === 'wan')

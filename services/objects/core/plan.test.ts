@@ -52,7 +52,7 @@ void test('the files of an epoch without a repository are listed as a gap', () =
 
 void test('a clock step makes only the repeated times ambiguous', () => {
   const repositories = [repositoryFor({ ...first, times: seconds(4, 5, 8, 9, 7, 8, 9, 10) })]
-assert.partialDeepStrictEqual(planRecovery(repositories, time(8.5)), { isAmbiguous: true })
+  assert.partialDeepStrictEqual(planRecovery(repositories, time(8.5)), { isAmbiguous: true })
   assert.match(resolve(repositories, time(8.5)), /ambiguous.*--before 0\/1C0000 or --before 0\/280000$/)
   assert.equal(resolve(repositories, time(6)), lsnAt(6))
   assert.equal(resolve(repositories, time(9.5)), lsnAt(11))

@@ -1,10 +1,6 @@
 // Resolves a recovery target to an LSN, and selects the backup and the WAL files that reach it (docs/decisions/023).
 import type { ListedBackup } from '#services/shared/reference/backups.ts'
-import {
-  formatTarget,
-  type RecoveryPlan,
-  type RecoveryTarget,
-} from '#services/shared/reference/recovery.ts'
+import { formatTarget, type RecoveryPlan, type RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import { segmentNumber } from '#services/shared/reference/wal.ts'
 import { type Chain, findLineages, offsetOf, type Repository, type StoredSegment } from './lineage.ts'
 import { skipBackOverHeader, type Transaction } from './wal-segment.ts'
@@ -132,7 +128,7 @@ function resolveTime(archive: Archive, us: number): Resolution {
     return works ? `--before ${formatLsn(stop.lsn)}` : 'a point outside the recovery window'
   })
   const ambiguity = `the time is ambiguous, because commit timestamps go back over it (a clock step, or skew between primaries); the candidate LSNs are, oldest first: ${candidates.join(' or ')}`
-return { ambiguity }
+  return { ambiguity }
 }
 
 function resolve(archive: Archive, target: RecoveryTarget): Resolution {
@@ -183,7 +179,7 @@ export function planRecovery(
     return { refusal: ['the store has no usable backup', ...computeWindow(usable).errors.slice(-3)].join('; ') }
   const stop = resolve(archive, target)
   const problem = `cannot restore to ${formatTarget(target)}`
-if (typeof stop === 'string') return { refusal: `${problem}: ${stop}` }
-if ('ambiguity' in stop) return { refusal: `${problem}: ${stop.ambiguity}`, isAmbiguous: true }
-return planTo(stop.chain, skipBackOverHeader(stop.lsn))
+  if (typeof stop === 'string') return { refusal: `${problem}: ${stop}` }
+  if ('ambiguity' in stop) return { refusal: `${problem}: ${stop.ambiguity}`, isAmbiguous: true }
+  return planTo(stop.chain, skipBackOverHeader(stop.lsn))
 }

@@ -8,5 +8,5 @@ export function refusalReason(error: unknown): string {
 
 /** Whether a store refused POST /plan because the target time is ambiguous. */
 export function isAmbiguousTime(error: unknown): boolean {
-return error instanceof CallRefused && (error.body as { readonly isAmbiguous?: unknown } | null)?.isAmbiguous === true
+  return error instanceof CallRefused && (error.body as { readonly isAmbiguous?: unknown } | null)?.isAmbiguous === true
 }

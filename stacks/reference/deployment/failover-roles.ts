@@ -12,4 +12,3 @@ export const failoverRoles = [
   'wan',
 ] as const
 export type FailoverRole = (typeof failoverRoles)[number]
-

@@ -4,7 +4,14 @@ import { z } from 'zod'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { settleAllOrThrow } from '#runtime/all-done.ts'
 import { type ContainerFacts, type Target, targetName } from '#protocol/service.ts'
-import { ContainerProcesses, type Fault, FaultUnproven, inspectContainers, runInside, servicesOf } from '#harness/plugin.ts'
+import {
+  ContainerProcesses,
+  type Fault,
+  FaultUnproven,
+  inspectContainers,
+  runInside,
+  servicesOf,
+} from '#harness/plugin.ts'
 import { claimOn, noClaims, unclaimedTargets } from '#protocol/claims.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { servicesTarget } from '#protocol/faults.ts'

@@ -58,7 +58,14 @@ function restore(target: RecoveryTarget, errorMs = 0, isDropped = isLost): Promi
 
 async function trials(change: Partial<RestoreTrial>): Promise<readonly InvariantCheck[]> {
   const store = { region: a, ranges: [range(2000, 18_000)] }
-  const trial = { runs: [run], store, hadClockStep: true, isAmbiguous: async () => false, restoreKeys: restore, ...change }
+  const trial = {
+    runs: [run],
+    store,
+    hadClockStep: true,
+    isAmbiguous: async () => false,
+    restoreKeys: restore,
+    ...change,
+  }
   const all = Array.from({ length: 300 }, (_, seed) => checkRandomRestore(new SeededRandom(seed, 1), trial))
   return (await Promise.all(all)).flat()
 }
@@ -87,8 +94,8 @@ void test('an ambiguous time is excused only by a clock step', async () => {
   const restoreKeys: RestoreTrial['restoreKeys'] = (target) =>
     target.kind === 'time' ? Promise.reject(new Error('the time is ambiguous')) : restore(target)
   const isAmbiguous = async () => true
-assert.equal(await statuses({ restoreKeys }), 'fail,pass')
-assert.equal(await statuses({ restoreKeys, isAmbiguous }), 'pass')
+  assert.equal(await statuses({ restoreKeys }), 'fail,pass')
+  assert.equal(await statuses({ restoreKeys, isAmbiguous }), 'pass')
   assert.equal(await statuses({ restoreKeys, isAmbiguous, hadClockStep: false }), 'pass,unknown')
 })
 

@@ -10,7 +10,14 @@ import type { FuzzInvariants, RunningWorld } from '#harness/plugin.ts'
 import { isAmbiguousTime } from '#services/shared/reference/refusal.ts'
 import { asReference, type DataSetView, dataSetViews } from '../control/data-set-view.ts'
 import { readRecoveryWindows, requestPlan } from '../control/recovery-windows.ts'
-import { checkRestoredKeys, type ClientWrite, confirmedSamples, pickRestorePoint, rangeCovering, type WalSample } from './restore-oracle.ts'
+import {
+  checkRestoredKeys,
+  type ClientWrite,
+  confirmedSamples,
+  pickRestorePoint,
+  rangeCovering,
+  type WalSample,
+} from './restore-oracle.ts'
 
 const windowInvariant = 'every recovery window covers the run'
 const restoreInvariant = 'a point in the window restores correctly'
