@@ -8,7 +8,7 @@ import { addressOf, hostTable, siteHosts, type SiteNetworks } from '#services/sh
 import { type AddressPlan, hostBits, uplinkOctet } from '#protocol/site-networks.ts'
 import { type LinkClass, linkClasses, type Site } from '#protocol/sites.ts'
 import { siteIndex, sitesOf } from '#protocol/layout.ts'
-import { SharedTable } from '#testbed/wan/shared-table.ts'
+import type { SharedTable } from '#testbed/wan/shared-table.ts'
 import type { RemoteHost, TransitNetwork } from '#protocol/hosts.ts'
 import { announceAddresses } from '#testbed/wan/arp.ts'
 import { rewritePacket } from './rewrite.ts'
