@@ -23,7 +23,7 @@ import { commandOf } from './run-settings.ts'
 import { createInterruptSignal, hostConfig, print, printNotice } from './shared.ts'
 import { withTemporaryWorld } from './temporary-world.ts'
 import { printExperiment } from './print-experiment.ts'
-import { WorldManager } from './world-manager.ts'
+import type { WorldManager } from './world-manager.ts'
 
 const confirmAboveMs = 3_600_000
 

@@ -1,5 +1,5 @@
 // The hosts of the reference stack in each site.
-import { isRemoteArea, type Layout, sitesOf } from '#protocol/layout.ts'
+import { isRemoteArea, type Layout } from '#protocol/layout.ts'
 import type { LinkClass, Region, Site } from '#protocol/sites.ts'
 import type { Placement } from './placement.ts'
 import { type StoreName, storeNames, stores } from './stores.ts'
@@ -46,16 +46,6 @@ export function hostsOf(layout: ReferenceLayout, site: Site): Readonly<Record<st
   )
   const isPresent = (host: string): boolean => (host === 'objects' ? hasObjectStores(layout) : !absent.includes(host))
   return Object.fromEntries(Object.entries(regionHosts).filter(([host]) => isPresent(host)))
-}
-
-/** All instances of the named services, across all sites. */
-export function serviceInstances(
-  layout: ReferenceLayout,
-  names: readonly string[],
-): readonly { readonly service: string; readonly site: Site }[] {
-  return sitesOf(layout).flatMap((site) =>
-    names.filter((name) => name in hostsOf(layout, site)).map((service) => ({ service, site })),
-  )
 }
 
 /** The class of one end of a packet. The WAN itself and unknown hosts count as `app`. */
