@@ -4,11 +4,11 @@ import type { Topology } from '#protocol/topology.ts'
 import type { FaultSettings, FaultSpec } from '#protocol/faults.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
-import { UserError } from '#runtime/user-error.ts'
+import { UserError } from '#runtime/errors.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import type { Claim, ClaimOwners } from '#protocol/claims.ts'
 import type { FaultSnapshot, FaultStatus } from '#protocol/fault-status.ts'
-import type { SeededRandom } from '#runtime/seeded-random.ts'
+import type { SeededRandom } from '#runtime/random.ts'
 import type { GeneratedFault } from '#protocol/fuzz.ts'
 import type { Link } from './proof/targets.ts'
 
@@ -90,8 +90,8 @@ export interface Fault<
 export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec> {
   /** Component that ends the fault on expiry, such as `the WAN`. Default: the watchdog. */
   readonly endsBy?: string
-  /** Describes the expected effect in one sentence, for dry runs. Default: the summary. */
-  expected?(topology: T, spec: Spec): string
+  /** Describes the fault with its options in one sentence, for dry runs. Default: the summary. */
+  describe?(topology: T, spec: Spec): string
   /** Affected containers (`db1.a`) and links (`a -> b`). Default: the target's containers, or the target itself. */
   touches?(topology: T, spec: Spec): readonly string[]
   /**

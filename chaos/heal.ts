@@ -4,7 +4,7 @@ import { type ContainerFacts, includesTarget, targetName } from '#protocol/servi
 import type { LedgerEntry } from '#protocol/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { HostUnreachable, requireReachable } from '#world/swarm/host-client.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import { dormantTargets } from '#world/registry.ts'
 import { type HealedFault, undoFault } from './inject.ts'
 import { hasPods, proveWanPath } from './proof/wan-path.ts'

@@ -1,7 +1,7 @@
 // Shows the progress of a drill on standard error.
 import type { Progress } from '#harness/drill/progress.ts'
 import { showSteps } from '#world/host/progress.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import { showLiveLine } from './live-line.ts'
 
 export const drillProgress: Progress = {

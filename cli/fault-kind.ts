@@ -1,6 +1,6 @@
 import { unsupportedFaults } from '#chaos/fault-schema.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { faultKinds } from '#chaos/library.ts'
 
 /** @throws EnvironmentError if the fault kind is unknown or unsupported */

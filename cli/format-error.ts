@@ -2,8 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { RunbookInvalid } from '#harness/runbook/problems.ts'
 import { toLogEntry, toPrintable } from '#protocol/names.ts'
-import { messageOf } from '#runtime/message-of.ts'
-import { UserError } from '#runtime/user-error.ts'
+import { messageOf, UserError } from '#runtime/errors.ts'
 import { stateFolder } from '#world/host/checkout.ts'
 
 interface ErrorDetails {

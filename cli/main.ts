@@ -1,6 +1,6 @@
 // CLI entry point.
 import { checkout } from '#world/host/checkout.ts'
-import { environmentExitCode } from '#runtime/environment-error.ts'
+import { environmentExitCode } from '#runtime/errors.ts'
 import { restoreOwnership } from '#world/host/ownership.ts'
 import { formatError } from './format-error.ts'
 import { runCommand } from './run-command.ts'

@@ -4,9 +4,9 @@ import './stacks.ts'
 import assert from 'node:assert/strict'
 import { mock, test } from 'node:test'
 import { type Command, CommanderError, type Option } from 'commander'
-import * as fc from 'fast-check'
-import { UserError } from '#runtime/user-error.ts'
+import { UserError } from '#runtime/errors.ts'
 import { createProgram } from './program.ts'
+import * as fc from 'fast-check'
 
 const nasty = [
   '',

@@ -1,8 +1,7 @@
 import { accessSync, constants, existsSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { InvalidArgumentError, Option } from 'commander'
-import { messageOf } from '#runtime/message-of.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError, messageOf } from '#runtime/errors.ts'
 
 export interface OutOptions {
   /** Absolute path of the folder that contains one subfolder per drill. */

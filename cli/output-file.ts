@@ -1,9 +1,8 @@
 import { writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { errorSuite, renderSuites } from '#harness/report/junit.ts'
-import { makeFolder } from '#runtime/make-folder.ts'
-import { messageOf } from '#runtime/message-of.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { makeFolder } from '#runtime/files.ts'
+import { EnvironmentError, messageOf } from '#runtime/errors.ts'
 
 /** Writes the file that an option names. @throws EnvironmentError */
 export async function writeOutput(option: string, file: string, text: string): Promise<void> {

@@ -2,7 +2,7 @@ import { verdictOfExperiment } from '#lab/experiment/conclusions.ts'
 import { renderMarkdown, renderText } from '#lab/experiment/render.ts'
 import type { Result } from '#lab/experiment/result.ts'
 import { exitCodes } from '#protocol/journal.ts'
-import { environmentExitCode } from '#runtime/environment-error.ts'
+import { environmentExitCode } from '#runtime/errors.ts'
 import { print } from './shared.ts'
 
 /** Also sets the exit code. */

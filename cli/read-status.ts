@@ -1,14 +1,13 @@
 import type { Roles } from '#protocol/data-set.ts'
 import { stackOf } from '#harness/registry.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import type { Engine } from '#world/docker/docker-engine.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { readWorldStatus, type WorldStatus } from '#world/status.ts'
-import { dormantTargets } from '#world/registry.ts'
+import { dormantTargets, jobsOf } from '#world/registry.ts'
 import type { ContainerFacts, Target } from '#protocol/service.ts'
 import type { StackState } from '#protocol/stack-state.ts'
 import { stackContainersIn } from '#lab/dashboard/observed.ts'
-import { jobsOf } from '#world/registry.ts'
 
 interface DataSetStatus extends Roles {
   readonly name: string

@@ -1,7 +1,7 @@
 import './stacks.ts'
 import { parseArgs } from 'node:util'
 import { CommanderError } from 'commander'
-import { environmentExitCode } from '#runtime/environment-error.ts'
+import { environmentExitCode } from '#runtime/errors.ts'
 import { formatError } from './format-error.ts'
 import { writeJunitError, writeOutput } from './output-file.ts'
 import { createProgram } from './program.ts'

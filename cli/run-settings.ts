@@ -4,7 +4,7 @@ import { setsTopology } from '#harness/runbook/topology-overrides.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { deploymentOf } from '#world/registry.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { steeringSettings } from './topology-options.ts'
 
 export interface RunSettings {

@@ -4,7 +4,7 @@ import { toLogEntry, toPrintable, worldNameOf } from '#protocol/names.ts'
 import { load } from '#protocol/runbook-load.ts'
 import { maxSeed, parseDuration } from '#protocol/values.ts'
 import { type HostConfig, loadHostConfig } from '#runtime/config.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { hypothesis } from '#protocol/runbook.ts'
 
 /** Prints a message on standard error, with control characters neutralized. Standard output is reserved for results. */

@@ -3,7 +3,7 @@ import './stacks.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { CommanderError } from 'commander'
-import { UserError } from '#runtime/user-error.ts'
+import { UserError } from '#runtime/errors.ts'
 import { createProgram } from './program.ts'
 
 const refusals: readonly (readonly [string, RegExp])[] = [

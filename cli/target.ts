@@ -1,5 +1,5 @@
 import type { Topology } from '#protocol/topology.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import type { Engine } from '#world/docker/docker-engine.ts'
 import { type Target, targetName } from '#protocol/service.ts'
 import { readInventory, requireInventory, targetsOf } from '#world/docker/world-containers.ts'

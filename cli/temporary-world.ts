@@ -1,7 +1,7 @@
 // A world that exists only while a command uses it.
 import { listWorlds } from '#world/docker/world-containers.ts'
 import { removeWorld } from '#world/down.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { WorldManager } from './world-manager.ts'
 
 interface TemporaryWorld {

@@ -5,7 +5,7 @@ import type { Topology, TopologySettings } from '#protocol/topology.ts'
 import { formatProblem } from '#harness/runbook/problems.ts'
 import { parseValueOrText } from '#harness/runbook/read-yaml.ts'
 import { checkTopology, loadTopology, withOverrides } from '#harness/runbook/topology-file.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 
 export interface TopologyOptions {
   readonly topology?: string

@@ -8,16 +8,16 @@ import type { Topology } from '#protocol/topology.ts'
 import { lockWorld, type WorldLock } from '#world/locks/world-lock.ts'
 import { connectEngine, type Engine } from '#world/docker/docker-engine.ts'
 import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { topologyDifferences } from '#protocol/topology-difference.ts'
 import { recreateCommand } from '#world/topology-environment.ts'
 import { bringUp } from '#world/up.ts'
 import type { LockOwner } from '#protocol/locks.ts'
 import type { DrillOptions, DrillResult } from '#harness/drill/run-drill.ts'
+import { ensureDashboard } from '#lab/dashboard/address.ts'
 import { canPrompt, promptYesNo } from './prompt.ts'
 import { drillProgress } from './drill-progress.ts'
 import { ensureWatchdog } from './watchdog.ts'
-import { announceDashboard } from './announce-dashboard.ts'
 import { hostConfig, printNotice } from './shared.ts'
 
 export interface RecreateOptions {
@@ -157,5 +157,21 @@ export class WorldManager implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await using _lock = this.lock
     await this.disconnect()
+  }
+}
+
+/**
+ * Starts the dashboard; a failure is only a warning. The URL contains an access token, so it is printed only on a
+ * terminal and never into a log.
+ */
+export async function announceDashboard(world: string, wanted: boolean): Promise<void> {
+  if (!wanted) return
+  try {
+    const address = await ensureDashboard(world, hostConfig().environment)
+    printNotice(
+      `dashboard: ${process.stderr.isTTY ? address : `to get its URL, run ./firedrill status --dashboard --world ${world}`}`,
+    )
+  } catch (error) {
+    printNotice(`could not start the dashboard: ${(error as Error).message}`)
   }
 }

@@ -1,6 +1,6 @@
 // A stack's additions to fuzzing and soak tests (lab/).
 import type { Topology } from '#protocol/topology.ts'
-import type { SeededRandom } from '#runtime/seeded-random.ts'
+import type { SeededRandom } from '#runtime/random.ts'
 import type { DataSetEvidence, FaultOpening, FuzzScript, GeneratedFault, InvariantCheck } from '#protocol/fuzz.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 

@@ -1,7 +1,6 @@
 // Finds the stack that a topology names. `cli/stacks.ts` registers the stacks.
 import type { Topology } from '#protocol/topology.ts'
 import { registerFaults } from '#chaos/library.ts'
-import { registerFaultHooks } from '#chaos/fault-hooks.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import type { ActionSpec, RunbookDefaults } from '#protocol/runbook.ts'
 import type { DataSets, Roles } from '#protocol/data-set.ts'
@@ -18,7 +17,6 @@ export function registerStack(stack: Stack): void {
   stacks.set(name, stack)
   registerDeployment(stack)
   registerFaults(name, faults)
-  registerFaultHooks(name, stack)
 }
 
 export function registeredStacks(): readonly Stack[] {

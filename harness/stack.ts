@@ -1,7 +1,6 @@
 // Everything that the harness knows about a system under test. `cli/stacks.ts` registers the implementations.
 import type { Command, Option } from 'commander'
 import type { z } from 'zod'
-import type { FaultHooks } from '#chaos/fault-hooks.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { ActionSpec, RunbookDefaults } from '#protocol/runbook.ts'
 import type { Region, Site } from '#protocol/sites.ts'
@@ -123,7 +122,7 @@ export interface CommandContext {
 }
 
 /** A system under test. It needs only the required members of `Deployment`, the first group here, and a topology. */
-export interface Stack<T extends Topology = Topology> extends Deployment<T>, FaultHooks<T>, FuzzProfile<T> {
+export interface Stack<T extends Topology = Topology> extends Deployment<T>, FuzzProfile<T> {
   // Required.
 
   /** Pure. */

@@ -159,3 +159,8 @@ export const expansionLimit = `${maxExpandedLength / 1024 / 1024} MiB`
 export function formatCount(number: number, noun: string): string {
   return `${number.toLocaleString('en-US')} ${noun}${number === 1 ? '' : 's'}`
 }
+
+/** Formats a limit without rounding away milliseconds: `8.824 s`, `215 ms`. */
+export function formatExactMs(ms: number): string {
+  return ms < 1000 ? `${ms} ms` : `${(ms / 1000).toFixed(3).replace(/\.(\d\d)0$/, '.$1')} s`
+}

@@ -5,8 +5,7 @@ import { Agent, type buildConnector, type Dispatcher } from 'undici'
 import type { z } from 'zod'
 import { hybridHeader } from '#protocol/hybrid-stamp.ts'
 import { attemptRequest } from './attempt.ts'
-import { CallRefused } from './call-refused.ts'
-import { firstIssue } from './first-issue.ts'
+import { CallRefused, firstIssue } from './errors.ts'
 import { hybridClock } from './hybrid-clock.ts'
 
 /**

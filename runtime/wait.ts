@@ -1,5 +1,5 @@
 // Interruptible sleeping, and polling with a deadline.
-import { messageOf } from './message-of.ts'
+import { messageOf } from './errors.ts'
 
 /** The operation was aborted, for example by Ctrl-C. */
 export class Interrupted extends Error {

@@ -30,13 +30,7 @@ test('plugin.ts exports at most 60 names', () => {
 })
 
 test('a stack implements at most 45 members', () => {
-  const files = [
-    'harness/stack.ts',
-    'harness/fuzz-profile.ts',
-    'harness/measure/analysis.ts',
-    'chaos/fault-hooks.ts',
-    'world/deployment.ts',
-  ]
+  const files = ['harness/stack.ts', 'harness/fuzz-profile.ts', 'harness/measure/analysis.ts', 'world/deployment.ts']
   const source = files.map(read).join('\n')
   const members = ['Stack', 'PreparedStack', 'StackDescription', 'Analysis'].flatMap((name) => membersOf(source, name))
   assert.ok(members.length <= 45, `${members.length} members: ${members.join(', ')}`)

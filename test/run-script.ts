@@ -1,7 +1,6 @@
 import type { Command } from 'commander'
 import { printNotice } from '#cli/shared.ts'
-import { environmentExitCode } from '#runtime/environment-error.ts'
-import { UserError } from '#runtime/user-error.ts'
+import { environmentExitCode, UserError } from '#runtime/errors.ts'
 
 /** Runs the command of an npm script, and exits with the same codes as firedrill. */
 export async function runScript(command: Command): Promise<void> {

@@ -4,6 +4,7 @@ import type { RecreatedContainer, Service } from '#protocol/service.ts'
 import type { StackComposeFile, WorldAllocation } from '#protocol/compose-file.ts'
 import type { ProcessResult, RunOptions } from '#runtime/child-process.ts'
 import type { Region } from '#protocol/sites.ts'
+import type { WanSnapshot } from '#protocol/wan-snapshot.ts'
 import type { RunningWorld } from './running-world.ts'
 import type Dockerode from 'dockerode'
 
@@ -69,6 +70,15 @@ export interface ReadyOptions {
 }
 
 /** The part of `Stack` that world/ calls. */
+/** An interval in which the stack itself applies these Docker actions to these containers. */
+export interface PlannedActivity {
+  readonly containers: readonly string[]
+  readonly actions: readonly string[]
+  readonly fromNs: bigint
+  /** Null while it is in progress. */
+  readonly toNs: bigint | null
+}
+
 export interface Deployment<T extends Topology = Topology> {
   /** The value of `Topology.stack`. */
   readonly name: string
@@ -95,4 +105,8 @@ export interface Deployment<T extends Topology = Topology> {
   precheck?(topology: T, dockerAt: DockerAt): Promise<unknown>
   /** Counts the data that deleting a world would discard; null if unknown. Only an empty world is replaced without consent. */
   countRecords?(world: RunningWorld<T>): Promise<number | null>
+  /** The stack's own Docker actions, which a drill must not report as interference. Pure. */
+  plannedActivities?(wan: WanSnapshot): readonly PlannedActivity[]
+  /** Each runs in the watchdog process, and is restarted if it throws. */
+  readonly watchdogTasks?: readonly { run(world: RunningWorld<T>, log: (line: string) => void): Promise<void> }[]
 }

@@ -1,7 +1,7 @@
 // Tests world removal against an in-memory Docker.
 import assert from 'node:assert/strict'
 import { afterEach, beforeEach, mock, test } from 'node:test'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { siteLabel } from '#protocol/labels.ts'
 import { freeProjectName } from './docker/compose.ts'
 import { removeWorld } from './down.ts'

@@ -1,9 +1,8 @@
 // Removes all Docker resources that carry a world's label.
 import type Dockerode from 'dockerode'
-import { messageOf } from '#runtime/message-of.ts'
-import { removeChild } from '#runtime/remove-child.ts'
+import { EnvironmentError, messageOf } from '#runtime/errors.ts'
+import { removeChild } from '#runtime/files.ts'
 import { pause } from '#runtime/wait.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
 import { siteLabel } from '#protocol/labels.ts'
 import { worldsFolder } from './host/checkout.ts'
 import { containersOf, ownNetworks, recordedHosts, worldFilter } from './docker/world-containers.ts'

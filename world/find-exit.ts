@@ -1,6 +1,6 @@
 import { lastLines } from '#runtime/child-process.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
 import { includesTarget, type Target, targetName } from '#protocol/service.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import type { RunningWorld } from './running-world.ts'
 
 /** Containers are not restarted, so there is no point in waiting after an exit. */

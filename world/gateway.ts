@@ -2,10 +2,9 @@
 import type { Socket } from 'node:net'
 import type { z } from 'zod'
 import type { Dispatcher } from 'undici'
-import { CallRefused } from '#runtime/call-refused.ts'
-import { sendHttpRequest, type HttpResponse, type HttpRequest } from '#runtime/http.ts'
+import { CallRefused, GatewayFailed } from '#runtime/errors.ts'
+import { type HttpRequest, type HttpResponse, sendHttpRequest } from '#runtime/http.ts'
 import { maxOutputBytes } from '#runtime/output-limit.ts'
-import { GatewayFailed } from '#runtime/gateway-failed.ts'
 
 /** The WAN's out-of-band listener: the harness's only path into sites. */
 export interface Gateway {

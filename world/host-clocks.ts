@@ -1,7 +1,7 @@
 // Converts the timestamps of remote hosts to the hub's clock. Containers on the hub cost no request.
 import type { HostClock, HostEstimate } from '#protocol/hosts.ts'
 import { eventsReply } from '#protocol/timeline.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { targetName } from '#protocol/service.ts'
 import { hostOfTarget, listServices } from './registry.ts'
 import type { RunningWorld } from './running-world.ts'

@@ -1,12 +1,11 @@
 // Obtains the inputs of a world: firedrill's images, and the stack's own files and images.
 import { hash } from 'node:crypto'
 import { hostname } from 'node:os'
-import type Dockerode from 'dockerode'
 import { findImageLabelProblem } from '#protocol/labels.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { runProcess } from '#runtime/child-process.ts'
 import type { HostConfig } from '#runtime/config.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { redactor } from '#runtime/secrets.ts'
 import type { PrepareContext, PreparedWorld } from './deployment.ts'
 import { type Compose, composeEnvironment } from './docker/compose.ts'
@@ -17,6 +16,7 @@ import { imageId } from './images/base.ts'
 import { buildImages, type BuiltImages, imageNames } from './images/build-images.ts'
 import { deploymentOf, imagesOf, userImagesOf } from './registry.ts'
 import { dockerAt } from './swarm/host-client.ts'
+import type Dockerode from 'dockerode'
 
 /** The number of placeholder prefixes with which a stack's networks are counted. */
 const maxNetworks = 255

@@ -1,8 +1,7 @@
 // Verifies that a newly started WAN is reachable. If it listens but is unreachable, the Docker host address is wrong.
 import { ports } from '#protocol/sites.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { EnvironmentError, messageOf } from '#runtime/errors.ts'
 import { pollFor, retryUntilSuccess } from '#runtime/wait.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
 import { wanTarget } from '#protocol/service.ts'
 import type { DockerWorld } from './docker/docker-world.ts'
 

@@ -4,12 +4,12 @@ import { lstat, mkdir, mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import type Dockerode from 'dockerode'
-import * as fc from 'fast-check'
 import { worldName, worldNameOf } from '#protocol/names.ts'
-import { removeChild } from '#runtime/remove-child.ts'
+import { removeChild } from '#runtime/files.ts'
 import { worldFolder } from './host/checkout.ts'
 import { listWorlds, worldLabel } from './docker/world-containers.ts'
+import type Dockerode from 'dockerode'
+import * as fc from 'fast-check'
 
 const tries = 10_000
 const parts = [

@@ -6,7 +6,7 @@ import { openWorldOn } from './docker/docker-world.ts'
 import { describeLockOwner, ownerProcessState } from './locks/lock-owner.ts'
 import { callLease, readLocks } from './locks/lock-state.ts'
 import type { RunningWorld } from './running-world.ts'
-import { watchdogLogFile } from './host/world-files.ts'
+import { watchdogLogFile } from './host/checkout.ts'
 import type Dockerode from 'dockerode'
 
 const endsWithinMs = 3000

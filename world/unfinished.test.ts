@@ -2,9 +2,8 @@ import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { rm, writeFile } from 'node:fs/promises'
 import { test } from 'node:test'
-import { makeFolder } from '#runtime/make-folder.ts'
-import { worldFolder } from './host/checkout.ts'
-import { liveDrillFile, liveFolder } from './host/world-files.ts'
+import { makeFolder } from '#runtime/files.ts'
+import { liveDrillFile, liveFolder, worldFolder } from './host/checkout.ts'
 import { markCreationStarted } from './unfinished.ts'
 
 void test('creating a world clears the drill state of an earlier world with that name', async (context) => {

@@ -2,8 +2,7 @@
 // recreated members must bootstrap one instead of joining.
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { worldFolder } from './host/checkout.ts'
-import { liveDrillFile } from './host/world-files.ts'
+import { liveDrillFile, worldFolder } from './host/checkout.ts'
 
 const fileOf = (world: string): string => join(worldFolder(world), 'unfinished')
 

@@ -1,7 +1,7 @@
 // Resumes a stopped or paused WAN, without which nothing in a world can be reached or healed.
 import type Dockerode from 'dockerode'
 import { retryUntilSuccess } from '#runtime/wait.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { wanTarget } from '#protocol/service.ts'
 import { openWorldOn } from './docker/docker-world.ts'
 import { currentRecreateCommand, findContainer } from './docker/world-containers.ts'

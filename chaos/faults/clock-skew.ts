@@ -142,7 +142,7 @@ export const clockSkew: Fault<Topology, typeof options> = {
   ],
   sparesProcesses: true,
   summary: 'shift the wall clock of services; monotonic clocks are unaffected',
-  expected: (_, spec) =>
+  describe: (_, spec) =>
     `${spec.target}: the wall clock is off by ${seconds(spec.by)}; the monotonic clock is unchanged`,
   claims: (topology, target) => servicesOf(topology, target).map(claimOn('clock')),
 

@@ -21,7 +21,7 @@ export const containerKill: Fault<Topology, typeof options> = {
   options,
   examples: [{ target: 'app.b, bridge.b' }, { target: 'controller.b, postgres.b', signal: 'stop' }],
   summary: 'kill containers (signal: kill) or stop them gracefully (signal: stop); healing restarts them',
-  expected: (_, spec) =>
+  describe: (_, spec) =>
     spec.signal === 'kill'
       ? `${spec.target}: killed immediately; connections are reset and the disk is preserved`
       : `${spec.target}: stopped gracefully, as for maintenance; the disk is preserved`,

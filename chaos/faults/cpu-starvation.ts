@@ -50,7 +50,7 @@ export const cpuStarvation: Fault<Topology, typeof options> = {
   examples: [{ target: 'app.b' }, { target: 'postgres.b', share: 0.02 }],
   sparesProcesses: true,
   summary: 'limit containers to a fraction of one CPU (default: 0.05); healing restores the previous limit',
-  expected: (_, spec) =>
+  describe: (_, spec) =>
     `${spec.target}: slow responses, with ${Math.round(spec.share * 100)} % of one CPU per container`,
   affectedRegions: regionsOfServices,
   claims: (topology, target) => servicesOf(topology, target).map(claimOn('cpu')),

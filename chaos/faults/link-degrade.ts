@@ -11,9 +11,8 @@ import {
   linkSetting,
   type LinkSetting,
 } from '#protocol/wan.ts'
-import { formatExactMs } from '#runtime/exact-ms.ts'
+import { delayMs, durationWithin, formatExactMs, fraction } from '#protocol/values.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { delayMs, durationWithin, fraction } from '#protocol/values.ts'
 import { bitsPerSecond, classOption, maxTargetLength } from '#protocol/faults.ts'
 import { faultDurationMs } from '#protocol/fault-lease.ts'
 import { linkFaultStatus } from '#protocol/fault-status.ts'
@@ -162,7 +161,7 @@ export const linkDegrade: Fault<Topology, typeof options> = {
   examples: [{ target: 'a <-> b', delay: '300ms', loss: 0.05 }],
   summary: 'add delay, jitter, packet loss, reordering or a bandwidth limit to links',
   endsBy: 'the WAN',
-  expected: (_, spec) =>
+  describe: (_, spec) =>
     `${describeDegradation(spec)}${spec.class === undefined ? '' : `, for class ${spec.class} only`}`,
   touches: (topology, spec) =>
     parseFaultTarget(spec.target).form === 'all-links'

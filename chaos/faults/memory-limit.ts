@@ -29,7 +29,7 @@ export const memoryLimit: Fault<Topology, typeof options> = {
     { target: 'kafka.b', limit: '64MiB' },
   ],
   summary: 'limit the memory of containers (default: 64MiB); healing lifts the limit and restarts killed containers',
-  expected: (_, spec) =>
+  describe: (_, spec) =>
     `${spec.target}: no more than ${mebibytes(spec.limit)} each; caches are evicted, and a process that needs more is killed by the kernel`,
   affectedRegions: regionsOfServices,
   claims: (topology, target) => servicesOf(topology, target).map(claimOn('memory')),

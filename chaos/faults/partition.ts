@@ -10,7 +10,7 @@ import {
   targetPatterns,
 } from '#protocol/fault-target.ts'
 import { isRemoteArea, remoteAreasOf } from '#protocol/layout.ts'
-import { formatExactMs } from '#runtime/exact-ms.ts'
+import { formatExactMs } from '#protocol/values.ts'
 import { classOption, flapOption, maxTargetLength } from '#protocol/faults.ts'
 import { faultDurationMs } from '#protocol/fault-lease.ts'
 import { linkFaultStatus } from '#protocol/fault-status.ts'
@@ -102,7 +102,7 @@ export const partition: Fault<Topology, typeof options> = {
   summary: 'cut links around a region, in one direction, between groups or around a bridge; optionally flapping',
   endsBy: 'the WAN',
 
-  expected(topology, spec) {
+  describe(topology, spec) {
     const packets = spec.class === undefined ? 'packets' : `packets of class ${spec.class}`
     const when =
       spec.flap === undefined ? '' : `, alternating between ${spec.flap.down} ms down and ${spec.flap.up} ms up`

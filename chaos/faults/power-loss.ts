@@ -75,8 +75,6 @@ export const powerLoss: Fault<Topology, typeof options> = {
   examples: [{ target: 'region b' }],
   summary: "cut a region's links, then kill its containers; disks are preserved",
   endsBy: 'the WAN (links) and the watchdog (containers)',
-  expected: (_, spec) =>
-    `${spec.target} is down and unreachable; if it was the primary, another region takes over (if there is one)`,
   touches: (topology, spec) => {
     const links = expandLinks(parseCutTarget(topology, spec.target, 'cut').cut).map(linkName)
     return [...containersOf(topology, regionOf(topology, spec.target)).map(targetName), ...links]

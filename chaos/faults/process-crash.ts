@@ -93,7 +93,7 @@ export const processCrash: Fault<Topology, typeof options> = {
     { target: 'glb.ap', process: 'haproxy' },
   ],
   summary: 'kill one process in a container, selected by name or command-line prefix (the oldest, if several match)',
-  expected: (_, spec) =>
+  describe: (_, spec) =>
     `${spec.process} in ${spec.target} is killed immediately; the container exits if that was its main process`,
   affectedRegions: regionsOfServices,
 

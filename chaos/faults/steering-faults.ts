@@ -136,7 +136,7 @@ export const dnsFail: Fault<Topology, typeof options> = {
   examples: [{ target: 'dns.b' }],
   ...agentFault('dns', queryServer),
   summary: 'make authoritative DNS servers return SERVFAIL, nothing, stale records or empty answers',
-  expected(topology, { target, mode }) {
+  describe(topology, { target, mode }) {
     const isAll = servicesOf(topology, target).length === topology.regions.length
     const effect = isAll
       ? 'lookups fail once the TTL of cached records expires'
@@ -159,5 +159,4 @@ export const healthCheckBlind: Fault = {
     Promise.resolve([`reports that its health checks ${mode === null ? 'work' : 'are blind'}`, true]),
   ),
   summary: 'make every health check of a DNS server, load balancer or anycast router fail',
-  expected: (_, { target }) => `${target}: every health check fails, although the regions keep working`,
 }

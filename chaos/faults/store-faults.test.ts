@@ -1,10 +1,7 @@
 // Kafka, Redis and etcd faults in a fake world: the order of operations, and targets that cannot be broken.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import type { Layout } from '#protocol/layout.ts'
-import { defaultTopology } from '#test/fixtures/reference-runbook.ts'
 import { parseFault } from '#chaos/fault-schema.ts'
-import { wideLayout } from '#test/fixtures/layouts.ts'
 import { type Target, targetName } from '#protocol/service.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { FaultUnproven, NothingToBreak } from '../fault.ts'
@@ -91,18 +88,6 @@ void test('redis-empty counts as healed while another fault blocks the rebuild, 
     (await faultOf({ stack: 'reference' }, 'redis-empty').isHealed(world, entry)) ?? '',
     /when kafka\.b runs again/,
   )
-})
-
-void test('etcd-loss predicts whether a quorum remains', () => {
-  const expected = (target: string, layout: Layout = defaultTopology): string =>
-    faultOf({ stack: 'reference' }, 'etcd-loss').expected!(
-      { ...defaultTopology, ...layout },
-      parseFault({ id: 'x', kind: 'etcd-loss', target }),
-    )
-  assert.match(expected('etcd.b'), /the other 2 members form a quorum/)
-  assert.match(expected('etcd.*'), /0 of 3 members cannot form a quorum/)
-  assert.match(expected('etcd.a, etcd.b'), /1 of 3 members cannot form a quorum/)
-  assert.match(expected('etcd.a, etcd.b', wideLayout), /the other 3 members form a quorum/)
 })
 
 void describe('a Redis that hangs', () => {

@@ -1,7 +1,7 @@
 // Verifies that traffic between sites crosses the WAN. A pod without its routes would reach its peers directly,
 // without delay and through every partition.
 import { packetClass } from '#protocol/sites.ts'
-import { UserError } from '#runtime/user-error.ts'
+import { UserError } from '#runtime/errors.ts'
 import { pollFor } from '#runtime/wait.ts'
 import { listServices } from '#world/registry.ts'
 import { type Service, targetName } from '#protocol/service.ts'

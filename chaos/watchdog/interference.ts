@@ -4,12 +4,12 @@ import { parseOrDefault, regionInTarget, regionOf } from '#protocol/fault-target
 import { faultRecord, type FaultRecord } from '#protocol/journal.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { LedgerEntry, LedgerHistory } from '#protocol/wan.ts'
-import { listServices } from '#world/registry.ts'
+import { deploymentOf, listServices } from '#world/registry.ts'
 import { targetName } from '#protocol/service.ts'
 import type { ContainerEvent, FaultSnapshot } from '#protocol/fault-status.ts'
+import type { PlannedActivity } from '#world/deployment.ts'
 import { isolatedAreas } from '../affected-regions.ts'
 import { claimsOf } from '../conflicts.ts'
-import { faultHooksOf, type PlannedActivity } from '../fault-hooks.ts'
 import { containersOf, namespaceOwner, servicesOf } from '../proof/targets.ts'
 import { faultOf } from '../library.ts'
 import { faultSchema } from '../fault-schema.ts'
@@ -78,7 +78,7 @@ export class InterferenceDetector {
   /** Pass snapshots in order, starting before the load. Faults that ended before the first snapshot are not reported. */
   observe({ ledger, wan, containers, events, atNs }: FaultSnapshot): void {
     if (ledger !== null) this.#readLedger(ledger, atNs)
-    if (wan !== null) this.#stackActivities = faultHooksOf(this.#topology).plannedActivities?.(wan) ?? []
+    if (wan !== null) this.#stackActivities = deploymentOf(this.#topology).plannedActivities?.(wan) ?? []
     this.#unmonitoredMs = Math.max(this.#unmonitoredMs, Math.round(Number(atNs - (this.#completeNs ?? atNs)) / 1e6))
     if (ledger !== null && containers !== null) this.#completeNs = atNs
     // Docker also emits `disconnect` when a container exits, so compare the networks of the running ones instead.

@@ -4,9 +4,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { LockOwner, LockStatus } from '#protocol/locks.ts'
 import { type LedgerEntry, manualDrill } from '#protocol/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
+import { deploymentOf } from '#world/registry.ts'
 import { healEntries, type HealReport } from '../heal.ts'
-import { faultHooksOf } from '../fault-hooks.ts'
 
 export interface WatchdogState {
   readonly entries: readonly LedgerEntry[]
@@ -84,7 +84,7 @@ export const maxDockerOutageMs = 3_600_000
 
 /** Runs each of the stack's `watchdogTasks` until it returns. */
 export async function runStackTasks(open: WatchdogPorts['open'], log: WatchdogPorts['log']): Promise<void> {
-  const tasks = await retryInWorld(open, log, async ({ topology }) => faultHooksOf(topology).watchdogTasks ?? [])
+  const tasks = await retryInWorld(open, log, async ({ topology }) => deploymentOf(topology).watchdogTasks ?? [])
   await Promise.all(tasks.map((task) => retryInWorld(open, log, (world) => task.run(world, log))))
 }
 

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { type Definition, loadDefinition } from '#lab/experiment/definition.ts'
 import { isStoredResult } from '#lab/experiment/result.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { addExperimentOptions, type ExperimentOptions, planWithOptions } from '../experiment-options.ts'
 import { runExperiment } from '../experiment.ts'
 import { outOption } from '../out-option.ts'

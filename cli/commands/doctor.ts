@@ -1,9 +1,9 @@
 import type { Command } from 'commander'
-import { environmentExitCode } from '#runtime/environment-error.ts'
+import { environmentExitCode } from '#runtime/errors.ts'
 import { checkPrerequisites } from '#world/prerequisites.ts'
 import { checkHosts } from '#world/swarm/placement.ts'
 import { createInterruptSignal, hostConfig, print } from '../shared.ts'
-import { addTopologyOptions, type TopologyOptions, topologyFromOptions } from '../topology-options.ts'
+import { addTopologyOptions, topologyFromOptions, type TopologyOptions } from '../topology-options.ts'
 
 export function registerDoctor(program: Command): void {
   addTopologyOptions(program.command('doctor'))

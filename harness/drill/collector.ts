@@ -10,12 +10,11 @@ import { sortByTime } from '#protocol/nanoseconds.ts'
 import { repeat } from '#runtime/repeat.ts'
 import { belongsTo, type DataSet } from '#protocol/data-set.ts'
 import { CpuWaitReader } from './cpu-wait-reader.ts'
-import { EventReader } from './event-reader.ts'
+import { EventReader, type EventSource, eventSourcesOf } from './event-reader.ts'
 import { MachineLoad } from './machine-load.ts'
 import type { OperationReader } from './operation-reader.ts'
 import { takeSamples } from './sampler.ts'
 import { WorldClock } from './world-clock.ts'
-import { type EventSource, eventSourcesOf } from './event-sources.ts'
 import { DataSetLoad, type LoadPart } from './data-set-load.ts'
 
 /** Minimum interval between polls of one host, so that a failover's events arrive in a few batches. */

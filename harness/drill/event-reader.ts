@@ -2,7 +2,12 @@
 import type { z } from 'zod'
 import { retryUntilSuccess } from '#runtime/wait.ts'
 import type { eventsReply, TimelineEvent } from '#protocol/timeline.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
+import { dataSetsOf } from '#harness/registry.ts'
+import { targetName } from '#protocol/service.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { steeringEventSources } from '#world/steering/agents.ts'
+import { listServices } from '#world/registry.ts'
 import { oneAtATime } from './one-at-a-time.ts'
 
 const longPollMs = 2000
@@ -72,4 +77,23 @@ export class EventReader {
       this.#options.keep(event)
     }
   }
+}
+
+export interface EventSource {
+  readonly host: string
+  readonly port: number
+  readonly isRequired: boolean
+  /** Absent if its events concern every data set. */
+  readonly dataSet?: string
+}
+
+export function eventSourcesOf(topology: Topology): readonly EventSource[] {
+  const sources: EventSource[] = []
+  for (const [index, dataSet] of dataSetsOf(topology).entries())
+    for (const service of listServices(dataSet.topology)) {
+      if (service.events === undefined || (index > 0 && service.hasSingleListener)) continue
+      const isRequired = service.events === 'required'
+      sources.push({ host: targetName(service), port: dataSet.controlPort, isRequired, dataSet: dataSet.name })
+    }
+  return [...sources, ...steeringEventSources(topology)]
 }

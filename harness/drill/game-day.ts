@@ -1,6 +1,6 @@
 // Runs several runbooks in sequence, one drill each. Runbooks with the same topology share a world.
 import { exitCodes } from '#protocol/journal.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import { renderTable } from '#runtime/text-table.ts'
 import { formatMs } from '#protocol/values.ts'
 import { errorSuite, renderSuites, suiteOf } from '#harness/report/junit.ts'

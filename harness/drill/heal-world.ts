@@ -6,7 +6,7 @@ import type { RunningWorld } from '#world/running-world.ts'
 import { noOverrides } from '#protocol/steering/commands.ts'
 import { convergeOverrides } from '#world/steering/traffic.ts'
 import { healAll, type HealReport } from '#chaos/heal.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import { retryUntilSuccess } from '#runtime/wait.ts'
 import { loadedAreas, stopLoad } from './load.ts'
 

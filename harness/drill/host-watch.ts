@@ -5,14 +5,14 @@ import type { FaultSnapshot } from '#protocol/fault-status.ts'
 import { clockRequestIntervalMs, findShortLinks, maxSilenceMs, remoteHostsOf } from '#protocol/hosts.ts'
 import { type Check, faultRecord, type FaultRecord } from '#protocol/journal.ts'
 import { areasOf } from '#protocol/layout.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import { retryUntilSuccess, withTimeout } from '#runtime/wait.ts'
 import { dormantTargets, hostOfTarget, listServices } from '#world/registry.ts'
 import { includesTarget, targetName } from '#protocol/service.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import { repeat } from '#runtime/repeat.ts'
 import type { Collector } from './collector.ts'
 import type { Note } from './progress.ts'
-import { repeat } from '#runtime/repeat.ts'
 
 const timesMs = { poll: 2000, verify: 30_000, boot: 300_000 }
 const toNs = (ms: number): bigint => BigInt(Math.round(ms * 1e6))

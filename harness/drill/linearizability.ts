@@ -5,7 +5,7 @@ import { z } from 'zod'
 import { formatCount, formatMs } from '#protocol/values.ts'
 import type { ConsistencyInput } from '#harness/workloads/check.ts'
 import type { Linearizability } from '#protocol/consistency.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import type { Job } from '#world/running-world.ts'
 
 type Input = Pick<ConsistencyInput, 'operations' | 'replicas' | 'missing'>

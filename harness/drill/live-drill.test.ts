@@ -7,7 +7,7 @@ import { after, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { liveDrill, type LiveDrill } from '#protocol/live-drill.ts'
 import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
-import { liveFolder } from '#world/host/world-files.ts'
+import { liveFolder } from '#world/host/checkout.ts'
 import { LiveDrillFile } from './live-drill.ts'
 
 const world = `test-live-${randomBytes(3).toString('hex')}`

@@ -6,10 +6,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Verdict } from '#protocol/journal.ts'
 import { approvalAnswer, type ApprovalAnswer, liveDrill, type LiveDrill } from '#protocol/live-drill.ts'
 import type { Runbook } from '#protocol/runbook.ts'
-import { approvalFile, liveDrillFile, liveFolder } from '#world/host/world-files.ts'
+import { approvalFile, liveDrillFile, liveFolder } from '#world/host/checkout.ts'
 import { methodLeaves, rollbackLeaves } from '#protocol/runbook-steps.ts'
 import { kindOf, titleOf } from '#harness/runbook/titles.ts'
-import { readJsonFile } from '#runtime/json-file.ts'
+import { readJsonFile } from '#runtime/files.ts'
 
 const pollMs = 200
 

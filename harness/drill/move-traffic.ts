@@ -1,7 +1,7 @@
 // Executes `shift-traffic`, `drain` and `undrain`, for runbook steps and for the command line.
 import { describeStack } from '#harness/registry.ts'
 import { commandProblem } from '#harness/runbook/capabilities.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { targetName } from '#protocol/service.ts'
 import { newestOverrides, readAgents, writeOverrides } from '#world/steering/traffic.ts'

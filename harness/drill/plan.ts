@@ -1,12 +1,10 @@
 // Describes what a drill would do, for `run --dry-run`. Pure.
 import { toLogEntry } from '#protocol/names.ts'
 import { hasRole, nominalTarget } from '#harness/runbook/role-targets.ts'
-import { steeringOf } from '#protocol/steering/settings.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { type FaultSpec, isPermanent } from '#protocol/faults.ts'
 import { type AwaitedEvent, parameterValues, type Runbook, type SingleStep } from '#protocol/runbook.ts'
-import { meanGaps } from '#harness/runbook/measurability.ts'
-import { formatExactMs } from '#runtime/exact-ms.ts'
+import { formatExactMs } from '#protocol/values.ts'
 import { branchesOf, type LeafStep, methodLeaves, rollbackLeaves } from '#protocol/runbook-steps.ts'
 import { formatExactPercent } from '#harness/report/format-metrics.ts'
 import { durationOf } from '#harness/runbook/duration.ts'
@@ -55,7 +53,7 @@ function detailsOf(topology: Topology, step: SingleStep): readonly string[] {
     const handler = faultOf(topology, step.fault.kind)
     return [
       ...(hasRole(step.fault) ? [`target: resolved at injection, for example ${fault.target}`] : []),
-      `expected: ${handler.expected?.(topology, fault) ?? handler.summary}`,
+      `effect: ${handler.describe?.(topology, fault) ?? handler.summary}`,
       `affects: ${touchedBy(topology, fault).join(', ')}`,
       `${describeFaultDuration(step.fault)}${step.fault.background ? '; in the background' : ''}`,
     ]
@@ -118,22 +116,6 @@ function describeObjectives({ objectives }: Runbook): string {
   return descriptions.join('; ') || 'none (measure only)'
 }
 
-/** Describes the measurement resolution, which is limited by the mean gap between operations. */
-function describeResolution(runbook: Runbook): string {
-  const { ofAreaMs, ofWritesMs } = meanGaps(runbook)
-  const formatGap = (ms: number): string => `${Number((ms / 1000).toPrecision(1))} s`
-  const writes = Number.isFinite(ofWritesMs) ? `, ${formatGap(ofWritesMs)} for gaps between acked writes` : ''
-  const steering = steeringOf(runbook.topology)
-  const mixes =
-    steering?.mode === 'dns'
-      ? runbook.load.from.map((area) => steering['area-populations'][area] ?? steering.populations)
-      : []
-  // The RTO waits for the client group that sends least often.
-  const smallest = Math.min(...mixes.flatMap((mix) => Object.values(mix)).filter((percent) => percent > 0))
-  const gapMs = ofAreaMs * Math.max(1, (100 * (steering?.groups ?? 0)) / smallest)
-  return `about ${formatGap(gapMs)} for RTO${writes} at this load; coarser if writes hang or clients fall behind`
-}
-
 /** @param secrets the stack's passwords, which a step may repeat */
 export function renderPlan({ name, runbook: stated }: LoadedRunbook, secrets: readonly string[] = []): string {
   const runbook = redactRunbook(stated, runbookRedactor(stated, secrets))
@@ -161,7 +143,6 @@ export function renderPlan({ name, runbook: stated }: LoadedRunbook, secrets: re
       `success >= ${formatExactPercent(hypothesis['success-rate'])}, p99 <= ${formatExactMs(hypothesis.p99)}`,
     ),
     row('objectives', describeObjectives(runbook)),
-    row('resolution', describeResolution(runbook)),
     row(
       'aborts when',
       conditions === undefined

@@ -2,7 +2,7 @@
 import { readProblems, stackOf, waitLimitMs } from '#harness/registry.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import { requireHosts } from '#world/swarm/host-status.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import { scalesStandbys } from '#world/registry.ts'

@@ -16,10 +16,9 @@ import type { Check, FaultRecord, Journal, Stall } from '#protocol/journal.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { expectedOperations } from '#protocol/runbook-load.ts'
 import { lostRegionsOf, regionsAffectedBy } from '#chaos/affected-regions.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError, messageOf } from '#runtime/errors.ts'
 import type { Redact } from '#runtime/secrets.ts'
 import type { Job, RunningWorld } from '#world/running-world.ts'
-import { messageOf } from '#runtime/message-of.ts'
 import {
   createDrillFolder,
   type DrillFolder,

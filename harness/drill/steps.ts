@@ -19,7 +19,7 @@ import type { ActionSpec, AwaitedEvent, Runbook, SingleStep } from '#protocol/ru
 import type { Overrides, TrafficCommand } from '#protocol/steering/commands.ts'
 import { isRegion } from '#protocol/layout.ts'
 import type { Failure } from '#runtime/failure.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import { Interrupted, pause, throwIfInterrupted, toInterruptedError, waitUntil } from '#runtime/wait.ts'
 import type { Redact } from '#runtime/secrets.ts'
 import type { RunningWorld } from '#world/running-world.ts'

@@ -1,6 +1,6 @@
 // Reads the time from the WAN. Extrapolates with the harness's monotonic clock while the WAN is unreachable.
 import { monotonicNs } from '#runtime/clock.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import type { Failure } from '#runtime/failure.ts'
 
 /** `errorNs` bounds the difference between `atNs` and the WAN's clock, assuming no drift. It is 0 for a direct reading. */

@@ -9,9 +9,9 @@ import { setImmediate } from 'node:timers/promises'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { a } from '#test/fixtures/layouts.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
-import { createDrillFolder, drillName, restoreLineFiles, openDrillFolder, writeWorldFiles } from './drill-folder.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
+import { createDrillFolder, drillName, openDrillFolder, restoreLineFiles, writeWorldFiles } from './drill-folder.ts'
 
 const event: TimelineEvent = { atNs: '1', source: 'harness', site: 'harness', kind: 'note', reason: 'why' }
 

@@ -12,7 +12,7 @@ import { areaName, regionName } from '#protocol/sites.ts'
 import { storedTopology } from '#protocol/topology.ts'
 import { maxDrillMs, maxTotalRate } from '#protocol/values.ts'
 import { readValue } from '#protocol/workload.ts'
-import { firstIssue } from '#runtime/first-issue.ts'
+import { firstIssue } from '#runtime/errors.ts'
 import { stackFacts } from '#protocol/stack-facts.ts'
 import type { DrillRecord } from '../measure/record.ts'
 

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { basename, join, matchesGlob } from 'node:path'
 import type { Journal } from '#protocol/journal.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { checkManifest } from '#harness/record/drill-manifest.ts'
 import { readJournal } from './past-drill.ts'
 

@@ -3,7 +3,6 @@ import type { AreaRto, Incident, Journal, StoreLoss } from '#protocol/journal.ts
 import { formatLossWindow, formatRangeMs } from '#harness/measure/verdict/evaluate-objective.ts'
 import { formatMs } from '#protocol/values.ts'
 import { metricLabel } from './metric-names.ts'
-import { formatEstimate, formatUpperBound } from './uncertainty.ts'
 
 export interface FormattedMetric {
   readonly text: string
@@ -201,4 +200,16 @@ export function groupUnknownMetrics(journal: Journal): readonly UnknownMetrics[]
 export function failbackGapResolution({ incidents, failback }: Journal): number | null {
   const worst = incidents.find(({ cause, longestGapMs }) => cause === 'failback' && longestGapMs === failback.outageMs)
   return worst?.longestGapResolutionMs ?? null
+}
+
+/** Formats a duration whose true value may be up to `resolutionMs` higher or lower, such as `1.1-1.3 s`. */
+export function formatEstimate(ms: number, resolutionMs: number | null): string {
+  if (resolutionMs === null) return formatMs(ms)
+  return formatRangeMs(ms - resolutionMs, ms + resolutionMs)
+}
+
+/** Formats a duration whose true value may be up to `resolutionMs` lower, such as a write gap. */
+export function formatUpperBound(ms: number, resolutionMs: number | null): string {
+  if (resolutionMs === null) return formatMs(ms)
+  return formatRangeMs(ms - resolutionMs, ms)
 }

@@ -5,9 +5,8 @@ import { standardLayout } from '#protocol/layout.ts'
 import { formatMs } from '#protocol/values.ts'
 import { renderTable } from '#runtime/text-table.ts'
 import { distribution, type Distribution, sum } from './distribution.ts'
-import { formatLostWrites, formatMetric, formatRestored, storeLosses } from './format-metrics.ts'
+import { formatLostWrites, formatMetric, formatRestored, formatUpperBound, storeLosses } from './format-metrics.ts'
 import { truncate } from './format.ts'
-import { formatUpperBound } from './uncertainty.ts'
 
 interface PastDrill {
   readonly drill: string

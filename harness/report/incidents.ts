@@ -11,9 +11,9 @@ import {
   formatLostWrites,
   formatMetric,
   formatRestored,
+  formatUpperBound,
   recoveredWithoutFailover,
 } from './format-metrics.ts'
-import { formatUpperBound } from './uncertainty.ts'
 
 function incidentRow(journal: Journal, incident: Incident, path: string): readonly Value[] {
   const formatFirst = (ms: number): string =>

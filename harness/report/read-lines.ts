@@ -1,8 +1,7 @@
 // Streams a drill's NDJSON files, which may exceed the available memory or the maximum string length.
 import { createReadStream, existsSync } from 'node:fs'
 import type { z } from 'zod'
-import { firstIssue } from '#runtime/first-issue.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError, firstIssue } from '#runtime/errors.ts'
 
 const batchBytes = 1 << 20
 /** In characters; far longer than any valid record. */

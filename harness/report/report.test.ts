@@ -19,14 +19,13 @@ import {
 } from '#test/fixtures/planted-journals.ts'
 import { describeStack } from '#harness/registry.ts'
 import { clockOf } from './clock.ts'
-import { formatRestored } from './format-metrics.ts'
+import { formatEstimate, formatRestored, formatUpperBound } from './format-metrics.ts'
 import { renderHtml as renderPage } from './html.ts'
 import { renderJunit } from './junit.ts'
 import { renderMarkdown } from './markdown.ts'
 import { reportDrill } from './past-drill.ts'
 import { reportInput } from './report-input.ts'
 import { renderTerminalReport } from './screen.ts'
-import { formatEstimate, formatUpperBound } from './uncertainty.ts'
 
 const record = goodRecord()
 const journal = measure(record)

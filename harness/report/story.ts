@@ -7,11 +7,11 @@ import {
   formatFirstWriteTime,
   formatMetric,
   formatRestored,
+  formatUpperBound,
   storeLosses,
   unknownReason,
 } from './format-metrics.ts'
 import { faultLabel } from './format.ts'
-import { formatUpperBound } from './uncertainty.ts'
 
 function opening({ faults, steps }: Journal): string {
   const measured = faults.filter((fault) => !fault.background && !fault.outside)

@@ -2,9 +2,8 @@
 // The metrics are defined in docs/reference/measuring.md.
 import type { Objectives, Runbook } from '#protocol/runbook.ts'
 import { expectedOperations } from '#protocol/runbook-load.ts'
-import { formatMs, maxAreaRate, maxDrillMs, maxTotalRate } from '#protocol/values.ts'
-import { formatExactMs } from '#runtime/exact-ms.ts'
-import { allLeaves, type LeafStep, mayDisturb, precedes, type Path, trafficCommandOf } from '#protocol/runbook-steps.ts'
+import { formatExactMs, formatMs, maxAreaRate, maxDrillMs, maxTotalRate } from '#protocol/values.ts'
+import { allLeaves, type LeafStep, mayDisturb, type Path, precedes, trafficCommandOf } from '#protocol/runbook-steps.ts'
 import type { Problem } from './problems.ts'
 import { durationOf, watchedMs } from './duration.ts'
 

@@ -2,7 +2,7 @@
 import { z } from 'zod'
 import { toPrintable, truncate } from '#protocol/names.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
-import { UserError } from '#runtime/user-error.ts'
+import { UserError } from '#runtime/errors.ts'
 import { faultKinds } from '#chaos/library.ts'
 import { formatPath } from '#protocol/runbook-steps.ts'
 

@@ -1,7 +1,6 @@
 // Runbooks that cannot produce valid measurements are rejected in advance, with a location and a suggested fix.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { renderPlan } from '#harness/drill/plan.ts'
 import { assertRunbookRejected, buildRunbookYaml, partitionStep, problems } from '#test/fixtures/runbook-validation.ts'
 import { parseRunbook } from './validate.ts'
 import { RunbookInvalid } from './problems.ts'
@@ -47,17 +46,6 @@ void test('accepts a limit on unexplained incidents', () => {
   const text = buildRunbookYaml({ objectives: '{ unexplained-incidents: 2 }', method: ['hold: 1s'] })
   const { objectives } = parseRunbook('book.yaml', text, { set: [], canApprove: true })
   assert.equal(objectives['unexplained-incidents'], 2)
-})
-
-void test('the dry run shows the measurement resolution', () => {
-  const runbook = parseRunbook('book.yaml', buildRunbookYaml({ load: '{ rate: 60/s }', method: ['hold: 1s'] }), {
-    set: [],
-    canApprove: true,
-  })
-  assert.match(
-    renderPlan({ name: 'book', file: 'book.yaml', runbook }),
-    /^resolution {3}about 0\.05 s for RTO, 0\.03 s for gaps between acked writes/m,
-  )
 })
 
 for (const [stop, expected] of [

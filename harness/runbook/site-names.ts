@@ -15,7 +15,7 @@ import {
 } from '#protocol/layout.ts'
 import { areaNameRule, regionNameRule } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import { formatPath, type Path } from '#protocol/runbook-steps.ts'
 import { listServices } from '#world/registry.ts'
 import { modes } from '#protocol/steering/modes.ts'
@@ -140,7 +140,7 @@ function unknownAt(topology: Topology, root: unknown, path: Path, text: string):
     return unknownAmong([...new Set(hosts.map((host) => host.toLowerCase()))], URL.parse(text)?.hostname ?? text)
   }
   if (place !== 'fault.target') return null
-  return findUnknownSiteInTarget(topology, valueAt(root, path.with(-1, 'kind')), text)
+  return findUnknownSiteInTarget(topology, valueAt(root, [...path.slice(0, -1), 'kind']), text)
 }
 
 /**

@@ -3,10 +3,10 @@ import { readFile } from 'node:fs/promises'
 import { z } from 'zod'
 import { lastLines } from '#runtime/child-process.ts'
 import { startDetached } from '#world/host/detached.ts'
-import { dashboardFile, dashboardLockFile, dashboardLogFile } from '#world/host/world-files.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { dashboardFile, dashboardLockFile, dashboardLogFile } from '#world/host/checkout.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { inspectFileLock } from '#world/host/process-lock.ts'
-import { readJsonFile } from '#runtime/json-file.ts'
+import { readJsonFile } from '#runtime/files.ts'
 import { pollUntil } from '#runtime/wait.ts'
 
 export const dashboardAddress = z.object({ pid: z.number(), port: z.number(), token: z.string() })

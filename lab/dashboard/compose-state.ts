@@ -9,6 +9,7 @@ import { supportedCommands } from '#harness/registry.ts'
 import { type AreaState, type DashboardState, linkKey, type LinkState, type TimelineEntry } from './model/state.ts'
 import type { WorldObservations } from './observed.ts'
 import { dataSetShownFor, defaultStackState } from './stack-status.ts'
+import { formatBits } from './model/format.ts'
 
 type Headline = DashboardState['headline']
 
@@ -129,11 +130,6 @@ function conditionOf(
   return notes.length === 0
     ? { condition: 'up', delayMs, note: null }
     : { condition: 'degraded', delayMs, note: notes.join(', ') }
-}
-
-function formatBits(bits: number): string {
-  if (bits >= 1e6) return `${bits / 1e6} Mbit/s`
-  return bits >= 1e3 ? `${bits / 1e3} kbit/s` : `${bits} bit/s`
 }
 
 function wallMs(observed: WorldObservations, ns: string): number {

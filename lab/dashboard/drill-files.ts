@@ -1,11 +1,11 @@
 // Tails the files that a world's drill and watchdog write, while the dashboard has viewers.
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { open } from 'node:fs/promises'
 import { timelineEvent, type TimelineEvent } from '#protocol/timeline.ts'
-import { watchdogLogFile } from '#world/host/world-files.ts'
+import { watchdogLogFile } from '#world/host/checkout.ts'
 import { isAlive } from '#world/host/process-lock.ts'
 import { readLiveDrill } from '#harness/drill/live-drill.ts'
-import { FileFollower } from './followed-file.ts'
 import type { WorldObservations } from './observed.ts'
 
 const shownWatchdogLines = 6
@@ -36,5 +36,35 @@ export class DrillFiles {
       // Other events are fetched directly from their sources.
       if (event.success && event.data.source === 'harness') keep(event.data)
     }
+  }
+}
+
+export class FileFollower {
+  readonly path: string
+  #offset = 0
+  #rest = ''
+
+  constructor(path: string) {
+    this.path = path
+  }
+
+  /** Returns the complete lines added since the last read, or none if the file is missing. Starts over if the file shrinks. */
+  async read(): Promise<readonly string[]> {
+    await using file = await open(this.path).catch((error: NodeJS.ErrnoException) => {
+      if (error.code === 'ENOENT') return null
+      throw error
+    })
+    if (file === null) {
+      this.#offset = 0
+      return []
+    }
+    const { size } = await file.stat()
+    if (size < this.#offset) [this.#offset, this.#rest] = [0, '']
+    if (size === this.#offset) return []
+    const { bytesRead, buffer } = await file.read(Buffer.alloc(size - this.#offset), { position: this.#offset })
+    this.#offset += bytesRead
+    const lines = (this.#rest + buffer.subarray(0, bytesRead).toString()).split('\n')
+    this.#rest = lines.pop() ?? ''
+    return lines.filter((line) => line !== '')
   }
 }

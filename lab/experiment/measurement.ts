@@ -1,8 +1,9 @@
-// One run's value of a metric.
+// The interface of a metric, and one run's value of it.
 import { z } from 'zod'
 import { formatBytes, formatMs } from '#protocol/values.ts'
 import { formatRangeMs } from '#harness/measure/verdict/evaluate-objective.ts'
 import { curvePoint, prediction } from '#protocol/steering/results.ts'
+import type { Journal } from '#protocol/journal.ts'
 import type { Bounds } from './statistics.ts'
 
 export const measurement = z.object({
@@ -102,4 +103,43 @@ export function summarize(runs: readonly Measurement[], unit: Unit): string {
   if (sorted.length === 0) return others
   const spread = `${format(medianOf(runs)!)} (${format(sorted[0]!)} to ${format(sorted.at(-1)!)})${total}`
   return others === '' ? spread : `${spread}; ${others}`
+}
+
+/** The region that commits a client's write, and the round trips that it needs to its nearest majority. */
+export interface WritePath {
+  readonly coordinator: 'nearest' | 'leader'
+  readonly 'quorum-rounds': number
+}
+
+export type Measure = (journal: Journal, writePath?: WritePath) => Measurement
+
+export interface Metric {
+  readonly title: string
+  readonly unit: Unit
+  /** Whether variants can be ranked and gated by it: it is a time or a rate, and less is better. */
+  readonly isTestable: boolean
+  readonly measure: Measure
+}
+
+export const testable = (title: string, unit: Unit, measure: Measure): Metric => ({
+  title,
+  unit,
+  measure,
+  isTestable: true,
+})
+export const descriptive = (title: string, unit: Unit, measure: Measure): Metric => ({
+  title,
+  unit,
+  measure,
+  isTestable: false,
+})
+
+/** For a metric that depends on the length of the fault. */
+export function ifFaultLasted(measure: Measure): Measure {
+  return (journal) => {
+    const isHealed = journal.steps.some(({ kind, failed }) => kind === 'heal' && failed === null)
+    if (journal.interruption !== null && !isHealed) return unknown(journal.interruption)
+    const endedEarly = journal.faults.some(({ endedNs, expired }) => endedNs !== null && expired !== true)
+    return endedEarly ? unknown('the fault ended prematurely') : measure(journal)
+  }
 }

@@ -7,8 +7,20 @@ import type { Recovery, SteeringChange, SteeringTime } from '#protocol/steering/
 import { populationNames } from '#protocol/steering/settings.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { dataSetJournals } from '#protocol/journal.ts'
-import { measured, type Measurement, notApplicable, rate, textual, unknown, worstOf } from './measurement.ts'
-import { descriptive, ifFaultLasted, type Measure, type Metric, testable } from './metric.ts'
+import {
+  descriptive,
+  ifFaultLasted,
+  type Measure,
+  measured,
+  type Measurement,
+  type Metric,
+  notApplicable,
+  rate,
+  testable,
+  textual,
+  unknown,
+  worstOf,
+} from './measurement.ts'
 import { recoveryMetrics } from './recovery-metrics.ts'
 
 function fromCheckers(measure: (results: readonly Consistency[]) => Measurement): Measure {

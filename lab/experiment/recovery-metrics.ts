@@ -12,8 +12,21 @@ import {
 import { areasOf, majorityOf, nearestRegion, roundTripMs } from '#protocol/layout.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { Area, Region, Site } from '#protocol/sites.ts'
-import { measured, type Measurement, notApplicable, rate, textual, unknown, worstOf } from './measurement.ts'
-import { descriptive, ifFaultLasted, type Measure, type Metric, testable, type WritePath } from './metric.ts'
+import {
+  descriptive,
+  ifFaultLasted,
+  type Measure,
+  measured,
+  type Measurement,
+  type Metric,
+  notApplicable,
+  rate,
+  testable,
+  textual,
+  unknown,
+  worstOf,
+  type WritePath,
+} from './measurement.ts'
 
 /** The client areas nearest to the region that the fault targeted, or all other areas. */
 type Side = 'near' | 'others'

@@ -1,6 +1,8 @@
 // Extracts violations and inconclusive results from a fuzzed drill's journal. Recovery time is not evaluated.
-import type { Journal } from '#protocol/journal.ts'
+import type { Journal, Verdict } from '#protocol/journal.ts'
+import type { InvariantCheck } from '#protocol/fuzz.ts'
 import { fuzzProfileOf } from './profile.ts'
+import type { FuzzSchedule } from './schedule.ts'
 
 export interface FuzzFindings {
   readonly violations: readonly string[]
@@ -36,4 +38,15 @@ export function evaluateRun(journal: Journal, tookMs: number, epochKnown: number
 /** Returns null if the journal records no epoch. */
 export function highestEpochOf(journal: Journal): number | null {
   return journal.epochs.reduce<number | null>((highest, { epoch }) => Math.max(highest ?? epoch, epoch), null)
+}
+
+/** The result of one fuzzing run. `folder` is null unless the drill was kept. */
+export interface FuzzRun extends FuzzFindings {
+  readonly run: number
+  readonly schedule: FuzzSchedule
+  readonly verdict: Verdict
+  readonly journal: Journal | null
+  readonly checks: readonly InvariantCheck[]
+  readonly tookMs: number
+  readonly folder: string | null
 }

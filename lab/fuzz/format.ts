@@ -2,9 +2,9 @@
 import { regionInTarget } from '#protocol/fault-target.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { formatRequestCounts } from '#harness/report/format-metrics.ts'
-import type { PlannedFault, PlannedCommand } from './schedule.ts'
-import type { FuzzRun } from './fuzz-run.ts'
 import type { InvariantCheck } from '#protocol/fuzz.ts'
+import type { PlannedCommand, PlannedFault } from './schedule.ts'
+import type { FuzzRun } from './evaluate.ts'
 
 function seconds(ms: number): string {
   return `${(ms / 1000).toFixed(1)}s`

@@ -2,7 +2,7 @@
 import { describeStack, stackOf, supportedCommands } from '#harness/registry.ts'
 import { sitesOf } from '#protocol/layout.ts'
 import type { Topology } from '#protocol/topology.ts'
-import type { SeededRandom } from '#runtime/seeded-random.ts'
+import type { SeededRandom } from '#runtime/random.ts'
 import type { Fault } from '#chaos/fault.ts'
 import type { GeneratedFault, RunbookInput } from '#protocol/fuzz.ts'
 import { supportedFaults } from '#chaos/library.ts'

@@ -6,14 +6,14 @@ import type { Layout } from '#protocol/layout.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { Region } from '#protocol/sites.ts'
 import { parseRunbook } from '#harness/runbook/validate.ts'
-import { SeededRandom } from '#runtime/seeded-random.ts'
+import { SeededRandom } from '#runtime/random.ts'
 import { faultOf } from '#chaos/library.ts'
 import { regionInTarget } from '#protocol/fault-target.ts'
 import { expandLinks, linksOf } from '#chaos/proof/targets.ts'
 import type { FaultOpening, FuzzScript, GeneratedFault, RunbookInput, StepInput } from '#protocol/fuzz.ts'
 import { stackOf } from '#harness/registry.ts'
+import type { FuzzScenario } from '#harness/fuzz-profile.ts'
 import { claimedContainers, withRoleTarget } from './faults.ts'
-import { shuffleDeck } from './scenario.ts'
 import { type CompleteProfile, fuzzCriteria, fuzzProfileOf, generateFault, scheduleEndMs } from './profile.ts'
 
 export interface ScheduleOptions {
@@ -290,4 +290,16 @@ function inOrder(moments: readonly TimedStep[], originMs: number): readonly Step
       nowMs = Math.max(nowMs, atMs) + takesMs
       return gapMs > 0 ? [{ hold: `${gapMs}ms` }, step] : [step]
     })
+}
+
+const deckSize = 8
+const onlyRandom: FuzzScenario = { name: 'random faults', opening: () => ({ faults: [] }) }
+
+/** The runs cycle through the deck. It has every scenario once, and is filled up with runs of only random faults. */
+export function shuffleDeck(scenarios: readonly FuzzScenario[], seed: number): readonly FuzzScenario[] {
+  const deck = Array.from(
+    { length: Math.max(deckSize, scenarios.length) },
+    (_, index) => scenarios[index] ?? onlyRandom,
+  )
+  return new SeededRandom(seed, 0).shuffle(deck)
 }

@@ -1,8 +1,8 @@
 // Checks the confidence intervals against published tables, and against simulations with a known MTBF and MTTR.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { SeededRandom } from '#runtime/seeded-random.ts'
-import { availabilityOf, type Estimate, mtbfOf, mttrOf, computeNextNine } from './estimates.ts'
+import { SeededRandom } from '#runtime/random.ts'
+import { availabilityOf, computeNextNine, type Estimate, mtbfOf, mttrOf } from './estimates.ts'
 import { gammaQuantile, gammaRatioQuantile } from './quantiles.ts'
 
 function assertNear(actual: number | null | undefined, expected: number, within = 0.0005): void {

@@ -19,7 +19,7 @@ import {
 import type { Region } from '#protocol/sites.ts'
 import type { EventLog } from '#runtime/event-log.ts'
 import { expectShape, expectSite } from '#runtime/malformed.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import type { Session } from '#services/shared/clients/postgres.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import { Archive, type PrimaryTerm } from './archive.ts'

@@ -8,14 +8,14 @@ import { monotonicMs } from '#runtime/clock.ts'
 import type { EventLog } from '#runtime/event-log.ts'
 import type { HeartbeatSender } from '#services/shared/clients/heartbeat.ts'
 import type { Log } from '#runtime/log.ts'
-import { messageOf } from '#runtime/message-of.ts'
-import { runProcedure, type CommandHandlers } from '#services/shared/procedure.ts'
+import { messageOf } from '#runtime/errors.ts'
+import { type CommandHandlers, runProcedure } from '#services/shared/procedure.ts'
 import type { Effect } from './core/effects.ts'
 import type { Input } from './core/inputs.ts'
 import {
   type ControllerCommands,
-  isNotification,
   executeEffect,
+  isNotification,
   type NotificationEffect,
 } from './core/execute-effect.ts'
 import { dueTasks, nextTickMs, type Task } from './core/pacing.ts'

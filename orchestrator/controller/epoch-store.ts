@@ -3,11 +3,11 @@ import { epochRecord, type EpochRecord } from '#services/shared/reference/epoch.
 import type { Region } from '#protocol/sites.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import type { Etcd } from '#services/shared/clients/etcd.ts'
-import { messageOf } from '#runtime/message-of.ts'
-import { runProcedure, type CommandHandlers } from '#services/shared/procedure.ts'
+import { messageOf } from '#runtime/errors.ts'
+import { type CommandHandlers, runProcedure } from '#services/shared/procedure.ts'
 import { ConditionVariable } from '#runtime/condition-variable.ts'
 import type { SwapOutcome } from './core/inputs.ts'
-import { type RecordChange, type LeaseGrant, type LeaseCommands, LeaseSteps } from './core/lease-steps.ts'
+import { type LeaseCommands, type LeaseGrant, LeaseSteps, type RecordChange } from './core/lease-steps.ts'
 import { callTimeouts, swapLimitMs, timings } from './core/settings.ts'
 
 const { etcdMs: timeoutMs } = callTimeouts

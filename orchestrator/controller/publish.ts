@@ -5,7 +5,7 @@ import { otherRegions } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { RegionHost } from '#services/shared/reference/host-numbers.ts'
 import { call } from '#runtime/http.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import type { WarmConnections } from '#services/shared/clients/warm-connections.ts'
 import { callTimeouts } from './core/settings.ts'
 

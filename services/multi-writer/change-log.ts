@@ -6,7 +6,7 @@ import type { Region } from '#protocol/sites.ts'
 import type { KafkaSession, OpenKafka } from '#services/shared/clients/kafka.ts'
 import { openKafka } from '#services/shared/clients/kafkajs-session.ts'
 import type { Log } from '#runtime/log.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import { pause } from '#runtime/wait.ts'
 import { servicePorts } from '#services/shared/ports.ts'
 

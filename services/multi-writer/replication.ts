@@ -6,7 +6,7 @@ import type { MultiWriterTopology } from '#services/shared/multi-writer/topology
 import { monotonicMs } from '#runtime/clock.ts'
 import { ConditionVariable } from '#runtime/condition-variable.ts'
 import type { Log } from '#runtime/log.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import { pause } from '#runtime/wait.ts'
 import type { Cache } from './cache.ts'
 import type { ChangeLog } from './change-log.ts'

@@ -9,7 +9,7 @@ import { settleAllOrThrow } from '#runtime/all-done.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { call, createKeepAlivePool } from '#runtime/http.ts'
 import type { Log } from '#runtime/log.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import { type Change, changesReply, maxChanges } from './changes.ts'
 import type { Content, DamagedObject, ObjectStore } from './store.ts'
 

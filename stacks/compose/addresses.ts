@@ -1,5 +1,5 @@
 // Gives every container a fixed address on each of the stack's networks. Stated subnets and static addresses are kept.
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { parseNetwork } from '#runtime/parse-network.ts'
 import type { ComposeProject, ComposeService } from './compose-model.ts'
 

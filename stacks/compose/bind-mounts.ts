@@ -2,14 +2,13 @@
 // full paths, and mounted from there. Services that share a file or folder, or a part of one, still do.
 import { existsSync, globSync, lstatSync, readlinkSync, realpathSync } from 'node:fs'
 import { basename, dirname, join, resolve as resolvePath } from 'node:path'
-import type Dockerode from 'dockerode'
 import { type Headers, pack } from 'tar-fs'
 import { RunbookInvalid } from '#harness/plugin.ts'
 import { hostOfSite } from '#protocol/hosts.ts'
-import { messageOf } from '#runtime/message-of.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError, messageOf } from '#runtime/errors.ts'
 import { type ComposeProject, isDockerSocket } from './compose-model.ts'
 import type { Definition } from './definition.ts'
+import type Dockerode from 'dockerode'
 
 /** The volume's mount point in the WAN container and in each uplink, through which it is filled. */
 export const copiesFolder = '/var/lib/firedrill/copies'

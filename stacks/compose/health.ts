@@ -1,7 +1,7 @@
 // Determines the roles of a compose stack's members, and whether the stack is healthy.
 import type { Member } from '#protocol/data-set.ts'
 import { type Peers, rolesReply } from '#protocol/driver.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import { type ContainerFacts, type Target, targetName, wanTarget } from '#protocol/service.ts'
 import type { RunningWorld } from '#harness/plugin.ts'
 import { composeServices, type ComposeTopology, membersOf } from './topology.ts'

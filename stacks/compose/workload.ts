@@ -7,7 +7,7 @@ import { areasOf, type Layout, mapSites, nearestRegion } from '#protocol/layout.
 import type { Area, Region } from '#protocol/sites.ts'
 import { workloadNames } from '#protocol/workload.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import type { SourceFile } from '#harness/plugin.ts'
 import { mapStrings } from '#runtime/json-strings.ts'
 import type { Outline } from './outline.ts'

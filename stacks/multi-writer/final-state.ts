@@ -4,7 +4,7 @@ import type { FinalStateReader } from '#harness/plugin.ts'
 import type { ResultTable } from '#protocol/consistency.ts'
 import type { Check } from '#protocol/journal.ts'
 import { reportReply } from '#services/shared/multi-writer/api.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import { beginDelivery } from './bus/bus.ts'
 import { readStatus, readStatuses, type Status, type World } from './health.ts'
 

@@ -7,7 +7,7 @@ import type { MultiWriterTopology } from '#services/shared/multi-writer/topology
 import { awaitedEvents, type RunbookDefaults } from '#protocol/runbook.ts'
 import type { Region, Site } from '#protocol/sites.ts'
 import { fullSizeResources, siteComposeFile } from '#services/shared/site-containers.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { servicesInTarget } from '#protocol/fault-target.ts'
 import { composeKey } from '#protocol/compose-file.ts'
 import { formatSettingValue } from '#protocol/topology-difference.ts'

@@ -2,7 +2,7 @@
 import { type ReferenceTopology, referenceTopology } from '#services/shared/reference/topology.ts'
 import type { Stack } from '#harness/plugin.ts'
 import { memoize } from '#runtime/memoize.ts'
-import { referenceEntries } from './deployment/compose-entries.ts'
+import { referenceEntries, sizedServices } from './deployment/compose-entries.ts'
 import { settingsOf } from './deployment/settings.ts'
 import { describeReference } from './description.ts'
 import { referenceFaultHooks } from './faults/hooks.ts'
@@ -20,7 +20,6 @@ import {
 } from './control/adapter.ts'
 import { analyzeReference } from './analysis/analysis.ts'
 import { referenceFaults } from './faults/faults.ts'
-import { sizedServices } from './deployment/sized-services.ts'
 import { readStandbyRegions } from './control/sizes.ts'
 
 export const referenceStack: Stack<ReferenceTopology> = {

@@ -2,7 +2,7 @@
 import { ordersView, type ReferenceWorld } from '#stacks/reference/control/data-set-view.ts'
 import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
 import { type Layout, valueForSite } from '#protocol/layout.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import { readWorldCapacity } from '#stacks/reference/control/capacity.ts'
 import { formatMetric, groupUnknownMetrics } from '#harness/report/format-metrics.ts'
 import { RegionPostgres } from '#stacks/reference/final-reads/region-postgres.ts'

@@ -7,10 +7,11 @@ import { durationParser, integerParser, rateParser, worldOption } from '#cli/sha
 import { addTopologyFile, collectRepeatedOption, topologyFromOptions } from '#cli/topology-options.ts'
 import { addRecreateOption } from '#cli/world-manager.ts'
 import { isReference } from '#services/shared/reference/topology.ts'
-import { UserError } from '#runtime/user-error.ts'
+import { UserError } from '#runtime/errors.ts'
 import { asReference, type ReferenceWorld } from '#stacks/reference/control/data-set-view.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { patternNames } from '#services/shared/reference/patterns/patterns.ts'
+import { runScript } from '#test/run-script.ts'
 import { benchCheckers } from './checkers.ts'
 import { benchFootprint } from './footprint.ts'
 import { benchGate } from './gate.ts'
@@ -21,7 +22,6 @@ import { benchSteady } from './steady.ts'
 import { benchWan } from './wan.ts'
 import { benchWatchdog, watchdogTopology } from './watchdog.ts'
 import { benchBridge, type BenchCommandOptions, benchScale, runBenchmark } from './worlds.ts'
-import { runScript } from '#test/run-script.ts'
 
 /** The benchmarks that run in one world of the reference stack. */
 const benches = {

@@ -2,7 +2,7 @@
 import { exitCodes } from '#protocol/journal.ts'
 import { bridgeNames } from '#services/shared/multi-writer/topology.ts'
 import type { Topology } from '#protocol/topology.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import { buildImages } from '#world/images/build-images.ts'
 import type { WorldLock } from '#world/locks/world-lock.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { dashboardAddress, urlOf } from '#lab/dashboard/address.ts'
-import { dashboardFile } from '#world/host/world-files.ts'
+import { dashboardFile } from '#world/host/checkout.ts'
 
 /** Returns the URL, including the token. @throws Error if the dashboard has not been started */
 export function dashboardUrl(world: string): string {

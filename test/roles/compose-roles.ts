@@ -14,10 +14,10 @@ import {
   type YAMLMap,
 } from 'yaml'
 import type { Topology } from '#protocol/topology.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { roleLabel, serviceLabel, siteLabel } from '#protocol/labels.ts'
-import type { LocatedResource } from './failover-roles.ts'
 import { readTopology } from '#world/topology-environment.ts'
+import type { LocatedResource } from './failover-roles.ts'
 
 /** A parsed compose file. */
 export interface ComposeText {

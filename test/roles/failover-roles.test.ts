@@ -10,7 +10,7 @@ import { a, b, c } from '#test/fixtures/layouts.ts'
 import { latestAgents } from '#stacks/reference/deployment/roles.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import { checkout } from '#world/host/checkout.ts'
-import { failoverRoles } from '#stacks/reference/deployment/failover-roles.ts'
+import { failoverRoles } from '#stacks/reference/deployment/services.ts'
 import { checkActualRole, checkRoleLabel, type ObservedRoles, type Resource } from './failover-roles.ts'
 
 const part = (name: string, role: string | null, more: Partial<Resource> = {}): Resource => ({

@@ -2,7 +2,13 @@
 // See docs/reference/failover-roles.md for the values.
 import type { Topology } from '#protocol/topology.ts'
 import { roleLabel } from '#protocol/labels.ts'
-import { configuredRole, type Host, hosts } from '#stacks/reference/deployment/services.ts'
+import {
+  configuredRole,
+  type FailoverRole,
+  failoverRoles,
+  type Host,
+  hosts,
+} from '#stacks/reference/deployment/services.ts'
 import { latestAgents, type RoleLayout, siteRole } from '#stacks/reference/deployment/roles.ts'
 import type { AgentStatus } from '#services/shared/reference/agent.ts'
 import { listServices } from '#world/registry.ts'
@@ -11,7 +17,6 @@ import { isRegion, isSite } from '#protocol/layout.ts'
 import type { EpochRecord } from '#services/shared/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { ControllerStatus } from '#services/shared/reference/controller.ts'
-import { type FailoverRole, failoverRoles } from '#stacks/reference/deployment/failover-roles.ts'
 
 export interface Resource {
   readonly kind: 'service' | 'network' | 'volume'

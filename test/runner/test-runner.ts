@@ -7,7 +7,7 @@ import { Readable } from 'node:stream'
 import { run as runFiles } from 'node:test'
 import { spec, type TestEvent } from 'node:test/reporters'
 import { loadHostConfig } from '#runtime/config.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import { notProductCode, summarizeCoverage } from './coverage.ts'
 
 export interface TestGroup {

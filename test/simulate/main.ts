@@ -2,7 +2,7 @@
 import { Command, Option } from 'commander'
 import { maxAdditionalDataSets } from '#services/shared/reference/data-set.ts'
 import { type PatternName, patternNames } from '#services/shared/reference/patterns/patterns.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { Coverage, coveragePoints } from '#stacks/reference/simulation/coverage.ts'
 import type { Schedule, ScheduleOptions } from '#stacks/reference/simulation/schedule.ts'
 import { unmetPatternRequirement } from '#stacks/reference/simulation/generate-pattern.ts'

@@ -2,7 +2,7 @@
 import type { z } from 'zod'
 import type { Area } from '#protocol/sites.ts'
 import { type finalValuesReply, type finalValuesRequest, readValue } from '#protocol/workload.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import { type Driver, finalReadTimeoutMs, inBatches } from './drivers/driver.ts'
 
 /** If the driver cannot address replicas, the one that it reaches is named after the client's area. */

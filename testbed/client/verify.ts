@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import type { VerifyProblem, VerifyRequest, WrittenKey } from '#protocol/driver.ts'
 import { readTypes, type SharedWorkloadName } from '#protocol/workload.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import { Attempt } from './drivers/attempt.ts'
 import { type Completion, type ConfiguredDriver, DriverError, type Invocation, isShared } from './drivers/driver.ts'
 

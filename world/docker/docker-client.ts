@@ -1,10 +1,10 @@
 // Wraps the Docker client with a timeout on every request, so that a hung daemon causes an error.
 import { createRequire } from 'node:module'
 import { Readable } from 'node:stream'
-import type Dockerode from 'dockerode'
 import type { DockerOptions } from 'dockerode'
-import { UserError } from '#runtime/user-error.ts'
+import { UserError } from '#runtime/errors.ts'
 import { explainSshError, httpAgentOverSsh, type SshTarget } from './ssh-forward.ts'
+import type Dockerode from 'dockerode'
 
 /** Dockerode is loaded lazily. It accounts for half of the startup time, and many commands do not need it. */
 const require = createRequire(import.meta.url)

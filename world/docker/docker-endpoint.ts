@@ -5,9 +5,9 @@ import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { z } from 'zod'
 import type { HostConfig } from '#runtime/config.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { parseJson } from '#runtime/parse-json.ts'
-import { tryReadFile } from '#runtime/try-read.ts'
+import { tryReadFile } from '#runtime/files.ts'
 import type { ClientOptions } from './docker-client.ts'
 
 export interface Endpoint {

@@ -2,13 +2,13 @@
 import type Dockerode from 'dockerode'
 import type { HostConfig } from '#runtime/config.ts'
 import { withTimeout } from '#runtime/wait.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { createDocker } from './docker-client.ts'
 import { type Endpoint, findEndpoint } from './docker-endpoint.ts'
 import { type DockerProduct, identifyProduct } from './docker-product.ts'
 import { installDocker, isDockerInstalled, startDaemon } from './docker-set-up.ts'
 import { checkNetworkNamespace } from './other-network.ts'
-import { unsupportedFaults, type EngineInfo, type UnsupportedFault } from './fault-support.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { type EngineInfo, type UnsupportedFault, unsupportedFaults } from './fault-support.ts'
 import { SshFailed } from './ssh-forward.ts'
 
 export interface Engine {

@@ -4,7 +4,7 @@ import { type AddressInfo, connect } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { afterEach, mock, test } from 'node:test'
 import { z } from 'zod'
-import { GatewayFailed } from '#runtime/gateway-failed.ts'
+import { GatewayFailed } from '#runtime/errors.ts'
 import { DockerGateway } from './docker-gateway.ts'
 import http from 'node:http'
 

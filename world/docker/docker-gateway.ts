@@ -1,14 +1,13 @@
 // The gateway over the WAN's published port: calls to the WAN itself, and HTTP CONNECT tunnels to any host of any site.
 import net from 'node:net'
+import { once } from 'node:events'
 import type { Dispatcher } from 'undici'
 import type { z } from 'zod'
 import { ports } from '#protocol/sites.ts'
-import { CallRefused } from '#runtime/call-refused.ts'
+import { CallRefused, GatewayFailed } from '#runtime/errors.ts'
 import { createKeepAlivePool, createPoolWithConnector, type HttpResponse, parseReply } from '#runtime/http.ts'
-import { GatewayFailed } from '#runtime/gateway-failed.ts'
 import { type Gateway, type GatewayCall, sendViaGateway, type SiteRequest, toGatewayError } from '../gateway.ts'
 import { connectOverSsh, httpAgentOverSsh } from './ssh-forward.ts'
-import { once } from 'node:events'
 
 /** An ES import would evaluate the lazy `WebSocket` export and load Node's bundled undici in every command. */
 const http = process.getBuiltinModule('node:http')

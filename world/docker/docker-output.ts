@@ -1,7 +1,7 @@
 // Docker's framing of output without a terminal: stream number, three zeros, length (big endian), payload.
 import type Dockerode from 'dockerode'
 import { maxOutputBytes } from '#runtime/output-limit.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { setStreamTimeout } from './docker-client.ts'
 
 const stdoutNumber = 1

@@ -6,7 +6,7 @@ import { ports } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { settleAllOrThrow } from '#runtime/all-done.ts'
 import { loadHostConfig, type Secrets, secretsShape } from '#runtime/config.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import {
   type ContainerFacts,
   includesTarget,

@@ -1,6 +1,6 @@
 // Pauses and unpauses a container. Both operations are idempotent.
 import type Dockerode from 'dockerode'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 
 /** Each attempt takes about a second. */
 const maxFreezeAttempts = 5

@@ -1,7 +1,7 @@
 // Detects when this process cannot reach ports published on Docker's loopback address because it is in another network
 // namespace, such as a CI container with Docker's socket mounted.
 import { release } from 'node:os'
-import { tryReadFile } from '#runtime/try-read.ts'
+import { tryReadFile } from '#runtime/files.ts'
 import type { Endpoint } from './docker-endpoint.ts'
 import type { DockerProduct } from './docker-product.ts'
 import { ignoreStatus } from './docker-client.ts'

@@ -7,7 +7,7 @@ import { connect, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { callbackify } from 'node:util'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 
 export class SshFailed extends EnvironmentError {
   readonly reason: string

@@ -1,10 +1,10 @@
 // Attaches the user's terminal to a program in a container or to the container's log.
 import { type Duplex, PassThrough } from 'node:stream'
-import type Dockerode from 'dockerode'
 import { toPrintable } from '#protocol/names.ts'
-import { UserError } from '#runtime/user-error.ts'
+import { UserError } from '#runtime/errors.ts'
 import { onLines } from '#runtime/lines.ts'
 import type { Redact } from '#runtime/secrets.ts'
+import type Dockerode from 'dockerode'
 
 /** Resolves with the program's exit code. Without a terminal, input is piped through unchanged. */
 export async function runInteractively(docker: Dockerode, id: string, argv: readonly string[]): Promise<number> {

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, test } from 'node:test'
 import { loadHostConfig } from '#runtime/config.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { machineFolder } from './checkout.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
 
 describe('machineFolder', () => {
   let folder = ''

@@ -2,10 +2,12 @@
 import { lstatSync } from 'node:fs'
 import { homedir, tmpdir, userInfo } from 'node:os'
 import { isAbsolute, join, resolve } from 'node:path'
+import { createHash } from 'node:crypto'
 import { worldName } from '#protocol/names.ts'
 import { loadHostConfig } from '#runtime/config.ts'
-import { makeFolder } from '#runtime/make-folder.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { makeFolder } from '#runtime/files.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
+import { findEndpoint } from '../docker/docker-endpoint.ts'
 
 /** Root of the source tree: a clone, or `dist/` of an installed package, which may be read-only. */
 export const checkout = resolve(import.meta.dirname, '..', '..')
@@ -93,3 +95,27 @@ function privacyProblem(path: string): string | null {
   if (uid === undefined || (stats.uid === uid && (stats.mode & 0o022) === 0)) return null
   return `belongs to uid ${stats.uid} with mode ${(stats.mode & 0o777).toString(8)}`
 }
+
+/** Separate for each Docker endpoint, because world names are unique only within one. */
+function worldsHere(): string {
+  const { host } = findEndpoint(loadHostConfig())
+  return join(machineFolder(), 'worlds', createHash('sha256').update(host).digest('hex').slice(0, 8))
+}
+
+function fileOf(world: string, suffix: string): string {
+  return join(worldsHere(), `${world}.${suffix}`)
+}
+
+export const watchdogLogFile = (world: string): string => fileOf(world, 'watchdog.log')
+
+export const dashboardLockFile = (world: string): string => fileOf(world, 'dashboard.lock')
+/** Address and token of the dashboard. */
+export const dashboardFile = (world: string): string => fileOf(world, 'dashboard.json')
+export const dashboardLogFile = (world: string): string => fileOf(world, 'dashboard.log')
+
+/** Contains the running drill's state (`protocol/live-drill.ts`) and the answers to its approval steps. */
+export const liveFolder = (world: string): string => join(worldsHere(), world)
+export const liveDrillFile = (world: string): string => join(liveFolder(world), 'drill.json')
+export const approvalFile = (world: string): string => join(liveFolder(world), 'approval.json')
+/** Output of a drill started from the dashboard. */
+export const drillLogFile = (world: string): string => join(liveFolder(world), 'drill.log')

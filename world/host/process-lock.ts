@@ -15,7 +15,7 @@ import { tryLock as lockFile } from 'fs-native-extensions'
 import { z } from 'zod'
 import { pause, pollFor } from '#runtime/wait.ts'
 import { parseJson } from '#runtime/parse-json.ts'
-import { tryReadFile } from '#runtime/try-read.ts'
+import { tryReadFile } from '#runtime/files.ts'
 
 const ownerShape = z.object({ pid: z.number().int().positive(), doing: z.string(), since: z.string() })
 export type FileLockOwner = z.infer<typeof ownerShape>

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process'
 import type { HostConfig } from '#runtime/config.ts'
 import { lastLines } from '#runtime/child-process.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { followProgress, ignoreStatus } from '../docker/docker-client.ts'
 import { canInstallPackages, findProgram, installPackages } from '../docker/docker-set-up.ts'
 import type Dockerode from 'dockerode'

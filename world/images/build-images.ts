@@ -2,7 +2,7 @@
 import { globSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import type { HostConfig } from '#runtime/config.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { lastLines } from '#runtime/child-process.ts'
 import { artifactsFolder, checkout, machineFolder } from '../host/checkout.ts'
 import { followProgress } from '../docker/docker-client.ts'

@@ -5,8 +5,7 @@ import { basename, join } from 'node:path'
 import { type Dispatcher, EnvHttpProxyAgent, interceptors, request } from 'undici'
 import { z } from 'zod'
 import { settleAllOrThrow } from '#runtime/all-done.ts'
-import { messageOf } from '#runtime/message-of.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError, messageOf } from '#runtime/errors.ts'
 
 const mavenCentral = 'https://repo.maven.apache.org/maven2'
 const silenceLimitMs = 60_000

@@ -3,7 +3,7 @@ import { createHash, randomUUID } from 'node:crypto'
 import { readlinkSync } from 'node:fs'
 import { hostname } from 'node:os'
 import type { LockOwner } from '#protocol/locks.ts'
-import { tryReadFile } from '#runtime/try-read.ts'
+import { tryReadFile } from '#runtime/files.ts'
 import { checkout, userName } from '../host/checkout.ts'
 import { isAlive } from '../host/process-lock.ts'
 

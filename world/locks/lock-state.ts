@@ -13,7 +13,7 @@ import {
   storedLocks,
   type StoredLocks,
 } from '#protocol/locks.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import { readContainerFile } from '../docker/docker-files.ts'
 import { openWorldOn } from '../docker/docker-world.ts'
 import type { GatewayAddress } from '../docker/docker-gateway.ts'

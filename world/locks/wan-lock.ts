@@ -1,8 +1,8 @@
 // Client side of a WAN lock: acquires a lease and renews it, also across WAN outages.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Lease, leaseRenewalMs, type LockName, type LockOwner } from '#protocol/locks.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { DockerGateway } from '../docker/docker-gateway.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
 import { describeLockOwner } from './lock-owner.ts'
 import { callLease, leaseStatus, type LocateWan } from './lock-state.ts'
 

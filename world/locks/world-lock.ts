@@ -3,7 +3,7 @@
 import type Dockerode from 'dockerode'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { LockOwner, LockStatus } from '#protocol/locks.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { pollUntil, retryUntilSuccess } from '#runtime/wait.ts'
 import { acquireWanLock, type WanLock, type WanLockAttempt } from './wan-lock.ts'
 import { createLockOwner, describeLockOwner, ownerProcessState } from './lock-owner.ts'

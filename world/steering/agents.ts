@@ -4,14 +4,14 @@ import { type AgentStatus, agentStatus } from '#protocol/steering/agent.ts'
 import { steeringOf } from '#protocol/steering/settings.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { waitUntil } from '#runtime/wait.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { includesTarget, type Service, type Target, targetName } from '#protocol/service.ts'
+import { steeringContainers } from '#protocol/steering/modes.ts'
 import { listServices } from '../registry.ts'
 import type { ReadyOptions } from '../deployment.ts'
 import { findExit } from '../find-exit.ts'
 import type { GatewayCall } from '../gateway.ts'
 import type { RunningWorld } from '../running-world.ts'
-import { steeringContainers } from '#protocol/steering/modes.ts'
 
 /** Time for the agents to start and for their BGP sessions to open, once the stack is healthy. */
 const readyWithinMs = 20_000

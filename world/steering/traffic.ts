@@ -1,7 +1,7 @@
 // Reads and changes the operator's traffic overrides. Every steering agent has a copy, and the highest version counts.
 import type { AgentStatus, TrafficOverrides, TrafficSplit } from '#protocol/steering/agent.ts'
 import { describeOverrides, noOverrides, type Overrides } from '#protocol/steering/commands.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import { includesTarget, type Target, targetName } from '#protocol/service.ts'
 import type { RunningWorld } from '../running-world.ts'

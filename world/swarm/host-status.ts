@@ -2,7 +2,7 @@
 import { findShortLinks, type HostEstimate, maxSilenceMs, type RemoteHost, remoteHostsOf } from '#protocol/hosts.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { waitUntil } from '#runtime/wait.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import type { ContainerFacts } from '#protocol/service.ts'
 import type { RunningWorld } from '../running-world.ts'
 

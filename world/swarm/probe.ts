@@ -1,15 +1,14 @@
 // Measures the paths between the hub and the remote hosts, with temporary containers and overlay networks.
 import { randomUUID } from 'node:crypto'
 import { addAbortListener } from 'node:events'
-import type Dockerode from 'dockerode'
 import { settleAllOrThrow } from '#runtime/all-done.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { EnvironmentError, messageOf } from '#runtime/errors.ts'
 import { pollFor } from '#runtime/wait.ts'
 import { runInContainer } from '../docker/docker-output.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
 import type { Host } from './assign-hosts.ts'
 import { createOverlay, type Overlay } from './overlay.ts'
 import { probeImage } from './send-images.ts'
+import type Dockerode from 'dockerode'
 
 const labels = { 'firedrill.probe': '' }
 /** If this process is killed, the containers remove themselves after this time, and a later probe removes the rest. */

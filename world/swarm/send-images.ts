@@ -2,15 +2,14 @@
 import { createHash } from 'node:crypto'
 import type { Readable } from 'node:stream'
 import { promisify } from 'node:util'
-import type Dockerode from 'dockerode'
-import { messageOf } from '#runtime/message-of.ts'
+import { EnvironmentError, messageOf } from '#runtime/errors.ts'
 import { followProgress } from '../docker/docker-client.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
 import { type ProgressCallback, showSteps } from '../host/progress.ts'
 import { imageId } from '../images/base.ts'
 import { imageNames } from '../images/build-images.ts'
 import { removeOldImages, sentImageName } from '../images/old-images.ts'
 import { dockerAt } from './host-client.ts'
+import type Dockerode from 'dockerode'
 
 type Info = { SystemTime: string }
 export const probeImage = 'firedrill-probe:latest'

@@ -1,5 +1,5 @@
 // Implements `depends_on` across hosts, since each Compose process sees only its own.
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { type ContainerFacts, targetName } from '#protocol/service.ts'
 import { composeKey } from '#protocol/compose-file.ts'
 import type { ServiceEntry } from './split-file.ts'

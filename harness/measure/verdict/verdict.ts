@@ -8,6 +8,7 @@ import { acksBySide } from '../metrics/split-brain.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
 import {
   checkCredentials,
+  checkEarlierData,
   checkFaultsStayedActive,
   checkLoadAsPlanned,
   checkNoDuplicateOperations,
@@ -19,7 +20,6 @@ import {
   recordedChecks,
 } from './checks.ts'
 import { consistencyObjectives, workloadChecks } from './consistency.ts'
-import { checkEarlierData } from './earlier-data.ts'
 import { evaluateExpectations } from './expectations.ts'
 import { findingsOf } from './findings.ts'
 import { type AnalyzedMetrics, internalMetrics, journalMetrics, reportDetails } from './journal.ts'

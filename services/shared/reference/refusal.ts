@@ -1,5 +1,4 @@
-import { CallRefused } from '#runtime/call-refused.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { CallRefused, messageOf } from '#runtime/errors.ts'
 /** The `reason` field of an error response if there is one, and otherwise the error's message. */
 export function refusalReason(error: unknown): string {
   const { reason } = (error instanceof CallRefused ? (error.body ?? {}) : {}) as { readonly reason?: unknown }

@@ -1,7 +1,7 @@
 // The final reads of the consumer groups.
 import type { FinalStateContext } from '#harness/plugin.ts'
 import { covers, groupsReply, type Offsets, sinkHost } from '#services/shared/multi-writer/delivery.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import { pollFor } from '#runtime/wait.ts'
 import { readStatuses, type World } from '../health.ts'
 import { judgeDelivery } from './delivery.ts'

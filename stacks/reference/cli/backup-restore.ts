@@ -5,12 +5,11 @@ import type { RowRestoreReply } from '#services/shared/reference/point-in-time.t
 import type { RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import { renderTable } from '#runtime/text-table.ts'
 import { formatCount } from '#protocol/values.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import type { CommandContext } from '#harness/plugin.ts'
 import { type DataSetView, dataSetViews } from '../control/data-set-view.ts'
-import { needsFullRestore, restoreDataSet } from '../control/disaster-recovery.ts'
+import { needsFullRestore, restoreDataSet, restoreRows } from '../control/restore.ts'
 import { describePoint } from '../control/recovery-windows.ts'
-import { restoreRows } from '../control/restore.ts'
 import { parseRecoveryTarget } from './recovery-target.ts'
 
 interface Options {

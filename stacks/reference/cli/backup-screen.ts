@@ -4,7 +4,7 @@ import { exitCodes } from '#protocol/journal.ts'
 import type { BackupsReply } from '#services/shared/reference/backups.ts'
 import type { RecoveryWindow } from '#services/shared/reference/recovery.ts'
 import type { Region } from '#protocol/sites.ts'
-import { type DamageSummary, describeDamage, type StoreDamage, summarizeDamage } from '../control/object-damage.ts'
+import { type DamageSummary, describeDamage, type StoreDamage, summarizeDamage } from '../control/object-stores.ts'
 import { describeGap, describePoint, describeWindow } from '../control/recovery-windows.ts'
 
 export interface StoreContents extends BackupsReply {

@@ -1,5 +1,5 @@
 import { toPrintable } from '#protocol/names.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import type { RunningWorld } from '#harness/plugin.ts'
 import { asReference, type DataSetView, dataSetViews } from '../control/data-set-view.ts'
 

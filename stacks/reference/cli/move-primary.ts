@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander'
 import type { CommandContext, OperatorCommand } from '#harness/plugin.ts'
 import { isRegion } from '#protocol/layout.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { movePrimaries, selectDataSetsToMove } from '../control/moves.ts'
 import { selectDataSetViews } from './data-set-option.ts'
 

@@ -21,10 +21,9 @@ import { describeNearlyFullStores, readWorldCapacity } from './capacity.ts'
 import { currentEpoch, unmetFreshWorldConditions, unmetHealthConditions } from './conditions.ts'
 import { type DataSetView, dataSetViews, type ReferenceWorld } from './data-set-view.ts'
 import { movePrimaries, selectDataSetsToMove } from './moves.ts'
-import { queryAgent } from './query-status.ts'
+import { queryAgent, readControllersView, readWorldView, readWritableRegions } from './view-world.ts'
 import { servingRegions } from './readiness.ts'
 import { resetWorld } from './step-home.ts'
-import { readControllersView, readWorldView, readWritableRegions } from './view-world.ts'
 
 const queryTimeoutMs = 3000
 

@@ -2,7 +2,7 @@
 import { builtInDataSet, type DataSet, dataSetsOf, portsOf } from '#services/shared/reference/data-set.ts'
 import { isReference, type ReferenceTopology, topologyForDataSet } from '#services/shared/reference/topology.ts'
 import type { Site } from '#protocol/sites.ts'
-import { UserError } from '#runtime/user-error.ts'
+import { UserError } from '#runtime/errors.ts'
 import { labelledConditions } from '#runtime/wait.ts'
 import type { Gateway, RunningWorld } from '#harness/plugin.ts'
 

@@ -4,10 +4,10 @@ import { electorateOf } from '#protocol/layout.ts'
 import { isCold } from '#services/shared/reference/patterns/patterns.ts'
 import type { RecoveryPoint, RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import type { Region } from '#protocol/sites.ts'
-import { EnvironmentError } from '#runtime/environment-error.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { assessDisks, type DiskAssessment } from '../deployment/lost-disks.ts'
 import type { DataSetView } from './data-set-view.ts'
-import { queryController } from './query-status.ts'
+import { queryController } from './view-world.ts'
 import { describePoint, readRecoveryWindows, type StoreWindow } from './recovery-windows.ts'
 
 export async function readDisks(view: DataSetView): Promise<DiskAssessment> {

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { leaseRenewalMs } from '#protocol/locks.ts'
 import { type Intent, intentsReply, type Scaling } from '#services/shared/reference/intents.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import type { Gateway } from '#harness/plugin.ts'
 import { repeat } from '#runtime/repeat.ts'
 

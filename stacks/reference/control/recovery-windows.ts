@@ -12,7 +12,7 @@ import {
 import { segmentBytes, segmentNumber } from '#services/shared/reference/wal.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { DataSetView } from './data-set-view.ts'
-import { queryObjectStore } from './object-stores.ts'
+import { type DamageSummary, describeDamage, queryObjectStore, readDamage, summarizeDamage } from './object-stores.ts'
 
 export type StoreWindow = RecoveryWindow & { readonly region: Region }
 
@@ -57,4 +57,37 @@ export function isOpenGap({ ranges }: Pick<RecoveryWindow, 'ranges'>, { epoch, f
 export function requestPlan(view: DataSetView, store: Region, target: RecoveryTarget): Promise<RecoveryPlan> {
   const body = { dataSet: view.dataSet.name, target }
   return queryObjectStore(view.world, store, { method: 'POST', path: '/plan', body, reply: recoveryPlan })
+}
+
+/** Damage in every store counts as a risk for this long even if it was repaired, because its cause may still be active. */
+const riskForMs = 60_000
+
+export interface RecoveryStatus {
+  readonly dataSet: string
+  /** Omits the stores that do not respond. */
+  readonly windows: readonly StoreWindow[]
+  readonly risks: readonly string[]
+  /** Gaps before a newer backup, unusable backups, and other damage. */
+  readonly notes: readonly string[]
+}
+
+export async function readRecoveryStatus(view: DataSetView, timeoutMs: number): Promise<RecoveryStatus> {
+  const [windows, reports] = await Promise.all([readRecoveryWindows(view, timeoutMs), readDamage(view)])
+  const damage = summarizeDamage(reports, view.topology.regions.length)
+  return { dataSet: view.dataSet.name, windows, ...assessRecovery(windows, damage) }
+}
+
+export function assessRecovery(
+  windows: readonly StoreWindow[],
+  damage: readonly DamageSummary[],
+): Pick<RecoveryStatus, 'risks' | 'notes'> {
+  const isRisk = ({ isInEveryStore, ageMs }: DamageSummary): boolean => isInEveryStore && ageMs < riskForMs
+  const risks = [...describeDamage(damage.filter(isRisk))]
+  const notes = [...describeDamage(damage.filter((each) => !isRisk(each)))]
+  for (const window of windows) {
+    const store = `objects.${window.region}`
+    for (const gap of window.gaps) (isOpenGap(window, gap) ? risks : notes).push(`${store}: ${describeGap(gap)}`)
+    notes.push(...window.errors.map((error) => `${store}: ${error}`))
+  }
+  return { risks, notes }
 }

@@ -7,7 +7,7 @@ import { regionsAtStandbySize } from '#services/shared/reference/provisioner.ts'
 import type { Region } from '#protocol/sites.ts'
 import { mapStores, storeNames } from '#services/shared/reference/stores.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
-import { fullMemoryMiB } from '../deployment/full-memory.ts'
+import { fullMemoryMiB } from '../deployment/services.ts'
 import type { ReferenceWorld } from './data-set-view.ts'
 import { readProvisioner } from './device-calls.ts'
 

@@ -1,6 +1,6 @@
 // Failback is never automatic, so code that waits for the home region to be primary must request it.
 import type { Region } from '#protocol/sites.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import { type DataSetView, ordersView, type ReferenceWorld, unmetConditionsAcrossDataSets } from './data-set-view.ts'
 import {

@@ -10,8 +10,9 @@ import type { Region } from '#protocol/sites.ts'
 import { type DerivedStore, derivedStores, stores } from '#services/shared/reference/stores.ts'
 import { includesTarget } from '#protocol/service.ts'
 import { latestJobPerRegion, regionsAtStandbySize } from '#services/shared/reference/provisioner.ts'
+import { type AgentStatus, agentStatus } from '#services/shared/reference/agent.ts'
+import { type ControllerStatus, controllerStatus } from '#services/shared/reference/controller.ts'
 import type { DataSetView } from './data-set-view.ts'
-import { queryAgent, queryController } from './query-status.ts'
 import { objectReplicationLagMs, readObjectStoreStatus } from './object-stores.ts'
 import type { ControllersView, RegionSizes, WorldView } from './conditions.ts'
 import { dormantTargets, hasStandbySize, withoutDormant } from './sizes.ts'
@@ -149,4 +150,16 @@ export async function readWorldView(view: DataSetView): Promise<WorldView> {
   const primary = siteEntries(agents).find(([, status]) => status?.state === 'primary')?.[0]
   const unarchived = primary === undefined ? [] : await unmetArchiveConditions(view, primary)
   return { controllers, agents, readyForReads, readyForWrites, unreadyStores, relayBehindMs, sizes, unarchived }
+}
+
+/** @throws Error if there is no response within `timeoutMs` */
+export function queryController(view: DataSetView, region: Region, timeoutMs: number): Promise<ControllerStatus> {
+  const call = { method: 'GET', path: '/status', reply: controllerStatus, timeoutMs } as const
+  return view.control(`controller.${region}`, call)
+}
+
+/** @throws Error if there is no response within `timeoutMs` */
+export function queryAgent(view: DataSetView, region: Region, timeoutMs: number): Promise<AgentStatus> {
+  const call = { method: 'GET', path: '/status', reply: agentStatus, timeoutMs } as const
+  return view.control(`postgres.${region}`, call)
 }

@@ -8,6 +8,7 @@ import { steeringOf } from '#protocol/steering/settings.ts'
 import {
   busyNode,
   clock,
+  fullSizeResources,
   siteComposeFile,
   type SiteContainer,
   walSysctls,
@@ -16,9 +17,11 @@ import {
 import { servicePorts } from '#services/shared/ports.ts'
 import type { ComposeEntry, StackComposeFile, WorldAllocation } from '#protocol/compose-file.ts'
 import { defaultMemoryMiB } from '#protocol/capacity.ts'
-import { fullMemoryMiB } from './full-memory.ts'
+import type { Service } from '#protocol/service.ts'
+import type { RegionHost } from '#services/shared/reference/host-numbers.ts'
+import { patterns } from '#services/shared/reference/patterns/patterns.ts'
+import { fullMemoryMiB, type Host, type ReferenceService, referenceServices } from './services.ts'
 import { siteRole } from './roles.ts'
-import { type Host, type ReferenceService, referenceServices } from './services.ts'
 
 type Settings = SiteContainer['settings']
 
@@ -141,5 +144,25 @@ export function referenceEntries(topology: ReferenceTopology, allocation: WorldA
       ...(disks.length > 0 && memoryLimit(topology, defaultMemoryMiB, disks.length)),
       volumes: disks.map((region) => `postgres-${region}:${diskFolder(region)}`),
     },
+  })
+}
+
+export function sizedServices(topology: ReferenceTopology): readonly Service[] {
+  const { standby } = patterns[topology.pattern]
+  return containersOf(topology).map((container) => {
+    const full = fullSizeResources(container)
+    if (standby === null) return { ...container, reserved: full }
+    const host = container.service as RegionHost
+    const cpus = standby.cpus[host]
+    const applies = {
+      dead: standby.stopped.includes(host),
+      cpu: cpus !== undefined,
+      memory: standby.halved?.includes(host),
+    }
+    const atStandby = (['dead', 'cpu', 'memory'] as const).filter((type) => applies[type])
+    if (container.site === topology.home) return { ...container, atStandby, reserved: full }
+    if (applies.dead) return { ...container, atStandby }
+    const memoryBytes = applies.memory ? full.memoryBytes / 2 : full.memoryBytes
+    return { ...container, atStandby, reserved: { cpus: cpus ?? full.cpus, memoryBytes } }
   })
 }

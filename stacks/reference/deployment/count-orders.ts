@@ -3,7 +3,7 @@ import { type DataSet, dataSetsInRegion, dataSetsOf, portsOf } from '#services/s
 import { readinessCustomer } from '#services/shared/reference/own-customers.ts'
 import type { Region } from '#protocol/sites.ts'
 import { dataSetViews, type ReferenceWorld } from '../control/data-set-view.ts'
-import { queryController } from '../control/query-status.ts'
+import { queryController } from '../control/view-world.ts'
 import { usesOriginalDisks } from './lost-disks.ts'
 
 const answersWithinMs = 5000

@@ -7,11 +7,10 @@ import { ports, type Region, type Site } from '#protocol/sites.ts'
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import type { MetricsEndpoint, Service } from '#protocol/service.ts'
 import { servicePorts } from '#services/shared/ports.ts'
-import { cpuShares } from '#protocol/capacity.ts'
+import { cpuShares, defaultMemoryMiB } from '#protocol/capacity.ts'
 import { dataSetsOf, portsOf } from '#services/shared/reference/data-set.ts'
 import type { SiteService } from '#services/shared/site-containers.ts'
 import { connectCommands } from '#services/shared/connect-commands.ts'
-import type { FailoverRole } from './failover-roles.ts'
 
 export type Host = RegionHost | AreaHost
 
@@ -99,4 +98,25 @@ function metricsEndpoints(topology: ReferenceTopology, site: Site, service: Host
     if (service === 'objects') return { dataSet: name, port: ports.control, path: `/metrics?dataSet=${name}` }
     return []
   })
+}
+
+/** The values of `roleLabel`. See docs/reference/failover-roles.md. */
+export const failoverRoles = [
+  'primary',
+  'standby',
+  'arbiter',
+  'quorum-member',
+  'steering',
+  'replica',
+  'service',
+  'job',
+  'client',
+  'wan',
+] as const
+export type FailoverRole = (typeof failoverRoles)[number]
+
+const larger: Readonly<Partial<Record<RegionHost, number>>> = { postgres: 2048, kafka: 1024 }
+
+export function fullMemoryMiB(host: RegionHost): number {
+  return larger[host] ?? defaultMemoryMiB
 }

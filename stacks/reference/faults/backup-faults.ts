@@ -12,8 +12,7 @@ import { targetName } from '#protocol/service.ts'
 import { servicesTarget } from '#protocol/faults.ts'
 import { regionOf } from '#protocol/fault-target.ts'
 import { listBackups, takeBackup } from '../control/backups.ts'
-import { readDamage } from '../control/object-damage.ts'
-import { queryObjectStore, readObjectStoreStatus } from '../control/object-stores.ts'
+import { queryObjectStore, readDamage, readObjectStoreStatus } from '../control/object-stores.ts'
 import { runShellScript } from './lost-disk.ts'
 import { runningTargets } from './stores.ts'
 import { ordersView, type ReferenceWorld } from '../control/data-set-view.ts'
@@ -80,7 +79,6 @@ export const badBackup: Fault<ReferenceTopology> = {
   examples: [{ target: 'objects.b' }],
   missingSetting: needsBackups,
   summary: 'take a backup and corrupt it on the disks of the target object stores',
-  expected: (_, spec) => `the damage in ${spec.target} is detected, and repaired if another store has an intact copy`,
   claims: (topology, target) => servicesOf(topology, target).map(claimOn('disk')),
 
   async inject(world, { target }) {
@@ -153,8 +151,6 @@ export const backupsDeleted: Fault<ReferenceTopology> = {
   examples: [{ target: 'objects.a' }],
   missingSetting: needsBackups,
   summary: 'delete every object in a store, as ransomware would; healing restores the locked versions',
-  expected: (_, spec) =>
-    `${spec.target} refuses to remove any version; the deletes are copied, and no store lists an earlier backup`,
   claims: () => ['broken:backups'],
   validate: (topology, { target }) =>
     servicesOf(topology, target).length === 1

@@ -9,7 +9,7 @@ import { type Fault, FaultUnproven, inspectContainers, servicesOf } from '#harne
 import { claimOn, describeClaims, noClaims, unclaimedTargets } from '#protocol/claims.ts'
 import { servicesTarget } from '#protocol/faults.ts'
 import { diskFolder } from '../deployment/compose-entries.ts'
-import { checkPostgresRecovered } from './postgres-status.ts'
+import { checkPostgresRecovered } from './stores.ts'
 import type { ReferenceWorld } from '../control/data-set-view.ts'
 
 const filler = 'firedrill-filler'
@@ -38,8 +38,6 @@ export const diskFull: Fault<ReferenceTopology> = {
   examples: [{ target: 'postgres.b' }],
   summary:
     'fill a Postgres disk (requires `disk: SIZE` in the topology); healing frees the space and restarts Postgres',
-  expected: (_, spec) =>
-    `${spec.target}: disk writes fail; a primary fails over, and a standby stops confirming commits`,
 
   affectedRegions: regionsOf,
   missingSetting: ({ disk }) => (disk === null ? 'a disk size, such as disk: 512MiB' : null),

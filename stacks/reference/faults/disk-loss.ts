@@ -8,10 +8,9 @@ import { claimOn } from '#protocol/claims.ts'
 import { parseOrDefault } from '#protocol/fault-target.ts'
 import { type DataSetView, proveInEachDataSet, type ReferenceWorld } from '../control/data-set-view.ts'
 import { readObjectStoreStatus } from '../control/object-stores.ts'
-import { findPrimary, nodeStatus } from './postgres-status.ts'
+import { findPrimary, nodeStatus, storeLoss } from './stores.ts'
 import type { LostDiskScripts } from './lost-disk.ts'
 import { checkMemberRecovered } from './etcd-loss.ts'
-import { storeLoss } from './stores.ts'
 
 const aside = 'lost'
 
@@ -68,8 +67,6 @@ export const diskLoss: Fault<ReferenceTopology> = {
   ),
   examples: [{ target: 'postgres.b' }, { target: 'etcd.c' }],
   summary: 'kill a Postgres node, etcd member or object store; healing restarts it with an empty disk',
-  expected: (_, spec) =>
-    `${spec.target} loses its data, and does not count toward a quorum until it is rebuilt from its peers`,
   // etcd can replace a member only if the remaining members form a majority.
   validate(topology, { target }) {
     const members = electorateOf(topology).length

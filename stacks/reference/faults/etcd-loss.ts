@@ -68,13 +68,6 @@ export const etcdLoss: Fault<ReferenceTopology> = {
   target: servicesTarget(['etcd'], '"etcd.b"'),
   examples: [{ target: 'etcd.b' }],
   summary: 'kill etcd members; healing restarts them with their data',
-  expected: (topology, spec) => {
-    const members = electorateOf(topology).length
-    const left = members - new Set(regionsOf(topology, spec.target)).size
-    return left >= majorityOf(topology)
-      ? `${spec.target} is down; the other ${left} members form a quorum and elect a leader within 2 s, so failovers and permits still work`
-      : `${spec.target} is down and ${left} of ${members} members cannot form a quorum; failovers and permit renewals stop until it recovers`
-  },
 
   async prove(world, entry) {
     const lost = regionsOf(world.topology, entry.target)

@@ -16,7 +16,7 @@ import { noCapacity, provisionerDown } from './provisioner-faults.ts'
 import { redisEmpty } from './redis-empty.ts'
 import { redisHang } from './redis-hang.ts'
 import { replicationLag } from './replication-lag.ts'
-import { checkPostgresRecovered } from './postgres-status.ts'
+import { checkPostgresRecovered } from './stores.ts'
 
 const referenceClockSkew: Fault<ReferenceTopology> = {
   ...clockSkew,

@@ -29,7 +29,7 @@ export const fenceBreak: Fault<ReferenceTopology, typeof options> = {
   examples: [{ target: 'fence device' }],
   summary: 'make the fence device refuse requests or stop responding',
 
-  expected: (_, spec) =>
+  describe: (_, spec) =>
     `requests to fence a region ${spec.mode === 'refuse' ? 'are refused (503)' : 'get no response'}: ` +
     'a failover must wait until it is safe without the device',
 

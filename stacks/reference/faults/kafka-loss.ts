@@ -91,7 +91,7 @@ export const kafkaLoss: Fault<ReferenceTopology, typeof options> = {
   options,
   examples: [{ target: 'kafka.b' }],
   summary: 'kill a Kafka broker; healing restarts it with an empty disk (data: lost) or with its data (data: kept)',
-  expected: (_, spec) =>
+  describe: (_, spec) =>
     spec.data === 'lost'
       ? `${spec.target} loses all events; writes continue, events wait in the outbox, and the broker is refilled from other regions`
       : `${spec.target} is down; writes continue, and events wait in the outbox until it restarts`,

@@ -107,7 +107,6 @@ export const badDelete: Fault<ReferenceTopology> = {
     effect: 'were deleted',
   }),
   summary: 'delete every order; healing recovers them with a point-in-time restore',
-  expected: () => 'reads of earlier orders fail in every region while writes continue; a failover does not help',
 }
 
 export const badDeploy: Fault<ReferenceTopology> = {
@@ -119,5 +118,4 @@ export const badDeploy: Fault<ReferenceTopology> = {
     effect: 'lost their column item',
   }),
   summary: 'drop a column that the app needs; healing recovers it with a point-in-time restore',
-  expected: () => 'writes and reads fail in every region; a failover does not help',
 }

@@ -6,8 +6,8 @@ import { regionName } from '#protocol/sites.ts'
 import { type Fault, FaultUnproven, NothingToBreak, readClockOffset } from '#harness/plugin.ts'
 import { regionTarget } from '#protocol/faults.ts'
 import { regionOf } from '#protocol/fault-target.ts'
-import { checkPostgresRecovered } from './postgres-status.ts'
-import { queryAgent } from '../control/query-status.ts'
+import { checkPostgresRecovered } from './stores.ts'
+import { queryAgent } from '../control/view-world.ts'
 import { dataSetViewsAt } from '../control/data-set-view.ts'
 
 /** How long to wait for a postmaster. None runs during a rewind or base backup, or while an incomplete node has no primary. */
@@ -58,8 +58,6 @@ export const postgresCrash: Fault<ReferenceTopology, typeof options> = {
   options,
   examples: [{ target: 'region b' }],
   summary: "kill a region's postmaster; its agent detects the crash and restarts it as a standby",
-  expected: (_, spec) =>
-    `Postgres in ${spec.target} crashes; if it was the primary, another region takes over (if there is one) and it rejoins as a standby`,
   touches: (topology, spec) => [`postgres.${regionOf(topology, spec.target)}`],
   affectedRegions: (topology, target) => [regionOf(topology, target)],
   isOptional: (spec) => spec.optional,

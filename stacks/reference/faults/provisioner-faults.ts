@@ -1,10 +1,9 @@
 // Failures of the cloud's control plane: an outage, or a lack of capacity. They affect only patterns that must start or
 // scale up a region during a failover.
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
-import { formatExactMs } from '#runtime/exact-ms.ts'
+import { faultTimeText, formatExactMs } from '#protocol/values.ts'
 import { type Fault, FaultUnproven } from '#harness/plugin.ts'
 import { faultDurationMs } from '#protocol/fault-lease.ts'
-import { faultTimeText } from '#protocol/values.ts'
 import { provisionerFailure } from '#services/shared/reference/provisioner.ts'
 import { servicePorts } from '#services/shared/ports.ts'
 import { refusalReason } from '#services/shared/reference/refusal.ts'
@@ -43,8 +42,6 @@ export const provisionerDown: Fault<ReferenceTopology> = {
   examples: [{ target: 'provisioner' }],
   ...common,
   summary: "take the cloud's control plane down, so that nothing can be started, stopped or scaled",
-  expected: () =>
-    'running services are unaffected; a failover that must start or scale up a region waits for the provisioner',
   detail: (_, spec) => ({ failure: { mode: 'down' }, expiresInMs: faultDurationMs(spec) }),
 
   async prove(world, entry) {
@@ -74,7 +71,7 @@ export const noCapacity: Fault<ReferenceTopology, typeof options> = {
   examples: [{ target: 'provisioner' }, { target: 'provisioner', delay: '20s' }],
   ...common,
   summary: "exhaust the cloud's capacity, so that scaling up a region is refused or delayed",
-  expected: (_, { delay }) => `running services are unaffected; the provisioner ${describeScaling(delay)}`,
+  describe: (_, { delay }) => `running services are unaffected; the provisioner ${describeScaling(delay)}`,
   detail: (_, spec) => ({ failure: { mode: 'no-capacity', delayMs: spec.delay }, expiresInMs: faultDurationMs(spec) }),
 
   // A real scaling request would be stronger evidence, but would change the world under test.

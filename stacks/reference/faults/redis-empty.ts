@@ -69,8 +69,6 @@ export const redisEmpty: Fault<ReferenceTopology> = {
   target: servicesTarget(['redis'], '"redis.a"'),
   examples: [{ target: 'redis.b' }],
   summary: 'delete all data in a Redis; it is rebuilt from Kafka',
-  expected: (_, spec) =>
-    `${spec.target}: the cache and projection are lost; reads go to Postgres while the projection is rebuilt from Kafka`,
 
   async survey(world, spec) {
     // A hung Redis would queue the command and lose its keys later, when it resumes.

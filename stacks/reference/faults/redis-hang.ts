@@ -82,8 +82,6 @@ export const redisHang: Fault<ReferenceTopology> = {
   target: servicesTarget(['redis'], '"redis.a" or "redis.*"'),
   examples: [{ target: 'redis.b' }],
   summary: 'make a Redis accept connections but never respond; healing resumes it with its data',
-  expected: (_, spec) =>
-    `${spec.target}: requests get no response; cache reads time out and fall back to Postgres, and the projection stalls`,
   claims: (topology, target) => servicesOf(topology, target).map(claimOn('hung')),
 
   async survey(world, spec) {

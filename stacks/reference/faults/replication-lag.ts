@@ -13,7 +13,7 @@ import { pollFor } from '#runtime/wait.ts'
 import { faultDurationMs } from '#protocol/fault-lease.ts'
 import { linkFaultStatus } from '#protocol/fault-status.ts'
 import { regionOf } from '#protocol/fault-target.ts'
-import { findPrimary, nodeStatus } from './postgres-status.ts'
+import { findPrimary, nodeStatus } from './stores.ts'
 import { ordersView, type ReferenceWorld } from '../control/data-set-view.ts'
 
 const lagDetail = z.object({ region: regionName, bandwidthBps: z.number(), expiresInMs: z.number() })
@@ -104,7 +104,7 @@ export const replicationLag: Fault<ReferenceTopology, typeof options> = {
   summary: 'make a standby lag by limiting the bandwidth of its WAL stream',
   endsBy: 'the WAN',
 
-  expected: (_, spec) =>
+  describe: (_, spec) =>
     `WAL reaches ${spec.target} at ${spec.bandwidth / 1000} kbit/s at most, so it falls behind while more than that is written; ` +
     'with commit: quorum, writes depend on the other standbys; with async, a failover to this one loses the missing WAL',
 

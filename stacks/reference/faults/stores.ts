@@ -1,4 +1,4 @@
-// Queries and behavior shared by the Kafka, Redis and etcd faults.
+// Queries and behavior shared by the Postgres, Kafka, Redis and etcd faults.
 import { type Fault, NothingToBreak, runningContainerNames, runningServicesOf, servicesOf } from '#harness/plugin.ts'
 import { topicPrefixOf } from '#services/shared/reference/data-set.ts'
 import { otherElectors } from '#protocol/layout.ts'
@@ -19,8 +19,10 @@ import {
 import { containerFaultStatus } from '#protocol/fault-status.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { servicePorts } from '#services/shared/ports.ts'
-import type { DataSetView, ReferenceWorld } from '../control/data-set-view.ts'
+import type { AgentStatus } from '#services/shared/reference/agent.ts'
+import { type DataSetView, proveInEachDataSet, type ReferenceWorld } from '../control/data-set-view.ts'
 import { type LostDiskScripts, runShellScript, startAfterDiskLoss } from './lost-disk.ts'
+import { queryAgent } from '../control/view-world.ts'
 
 export interface OpenSession extends AsyncDisposable {
   readonly session: KafkaSession
@@ -132,4 +134,32 @@ export function describeRecovery(
   return evidence.includes(null)
     ? null
     : `${evidence.join('; ')}${describeClaims(targets, type, claimOwners)}`.replace(/^; /, '')
+}
+
+const requestTimeoutMs = 1500
+
+/** Returns null if the region's agent does not respond. */
+export async function nodeStatus(view: DataSetView, region: Region): Promise<AgentStatus | null> {
+  return queryAgent(view, region, requestTimeoutMs).catch(() => null)
+}
+
+/** Returns the status of the primary with the highest epoch, or null if no primary responds. */
+export async function findPrimary(view: DataSetView): Promise<AgentStatus | null> {
+  const all = await Promise.all(view.dataSet.replicas.map((region) => nodeStatus(view, region)))
+  const primaries = all.filter((each) => each?.state === 'primary').filter((each) => each !== null)
+  return primaries.toSorted((left, right) => right.promised - left.promised)[0] ?? null
+}
+
+/** Returns evidence that the region's Postgres has recovered for every data set; null until then. */
+export function checkPostgresRecovered(world: ReferenceWorld, region: Region): Promise<string | null> {
+  return proveInEachDataSet(world, region, (view) => isBackIn(view, region))
+}
+
+async function isBackIn(view: DataSetView, region: Region): Promise<string | null> {
+  const status = await nodeStatus(view, region)
+  if (status?.responsive === true) return `Postgres of region ${region} responds to its agent`
+  // A node with an interrupted rebuild cannot start until it has a primary to copy. The crash itself counts as healed.
+  return status?.consistent === false
+    ? `the agent of region ${region} responds; Postgres will start after it is rebuilt`
+    : null
 }

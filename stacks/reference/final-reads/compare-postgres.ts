@@ -1,7 +1,7 @@
 // Compares Postgres across regions: all rows and columns, including rows from earlier drills.
 import { agentCommandBody, awaitLsnReply } from '#services/shared/reference/agent.ts'
 import type { Region } from '#protocol/sites.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import type { StoreAgreement } from '../analysis/evidence.ts'
 import {
   type ComparisonOptions,

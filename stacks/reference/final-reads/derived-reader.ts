@@ -1,6 +1,6 @@
 // Interface for reading a derived store (Kafka, Redis, object store) in every live region before and after a drill.
 import type { Region } from '#protocol/sites.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import { Interrupted } from '#runtime/wait.ts'
 import type { StoreContents } from '#protocol/final-reads.ts'
 import type { StoreAgreement } from '../analysis/evidence.ts'

@@ -1,7 +1,7 @@
 // Predicts the contents of a restore from client history and samples of the primary, without the archive's help. Pure.
 import { lsnFromBigInt, lsnToBigInt } from '#services/shared/reference/epoch.ts'
 import type { RecoveryRange } from '#services/shared/reference/recovery.ts'
-import type { SeededRandom } from '#runtime/seeded-random.ts'
+import type { SeededRandom } from '#runtime/random.ts'
 
 /** An interval on the clients' monotonic clock. */
 export interface Bracket {

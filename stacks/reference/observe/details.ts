@@ -11,10 +11,9 @@ import { readWorldCapacity, type WorldCapacity } from '../control/capacity.ts'
 import { type DataSetView, dataSetViews, type ReferenceWorld } from '../control/data-set-view.ts'
 import { describeDiskLoss } from '../control/disk-loss.ts'
 import { formatPendingOperation, readPendingOperations } from '../control/pending-operations.ts'
-import { describeWindow } from '../control/recovery-windows.ts'
+import { describeWindow, readRecoveryStatus } from '../control/recovery-windows.ts'
 import { readStandbyRegions } from '../control/sizes.ts'
 import { readControllersView, unmetArchiveConditions } from '../control/view-world.ts'
-import { readRecoveryStatus } from '../deployment/recovery-status.ts'
 import { configuredRole } from '../deployment/services.ts'
 
 const timeoutMs = 2500

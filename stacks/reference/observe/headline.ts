@@ -1,7 +1,6 @@
 // Builds the dashboard's one-line status summary.
 import { siteEntries } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
-import { spellNumber } from '#services/shared/spell-number.ts'
 import type { StackState } from '#protocol/stack-state.ts'
 import type { RegionStatus, WorldStatus } from './status.ts'
 
@@ -83,4 +82,11 @@ function regionTroubles(
     ...(!isPrimary && postgres.answers && postgres.following === null ? [`${region} is not replicating`] : []),
     ...(lag > smallLagBytes ? [`${region} lags ${(lag / 1_048_576).toFixed(1)} MiB`] : []),
   ]
+}
+
+const words = ['no', 'one', 'two', 'three', 'four', 'five', 'six', 'seven', 'eight']
+
+/** Spells out counts up to eight (0 is `no`), and uses digits for larger ones. */
+export function spellNumber(count: number): string {
+  return words[count] ?? String(count)
 }

@@ -13,7 +13,7 @@ import { fenceState, type FenceState } from '#services/shared/reference/fence.ts
 import { currentEpoch } from '../control/conditions.ts'
 import { type DataSetView, dataSetViews, ordersView, type ReferenceWorld } from '../control/data-set-view.ts'
 import { objectReplicationLagMs } from '../control/object-stores.ts'
-import { queryAgent, queryController } from '../control/query-status.ts'
+import { queryAgent, queryController } from '../control/view-world.ts'
 import { readRecoveryWindows, type StoreWindow } from '../control/recovery-windows.ts'
 
 interface AppObservation {

@@ -1,14 +1,14 @@
 // Generates a schedule's pattern, failover policy and pattern-specific faults. They use separate random streams, so they do
 // not affect the rest of a seed's schedule.
 import {
+  defaultPattern,
   isCold,
   type PatternName,
   patternNames,
   patterns,
-  defaultPattern,
 } from '#services/shared/reference/patterns/patterns.ts'
-import { SeededRandom } from '#runtime/seeded-random.ts'
-import type { ScheduleOptions, Schedule } from './schedule.ts'
+import { SeededRandom } from '#runtime/random.ts'
+import type { Schedule, ScheduleOptions } from './schedule.ts'
 import { generateFault } from './faults/generate-fault.ts'
 import { archiveFaultKinds, type Fault, sizeFaultKinds } from './faults/kinds.ts'
 

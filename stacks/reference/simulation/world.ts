@@ -3,7 +3,7 @@ import { type DataSet, dataSetsOf } from '#services/shared/reference/data-set.ts
 import { regionAt, standardLayout } from '#protocol/layout.ts'
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import { type Region, regionName } from '#protocol/sites.ts'
-import { SeededRandom } from '#runtime/seeded-random.ts'
+import { SeededRandom } from '#runtime/random.ts'
 import { Clocks } from './clocks.ts'
 import type { Coverage } from './coverage.ts'
 import { runStream } from './generate-schedule.ts'

@@ -3,7 +3,7 @@ import type { Dispatcher } from 'undici'
 import type { SharedInvocation } from '#protocol/workload.ts'
 import { type AttemptRequest, attemptRequest } from '#runtime/attempt.ts'
 import { monotonicMs, monotonicNs } from '#runtime/clock.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import { type Driver, DriverError, type Invocation, isShared, type Result, type Transport } from './driver.ts'
 
 /** A Postgres login with TLS takes up to nine round trips of up to 1 s. */

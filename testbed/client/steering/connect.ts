@@ -2,7 +2,7 @@
 import type { Agent } from 'undici'
 import type { Region } from '#protocol/sites.ts'
 import { attemptRequest } from '#runtime/attempt.ts'
-import { messageOf } from '#runtime/message-of.ts'
+import { messageOf } from '#runtime/errors.ts'
 import { withTimeout } from '#runtime/wait.ts'
 import { Attempt } from '../drivers/attempt.ts'
 import type { SteeredClient, SteeredOutcome } from './locator.ts'

@@ -1,8 +1,8 @@
 // Hand-written fault sequences with random timing. Each would lose a write if one safety rule were missing.
 import type { CommitMode } from '#services/shared/reference/topology.ts'
-import type { SeededRandom } from '#runtime/seeded-random.ts'
+import type { SeededRandom } from '#runtime/random.ts'
 import { generateFault } from './generate-fault.ts'
-import type { TargetRole, FaultStart, Fault, FaultKind } from './kinds.ts'
+import type { Fault, FaultKind, FaultStart, TargetRole } from './kinds.ts'
 
 interface ScenarioContext {
   readonly random: SeededRandom

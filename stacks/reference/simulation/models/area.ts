@@ -1,8 +1,8 @@
 // Model of a client area: a load balancer that health-checks the gates, and clients that write through it.
 import type { WriteResponse } from '#services/gate/core/gate-commands.ts'
 import type { Region } from '#protocol/sites.ts'
+import type { SeededRandom } from '#runtime/random.ts'
 import { call } from '../calls.ts'
-import type { SeededRandom } from '#runtime/seeded-random.ts'
 import type { InvariantChecker } from '../invariants.ts'
 import type { Network } from '../network.ts'
 import { Process } from '../process.ts'

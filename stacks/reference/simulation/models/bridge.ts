@@ -2,7 +2,7 @@
 // events from other regions and refill a Kafka that lost its data.
 import { type BridgeCheckpoint, longPollMs, type PositionsReply } from '#services/shared/bridge.ts'
 import type { Region } from '#protocol/sites.ts'
-import type { SeededRandom } from '#runtime/seeded-random.ts'
+import type { SeededRandom } from '#runtime/random.ts'
 import {
   type CopyCommands,
   CopySteps,

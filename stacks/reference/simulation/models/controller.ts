@@ -7,8 +7,8 @@ import { LatenessTracker } from '#orchestrator/controller/core/lateness.ts'
 import { type LeaseCommands, LeaseSteps } from '#orchestrator/controller/core/lease-steps.ts'
 import {
   type ControllerCommands,
-  isNotification,
   executeEffect,
+  isNotification,
   type NotificationEffect,
 } from '#orchestrator/controller/core/execute-effect.ts'
 import { dueTasks, nextTickMs } from '#orchestrator/controller/core/pacing.ts'
@@ -23,9 +23,9 @@ import { regionAt } from '#protocol/layout.ts'
 import type { PermitRequest } from '#services/shared/reference/permit.ts'
 import type { Region } from '#protocol/sites.ts'
 import { mapStores, storeNames } from '#services/shared/reference/stores.ts'
+import type { SeededRandom } from '#runtime/random.ts'
 import { call } from '../calls.ts'
 import { type CommandCallback, simulate, type SimulatedCommands } from '../run-procedure.ts'
-import type { SeededRandom } from '#runtime/seeded-random.ts'
 import type { Clocks } from '../clocks.ts'
 import type { Coverage } from '../coverage.ts'
 import type { InvariantChecker } from '../invariants.ts'
@@ -35,7 +35,7 @@ import type { Timeline } from '../timeline.ts'
 import type { Agent } from './agent.ts'
 import type { Gate } from './gate.ts'
 import type { Bridge } from './bridge.ts'
-import type { Etcd, DataSetKeys } from './etcd.ts'
+import type { DataSetKeys, Etcd } from './etcd.ts'
 import type { FenceDevice } from './fence-device.ts'
 import type { Provisioner } from './provisioner.ts'
 import { WaitQueue } from '../waits.ts'

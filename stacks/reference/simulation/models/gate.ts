@@ -1,21 +1,21 @@
 // Model of a region's gate. Runs the production procedures (services/gate/core/gate-steps.ts) against a simulated app
 // and Postgres.
 import type {
-  WriteResponse,
+  AppWriteResult,
+  ForwardResult,
   GateCommands,
   GatePorts,
-  ForwardResult,
-  AppWriteResult,
   Steps,
+  WriteResponse,
 } from '#services/gate/core/gate-commands.ts'
 import { checkIntervalMs, GateSteps } from '#services/gate/core/gate-steps.ts'
 import type { DrainRequest } from '#services/gate/core/drain.ts'
 import type { Permit, PermitRequest, WriteRegion } from '#services/shared/reference/permit.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#services/shared/reference/topology.ts'
+import type { SeededRandom } from '#runtime/random.ts'
 import { call } from '../calls.ts'
 import { type CommandCallback, simulate, type SimulatedCommands } from '../run-procedure.ts'
-import type { SeededRandom } from '#runtime/seeded-random.ts'
 import type { Clocks } from '../clocks.ts'
 import type { Coverage } from '../coverage.ts'
 import type { Network } from '../network.ts'

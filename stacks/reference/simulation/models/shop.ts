@@ -2,7 +2,7 @@
 // transaction per write and responds after COMMIT.
 import type { Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#services/shared/reference/topology.ts'
-import type { SeededRandom } from '#runtime/seeded-random.ts'
+import type { SeededRandom } from '#runtime/random.ts'
 import type { AppWriteResult } from '#services/gate/core/gate-commands.ts'
 import type { Process } from '../process.ts'
 import type { CommitOutcome, Postgres } from './postgres.ts'

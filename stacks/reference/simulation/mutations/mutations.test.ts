@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import { suite, test } from 'node:test'
 import { invariants } from '../violation.ts'
 import { patchedFiles, withMutatedCopy } from './copy.ts'
-import { searchMutation } from './hunt.ts'
+import { searchMutation } from '#test/simulate/hunt.ts'
 import { mutations } from './list.ts'
 import { filesOf, type Mutation, applyPatch } from './mutation.ts'
 

@@ -9,13 +9,13 @@ import { allDataSetRows } from '#harness/report/data-set-rows.ts'
 import { dashboardAddress, type DashboardAddress, urlOf } from '#lab/dashboard/address.ts'
 import { readLiveDrill } from '#harness/drill/live-drill.ts'
 import { readJournal } from '#harness/report/past-drill.ts'
-import { dashboardFile } from '#world/host/world-files.ts'
+import { dashboardFile } from '#world/host/checkout.ts'
 import { isAlive } from '#world/host/process-lock.ts'
 import { openChromium } from '#test/rigs/chromium.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { eventually } from '#test/rigs/rig.ts'
 import { assertPassed } from '#test/rigs/assert-passed.ts'
-import { releaseSharedWorld, sharedWorldName as world, acquireSharedWorld } from '#test/rigs/take-world.ts'
+import { acquireSharedWorld, releaseSharedWorld, sharedWorldName as world } from '#test/rigs/take-world.ts'
 
 const slowMs = 120_000
 

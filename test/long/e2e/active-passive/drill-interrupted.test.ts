@@ -4,15 +4,14 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
-import { journal as journalShape, type Journal } from '#protocol/journal.ts'
+import { type Journal, journal as journalShape } from '#protocol/journal.ts'
 import { liveDrill } from '#protocol/live-drill.ts'
-import { checkout } from '#world/host/checkout.ts'
-import { liveFolder } from '#world/host/world-files.ts'
+import { checkout, liveFolder } from '#world/host/checkout.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { findWorldLeftovers } from '#test/rigs/left-in-world.ts'
 import { runAndInterrupt } from '#test/rigs/run-and-interrupt.ts'
-import { docker, releaseSharedWorld, sharedWorldName, acquireSharedWorld } from '#test/rigs/take-world.ts'
+import { acquireSharedWorld, docker, releaseSharedWorld, sharedWorldName } from '#test/rigs/take-world.ts'
 
 const head = `title: Break a standby region
 load: { rate: 30/s }

@@ -8,13 +8,13 @@ import { after, before, describe, test } from 'node:test'
 import type { Browser, Page } from 'playwright-core'
 import { dashboardAddress, type DashboardAddress, urlOf } from '#lab/dashboard/address.ts'
 import { isAlive } from '#world/host/process-lock.ts'
-import { dashboardFile } from '#world/host/world-files.ts'
+import { dashboardFile } from '#world/host/checkout.ts'
 import { openChromium } from '#test/rigs/chromium.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
-import { countStuckNetworks, countLeftoverResources } from '#test/rigs/left-on-machine.ts'
+import { countLeftoverResources, countStuckNetworks } from '#test/rigs/left-on-machine.ts'
 import { eventually } from '#test/rigs/rig.ts'
 import { runAndInterrupt } from '#test/rigs/run-and-interrupt.ts'
-import { docker, releaseSharedWorld, sharedWorldName, acquireSharedWorld } from '#test/rigs/take-world.ts'
+import { acquireSharedWorld, docker, releaseSharedWorld, sharedWorldName } from '#test/rigs/take-world.ts'
 
 const slowMs = 120_000
 const powerLoss = `title: Lose a region that is not home

@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
-import { makeFolder } from './make-folder.ts'
+import { makeFolder } from './files.ts'
 
 describe('makeFolder', () => {
   let folder = ''

@@ -2,12 +2,12 @@
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import type { generateSchedule } from '../generate-schedule.ts'
-import type { Schedule } from '../schedule.ts'
-import type { runSchedule, ScheduleOutcome } from '../run.ts'
-import { type FailingSeed, searchInWorker, type SearchOptions } from '../search.ts'
-import { withMutatedCopy } from './copy.ts'
-import type { Mutation } from './mutation.ts'
+import type { generateSchedule } from '#stacks/reference/simulation/generate-schedule.ts'
+import type { Schedule } from '#stacks/reference/simulation/schedule.ts'
+import type { runSchedule, ScheduleOutcome } from '#stacks/reference/simulation/run.ts'
+import { type FailingSeed, searchInWorker, type SearchOptions } from '#stacks/reference/simulation/search.ts'
+import { withMutatedCopy } from '#stacks/reference/simulation/mutations/copy.ts'
+import type { Mutation } from '#stacks/reference/simulation/mutations/mutation.ts'
 
 export interface MutationSearchResult {
   readonly mutation: Mutation

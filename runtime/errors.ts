@@ -1,0 +1,42 @@
+// The errors that all layers share, and their messages.
+import type { z } from 'zod'
+
+/**
+ * An expected failure caused by the input, the machine or the world. The CLI prints its message, which should say what
+ * to do, without a stack trace. Any other error is treated as a bug in firedrill.
+ */
+export class UserError extends Error {}
+
+export const environmentExitCode = 3
+
+/** An error in the environment or the command line. It is printed as one line with a suggested fix. */
+export class EnvironmentError extends UserError {
+  override name = 'EnvironmentError'
+}
+
+/** The server responded with an error status. */
+export class CallRefused extends UserError {
+  readonly status: number
+  readonly body: unknown
+  constructor(target: string, status: number, body: unknown) {
+    super(`${target} returned ${status}: ${JSON.stringify(body)}`)
+    this.name = 'CallRefused'
+    this.status = status
+    this.body = body
+  }
+}
+
+/** The response was missing, incomplete or invalid. The request may still have taken effect. */
+export class GatewayFailed extends UserError {
+  override readonly name = 'GatewayFailed'
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error)
+}
+
+/** Formats the first issue of a schema error, such as `load.areas.na.planned: expected ...`. */
+export function firstIssue({ issues: [issue] }: z.ZodError): string {
+  const place = issue === undefined || issue.path.length === 0 ? '' : `${issue.path.join('.')}: `
+  return `${place}${issue?.message}`
+}
