@@ -265,11 +265,13 @@ const percent = (share: number): number => Number((100 * share).toPrecision(3))
 /** An `expect` assertion is meaningful only if its hold step covers enough operations. */
 function expectationProblems(runbook: Runbook, { from: areas }: Runbook['load']): readonly Problem[] {
   const { load } = runbook
-  return allLeaves(runbook).flatMap((leaf) => {
+  return allLeaves(runbook).flatMap((leaf, _, leaves) => {
     const { expect, hold = 0 } = leaf.step
     if (expect === undefined) return []
     const path = [...leaf.path, 'expect']
     if (expect.acked !== undefined && load.reads === 1) return [{ path: [...path, 'acked'], message: needsWrites }]
+    if (expect.acked !== undefined && !leaves.some((other) => mayDisturb(other.step) && !precedes(leaf, other)))
+      return [{ path, message: 'nothing stops writes before this hold. Add a fault or an action first.' }]
     const idle = expect.from?.find((area) => !areas.includes(area))
     if (idle !== undefined)
       return [{ path: [...path, 'from'], message: `${idle} generates no load. Choose from ${areas.join(', ')}.` }]
@@ -278,11 +280,7 @@ function expectationProblems(runbook: Runbook, { from: areas }: Runbook['load'])
     const neededMs = ceilMs((1000 * operationsInWindow) / perSecond)
     if (hold >= neededMs) return []
     const subject = expect.acked === undefined ? 'operations' : 'writes'
-    return [
-      {
-        path,
-        message: `a hold of ${formatExactMs(hold)} is too short to cover ${operationsInWindow} ${subject} at this load.rate. Hold for at least ${formatExactMs(neededMs)}.`,
-      },
-    ]
+    const message = `a hold of ${formatExactMs(hold)} is too short to cover ${operationsInWindow} ${subject} at this load.rate. Hold for at least ${formatExactMs(neededMs)}.`
+    return [{ path, message }]
   })
 }

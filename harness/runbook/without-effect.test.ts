@@ -40,3 +40,9 @@ void test('rejects limits above the maximum duration or operation count of the d
   )
   assert.deepEqual(problems({ objectives: '{ rpo: 10s, longest-gap: 30s, failback-failed: 100 }', method }), [])
 })
+
+void test('rejects a limit on acks before any fault, which would disable the checks of the recovery', () => {
+  const hold = 'hold: 9s\n    expect: { acked: 2000 }'
+  assertRunbookRejected({ method: [hold, powerLossStepYaml('a')] }, /nothing stops writes before this hold/)
+  assert.deepEqual(problems({ method: [powerLossStepYaml('a'), hold] }), [])
+})
