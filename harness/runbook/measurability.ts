@@ -121,12 +121,8 @@ function lengthProblems(runbook: Runbook): readonly Problem[] {
   const { minMs } = durationOf(runbook)
   if (minMs <= maxDrillMs) return []
   const [longest] = allLeaves(runbook).toSorted((one, other) => (other.step.hold ?? 0) - (one.step.hold ?? 0))
-  return [
-    {
-      path: [...(longest?.path ?? []), 'hold'],
-      message: `the holds add up to ${formatExactMs(minMs)}. Shorten them to at most ${maxDrillMs / 3_600_000}h (${formatExactMs(maxDrillMs)}).`,
-    },
-  ]
+  const message = `the holds add up to ${formatExactMs(minMs)}. Shorten them to at most ${maxDrillMs / 3_600_000}h (${formatExactMs(maxDrillMs)}).`
+  return [{ path: [...(longest?.path ?? []), 'hold'], message }]
 }
 
 /** Rejects limits that exceed the drill's maximum duration or number of operations. */

@@ -87,12 +87,16 @@ function isScript({ action, kind, at }: ExecutedStep): boolean {
 }
 
 function stepCauses(record: DrillRecord, isIncluded: (step: ExecutedStep) => boolean): readonly Cause[] {
-  const stepAt = new Map(allLeaves(record.runbook).map((leaf) => [leaf.at, leaf.step]))
+  const { runbook, originNs } = record
+  const stepAt = new Map(allLeaves(runbook).map((leaf) => [leaf.at, leaf.step]))
+  const epochsMs = record.events.flatMap(({ kind, atNs }) => (kind === 'epoch-taken' ? sinceMs(originNs, atNs) : []))
   return record.steps.filter(isIncluded).flatMap((executed) => {
     const kind = commandKind(executed)
     if (kind === null) return []
     const step = stepAt.get(executed.at)
-    const { fromMs, toMs } = spanSince(record.originNs, executed)
+    const { fromMs, toMs } = spanSince(originNs, executed)
+    const outcomes = step?.action?.outcomes ?? []
+    const hasMoved = epochsMs.some((atMs) => atMs >= fromMs && atMs <= toMs)
     return {
       id: kind,
       kind,
@@ -101,7 +105,8 @@ function stepCauses(record: DrillRecord, isIncluded: (step: ExecutedStep) => boo
       t0Ms: fromMs,
       lastMs: fromMs,
       widthMs: 0,
-      refused: executed.failed !== null,
+      refused:
+        executed.failed !== null || (outcomes.includes('completed') && outcomes.includes('refused') && !hasMoved),
       endMs: toMs,
       isolatedAreas: [],
     }

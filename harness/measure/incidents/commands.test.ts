@@ -88,3 +88,27 @@ void test('shed operations and failures during a WAN stall do not miss an object
   } as const
   assert.equal(judged({ ...missed, stalls: [stall] }), 'unknown')
 })
+
+void test('a command that may be refused meets an objective only if it started an epoch', () => {
+  const good = goodRecord()
+  const method = good.runbook.method.map((step) =>
+    step.action ? { action: { ...step.action, outcomes: ['completed' as const, 'refused' as const] } } : step,
+  )
+  const statusWith = (events: DrillRecord['events']) =>
+    measure({ ...good, events, runbook: { ...good.runbook, method, objectives: { 'failback-failed': 0 } } })
+      .objectives[0]?.status
+  assert.equal(statusWith(good.events), 'met')
+  assert.equal(statusWith(good.events.filter(({ epoch }) => epoch !== 3)), 'unknown')
+})
+
+void test('a failover that may have been refused does not excuse the loss of earlier data', () => {
+  const operations = regularOperations({ everyMs: 100, endMs: 20_000 })
+  const markers = [{ ...goodRecord().operations[0]!, key: 'lost-marker' }]
+  const statusWith = (outcome: 'completed' | 'refused') => {
+    const action = { kind: 'failover' as const, 'accept-data-loss': true, outcomes: [outcome] }
+    const { checks } = measure({ ...recordOf([[5000, { action }]], operations), markers })
+    return checks.find(({ name }) => name === 'earlier data survives')?.status
+  }
+  assert.equal(statusWith('completed'), 'pass')
+  assert.equal(statusWith('refused'), 'fail')
+})

@@ -305,7 +305,9 @@ export function checkEarlierData({ record, lostMarkers, lost, acks }: History): 
   if (record.finalReads.primary === null) return result('unknown', 'the marker keys could not be read')
   if (lostMarkers.length === 0) return result('pass', `all ${count} marker keys from before the load were found`)
   const reason = `earlier data was lost: ${lostMarkers.length} of ${count} marker keys from before the load are gone`
-  const accepting = allLeaves(record.runbook).flatMap(({ at, step }) => (step.action?.['accept-data-loss'] ? at : []))
+  const accepting = allLeaves(record.runbook).flatMap(({ at, step: { action } }) =>
+    action?.['accept-data-loss'] && !action.outcomes?.includes('refused') ? at : [],
+  )
   if (record.steps.some(({ at, action, failed }) => accepting.includes(at) && action !== null && failed === null))
     return result('pass', `${reason}, which an operator accepted`)
   return result('fail', `${reason}. If replication lags by design, make the first hold longer than the lag`)
