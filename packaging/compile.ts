@@ -1,6 +1,6 @@
 // The `prepack` script. Node does not run TypeScript under node_modules, so the package gets a `dist/` folder with a
 // compiled file beside each source file. The sources stay, because images and the dashboard page are built from them.
-import { chmodSync, cpSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, cpSync, existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { stripTypeScriptTypes } from 'node:module'
 import { join } from 'node:path'
 import manifest from '../package.json' with { type: 'json' }
@@ -8,7 +8,7 @@ import manifest from '../package.json' with { type: 'json' }
 const root = join(import.meta.dirname, '..')
 const sourceFolders = Object.keys(manifest.imports)
   .map((pattern) => pattern.slice('#'.length, -'/*'.length))
-  .filter((folder) => folder !== 'test')
+  .filter((folder) => folder !== 'test' && existsSync(join(root, folder)))
 const data = ['runbooks', 'topologies', 'experiments', 'docker-compose.yml', 'package.json', 'package-lock.json']
 
 const executable = `#!/usr/bin/env node

@@ -58,7 +58,7 @@ test('each incident has its own metrics, and unknown values are omitted and coun
   assert.doesNotMatch(page, /^firedrill_drill_last_rto_seconds \d/m)
   assert.doesNotMatch(page, /^firedrill_drill_last_lost_items\{/m)
   assert.match(page, /^firedrill_drill_last_incidents\{cause="fault"\} 2$/m)
-  assert.match(page, /^firedrill_drill_last_unknown_figures 7$/m)
+  assert.match(page, /^firedrill_drill_last_unknown_results 7$/m)
   assert.match(page, /^firedrill_drill_last_operations\{area="na",state="missing"\} 160$/m)
 })
 

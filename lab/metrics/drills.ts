@@ -154,7 +154,7 @@ function describeIncidents(registry: Registry, { incidents }: Journal): void {
 function describeCollection(registry: Registry, { collection, unknown }: Journal): void {
   registerGauge(
     registry,
-    'firedrill_drill_last_unknown_figures',
+    'firedrill_drill_last_unknown_results',
     'Number of unknown results in the last drill. Its journal gives the reasons.',
     () => Object.keys(unknown).length,
   )
