@@ -4,7 +4,7 @@ import { Agent, request } from 'undici'
 import { standardLayout, valueForSite } from '#protocol/layout.ts'
 import { lastOctet, siteHosts } from '#services/shared/site-addresses.ts'
 import type { Region } from '#protocol/sites.ts'
-import { a, b, c, eu } from '#test/fixtures/layouts.ts'
+import { a, b, c, eu, topologyVariable } from '#test/fixtures/layouts.ts'
 import { eventually } from '../rigs/rig.ts'
 import { type FakeApp, type RigAgent, SteeringRig } from '../rigs/steering-rig.ts'
 
@@ -218,7 +218,7 @@ void describe('the load balancer of eu', () => {
 void describe('a load balancer with an invalid environment', () => {
   void it('exits and names the variable', async () => {
     await using rig = await SteeringRig.open()
-    const glb = await rig.start({ image: 'glb', octet: 99, environment: {}, ports: [] })
+    const glb = await rig.start({ image: 'glb', octet: 99, environment: topologyVariable({}), ports: [] })
     const logText = await eventually('its error message', async () => (await glb.log()) || null)
     assert.match(logText, /FIREDRILL_ORIGINS is not set/)
   })

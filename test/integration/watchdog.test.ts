@@ -20,6 +20,10 @@ const docker = dockerOf(loadHostConfig())
 /** Script of a fake drill that locks the world, injects a fault and waits. */
 const drill = (world: string, fault: object): string => `
 import '#cli/stacks.ts'
+import { parseFault } from '#chaos/fault-schema.ts'
+import { injectFault } from '#chaos/inject.ts'
+import { openWorld } from '#test/rigs/open-world.ts'
+import { lockWorld } from '#world/locks/world-lock.ts'
 const world = await openWorld('${world}')
 await lockWorld({ docker: world.docker, world: '${world}', doing: 'run a-drill', purpose: 'drill', say: () => {} })
 await injectFault(world, 'a-drill', parseFault(${JSON.stringify({ id: 'struck', ...fault })}))

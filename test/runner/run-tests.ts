@@ -12,8 +12,14 @@ import { runTestGroups, type TestGroup } from './test-runner.ts'
 import { planTests, selectShard, suiteNames, type TestPlan } from './test-plan.ts'
 import { shippedImages } from './shipped-images.ts'
 
-/** These tests would take twice as long if their coverage were measured. */
-const generatesHistories = (file: string): boolean => /^test\/(checker\/agreement|property\/)/.test(file)
+/** These tests generate many cases, and would take twice as long if their coverage were measured. */
+const generatesCases = (file: string): boolean =>
+  /^test\/property\/|(\.property|checker\/agreement|earned-pass|runbook\/mutations|fuzz\/schedule)\.test\.ts$/.test(
+    file,
+  )
+
+/** Two small compose stacks fit on two cores. Two larger worlds would distort each other's drills. */
+const concurrencyOf = (files: readonly string[]): number => (files[0]?.startsWith('test/e2e/compose/') ? 2 : 1)
 
 /** Runs test files, folders or suites. Returns whether every test passed. */
 export function runTests(names: readonly string[], shard?: string): Promise<boolean> {
@@ -24,8 +30,8 @@ export function runTests(names: readonly string[], shard?: string): Promise<bool
   // The coverage of only some unit tests would be misleading.
   const coverage = plan.unit.length === planTests(['unit'], files).unit.length
   const unit = [
-    { files: plan.unit.filter((file) => !generatesHistories(file)), concurrency: 2, batched: true, coverage },
-    { files: plan.unit.filter(generatesHistories), concurrency: 2 },
+    { files: plan.unit.filter((file) => !generatesCases(file)), concurrency: 2, batched: true, coverage },
+    { files: plan.unit.filter(generatesCases), concurrency: 2, batched: true },
   ]
   const needsDocker = plan.integration.length + plan.worlds.length > 0
   return needsDocker ? withImages(unit, plan, shard !== undefined) : runTestGroups(unit, checkout)
@@ -64,8 +70,7 @@ async function withImages(
     const groups = [
       ...unit.map((group) => ({ ...group, beside: () => commonImages })),
       { files: integration, concurrency: 3, beside: () => earlyBuild ?? buildRest() },
-      // Two worlds would saturate two cores and distort each other's drills.
-      ...[...worlds, final].map((files) => ({ files, concurrency: 1 })),
+      ...[...worlds, final].map((files) => ({ files, concurrency: concurrencyOf(files) })),
     ]
     const passed = await runTestGroups(groups, checkout, { signal, run, isShard, afterGroup: removeWorlds })
     unbuilt.signal.throwIfAborted()
