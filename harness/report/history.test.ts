@@ -70,3 +70,8 @@ test('each pattern has a separate history', () => {
     ],
   )
 })
+
+test('the history shows a first write that is only a lower bound as one', () => {
+  const histories = historiesOf([{ ...good, rto: { ...good.rto, firstWriteRange: { lowMs: 77, highMs: null } } }])
+  assert.match(renderHistoryText(histories), /at least 77 ms/)
+})

@@ -5,7 +5,7 @@ import { standardLayout } from '#protocol/layout.ts'
 import { formatMs } from '#protocol/values.ts'
 import { renderTable } from '#runtime/text-table.ts'
 import { distribution, type Distribution, sum } from './distribution.ts'
-import { formatLostWrites, formatMetric, formatRestored, formatUpperBound, storeLosses } from './format-metrics.ts'
+import { formatFirstWriteTime, formatLostWrites, formatMetric, formatRestored, storeLosses } from './format-metrics.ts'
 import { truncate } from './format.ts'
 
 interface PastDrill {
@@ -44,7 +44,7 @@ function pastDrill(journal: Journal): PastDrill {
   const { rto, rpo } = journal
   const metrics = {
     firstWrite: formatMetric(journal, 'rto.firstWriteMs', rto.firstWriteMs, (value) =>
-      formatUpperBound(value, rto.firstWriteResolutionMs),
+      formatFirstWriteTime(value, rto),
     ),
     restored: formatRestored(journal, 'rto', rto, true),
     lost: formatLostWrites(journal, 'rpo', rpo),

@@ -151,3 +151,8 @@ void test('refuses a topology setting or a workload that the stack lacks', async
     /does not support the counter workload/,
   )
 })
+
+void test('rejects a runbook whose faults are all skipped, because it would test nothing', () => {
+  const steps = ['fault: { id: x, kind: redis-hang, target: redis.a }, optional: true', 'hold: 4s']
+  assert.throws(() => parse(steps, 'objectives: { rpo: 0s }'), /would test nothing/)
+})

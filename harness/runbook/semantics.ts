@@ -8,7 +8,15 @@ import type { ActionSpec, AwaitedEvent, Runbook, SingleStep } from '#protocol/ru
 import type { Topology } from '#protocol/topology.ts'
 import { faultOf } from '#chaos/library.ts'
 import { messageOf } from '#runtime/errors.ts'
-import { allLeaves, type LeafStep, mapSteps, mayDisturb, type Path, precedes } from '#protocol/runbook-steps.ts'
+import {
+  allLeaves,
+  type LeafStep,
+  mapSteps,
+  mayDisturb,
+  methodLeaves,
+  type Path,
+  precedes,
+} from '#protocol/runbook-steps.ts'
 import { hasTmpfsDisks, standbyClaims } from '#world/registry.ts'
 import { loadFromAreas } from '#protocol/data-set.ts'
 import { conflictWithStack } from '#chaos/conflicts.ts'
@@ -37,11 +45,20 @@ export function semanticProblems(loaded: Runbook, permissions: Permissions): rea
   const leaves = allLeaves(runbook)
   return [
     ...leaves.flatMap((leaf) => stepProblems(leaf, runbook.topology, permissions)),
+    ...allSkippedProblems(loaded),
     ...idProblems(leaves),
     ...misfitProblems(leaves, runbook.topology),
     ...uncausedStepProblems(leaves, runbook),
     ...loadProblems(runbook),
   ]
+}
+
+function allSkippedProblems(runbook: Runbook): readonly Problem[] {
+  const disturbances = methodLeaves(runbook).filter(({ step }) => mayDisturb(step))
+  const [first] = disturbances
+  if (first === undefined || disturbances.some(({ step }) => step.skipped === undefined)) return []
+  const message = `${first.step.skipped}, so the drill would test nothing. Add a fault that the stack supports.`
+  return [{ path: first.path, message }]
 }
 
 /** Each data set is measured separately, so its own part of the load must suffice. */

@@ -77,7 +77,7 @@ function endedEarly(fault: FaultRecord, record: DrillRecord): string | null {
   if (endedNs === null || (healBeganNs !== null && BigInt(healBeganNs) <= BigInt(endedNs))) return null
   const at = (ns: string): string => `${formatMs(sinceLoadMs(record, ns))} into the load`
   const heal = healBeganNs === null ? 'it was never healed' : `its heal began ${at(healBeganNs)}`
-  return `${id} ended ${at(endedNs)} (${endedBy ?? 'cause unknown'}), ${heal}`
+  return `${id} had ended by ${at(endedNs)} (${endedBy ?? 'cause unknown'}), ${heal}`
 }
 
 const nothingFromOutside = 'nothing from outside'
