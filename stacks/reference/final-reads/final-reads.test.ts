@@ -13,6 +13,7 @@ import { PendingWrites } from './outstanding.ts'
 import { ObjectReads } from './object-reads.ts'
 import { RedisFinalReads } from './redis-reads.ts'
 import type { EntityStores } from './entity.ts'
+import { fakeSecrets } from '#test/fixtures/fake-world.ts'
 
 void test('events of orders lost in Postgres are not awaited, unless Postgres was not read', () => {
   assert.deepEqual(awaitedWriteIds(['one', 'lost', 'two'], new Set(['two', 'one', 'unacked'])), ['one', 'two'])
@@ -48,7 +49,7 @@ void test('an unread store fails the drill, or makes it unknown if excused or in
 
 const silent = {
   world: {
-    secrets: { postgres: 'unused' },
+    secrets: fakeSecrets,
     gateway: {
       forward: async (host: string) => {
         throw new Error(`${host} is not there`)

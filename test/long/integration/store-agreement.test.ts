@@ -19,6 +19,7 @@ import { prepareReaders, type Readers } from '#stacks/reference/final-reads/read
 import { RedisFinalReads } from '#stacks/reference/final-reads/redis-reads.ts'
 import { a, b, ordersDataSet } from '#test/fixtures/layouts.ts'
 import { eventOf, KafkaContainer, PostgresContainer, RedisContainer } from '#test/rigs/bus-rig.ts'
+import { fakeSecrets } from '#test/fixtures/fake-world.ts'
 
 type TwoOf<Box> = Readonly<Record<Region, Box>>
 
@@ -66,7 +67,7 @@ describe('the stores of two regions', () => {
           control,
           forward: async (host: string) => ({ port: portOf(host), close: async () => {} }),
         },
-        secrets: { postgres: 'unused' },
+        secrets: fakeSecrets,
         topology: standardLayout,
       },
       control,
