@@ -11,8 +11,9 @@ export async function swarmWorld(name: string, variables: Readonly<Record<string
   const control = `"${process.execPath}" "${import.meta.dirname}/swarm.ts"`
   // test/fixtures/host-loss.yaml runs these two commands.
   const env = { ...rig.env, HOST_OFF: `${control} power-off lab-2`, HOST_ON: `${control} start lab-2`, ...variables }
+  /** @param command may include a subcommand, as in `fault heal` */
   const attempt = (command: string, ...argv: readonly string[]) =>
-    firedrillWith(env, command, '--world', world, ...argv)
+    firedrillWith(env, ...command.split(' '), '--world', world, ...argv)
   after(async () => {
     await using _rig = rig
     await attempt('down')

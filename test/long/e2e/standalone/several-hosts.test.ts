@@ -80,7 +80,7 @@ test('a killed dockerd makes the verdict unknown, and heal restores the world', 
   await rig.start('lab-2')
   assert.equal(exitCode, 2)
   assert.match(stdout, /host lab-2 became unreachable/)
-  await succeed('fault', 'heal')
+  await succeed('fault heal')
   const { faults, containers } = await status()
   assert.deepEqual([faults, containers.filter(({ state }) => state !== 'running')], [[], []])
 })
@@ -89,7 +89,7 @@ test('heal names a host whose overlay traffic is blocked', async (context) => {
   await rig.block('lab-3', 4789)
   context.after(() => rig.unblock('lab-3', 4789))
   assert.ok(await pollFor(async () => (await status()).hosts![1]!.problem, 30_000))
-  assert.match((await attempt('fault', 'heal')).stdout, /host lab-3 is unreachable: .*4789/)
+  assert.match((await attempt('fault heal')).stdout, /host lab-3 is unreachable: .*4789/)
 })
 
 test('down names an unreachable host, and removes the rest even if it returns as a new Swarm node', async () => {
