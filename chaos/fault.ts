@@ -2,6 +2,7 @@
 import type { z } from 'zod'
 import type { Topology } from '#protocol/topology.ts'
 import type { FaultSettings, FaultSpec } from '#protocol/faults.ts'
+import type { FaultRecord } from '#protocol/journal.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { UserError } from '#runtime/errors.ts'
@@ -138,6 +139,8 @@ export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec> {
    * @throws FaultUnproven
    */
   prove(world: RunningWorld<T>, entry: LedgerEntry): Promise<string>
+  /** Returns further evidence for a drill's record: after `prove`, and again just before the heal. */
+  observe?(world: RunningWorld<T>, entry: LedgerEntry, stage: 'proven' | 'ending'): Promise<Partial<FaultRecord>>
   /**
    * Decides from a snapshot of the world whether any part of the fault has ended. Pure. A fault with neither this method
    * nor `probeEnded` is instantaneous.

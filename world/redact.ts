@@ -1,10 +1,14 @@
 // Removes a stack's passwords from text. The WAN's environment lists them, so that any later process can do so.
 import type Dockerode from 'dockerode'
 import { z } from 'zod'
+import { issuedSecretsFile, redactMarked } from '#runtime/issued-secrets.ts'
 import { type Redact, redactor } from '#runtime/secrets.ts'
-import { wanTarget } from '#protocol/service.ts'
+import { includesTarget, wanTarget } from '#protocol/service.ts'
+import type { Topology } from '#protocol/topology.ts'
 import { listServices } from './registry.ts'
+import { readContainerFile } from './docker/docker-files.ts'
 import { findContainer, readInventory } from './docker/world-containers.ts'
+import { dockerAt } from './swarm/host-client.ts'
 import { parseVariables } from './topology-environment.ts'
 
 export const redactVariable = 'FIREDRILL_REDACT'
@@ -20,11 +24,29 @@ export function redactorOf(variables: readonly string[]): Redact {
   return redactor(z.array(z.string()).parse(JSON.parse(json || '[]')))
 }
 
+/** Extends `redact` to the tokens and cookies that the load clients have received so far. */
+export async function withIssuedSecrets(
+  redact: Redact,
+  docker: Dockerode,
+  world: string,
+  topology: Topology,
+): Promise<Redact> {
+  const clients = listServices(topology).filter(({ receivesSecrets, kind }) => receivesSecrets && kind !== 'pod')
+  if (clients.length === 0) return redact
+  const { containers } = await readInventory(docker, world, topology)
+  const files = containers
+    .filter((container) => container.state !== 'unreachable' && includesTarget(clients, container))
+    .map(({ id, host }) => readContainerFile(dockerAt(docker, host).getContainer(id), issuedSecretsFile))
+  const marks = new Set((await Promise.all(files)).flatMap((text) => text?.split('\n') ?? []))
+  return (text) => redactMarked(redact(text), marks)
+}
+
 /** Works while the WAN is stopped. @throws EnvironmentError if the world has foreign containers, but no WAN container */
 export async function readRedactor(docker: Dockerode, world: string): Promise<Redact> {
   const { containers, topology } = await readInventory(docker, world)
   const isForeign = topology === null || listServices(topology).some(({ kind }) => kind === 'pod')
   if (!isForeign && containers.every(({ service }) => service !== 'wan')) return redactor([])
   const { id } = await findContainer(docker, world, wanTarget)
-  return redactorOf((await docker.getContainer(id).inspect()).Config.Env)
+  const redact = redactorOf((await docker.getContainer(id).inspect()).Config.Env)
+  return topology === null ? redact : withIssuedSecrets(redact, docker, world, topology)
 }

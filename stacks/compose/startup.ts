@@ -1,6 +1,6 @@
 // Starts a compose stack and waits until it is healthy and its workload works from every client.
 import {
-  type DockerAt,
+  type PrepareContext,
   proveWanPath,
   type ReadyOptions,
   type StartContext,
@@ -10,21 +10,24 @@ import { finalReadReply, verifyReply, type VerifyRequest, type WrittenKey } from
 import { areasOf, sitesOf } from '#protocol/layout.ts'
 import type { Area, Region } from '#protocol/sites.ts'
 import { EnvironmentError, messageOf } from '#runtime/errors.ts'
-import { waitUntil } from '#runtime/wait.ts'
+import { retryUntilSuccess, waitUntil } from '#runtime/wait.ts'
 import { type Target, targetName, uplinkOf, wanTarget } from '#protocol/service.ts'
 import { composeKey } from '#protocol/compose-file.ts'
 import { lastLines } from '#runtime/child-process.ts'
-import { type Copies, copyBindSources } from './bind-mounts.ts'
+import { type Copies, copiesFolder } from './bind-mounts.ts'
+import { copyMounts } from './copy-mounts.ts'
 import type { Definition } from './definition.ts'
 import { type ComposeWorld, findContainer, findHealthProblems, type HealthProblem, roleCommandFile } from './health.ts'
+import { internetAccessOf } from './permissions.ts'
 import { servingRegions } from './steering.ts'
-import { composeServices, type ComposeTopology } from './topology.ts'
+import { composeServices, type ComposeTopology, podOf, relaysOf } from './topology.ts'
 
 /** Compose files are tested without latency, and some fail to start with it. This link change removes the delays. */
 const startupChange = 'startup'
 const verifyTimeoutMs = 15_000
 /** A server that is initializing may reject a correct password for a few seconds. */
 const workloadErrorGraceMs = 15_000
+const relayStartMs = 30_000
 const pollIntervalMs = 1000
 
 /** @throws EnvironmentError with the log of the container that prevented the start */
@@ -32,27 +35,47 @@ export async function startStack(
   context: StartContext<ComposeTopology>,
   definition: Definition,
   copies: readonly Copies[],
-  dockerAt: DockerAt,
+  { dockerAt, isHubRemote, isHubVirtual }: PrepareContext,
 ): Promise<void> {
   const { world, signal } = context
   const { primary, 'ready-within': withinMs } = definition.settings
   const sites = [...sitesOf(world.topology)]
   await world.wan.changeLinks([{ id: startupChange, from: sites, to: sites, set: { delayMs: 0 } }])
-  for (const { host, paths } of copies.filter((each) => each.paths.size > 0)) {
+  for (const { host, mounts } of copies.filter((own) => own.mounts.length > 0)) {
     context.note(`copying mounted files${host === undefined ? '' : ` to ${host}`}`)
-    const receiver = findContainer(await world.containers(), host === undefined ? wanTarget : uplinkOf(host))
-    await copyBindSources(dockerAt(host).getContainer(receiver?.id ?? ''), paths)
+    const receiver = host === undefined ? wanTarget : uplinkOf(host)
+    const { stdout: free } = await world.exec(receiver, ['df', '-B1', '--output=avail', copiesFolder])
+    await copyMounts({
+      docker: dockerAt(host),
+      receiver: findContainer(await world.containers(), receiver)?.id ?? '',
+      freeBytes: Number(lastLines(free, 1)),
+      mounts,
+      emptied: definition.mounts.emptied,
+      topologyFile: world.topology.file,
+      isRemote: isHubRemote || host !== undefined,
+      isVirtualMachine: isHubVirtual,
+      signal,
+    })
     context.note('')
   }
   if (typeof primary === 'object' && 'exec' in primary)
     await world.writeFile(wanTarget, roleCommandFile, JSON.stringify(primary.exec))
   await context.up({
     services: composeServices(world.topology)
-      .filter(({ kind }) => kind === 'pod')
+      .filter(({ kind, role }) => kind === 'pod' || role === 'relay')
       .map(composeKey),
   })
+  for (const target of [...internetUsers(definition, 'startup'), ...internetUsers(definition, 'always')]) {
+    if (target.site === null) await context.up({ services: [composeKey(target)], start: false })
+    await world.setInternetAccess(target, true)
+  }
   const timeout = AbortSignal.timeout(withinMs)
   try {
+    // An app may exit if the relay refuses its first connection.
+    for (const relay of relaysOf(world.topology)) {
+      const socket = await retryUntilSuccess(() => world.gateway.connect(targetName(relay), relay.port!), relayStartMs)
+      socket.destroy()
+    }
     await context.up({ signal: AbortSignal.any([signal, timeout]) })
   } catch (error) {
     signal.throwIfAborted()
@@ -67,6 +90,14 @@ export async function startStack(
     }
     throw await explain(world, definition, { target: waiting, message })
   }
+}
+
+/** The containers that own the network namespaces with this access: pods, jobs and services outside the regions. */
+function internetUsers({ topology, outline }: Definition, access: 'startup' | 'always'): readonly Target[] {
+  return topology.instances
+    .filter(({ source }) => internetAccessOf(topology.allow, source) === access)
+    .filter(({ source }) => (outline.services.get(source)?.network_mode ?? 'bridge') === 'bridge')
+    .map(({ site, service }) => ({ site, service: site === null ? service : podOf(service) }))
 }
 
 /** Adds the place in the user's files, and the end of the container's log. */
@@ -100,10 +131,12 @@ async function refuseExited(world: ComposeWorld, definition: Definition): Promis
   }
 }
 
+const trialHint =
+  '. To see each response, start the world with a "check" workload, restore this one, and run firedrill try-workload.'
 const workloadHints = {
   credentials: 'the credentials were rejected',
   contract: 'the workload is faulty',
-  unavailable: 'a test write failed',
+  unavailable: 'the workload does not work',
 }
 
 /** Makes every client write a key and read it back. @param keys receives each client's key */
@@ -159,6 +192,7 @@ async function waitUntilUsable(
   const keys = new Map<Area, WrittenKey>()
   const withinMs = definition.settings['ready-within']
   let problems: readonly HealthProblem[] = []
+  const hint = world.topology.driver === 'http' ? trialHint : ''
   let failingSinceMs: number | null = null
   const poll = async (): Promise<readonly string[]> => {
     await refuseExited(world, definition)
@@ -170,7 +204,7 @@ async function waitUntilUsable(
     const permanent = workload.find(({ isPermanent }) => isPermanent)
     failingSinceMs = permanent === undefined ? null : (failingSinceMs ?? performance.now())
     if (permanent !== undefined && performance.now() - (failingSinceMs ?? 0) > workloadErrorGraceMs)
-      throw await explain(world, definition, permanent)
+      throw await explain(world, definition, { ...permanent, message: permanent.message + hint })
     problems = permanent === undefined ? [...problems, ...workload.slice(0, 1)] : [permanent]
     return problems.map(({ message }) => message)
   }
@@ -189,6 +223,11 @@ export async function waitUntilReady(
   options: ReadyOptions,
 ): Promise<readonly Region[]> {
   if (options.isNew) await waitUntilUsable(world, definition, options)
+  // Also in an existing world, whose startup may have been interrupted.
+  for (const target of internetUsers({ ...definition, topology: world.topology }, 'startup')) {
+    await world.setInternetAccess(target, false)
+    if (target.site !== null) await world.exec(target, ['firedrill-pod', 'offline'])
+  }
   await world.wan.removeLinkChange(startupChange)
   await proveWanPath(world)
   const keys = await waitUntilUsable(world, definition, options)

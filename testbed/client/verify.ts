@@ -5,7 +5,14 @@ import type { VerifyProblem, VerifyRequest, WrittenKey } from '#protocol/driver.
 import { readTypes, type SharedWorkloadName } from '#protocol/workload.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { Attempt } from './drivers/attempt.ts'
-import { type Completion, type ConfiguredDriver, DriverError, type Invocation, isShared } from './drivers/driver.ts'
+import {
+  availabilityCheck,
+  type Completion,
+  type ConfiguredDriver,
+  DriverError,
+  type Invocation,
+  isShared,
+} from './drivers/driver.ts'
 
 /** The harness waits 15 s. */
 const timeLimitMs = 12_000
@@ -57,6 +64,7 @@ export function createVerifier(
         result,
       )
     }
+    if (driver.isAvailabilityOnly) return void (await invoke(availabilityCheck))
     // Once the workload has passed, a missing key indicates replication lag or a failover.
     const missing = { cause: hasPassed ? 'unavailable' : 'contract' } as const
     const [written, unwritten] = [`verify-${randomUUID()}`, `verify-${randomUUID()}`]
