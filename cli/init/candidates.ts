@@ -59,7 +59,7 @@ export function uses({ settings, text }: Candidate, group: Group): boolean {
 
 /** The container's side of its published and exposed ports. */
 export function portsOf({ settings }: Candidate): readonly number[] {
-  const stated = [settings['ports'] ?? [], settings['expose'] ?? []].flat() as (string | { target: number })[]
+  const stated = [settings['ports'] ?? [], settings['expose'] ?? []].flat() as (string | number | { target: number })[]
   return stated.map((port) =>
     typeof port === 'object' ? port.target : Number.parseInt(String(port).split(':').at(-1)!),
   )

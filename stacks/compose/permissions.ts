@@ -4,16 +4,8 @@ import { stringsIn } from '#runtime/json-strings.ts'
 import { type ComposeService, isDockerSocket, networkOwner } from './compose-model.ts'
 import type { Outline } from './outline.ts'
 import type { Path } from './source-file.ts'
+import type { Permission } from './topology-schema.ts'
 
-export const permissions = [
-  'internet',
-  'internet-always',
-  'host-network',
-  'host-paths',
-  'privileged',
-  'docker-socket',
-] as const
-type Permission = (typeof permissions)[number]
 /** By service of the compose file. */
 export type Allowed = Readonly<Record<string, readonly Permission[]>>
 

@@ -11,7 +11,16 @@ import { statedSteering } from '#protocol/steering/settings.ts'
 import { positiveDurationText } from '#protocol/values.ts'
 import { workloadNames } from '#protocol/workload.ts'
 import { exactlyOne, httpWorkloadSchema } from './http-workload.ts'
-import { permissions } from './permissions.ts'
+
+const permissions = [
+  'internet',
+  'internet-always',
+  'host-network',
+  'host-paths',
+  'privileged',
+  'docker-socket',
+] as const
+export type Permission = (typeof permissions)[number]
 
 const names = z.array(z.string())
 const argv = z.array(scalar).min(1, 'expected a program and its arguments')

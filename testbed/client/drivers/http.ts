@@ -15,7 +15,7 @@ export function createHttpDriver(
 ): ConfiguredDriver {
   const session = new HttpSession(settings, observer)
   const last = settings.read.at(-1)!
-  const read = settings.read.with(-1, { ...last, absent: last.absent ?? [404] })
+  const read = [...settings.read.slice(0, -1), { ...last, absent: last.absent ?? [404] }]
   const needsId = JSON.stringify(read).includes('{id}')
   const invoke = invokeWith({
     async add({ key, value }, attempt) {
