@@ -1,6 +1,6 @@
 title: Move the database to a new address
 objectives: { app-recovery: 8s }
-load: { rate: 30/s, reads: 0.5 }
+load: { rate: 20/s, reads: 0.5 }
 method:
   - restart: apps # fills the DNS cache
   - fault: { id: failover, kind: database-failover, mode: new-address, downtime: 2s }

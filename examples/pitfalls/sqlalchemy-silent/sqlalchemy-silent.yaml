@@ -1,6 +1,6 @@
 title: Silence the app's connections
 objectives: { app-recovery: 8s }
-load: { rate: 30/s, reads: 0.5 }
+load: { rate: 20/s, reads: 0.5 }
 method:
   - hold: 3s
   - fault: { id: failover, kind: database-failover, mode: silent, downtime: 2s }
