@@ -6,12 +6,16 @@ import { type Redact, redactor } from '#runtime/secrets.ts'
 import { includesTarget, wanTarget } from '#protocol/service.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { listServices } from './registry.ts'
-import { readContainerFile } from './docker/docker-files.ts'
+import { readContainerFile, writeContainerFile } from './docker/docker-files.ts'
 import { findContainer, readInventory } from './docker/world-containers.ts'
 import { dockerAt } from './swarm/host-client.ts'
 import { parseVariables } from './topology-environment.ts'
 
 export const redactVariable = 'FIREDRILL_REDACT'
+/** In the WAN's volume: the secrets that were added after the world was created. */
+const addedSecretsFile = '/var/lib/firedrill/wan/added-secrets'
+
+const parseList = (json: string | null): string[] => z.array(z.string()).parse(JSON.parse(json || '[]'))
 
 /** Base64 protects the list from compose's interpolation. */
 export function secretsVariable(secrets: readonly string[]): Readonly<Record<string, string>> {
@@ -19,9 +23,14 @@ export function secretsVariable(secrets: readonly string[]): Readonly<Record<str
 }
 
 /** @param variables the WAN's environment as `NAME=value` entries */
-export function redactorOf(variables: readonly string[]): Redact {
+export async function redactorOf(wan: Dockerode.Container, variables: readonly string[]): Promise<Redact> {
   const json = Buffer.from(parseVariables(variables)[redactVariable] ?? '', 'base64').toString()
-  return redactor(z.array(z.string()).parse(JSON.parse(json || '[]')))
+  return redactor([json, await readContainerFile(wan, addedSecretsFile)].flatMap(parseList))
+}
+
+export async function storeSecrets(wan: Dockerode.Container, secrets: readonly string[]): Promise<void> {
+  const all = new Set([...parseList(await readContainerFile(wan, addedSecretsFile)), ...secrets])
+  await writeContainerFile(wan, addedSecretsFile, JSON.stringify([...all]))
 }
 
 /** Extends `redact` to the tokens and cookies that the load clients have received so far. */
@@ -46,7 +55,7 @@ export async function readRedactor(docker: Dockerode, world: string): Promise<Re
   const { containers, topology } = await readInventory(docker, world)
   const isForeign = topology === null || listServices(topology).some(({ kind }) => kind === 'pod')
   if (!isForeign && containers.every(({ service }) => service !== 'wan')) return redactor([])
-  const { id } = await findContainer(docker, world, wanTarget)
-  const redact = redactorOf((await docker.getContainer(id).inspect()).Config.Env)
+  const wan = docker.getContainer((await findContainer(docker, world, wanTarget)).id)
+  const redact = await redactorOf(wan, (await wan.inspect()).Config.Env)
   return topology === null ? redact : withIssuedSecrets(redact, docker, world, topology)
 }

@@ -100,6 +100,8 @@ export interface RunningWorld<T extends Topology = Topology> extends AsyncDispos
   prepareJob(image: string, signal: AbortSignal): Promise<Job>
   /** Replaces the stack's passwords with asterisks. `exec` output must pass through it before being stored. */
   redact(text: string): string
+  /** Adds to the secrets that are redacted when the world is next opened. Call it before a service can log them. */
+  storeSecrets(secrets: readonly string[]): Promise<void>
   /** Writes a small file into a container, even a stopped one. The parent folder must exist. */
   writeFile(target: Target, path: string, text: string): Promise<void>
   /** The target must own its network namespace, and may be stopped. Denying access also cuts open connections. */

@@ -9,7 +9,8 @@ import { loadDefinition } from './definition.ts'
 import type { ComposeWorld } from './health.ts'
 import { displayPath, reject } from './source-file.ts'
 
-async function tryWorkload({ topology, gateway }: ComposeWorld, { print, printNotice }: CommandContext): Promise<void> {
+async function tryWorkload(world: ComposeWorld, { print, printNotice }: CommandContext): Promise<void> {
+  const { topology, gateway } = world
   const { file, clients, secrets } = await loadDefinition(topology.file, undefined, topology.overrides)
   const area = areasOf(topology)[0]!
   if (!(area in clients)) reject(file, ['regions'], 'the regions have changed. Run firedrill up --recreate.')
@@ -19,6 +20,7 @@ async function tryWorkload({ topology, gateway }: ComposeWorld, { print, printNo
       reject(file, ['workload'], 'the world has no container for a command. Run firedrill up --recreate.')
     printNotice('The command keeps the arguments, image and environment with which the world was created.')
   }
+  await world.storeSecrets(secrets)
   const body = { driver, secrets }
   const call = { method: 'POST', path: '/trial', body, reply: trialReply, timeoutMs: 30_000 } as const
   const { exchanges, problem } = await gateway.control(`client.${area}`, call)

@@ -5,7 +5,8 @@ import type { Observer } from './drivers/driver.ts'
 import { createDriver } from './drivers/drivers.ts'
 import { createVerifier } from './verify.ts'
 
-const visibleWithinMs = 2000
+/** The whole command should take under 10 s, even if the app hangs. */
+const limits = { visibleWithinMs: 2000, timeLimitMs: 5000 }
 /** Characters per message. More is searched than shown, because truncating can split a secret. */
 const [searchedLength, shownLength] = [20_000, 3000]
 /** A token that a faulty login fails to capture is known only by its appearance. */
@@ -28,7 +29,7 @@ export async function runTrial(request: TrialRequest, clients: number, observer:
       exchanges.set(messages.join(), messages)
     },
   })
-  const problem = await createVerifier(driver, visibleWithinMs)()
+  const problem = await createVerifier(driver, limits)()
   driver.close()
   const redact = redactor(secrets)
   const show = (text: string): string => {

@@ -14,9 +14,6 @@ import {
   isShared,
 } from './drivers/driver.ts'
 
-/** The harness waits 15 s. */
-const timeLimitMs = 12_000
-
 const testValue = 7
 /** Too large for 32 bits. */
 const amount = 2 ** 50 + 1
@@ -47,10 +44,13 @@ async function verifyShared(
   }
 }
 
-/** @param visibleWithinMs how long a write may take to reach the replica that serves reads */
+/**
+ * @param visibleWithinMs how long a write may take to reach the replica that serves reads
+ * @param timeLimitMs for the whole test; the harness waits 15 s
+ */
 export function createVerifier(
   driver: ConfiguredDriver,
-  visibleWithinMs = 5000,
+  { visibleWithinMs = 5000, timeLimitMs = 12_000 } = {},
   onWritten?: (written: WrittenKey) => void,
 ): (request?: VerifyRequest) => Promise<VerifyProblem | null> {
   let hasPassed = false

@@ -54,7 +54,7 @@ import { type EngineInfo, type UnsupportedFault, unsupportedFaults } from './fau
 import { findService, hostOfTarget, listServices } from '../registry.ts'
 import { dockerAt, readHost } from '../swarm/host-client.ts'
 import { followHostEvents } from '../swarm/host-events.ts'
-import { redactorOf, withIssuedSecrets } from '../redact.ts'
+import { redactorOf, storeSecrets, withIssuedSecrets } from '../redact.ts'
 import { buildImages } from '../images/build-images.ts'
 import { createJob, runInToolbox } from './toolbox.ts'
 import { WanClient } from '../wan-client.ts'
@@ -346,6 +346,10 @@ export class DockerWorld implements RunningWorld {
     await this.on(target, (container) => streamLog(container, request))
   }
 
+  async storeSecrets(secrets: readonly string[]): Promise<void> {
+    if (secrets.length > 0) await this.on(wanTarget, (wan) => storeSecrets(wan, secrets))
+  }
+
   /** An app may log the tokens that it has issued. Concurrent calls share one update. */
   private async updateSecrets(): Promise<void> {
     this.secretsUpdate ??= withIssuedSecrets(this.redactStated, this.docker, this.name, this.topology)
@@ -408,7 +412,7 @@ export async function openWorldOn(docker: Dockerode, name: string): Promise<Dock
   return new DockerWorld({
     name,
     topology,
-    redact: redactorOf(facts.Config.Env),
+    redact: await redactorOf(container, facts.Config.Env),
     secrets,
     gateway: new DockerGateway(address),
     docker,

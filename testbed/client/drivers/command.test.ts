@@ -102,7 +102,7 @@ for (const [name, count, expected] of counters) {
       if (op === 'write' || op === 'increment') stored.set(key, value)
       print({ found: stored.has(key), value: op === 'count' ? count(stored.get(key)) : undefined })
     }
-    const problem = await createVerifier(await start(context, program, ['counter']), 0)()
+    const problem = await createVerifier(await start(context, program, ['counter']), { visibleWithinMs: 0 })()
     assert.match(problem === null ? 'passed' : `${problem.cause}: ${problem.message}`, expected)
   })
 }
@@ -117,7 +117,7 @@ const faults: Record<string, Program> = {
 }
 for (const [message, program] of Object.entries(faults)) {
   void test(`verification reports a faulty command: ${message}`, async (context) => {
-    const problem = await createVerifier(await start(context, program), 0)()
+    const problem = await createVerifier(await start(context, program), { visibleWithinMs: 0 })()
     assert.equal(problem?.cause, 'contract')
     assert.match(problem.message, new RegExp(message))
   })

@@ -9,7 +9,7 @@ import { firedrill } from '#test/rigs/firedrill.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
 
 const world = ['--world', testWorldName('http')]
-const anyToken = /ISSUED/
+const anyToken = /ISSUED|STATED/
 
 /** Logs its tokens, which expire after 2 s. It acknowledges the payments of three orders without storing them. */
 const app = `
@@ -17,6 +17,7 @@ const redis = new (require('/firedrill/node_modules/ioredis'))('db')
 async function handle({ url, headers }) {
   const [, action, argument] = url.split('/')
   if (action === 'health') return [200, await redis.ping()]
+  if (action === 'admin') return [200, console.log('admin used', headers.password)]
   if (action === 'login') {
     const grant = 'ISSUED' + crypto.randomUUID()
     console.log('granted', grant)
@@ -36,6 +37,13 @@ require('node:http').createServer(async (request, response) => {
 const compose = `services:
   db: { image: firedrill-redis, entrypoint: [redis-server, --save, '', --protected-mode, 'no'] }
   app: { image: firedrill-node, init: true, command: [node, /app.cjs], volumes: ['./app.cjs:/app.cjs:ro'] }
+`
+const runbook = `title: Hold
+load: { rate: 20/s, sample: 50 }
+objectives: { rpo: 0s }
+method:
+  - http: { url: 'http://app:8080/admin', headers: { Password: STATED-in-the-runbook } }
+  - hold: 10s
 `
 const head = `compose: docker-compose.yml
 regions: { local: [app, db] }
@@ -62,7 +70,7 @@ test('a workload with expiring tokens finds exactly the lost writes, and reveals
     'app.cjs': app,
     'docker-compose.yml': compose,
     'topology.yaml': `${head} { check: { get: 'http://app:8080/health' } }`,
-    'hold.yaml': 'title: Hold\nload: { rate: 20/s, sample: 50 }\nobjectives: { rpo: 0s }\nmethod: [hold: 10s]',
+    'hold.yaml': runbook,
   })
   const [topology, drills] = [join(folder, 'topology.yaml'), join(folder, 'drills')]
   const options = ['--topology', topology, '--no-dashboard']
@@ -73,7 +81,7 @@ test('a workload with expiring tokens finds exactly the lost writes, and reveals
   await assertPrints(0, /write\[1\]: POST .*"paid":1.*works/s, 'try-workload')
 
   await assertPrints(1, /FAIL/, 'run', join(folder, 'hold.yaml'), ...options, '--out', drills, '--recreate', '--yes')
-  await assertPrints(0, /granted \*{3}/, 'logs', 'app')
+  await assertPrints(0, /admin used \*{3}.*granted \*{3}/s, 'logs', 'app')
   const read = (name: string): string => readFileSync(join(drills, 'latest', name), 'utf8')
   assert.equal(journal.parse(JSON.parse(read('journal.json'))).rpo['database']?.lostCount, 3)
   assert.doesNotMatch(read('ops.ndjson'), /"status":401/)
