@@ -121,7 +121,7 @@ function appExits({ context, incident }: Outage, failover: FaultRecord): Causes 
   const [exit] = exitsDuring(context.record, failover)
   if (exit === undefined) return []
   const { container: service, exitCode, lastLines, atNs } = exit
-  const text = lastLines.findLast((line) => /^\S*(error|exception|panic)\b/i.test(line)) ?? lastLines.at(-1)
+  const text = lastLines.findLast((line) => /(error|exception|panic)(:|$)/i.test(line)) ?? lastLines.at(-1)
   const evidence = text === undefined ? null : { atMs: sinceMs(incident.cause.t0Ns, atNs), service, text }
   return [{ summary: `The app exited with code ${exitCode ?? 'unknown'}`, evidence, setting: null }]
 }

@@ -88,6 +88,7 @@ void test('with the fix and a write request, the app passes all four modes', asy
   const topology = join(project, 'firedrill.yaml')
   const requests = "  write: { put: 'http://app:8080/notes/{key}' }\n  read: { get: 'http://app:8080/notes/{key}' }"
   writeFileSync(topology, readFileSync(topology, 'utf8').replace(/^ {2}check:.*(\n {4}.*)*/m, requests))
+  assert.match(await firedrill(0, 'try-workload', '--world', world), /PUT .*\/notes\//)
   context.diagnostic(await firedrill(0, 'run', '--world', world))
   assert.deepEqual(resultsByMode(latestJournal()), {
     reset: 'met',
