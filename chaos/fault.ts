@@ -124,6 +124,8 @@ export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec> {
   isOptional?(spec: Spec): boolean
   /** Returns the reason why this world or machine does not support the fault, or null if it does. */
   impossible?(world: RunningWorld<T>, spec: Spec): Promise<string | null>
+  /** Runs before a drill that has the fault. @throws UserError if the fault would end that drill */
+  checkPrerequisites?(world: RunningWorld<T>, spec: Spec): Promise<void>
   /** The data that the other methods need. It is written to the ledger before `inject` is called. Default: the options. */
   detail?(topology: T, spec: Spec): Record<string, unknown>
   /**

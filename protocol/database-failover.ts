@@ -5,12 +5,14 @@ export const failoverModes = ['reset', 'silent', 'read-only', 'new-address'] as 
 export type FailoverMode = (typeof failoverModes)[number]
 
 /**
- * The TCP connections from the services in regions to the database. Those of load clients, and those that bypass the
- * fault, are not counted. Each old connection that a service still holds before the heal is `hung`, `active` or `idle`.
+ * The TCP connections from services and driver commands to the database's port. Each old connection that they still hold
+ * before the heal is `hung`, `active` or `idle`.
  */
 const appConnections = z.object({
-  /** Open at the fault. */
+  /** Open before the fault, and for longer than one request. */
   open: z.number(),
+  /** Of the open connections, those that had just carried a request. */
+  used: z.number(),
   /** Waiting for an acknowledgement or a reply that will never come. */
   hung: z.number(),
   /** Used since the database was back, which is possible only in the mode `read-only`. */

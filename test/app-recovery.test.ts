@@ -6,12 +6,14 @@ import { renderPlan } from '#harness/drill/plan.ts'
 import { renderJunit } from '#harness/report/junit.ts'
 import { renderMarkdown } from '#harness/report/markdown.ts'
 import { renderTerminalReport, renderTerminalSummary } from '#harness/report/screen.ts'
+import { loadTopology } from '#harness/runbook/topology-file.ts'
 import { loadRunbook, parseRunbook } from '#harness/runbook/validate.ts'
 import type { Journal, Verdict } from '#protocol/journal.ts'
 import { toDrillFiles } from './checker/as-files.ts'
 import { differences, journalFile } from './checker/journal-metrics.ts'
 import { computeCheckerMetrics } from './checker/metrics.ts'
 import { unsupportedVerdicts } from './checker/verdicts.ts'
+import { writeProject } from './fixtures/compose-project.ts'
 import { ns } from './fixtures/histories.ts'
 import { measure, phaseLengths } from './fixtures/measure.ts'
 import {
@@ -52,7 +54,8 @@ const apps: Readonly<Record<string, readonly [AppModel, Verdict, RegExp]>> = {
     /exited with code 1 \(app\.local: Error: read ECONNRESET/,
   ],
   'does not need the database': [{ respond: () => 'ok' }, 'unknown', /succeeded while the database was down/],
-  'bypasses its pool': [{ connections: { idle: 9 } }, 'unknown', /kept 9 broken connections/],
+  'bypasses a pool that has keepalives': [{ connections: { used: 0 } }, 'unknown', /none of the app's 10 open/],
+  'has a second, unused pool': [{ connections: { idle: 9 } }, 'unknown', /kept 9 broken connections/],
 }
 
 for (const [behavior, [model, verdict, expected]] of Object.entries(apps))
@@ -70,6 +73,43 @@ test('an app that acknowledges failed writes fails without an rpo objective', as
   const journal = checked(await modelledFailovers({ respond: recoversAfter(0, 'lost') }))
   assert.equal(journal.verdict, 'fail')
   assert.match(journal.objectives[0]!.measured, /\d+ acknowledged writes lost \(silent\)/)
+})
+
+test('idle read-only connections pass only in a pool that the workload covers and that discarded one', async () => {
+  const record = await modelledFailovers({})
+  const readOnlyResult = (...idle: number[]) => {
+    const faults = record.faults.map((fault, index) => ({
+      ...fault,
+      connections: { ...fault.connections!, idle: idle[index]! },
+    }))
+    return checked({ ...record, faults }).tables![0]!.rows[2]![1]
+  }
+  assert.equal(readOnlyResult(0, 0, 9, 0), 'met')
+  assert.equal(readOnlyResult(0, 0, 10, 0), 'unknown')
+  assert.equal(readOnlyResult(0, 9, 9, 9), 'unknown')
+})
+
+test('the summary explains all four modes', async () => {
+  const record = await modelledFailovers({})
+  const faults = record.faults.map((fault) => ({ ...fault, connections: { ...fault.connections!, hung: 1 } }))
+  assert.equal(renderTerminalSummary(measure({ ...record, faults }), '').match(/to the old server hung/g)?.length, 4)
+})
+
+test('a topology that hides connections from the fault is refused', async (context) => {
+  const check = "workload: { check: { get: 'http://app/' } }"
+  const refusals = [
+    ['', `regions: { local: [app, db] }\noutside: [worker]\n${check}`, /every service in a region.*worker/],
+    ['network_mode: service:db', `regions: { local: [app, db, worker] }\n${check}`, /database's network.*worker/],
+    ['', 'regions: { local: [app, db, worker] }\nworkload: postgres://db/app', /requests to the app/],
+  ] as const
+  for (const [setting, settings, expected] of refusals) {
+    const folder = writeProject(context, {
+      'docker-compose.yml': `services: { app: { image: notes, depends_on: [db] }, db: { image: postgres }, worker: { image: notes, ${setting} } }`,
+      'topology.yaml': `compose: docker-compose.yml\ndatabase: postgres://db/app\n${settings}`,
+    })
+    const topology = await loadTopology(`${folder}/topology.yaml`)
+    await assert.rejects(loadRunbook('database-failover', { ...withWrites, topology }), expected)
+  }
 })
 
 test('a pause between scattered errors is no recovery', async () => {

@@ -12,7 +12,8 @@ import { areasTable, incidentObjectivesTable, incidentsTable } from './incidents
 import { collectionTable, warningsOf } from './measurement-warnings.ts'
 import { checksTable, customStepsTable, faultsTable, metricFacts, objectiveFacts } from './results.ts'
 
-const maxMainDiagnoses = 3
+/** One for each mode of the runbook database-failover. */
+const maxMainDiagnoses = 4
 const maxLostWrites = 10
 
 /** The main diagnoses are that of the incident behind the RTO, followed by those that found a cause. */

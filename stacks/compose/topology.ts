@@ -26,7 +26,8 @@ export interface Instance extends Pick<Service, 'reserved'> {
   readonly networkOwner: string
 }
 
-export type ManagedDatabase = Readonly<{ product: 'postgres' | 'redis'; port: number }>
+/** `unobserved` lists the services whose connections a failover cannot break or count. */
+export type ManagedDatabase = Readonly<{ product: 'postgres' | 'redis'; port: number; unobserved: readonly string[] }>
 
 export type ComposeTopology = Topology &
   Readonly<{

@@ -141,7 +141,7 @@ function findMembers(context: Context, urls: readonly string[]): readonly Member
 
 /** Resolves the `database` key. */
 function findManagedDatabase(context: Context, url: string) {
-  const { file, settings } = context
+  const { file, settings, outline, instances } = context
   const path = ['database']
   for (const key of ['members', 'primary'] as const)
     if (settings[key] !== undefined) reject(file, [key], `"database" already names the only member. Remove "${key}".`)
@@ -153,7 +153,13 @@ function findManagedDatabase(context: Context, url: string) {
   if (instance === undefined || others.length > 0)
     reject(file, path, 'the URL must name one container. For a cluster, remove "database" and list its "members".')
   if (instance.site === null) reject(file, path, `${instance.service} is not in a region. Place it in one.`)
-  return { instance, port: hosts[0]!.port, product: scheme as 'postgres' | 'redis' }
+  if (kindOf(outline, instance) === 'balancer')
+    reject(file, path, `${instance.service} is a proxy. Name the database behind it; the app can keep using the proxy.`)
+  const unobserved = instances
+    .filter((other) => other !== instance && other.role !== 'job' && kindOf(outline, other) !== 'tool')
+    .filter(({ site, networkOwner }) => site === null || networkOwner === instance.networkOwner)
+    .map(({ service }) => service)
+  return { instance, port: hosts[0]!.port, product: scheme as 'postgres' | 'redis', unobserved }
 }
 
 /** The words of a workload that may name its hosts: all but credentials, schemes and paths. */
@@ -247,6 +253,6 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
     ...findEntryPoints(context, layout.regions),
     bypassed: findBypassed(context, members),
     roleProbe,
-    ...(managed && { database: { product: managed.product, port: managed.port } }),
+    ...(managed && { database: { product: managed.product, port: managed.port, unobserved: managed.unobserved } }),
   }
 }

@@ -95,8 +95,8 @@ class WorldFile {
         .map((each) => this.#host(each, { ...everywhere, ...lowPorts }, [targetName(each)])),
     ].filter(({ interfaces }) => interfaces.length > 0)
     this.#database = topology.database && this.#hostOf(serviceOf(membersOf(topology)[0]!))
-    for (const { network, ...own } of this.#database?.interfaces ?? [])
-      this.#databaseInterfaces.set(network, { ...own, spare: network.allocate() })
+    for (const { network, address } of this.#database?.interfaces ?? [])
+      this.#databaseInterfaces.set(network, { address, spare: network.allocate() })
   }
 
   build(): StackComposeFile {
@@ -243,7 +243,8 @@ class WorldFile {
     const { database } = this.#input.definition.topology
     const reachable = interfaces.flatMap(({ network }) => this.#databaseInterfaces.get(network) ?? [])
     if (database !== undefined) Object.assign(entry.environment, podVariables(database, reachable))
-    if (host === this.#database) Object.assign(entry, { command: ['firedrill-database', 'start'] })
+    const start = host === this.#database ? 'start' : 'start-peer'
+    if (reachable.length > 0) Object.assign(entry, { command: ['firedrill-database', start] })
     return [composeKey(pod), entry]
   }
 

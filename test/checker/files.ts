@@ -67,7 +67,8 @@ const fault = z.object({
   expired: z.boolean().optional(),
   momentary: z.boolean().optional(),
   unmonitoredMs: z.number().optional(),
-  databaseBackNs: monotonic.optional(),
+  mode: z.string().optional(),
+ databaseBackNs: monotonic.optional(),
   connections: z.record(text, natural).optional(),
 })
 export type RecordedFault = z.infer<typeof fault>

@@ -68,14 +68,18 @@ function unearnedRecoveries(
   const { faults, originNs, runbook } = files.record
   const at = (ns: string): number => nanoseconds(ns, BigInt(originNs))
   const results = journal.objectives.find(({ name }) => name === 'app-recovery')?.incidents ?? []
+  const wasDrained = faults.some(({ mode, connections }) => mode === 'silent' && connections?.['idle'] === 0)
   return faults
     .filter((fault) => results.some(({ id, status }) => id === fault.id && status === 'met'))
-    .flatMap(({ id, firstNs, databaseBackNs = firstNs, healBeganNs, connections }) => {
+    .flatMap(({ id, firstNs, databaseBackNs = firstNs, healBeganNs, connections, mode }) => {
       const [from, back, heal] = [at(firstNs), at(databaseBackNs), at(healBeganNs ?? firstNs)]
       const highMs = journal.incidents.find((incident) => incident.id === id)?.restoredRange?.highMs ?? Infinity
+      const { open = 0, used = 0, idle = 0 } = connections ?? {}
       const contradictions = {
         'took too long': highMs - (back - from) / 1e6 > Number(runbook.objectives?.['app-recovery'] ?? 10_000),
-        'left old connections': ['hung', 'active', 'idle', 'connecting'].some((state) => connections?.[state] !== 0),
+        'left old connections': ['hung', 'active', 'connecting'].some((state) => connections?.[state] !== 0),
+        'left untested connections': idle > 0 && !(mode === 'read-only' && idle < open && wasDrained),
+        'bypassed the pool': open > 0 && used === 0,
         'was not noticed': !counted.some(
           (op) =>
             op.intended > from &&

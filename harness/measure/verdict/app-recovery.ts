@@ -58,9 +58,15 @@ function findDoubt({ context: { record, operations } }: DrillMetrics, { fault }:
   const sent = operations.filter(({ kind, sentMs }) => kind === relevantKind && isWithin(sentMs, secondHalf))
   if (sent.length === 0) return 'too few requests while the database was down; raise load.rate'
   if (sent.some(({ outcome, doneMs }) => outcome === 'ok' && doneMs < down.toMs))
-    return 'requests succeeded while the database was down; use a URL that needs it'
+    return 'requests succeeded while the database was down; use a URL that needs it, over TCP'
   if (connections === undefined) return "the app's connections could not be counted"
-  const held = connections.hung + connections.connecting + connections.active + connections.idle
+  const { open, used, hung, connecting, active, idle } = connections
+  if (open > 0 && used === 0)
+    return `the workload used none of the app's ${formatCount(open, 'open connection')}; use requests that go through its pool`
+  // A last-in, first-out pool reaches its spare connections only when requests queue, as they do in the silent mode.
+  const isPoolCovered = record.faults.some((other) => other.mode === 'silent' && other.connections?.idle === 0)
+  const areIdleSpare = fault.mode === 'read-only' && idle < open && isPoolCovered
+  const held = hung + connecting + active + (areIdleSpare ? 0 : idle)
   return held === 0
     ? null
     : `the app kept ${formatCount(held, 'broken connection')}; use requests that go through its pool`

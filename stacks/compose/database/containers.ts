@@ -5,9 +5,8 @@ import type { ManagedDatabase } from '../topology.ts'
 
 export interface DatabaseInterface {
   readonly address: string
-  /** The address to which the mode `new-address` moves the aliases. */
+  /** The address to which the mode `new-address` moves the database's names. */
   readonly spare: string
-  readonly aliases: readonly string[]
 }
 
 /**
@@ -21,7 +20,6 @@ export function podVariables({ product, port }: ManagedDatabase, interfaces: rea
     SERVER_PORT: String(product === 'redis' ? failoverPorts.relay : port),
     ADDRESSES: interfaces.map(({ address }) => address).join(' '),
     SPARE_ADDRESSES: interfaces.map(({ spare }) => spare).join(' '),
-    MOVED_HOSTS: interfaces.map(({ spare, aliases }) => [spare, ...aliases].join(' ')).join('\n'),
   }
 }
 

@@ -44,9 +44,21 @@ export async function runInPods(world: ComposeWorld, pods: readonly Target[], ..
   return (await Promise.all(outputs)).join('')
 }
 
+/** A driver command shares its pod with the load client, whose connections do not count. */
+async function readDriverSockets(world: ComposeWorld, pod: Target): Promise<readonly AppSocket[]> {
+  const sockets = parseSockets(await runInPods(world, [pod], 'sockets'))
+  const argv = ['/opt/firedrill/busybox', 'sh', '-c', '/opt/firedrill/busybox ls -l /proc/[0-9]*/fd 2>&1']
+  const { stdout } = await world.exec({ site: pod.site, service: 'driver' }, argv)
+  if (!stdout.includes('socket:') || stdout.includes('Permission denied')) throw new EnvironmentError(`cannot list the sockets of driver.${pod.site}. Run its command as the image's user`)
+  return sockets.filter(({ inode }) => stdout.includes(`socket:[${inode}]`))
+}
+
 export async function readAppSockets(world: ComposeWorld): Promise<readonly AppSocket[]> {
-  const apps = (await otherPods(world)).filter(({ role }) => role === 'service')
-  return parseSockets(await runInPods(world, apps, 'sockets'))
+  const readings = (await otherPods(world)).map(async (pod) => {
+    if (pod.role === 'service') return parseSockets(await runInPods(world, [pod], 'sockets'))
+    return pod.role === 'client' && world.topology.driver === 'command' ? readDriverSockets(world, pod) : []
+  })
+  return (await Promise.all(readings)).flat()
 }
 
 /** @throws EnvironmentError */

@@ -10,7 +10,7 @@ import type { LedgerEntry } from '#protocol/wan.ts'
 import type { ComposeWorld } from '../health.ts'
 import { type ComposeTopology, membersOf } from '../topology.ts'
 import { administer, databasePod, expectState, otherPods, readAppSockets, runInPods } from './control.ts'
-import { type AppSocket, countHeld } from './sockets.ts'
+import { type AppSocket, countHeld, countPooled } from './sockets.ts'
 
 const options = {
   mode: z.enum(failoverModes).default('reset').describe('The fate of the connections that were open before.'),
@@ -18,8 +18,8 @@ const options = {
     .prefault('5s')
     .describe('The time until new connections work. The step ends then.'),
 }
-/** `open` counts the app's connections before the fault. The kernel sets `mark` on the connections that it admits. */
-const detail = z.object({ mode: options.mode, downtime: z.number(), open: z.number(), mark: z.string() })
+/** The kernel sets `mark` on the connections that it admits. */
+const detail = z.object({ mode: options.mode, downtime: z.number(), open: z.number(), used: z.number(), mark: z.string() })
 
 /** The state of a connection from before the fault, and that of a new one during the downtime. */
 const expectedStates = {
@@ -48,6 +48,13 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     if (topology.database === undefined) return []
     const member = targetName(membersOf(topology)[0]!)
     if (target !== member) return [{ key: 'target', expected: `expected the database, ${member}`, found: target }]
+    const { database, driver, apps = [], bypassed = [] } = topology
+    if (database.unobserved.length > 0) {
+      const expected = "expected every service in a region, and not in the database's network namespace"
+      return [{ key: 'kind', expected, found: `${database.unobserved.join(', ')}, whose connections cannot be tested` }]
+    }
+    if (driver === database.product && apps.length > 0 && apps.every((app) => bypassed.includes(app)))
+      return [{ key: 'kind', expected: 'expected a workload with requests to the app', found: "the database's URL" }]
     // The WAN has no routes for the spare addresses.
     if (mode === 'new-address' && topology.regions.length > 1)
       return [{ key: 'mode', expected: 'expected another mode, or a topology with one region', found: mode }]
@@ -55,10 +62,12 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     const expected = `expected at least ${formatMs(proofMs)} more than the downtime`
     return [{ key: 'for', expected, found: formatMs(durationMs) }]
   },
-  async survey(world, { mode }) {
+  checkPrerequisites,
+  async survey(world, spec) {
+    const first = await readEstablished(world)
     await expectState(world, 'canary', 'writable')
-    if (mode === 'read-only') await administer(world, 'check')
-    return { open: (await readEstablished(world)).length, mark: String(randomInt(1, 2 ** 31)) }
+    await checkPrerequisites(world, spec)
+    return { ...countPooled(first, await readEstablished(world)), mark: String(randomInt(1, 2 ** 31)) }
   },
   async inject(world, entry) {
     const { mode, mark } = detail.parse(entry.detail)
@@ -85,13 +94,13 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     return `during the downtime, ${during.join(' and ')}; after it, ${after.join(' and ')}`
   },
   async observe(world, entry, stage) {
-    const { mode, open } = detail.parse(entry.detail)
+    const { mode, open, used } = detail.parse(entry.detail)
     const downtime = downtimes.get(entry)
     if (downtime === undefined) return {}
     const { downUntilNs, backNs, oldSockets } = downtime
     if (stage === 'proven') return { mode, databaseDownUntilNs: `${downUntilNs}`, databaseBackNs: `${backNs}` }
     const held = countHeld(mode, oldSockets, await readAppSockets(world), await elapsedMs(world, backNs))
-    return { connections: { open: Math.max(open, oldSockets.length), ...held } }
+    return { connections: { open, used, ...held } }
   },
   probeEnded: async (world) => ((await hasRules(world)) ? null : "the rules in the database's pod are gone"),
   async heal(world, entry) {
@@ -102,6 +111,10 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     if ((await runInPods(world, await changedPods(world, entry), 'changes')) !== '') return null
     return `no rule is left, and ${await expectState(world, 'new', 'writable')}`
   },
+}
+
+async function checkPrerequisites(world: ComposeWorld, { mode }: { readonly mode: string }): Promise<void> {
+  if (mode === 'read-only') await administer(world, 'check')
 }
 
 /** Ends the downtime. Returns the interval in which new connections began to work. */

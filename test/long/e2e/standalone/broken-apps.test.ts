@@ -41,7 +41,7 @@ void test('a crash, hung connections, one bad connection and swallowed errors ea
 void test('a check that needs no database, or bypasses the pool, gives unknown', async () => {
   const journal = await drill('check.yaml', 'static bypass none', [
     /^reset unknown requests succeeded while the database was down/,
-    /^silent unknown the app kept 10 broken connections/,
+    /^silent unknown the workload used none of the app's 10 open connections/,
     /^read-only not tested/,
     /^new-address met/,
   ])

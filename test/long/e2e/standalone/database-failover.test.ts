@@ -108,9 +108,11 @@ for (const [name, product] of Object.entries(products))
         }
         assert.equal(await app('open/fresh/store'), 'ok')
         assert.equal((await resolve()) !== address, mode === 'new-address')
+        const query = "dns.resolve4('db', { ttl: true }, (_, [{ address, ttl }]) => console.log(address, ttl))"
+        assert.equal(await run('app', 'node', '-e', query), `${await resolve()} 5\n`)
         assert.equal((await run('db', ...product.shell, ...product.sessions)).includes('spare'), mode === 'read-only')
         const { connections } = await fault.observe!(world, entry, 'ending')
-        assert.deepEqual(connections, { open: 2, hung: 0, active: 0, idle: 0, connecting: 0, ...expected[mode].held })
+        assert.deepEqual({ ...connections, used: 0 }, { open: 2, used: 0, hung: 0, active: 0, idle: 0, connecting: 0, ...expected[mode].held })
 
         assert.deepEqual([await fault.probeEnded!(world, entry), await fault.isHealed(world, entry)], [null, null])
         await healFault(world, entry)
