@@ -40,7 +40,11 @@ const refusals: readonly (readonly [string, Record<string, string>, RegExp])[] =
     /topology.yaml:6:.*would not be checked/,
   ],
   ['a managed cluster', topology(/$/, 'database: postgres://db1,db2/app'), /topology.yaml:7:.*one container/],
-  ['a managed proxy', { ...compose('    image: pgbouncer'), ...topology(/$/, 'database: postgres://db3/app') }, /topology.yaml:7:.*db3 is a proxy/],
+  [
+    'a managed proxy',
+    { ...compose('    image: pgbouncer'), ...topology(/$/, 'database: postgres://db3/app') },
+    /topology.yaml:7:.*db3 is a proxy/,
+  ],
   ['a managed etcd', topology(/$/, 'database: etcd://db1'), /topology.yaml:7:.*only for Postgres and Redis/],
   ['a real database', topology(/$/, 'database: redis://:hunter2@example.com'), /topology.yaml:7:.*not a service/],
   ['an unplaced service', compose('  cache: { image: redis }'), /topology.yaml:3:.*not placed: cache/],

@@ -68,7 +68,7 @@ const fault = z.object({
   momentary: z.boolean().optional(),
   unmonitoredMs: z.number().optional(),
   mode: z.string().optional(),
- databaseBackNs: monotonic.optional(),
+  databaseBackNs: monotonic.optional(),
   connections: z.record(text, natural).optional(),
 })
 export type RecordedFault = z.infer<typeof fault>

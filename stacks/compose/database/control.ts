@@ -49,7 +49,8 @@ async function readDriverSockets(world: ComposeWorld, pod: Target): Promise<read
   const sockets = parseSockets(await runInPods(world, [pod], 'sockets'))
   const argv = ['/opt/firedrill/busybox', 'sh', '-c', '/opt/firedrill/busybox ls -l /proc/[0-9]*/fd 2>&1']
   const { stdout } = await world.exec({ site: pod.site, service: 'driver' }, argv)
-  if (!stdout.includes('socket:') || stdout.includes('Permission denied')) throw new EnvironmentError(`cannot list the sockets of driver.${pod.site}. Run its command as the image's user`)
+  if (!stdout.includes('socket:') || stdout.includes('Permission denied'))
+    throw new EnvironmentError(`cannot list the sockets of driver.${pod.site}. Run its command as the image's user`)
   return sockets.filter(({ inode }) => stdout.includes(`socket:[${inode}]`))
 }
 

@@ -19,7 +19,13 @@ const options = {
     .describe('The time until new connections work. The step ends then.'),
 }
 /** The kernel sets `mark` on the connections that it admits. */
-const detail = z.object({ mode: options.mode, downtime: z.number(), open: z.number(), used: z.number(), mark: z.string() })
+const detail = z.object({
+  mode: options.mode,
+  downtime: z.number(),
+  open: z.number(),
+  used: z.number(),
+  mark: z.string(),
+})
 
 /** The state of a connection from before the fault, and that of a new one during the downtime. */
 const expectedStates = {

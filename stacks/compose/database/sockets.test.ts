@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { countHeld, countPooled, parseSockets } from './sockets.ts'
 
-const sockets = parseSockets(`ESTAB 0      38     198.18.0.2:4001 198.18.0.3:5432 ino:71 sk:1 cubic lastsnd:900 lastrcv:9000
+const sockets =
+  parseSockets(`ESTAB 0      38     198.18.0.2:4001 198.18.0.3:5432 ino:71 sk:1 cubic lastsnd:900 lastrcv:9000
 ESTAB 0      0      198.18.0.2:4002 198.18.0.3:5432 ino:72 sk:1 cubic lastsnd:8000 lastrcv:9000
 ESTAB 0      0      [::ffff:198.18.0.2]:4003 [::ffff:198.18.0.3]:5432 ino:73 sk:1 cubic lastsnd:9004 lastrcv:9000
 ESTAB 0      12     198.18.0.2:4004 198.18.0.4:5432 ino:74 sk:1 cubic
