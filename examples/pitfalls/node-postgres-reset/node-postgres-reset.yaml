@@ -7,3 +7,8 @@ method:
   - { hold: 12s, until: recovered }
   - heal: failover
   - restart: apps
+  # The app survives if no connection is idle at that instant.
+  - fault: { id: again, kind: database-failover, mode: reset, downtime: 2s }
+  - { hold: 12s, until: recovered }
+  - heal: again
+  - restart: apps
