@@ -10,7 +10,7 @@ import { describeInternetAccess } from './external-hosts.ts'
 import { type ComposeWorld, findHealthProblems, readMembers } from './health.ts'
 import { checkHosts } from './hosts.ts'
 import { displayPath, reject } from './source-file.ts'
-import { verifyWorkload, waitUntilReady } from './startup.ts'
+import { isStarting, verifyWorkload, waitUntilReady } from './startup.ts'
 import { dataSetName, servingRegions } from './steering.ts'
 import { composeServices, type ComposeTopology, membersOf } from './topology.ts'
 import { addCommands } from './try-workload.ts'
@@ -20,6 +20,7 @@ async function findProblems(world: ComposeWorld): Promise<readonly string[]> {
   const problems = await findHealthProblems(world)
   // Without a built-in role probe, only a write shows that a member has rejoined.
   const needsWrite = problems.length === 0 && topology.roleProbe !== 'client'
+  if (needsWrite && (await isStarting(world))) return ['the stack has not finished starting']
   const own = needsWrite ? await verifyWorkload(world, { withSetup: false }) : problems
   return own.length > 0 ? own.map(({ message }) => message) : steeringProblems(world, servingRegions(topology))
 }

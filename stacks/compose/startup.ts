@@ -100,6 +100,34 @@ function internetUsers({ topology, outline }: Definition, access: 'startup' | 'a
     .map(({ site, service }) => ({ site, service: site === null ? service : podOf(service) }))
 }
 
+/** @param sockets the contents of /proc/net/tcp and tcp6. Loopback addresses, which Docker's resolver uses, do not count */
+export function isListening(sockets: string): boolean {
+  const addresses = sockets.match(/\w+(?=:\w+ 0+:0000 0A )/g) ?? []
+  return addresses.some((address) => !/7F$|^0+1000000$/.test(address))
+}
+
+/** Finds the services that may still need the internet. Sends no request, which an app could forward to a real server. */
+async function findStarting(world: ComposeWorld): Promise<readonly HealthProblem[]> {
+  const problems = (await findHealthProblems(world)).filter(({ isOfContainer }) => isOfContainer)
+  const containers = await world.containers()
+  for (const target of world.topology.instances) {
+    const { source, site, networkOwner, role } = target
+    if (problems.length > 0) break
+    if (role === 'job' || internetAccessOf(world.topology.allow, source) !== 'startup') continue
+    if (findContainer(containers, target)?.health !== undefined) continue
+    const owner = site === null ? target : { site, service: podOf(networkOwner) }
+    const sockets = await world.exec(owner, ['cat', '/proc/net/tcp', '/proc/net/tcp6']).catch(() => null)
+    const message = `${source} is not listening on a port (if it never does, give it a health check, which shows when its internet access can end)`
+    if (!isListening(sockets?.stdout ?? '')) problems.push({ target, message })
+  }
+  return problems
+}
+
+/** While this is true, services may have internet access, and only the startup may use the workload. */
+export async function isStarting(world: ComposeWorld): Promise<boolean> {
+  return (await world.wan.linkChanges()).some(({ id }) => id === startupChange)
+}
+
 /** Adds the place in the user's files, and the end of the container's log. */
 async function explain(
   world: ComposeWorld,
@@ -183,20 +211,39 @@ export async function findUnsharedKeys(world: ComposeWorld, keys: ReadonlyMap<Ar
   return (await Promise.all(problems)).flat()
 }
 
+/** @throws EnvironmentError if a container exits, or if a problem remains after `ready-within` */
+async function waitUntilResolved(
+  world: ComposeWorld,
+  definition: Definition,
+  { signal, note, isNew }: ReadyOptions,
+  findProblems: (world: ComposeWorld) => Promise<readonly HealthProblem[]>,
+): Promise<void> {
+  const withinMs = definition.settings['ready-within']
+  let problems: readonly HealthProblem[] = []
+  const poll = async (): Promise<readonly string[]> => {
+    await refuseExited(world, definition)
+    problems = await findProblems(world)
+    return problems.map(({ message }) => message)
+  }
+  const isHopeless = isNew ? undefined : watchRivalPrimaries(world)
+  const unmet = await waitUntil(poll, withinMs, signal, note, pollIntervalMs, isHopeless)
+  if (unmet.length === 0) return
+  if (await isHopeless?.()) throw new EnvironmentError(`nothing demotes the second primary: ${unmet.join('; ')}`)
+  const message = `the stack is not ready after ${withinMs / 1000} s: ${unmet.join('; ')}. If it needs more time, raise "ready-within".`
+  throw await explain(world, definition, { target: problems[0]?.target, message })
+}
+
 /** Returns the key that each client wrote. */
 async function waitUntilUsable(
   world: ComposeWorld,
   definition: Definition,
-  { signal, note, isNew }: ReadyOptions,
+  options: ReadyOptions,
 ): Promise<ReadonlyMap<Area, WrittenKey>> {
   const keys = new Map<Area, WrittenKey>()
-  const withinMs = definition.settings['ready-within']
-  let problems: readonly HealthProblem[] = []
   const hint = world.topology.driver === 'http' ? trialHint : ''
   let failingSinceMs: number | null = null
-  const poll = async (): Promise<readonly string[]> => {
-    await refuseExited(world, definition)
-    problems = await findHealthProblems(world)
+  await waitUntilResolved(world, definition, options, async () => {
+    const problems = await findHealthProblems(world)
     // Jobs and health checks may still be creating users and tables. A failed role probe may mean a wrong password.
     const workload = problems.every(({ isOfContainer }) => isOfContainer !== true)
       ? await verifyWorkload(world, { withSetup: true }, keys)
@@ -205,15 +252,9 @@ async function waitUntilUsable(
     failingSinceMs = permanent === undefined ? null : (failingSinceMs ?? performance.now())
     if (permanent !== undefined && performance.now() - (failingSinceMs ?? 0) > workloadErrorGraceMs)
       throw await explain(world, definition, { ...permanent, message: permanent.message + hint })
-    problems = permanent === undefined ? [...problems, ...workload.slice(0, 1)] : [permanent]
-    return problems.map(({ message }) => message)
-  }
-  const isHopeless = isNew ? undefined : watchRivalPrimaries(world)
-  const unmet = await waitUntil(poll, withinMs, signal, note, pollIntervalMs, isHopeless)
-  if (unmet.length === 0) return keys
-  if (await isHopeless?.()) throw new EnvironmentError(`nothing demotes the second primary: ${unmet.join('; ')}`)
-  const message = `the stack is not ready after ${withinMs / 1000} s: ${unmet.join('; ')}. If it needs more time, raise "ready-within".`
-  throw await explain(world, definition, { target: problems[0]?.target, message })
+    return permanent === undefined ? [...problems, ...workload.slice(0, 1)] : [permanent]
+  })
+  return keys
 }
 
 /** @throws EnvironmentError if the stack or its workload does not work, or if traffic bypasses the WAN */
@@ -222,12 +263,14 @@ export async function waitUntilReady(
   definition: Definition,
   options: ReadyOptions,
 ): Promise<readonly Region[]> {
-  if (options.isNew) await waitUntilUsable(world, definition, options)
+  const online = internetUsers({ ...definition, topology: world.topology }, 'startup')
+  if (options.isNew && online.length > 0) await waitUntilResolved(world, definition, options, findStarting)
   // Also in an existing world, whose startup may have been interrupted.
-  for (const target of internetUsers({ ...definition, topology: world.topology }, 'startup')) {
+  for (const target of online) {
     await world.setInternetAccess(target, false)
     if (target.site !== null) await world.exec(target, ['firedrill-pod', 'offline'])
   }
+  if (options.isNew) await waitUntilUsable(world, definition, options)
   await world.wan.removeLinkChange(startupChange)
   await proveWanPath(world)
   const keys = await waitUntilUsable(world, definition, options)

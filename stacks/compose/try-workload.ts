@@ -8,6 +8,7 @@ import { UserError } from '#runtime/errors.ts'
 import { loadDefinition } from './definition.ts'
 import type { ComposeWorld } from './health.ts'
 import { displayPath, reject } from './source-file.ts'
+import { isStarting } from './startup.ts'
 
 async function tryWorkload(world: ComposeWorld, { print, printNotice }: CommandContext): Promise<void> {
   const { topology, gateway } = world
@@ -38,6 +39,8 @@ export async function addCommands(program: Command, context: CommandContext): Pr
       context.inWorld(name, 'try-workload', async (world) => {
         if (world.topology.stack !== 'compose')
           throw new UserError(`world ${name} does not run a compose stack; choose another with --world`)
+        if (await isStarting(world as ComposeWorld))
+          throw new UserError(`world ${name} has not finished starting; run firedrill up first`)
         await tryWorkload(world as ComposeWorld, context)
       }),
     )

@@ -23,16 +23,31 @@ while sleep 0.2; do
   timeout 1 bash -c "echo $1 >/dev/tcp/$MAIL_HOST/$PORT"
 done 2>/dev/null`
 
+/** Has no health check, starts with a slow download, and forwards each request before it responds. */
+const app = `const send = (word) => new Promise((resolve) =>
+  require('net').connect(process.env.PORT, process.env.MAIL_HOST).setTimeout(100, resolve)
+    .on('error', resolve).on('close', resolve).end(word + ' '))
+const keys = new Set()
+const server = require('http').createServer(async ({ method, url }, response) => {
+  await send('forwarded')
+  if (method === 'PUT') keys.add(url)
+  response.writeHead(keys.has(url) ? 200 : 404).end(keys.has(url) ? url.slice(1) : '')
+})
+setTimeout(() => send('download').then(() => server.listen(8080)), 20_000)`
+
 function createProject(context: TestContext, port: number) {
   context.after(() => firedrill('down', '--world', name))
   const folder = writeProject(context, {
     'send.sh': sender,
+    'app.cjs': app,
     'docker-compose.yml': `x-sender: &sender
   image: firedrill-debian
   environment: { MAIL_HOST: ${host}, PORT: ${port} }
   volumes: ['./send.sh:/send.sh:ro', './sockets:/sockets:ro', './data:/data']
+  healthcheck: { test: 'true', interval: 3s }
 services:
   redis: { image: firedrill-redis, entrypoint: [redis-server, --save, '', --protected-mode, 'no'], healthcheck: { test: 'true', interval: 1s } }
+  app: { <<: *sender, image: firedrill-node, command: node /app.cjs, volumes: ['./app.cjs:/app.cjs'], healthcheck: { disable: true } }
   closed: { <<: *sender, command: bash /send.sh closed }
   startup: { <<: *sender, command: bash /send.sh startup }
   outside: { <<: *sender, command: bash /send.sh outside }
@@ -42,12 +57,14 @@ services:
     command: bash -c 'echo job >/dev/tcp/${host}/${port}'
     depends_on: { redis: { condition: service_healthy } }`,
     'topology.yaml': `compose: docker-compose.yml
-regions: { local: [redis, closed, startup, always] }
+regions: { local: [redis, app, closed, startup, always] }
 outside: [outside]
 jobs: [job]
-workload: redis://redis
+members: [redis]
+primary: none
+workload: { write: { put: 'http://app:8080/{key}' }, read: { get: 'http://app:8080/{key}' } }
 mounts: { ./data: empty }
-allow: { startup: [internet], outside: [internet], job: [internet], always: [internet-always] }
+allow: { app: [internet], startup: [internet], outside: [internet], job: [internet], always: [internet-always] }
 external-hosts: [${host}]`,
     'drill.yaml': `title: Check the mounts
 load: { rate: 20/s }
@@ -84,7 +101,7 @@ test('only permitted services reach this machine, and only for as long as permit
   )
 
   await succeed('up', ...options)
-  assert.deepEqual(takeSenders(), ['always', 'job', 'outside', 'startup'])
+  assert.deepEqual(takeSenders(), ['always', 'download', 'job', 'outside', 'startup'])
   await succeed(...run)
   assert.deepEqual(takeSenders(), ['always'])
   assert.deepEqual(readdirSync(join(folder, 'data')), ['old'])
