@@ -51,7 +51,6 @@ export function sectionsOf(journal: Journal, changed: readonly string[], maxInci
     tableSection('checks', checksTable(journal)),
     tableSection('faults', faultsTable(journal)),
     tableSection('operations', collectionTable(journal)),
-    { id: 'topology', title: 'Topology', facts: [{ label: 'world', text: world }] },
     { id: 'environment', title: 'Environment', facts: environmentFacts(journal) },
   ]
   return [
@@ -72,6 +71,8 @@ export function sectionsOf(journal: Journal, changed: readonly string[], maxInci
     ...resultSections(journal),
     { id: 'loss', title: 'Data loss', facts: lost === '' ? [] : [{ label: 'first lost writes', text: lost }] },
     tableSection('steps', customStepsTable(journal)),
+    // Not an appendix, because every report must state the stack's permissions.
+    { id: 'topology', title: 'Topology', facts: [{ label: 'world', text: world }] },
     ...appendices.map((section) => ({ ...section, isAppendix: true })),
     { id: 'drill', title: 'About this drill', facts: drillFacts(journal) },
   ]
