@@ -2,7 +2,7 @@
 import { z } from 'zod'
 import { lineOfText } from './names.ts'
 
-export const regularExpression = z.string().superRefine((source, context) => {
+const expression = z.string().superRefine((source, context) => {
   try {
     if (new RegExp(source).test('')) context.addIssue('expected a regular expression that does not match an empty line')
   } catch (error) {
@@ -12,13 +12,13 @@ export const regularExpression = z.string().superRefine((source, context) => {
 
 export const logPattern = z
   .strictObject({
-    match: regularExpression,
+    match: expression,
     phase: lineOfText.optional(),
     cause: lineOfText.optional(),
     setting: lineOfText.optional(),
     when: z.enum(['no-failover', 'primary-available', 'lost-in-failover', 'lost-in-restart']).optional(),
-    after: regularExpression.optional(),
-    unless: regularExpression.optional(),
+    after: expression.optional(),
+    unless: expression.optional(),
     'members-only': z.boolean().optional(),
     'min-seconds': z.number().positive().optional(),
     repeats: z.boolean().optional(),

@@ -18,5 +18,3 @@ patterns:
   - match: 'NotWritablePrimary'
     when: primary-available
     cause: Writes were sent to a secondary although there was a primary
-init:
-  primary: "{ exec: [mongosh, --quiet, --eval, 'quit(db.hello().isWritablePrimary ? 0 : 1)'] }"

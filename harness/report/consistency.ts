@@ -53,12 +53,7 @@ export function resultSections(journal: Journal): readonly Section[] {
       tables: examples.filter(({ isFirstOfKind }) => !isFirstOfKind),
       isAppendix: true,
     },
-    ...(journal.tables ?? []).map((table, index) => ({
-      id: `table-${index}`,
-      title: table.title,
-      tables: [table],
-      isInSummary: table.isInSummary,
-    })),
+    ...(journal.tables ?? []).map((table, index) => ({ id: `table-${index}`, title: table.title, tables: [table] })),
     {
       id: 'steering',
       title: 'Traffic steering',
@@ -77,10 +72,7 @@ export function resultLines(journal: Journal): readonly string[] {
 /** A label and a text for each line of the tables that belong in the terminal summary. */
 export function summarizeTables({ tables = [] }: Pick<Journal, 'tables'>): readonly (readonly [string, string])[] {
   return tables.flatMap(({ title, columns, rows, isInSummary }) => {
-    const leftColumns = rows.flat().some((cell) => typeof cell === 'number') ? 1 : columns.length
-    const lines = isInSummary
-      ? renderTable([columns, ...rows.map((row) => row.map(String))], leftColumns).split('\n')
-      : []
+    const lines = isInSummary ? renderTable([columns, ...rows.map((row) => row.map(String))]).split('\n') : []
     return lines.map((line, index) => [index === 0 ? title : '', line] as const)
   })
 }

@@ -4,26 +4,25 @@ import { appendFileSync, mkdirSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { threeDatabases, threeRegions, writeProject } from '#test/fixtures/compose-project.ts'
-import { copiesOn, mountedFileVersions, supportsSubpath } from './bind-mounts.ts'
+import { mountedFileVersions, planCopies } from './bind-mounts.ts'
 import { composeProject } from './compose-model.ts'
 import { loadDefinition } from './definition.ts'
 import { buildWorldFile } from './world-file.ts'
 
-async function derive(context: TestContext, more: string, topology = threeRegions, root: string | null = '/docker') {
+async function derive(context: TestContext, more: string, topology = threeRegions) {
   const folder = writeProject(context, { 'docker-compose.yml': threeDatabases + more, 'topology.yaml': topology })
   const definition = await loadDefinition(join(folder, 'topology.yaml'), {})
   const project = { name: 'shop', ...composeProject.parse(definition.outline.files[0]?.data) }
   const image = { reference: 'postgres', volumes: ['/declared'], contents: '' }
-  const copied = copiesOn(undefined, definition.topology, definition.mounts, false)
   const input = {
     definition,
     project,
     images: { services: { db1: image, db2: image, db3: image, names: image }, driver: image },
-    copies: [{ root, mounts: copied }],
+    copies: [{ root: '/docker', paths: planCopies(project, definition, false) }],
     secrets: [],
   }
   return {
-    copied,
+    project,
     ...buildWorldFile(input, { world: 'w', creationId: 'id', prefixes: ['198.18.0', '198.18.1'], tag: 'tag' }),
   }
 }
@@ -57,7 +56,7 @@ networks: { default: { external: true, name: production } }`,
 test("no mount can write to the user's files or volumes", async (context) => {
   const data = writeProject(context, { config: '' })
   mkdirSync(join(data, 'shared/part'), { recursive: true })
-  const { services, volumes, copied } = await derive(
+  const { services, volumes, project } = await derive(
     context,
     `    volumes: [${data}/shared:/a, ${data}/shared/part:/b:ro, ${data}/absent:/c:ro, ${data}/config:/d:ro, real:/e, bound:/f]
 volumes:
@@ -72,7 +71,7 @@ volumes:
       `${copy}/shared:/a:rw`,
       `${copy}/shared/part:/b:ro`,
       `${copy}/absent:/c:ro`,
-      `${copy}/config:/d:ro`,
+      `${data}/config`,
       'stack-real',
       'stack-bound',
       'db3-south-6',
@@ -80,21 +79,11 @@ volumes:
   )
   assert.doesNotMatch(JSON.stringify(volumes), /production|external/)
 
-  const before = mountedFileVersions(copied, [])
+  const before = mountedFileVersions(project)
   appendFileSync(join(data, 'config'), 'changed')
-  assert.notDeepEqual(mountedFileVersions(copied, []), before)
+  assert.notDeepEqual(mountedFileVersions(project), before)
   appendFileSync(join(data, 'shared/.hidden'), 'changed')
-  assert.match(mountedFileVersions(copied, []).join(), /\.hidden 7 /)
-  assert.doesNotMatch(mountedFileVersions(copied, [`${data}/shared`]).join(), /hidden/)
-})
-
-test("a recent engine mounts a copy as a subpath, without Docker's data folder", async (context) => {
-  const { services } = await derive(context, '    volumes: [/absent/a:/a:ro]', threeRegions, null)
-  assert.partialDeepStrictEqual(services['db3-south']?.['volumes'], [
-    { type: 'volume', source: 'copies', target: '/a', read_only: true, volume: { subpath: 'absent/a', nocopy: true } },
-  ])
-  assert.ok(supportsSubpath('26.1.5+dfsg1', 'v2.40.3-desktop.1') && supportsSubpath('28.5.0', '5.5.1'))
-  assert.ok(!supportsSubpath('25.0.1', '5.5.1') && !supportsSubpath('28.5.0', '2.9.0'))
+  assert.match(mountedFileVersions(project).join(), /\.hidden 7 /)
 })
 
 test('refuses a writable system folder and a subnet without room', async (context) => {
@@ -127,13 +116,9 @@ test('no network namespace has a DNS server outside the world', async (context) 
     assert.deepEqual(each['dns'], 'network_mode' in each ? undefined : ['10.9.0.253'], name)
 })
 
-test('only a service with internet access keeps its DNS servers, and its networks stay internal', async (context) => {
-  const { services, networks } = await derive(context, '    dns: 8.8.8.8', `${threeRegions}allow: { db3: [internet] }`)
-  assert.equal(networks['stack-default']?.['internal'], true)
-  assert.deepEqual(
-    [services['pod-db3-south']?.['dns'], services['pod-db1-east']?.['dns']],
-    ['8.8.8.8', ['198.18.0.253']],
-  )
+test('allow: [internet] leaves the DNS servers unchanged', async (context) => {
+  const { services } = await derive(context, '    dns: 8.8.8.8', `${threeRegions}allow: [internet]`)
+  assert.deepEqual([services['pod-db3-south']?.['dns'], services['pod-db1-east']?.['dns']], ['8.8.8.8', undefined])
 })
 
 test('refuses a service with a reserved label', async (context) => {

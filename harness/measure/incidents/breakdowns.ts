@@ -131,9 +131,7 @@ function undisturbed(operations: readonly ClientOperation[], spans: readonly Spa
 export function endsInOutage({ services, load }: MeasurementContext, area: Area): boolean {
   const service = services.get(area)?.service
   if (service === undefined) return false
-  const bad = service
-    .bad()
-    .filter(({ intendedMs }) => intendedMs >= load.toMs - 2 * windowMs && intendedMs <= load.toMs)
+  const bad = service.bad().filter(({ intendedMs }) => intendedMs >= load.toMs - 2 * windowMs)
   return isOutage(service, bad[0]?.intendedMs ?? load.toMs, bad.at(-1)?.intendedMs ?? load.toMs)
 }
 

@@ -26,7 +26,6 @@ import { type AnalyzedMetrics, internalMetrics, journalMetrics, reportDetails } 
 import { objectiveResults } from './objectives.ts'
 import { Reasons } from './reasons.ts'
 import { sampleChecks } from './sample-checks.ts'
-import { appRecovery } from './app-recovery.ts'
 
 function checkNoSplitBrain({ context, split }: DrillMetrics): readonly Check[] {
   if (split === null) return []
@@ -53,7 +52,7 @@ function checksOf(metrics: AnalyzedMetrics): Check[] {
     checkNoDuplicateOperations(account),
     ...checkNoSplitBrain(metrics),
     ...checkEarlierData(context),
-    ...(context.stack.isAvailabilityOnly ? [] : workloadChecks(context)),
+    ...workloadChecks(context),
     ...(metrics.analysis.checks ?? []),
     checkFaultsStayedActive(record, healed),
     checkNoUnexplainedOutage(metrics),
@@ -71,9 +70,7 @@ function checksOf(metrics: AnalyzedMetrics): Check[] {
 export function reachVerdict(metrics: AnalyzedMetrics): Journal {
   const { record } = metrics.context
   const reasons = new Reasons()
-  const recovery = appRecovery(metrics)
   const objectives = [
-    ...recovery.objectives,
     ...objectiveResults(metrics),
     ...consistencyObjectives(metrics.context, metrics.staleReads),
     ...evaluateExpectations(metrics),
@@ -91,7 +88,6 @@ export function reachVerdict(metrics: AnalyzedMetrics): Journal {
     objectives,
     findings: findingsOf(metrics, objectives),
     ...journalMetrics(metrics, reasons),
-    tables: [...recovery.tables, ...(record.tables ?? []), ...(metrics.analysis.tables ?? [])],
     ...internalMetrics(metrics.analysis.metrics, reasons),
     unknown: reasons.unknown,
     unverified: reasons.unverified,
