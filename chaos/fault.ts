@@ -2,6 +2,7 @@
 import type { z } from 'zod'
 import type { Topology } from '#protocol/topology.ts'
 import type { FaultSettings, FaultSpec } from '#protocol/faults.ts'
+import type { FaultRecord } from '#protocol/journal.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { UserError } from '#runtime/errors.ts'
@@ -123,6 +124,8 @@ export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec> {
   isOptional?(spec: Spec): boolean
   /** Returns the reason why this world or machine does not support the fault, or null if it does. */
   impossible?(world: RunningWorld<T>, spec: Spec): Promise<string | null>
+  /** Runs before a drill that has the fault. @throws UserError if the fault would end that drill */
+  checkPrerequisites?(world: RunningWorld<T>, spec: Spec): Promise<void>
   /** The data that the other methods need. It is written to the ledger before `inject` is called. Default: the options. */
   detail?(topology: T, spec: Spec): Record<string, unknown>
   /**
@@ -138,6 +141,8 @@ export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec> {
    * @throws FaultUnproven
    */
   prove(world: RunningWorld<T>, entry: LedgerEntry): Promise<string>
+  /** Returns further evidence for a drill's record: after `prove`, and again just before the heal. */
+  observe?(world: RunningWorld<T>, entry: LedgerEntry, stage: 'proven' | 'ending'): Promise<Partial<FaultRecord>>
   /**
    * Decides from a snapshot of the world whether any part of the fault has ended. Pure. A fault with neither this method
    * nor `probeEnded` is instantaneous.

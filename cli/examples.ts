@@ -9,7 +9,7 @@ export const helpExamples: Readonly<Record<string, readonly string[]>> = {
     'run --all --yes --junit junit.xml',
   ],
   list: ['list --topology examples/etcd/topology.yaml', 'list topologies', 'list faults partition'],
-  init: ['init gamedays', 'init --from docker-compose.yml'],
+  init: ['init', 'init --url http://app:8080/items', 'init --from deploy/compose.yaml'],
   validate: ['validate gamedays', 'validate region-loss --topology topology.yaml --json'],
   report: [
     'report --verbose',

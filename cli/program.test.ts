@@ -21,7 +21,10 @@ async function parseOptions(line: string): Promise<Record<string, unknown>> {
 }
 
 for (const [line, expected] of [
-  ['--help', /^Drills:\n {2}run [^]*^Commands of the reference stack:\n( {2}\w.*\n)+\nExamples:/m],
+  [
+    '--help',
+    /^Drills:\n {2}run [^]*^Commands of the reference stack:\n( {2}\w.*\n)+\n.*compose stack:\n {2}try-workload .*\n\nExamples:/m,
+  ],
   ['help run', /^Usage: firedrill run [^]*Examples:/],
   ['help fault inject', /^Usage: firedrill fault inject /],
   ['list', /^region-loss +Lose the primary region \[any-stack\]$/m],

@@ -6,6 +6,7 @@ import { formatProblem } from '#harness/runbook/problems.ts'
 import { parseValueOrText } from '#harness/runbook/read-yaml.ts'
 import { checkTopology, loadTopology, withOverrides } from '#harness/runbook/topology-file.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
+import { findTopology, topologyName } from './project.ts'
 
 export interface TopologyOptions {
   readonly topology?: string
@@ -34,7 +35,13 @@ export function steeringModeOption(): Option {
 }
 
 export function addTopologyFile(command: Command): Command {
-  return command.option('--topology <name>', 'built-in topology or a YAML file')
+  // `doctor` must work while Compose is missing or the project's topology is incomplete.
+  if (command.name() === 'doctor') return command.option('--topology <name>', 'built-in topology or a YAML file')
+  return command
+    .option('--topology <name>', `built-in topology or a YAML file (default: the nearest ${topologyName})`)
+    .hook('preAction', () => {
+      command.setOptionValue('topology', findTopology(command.opts<TopologyOptions>().topology))
+    })
 }
 
 export function collectRepeatedOption(value: string, previous: readonly string[]): readonly string[] {

@@ -11,6 +11,7 @@ export { readSourceFile, type SourceFile } from './runbook/source-file.ts'
 
 // Containers.
 export type { DockerAt, PrepareContext, PreparedStack, ReadyOptions, StartContext } from '#world/deployment.ts'
+export { composeCli } from '#world/docker/compose.ts'
 export { DecisionNeeded } from '#world/existing.ts'
 export type { Gateway, GatewayCall } from '#world/gateway.ts'
 export { readClockOffset } from '#world/host-clocks.ts'

@@ -5,10 +5,11 @@ import type { RunningWorld } from '#world/running-world.ts'
 import type { ActionSpec, RunbookDefaults } from '#protocol/runbook.ts'
 import type { DataSets, Roles } from '#protocol/data-set.ts'
 import { labelledConditions } from '#runtime/wait.ts'
-import { registerDeployment } from '#world/registry.ts'
+import { listServices, registerDeployment } from '#world/registry.ts'
 import { operatorCommands } from '#protocol/names.ts'
 import type { Stack, StackDescription } from './stack.ts'
 import type { Analysis, AnalysisInput } from './measure/analysis.ts'
+import type { Service } from '#protocol/service.ts'
 
 const stacks = new Map<string, Stack>()
 
@@ -37,6 +38,11 @@ export function describeStack(topology: Topology): StackDescription & { readonly
 
 export function dataSetsOf(topology: Topology): DataSets {
   return stackOf(topology).dataSets(topology)
+}
+
+/** The services that `restart: apps` restarts. */
+export function appsOf(topology: Topology): readonly Service[] {
+  return listServices(topology).filter(({ isApp, kind }) => isApp && kind === 'stack')
 }
 
 export function analyzeWithStack(input: AnalysisInput): Analysis {

@@ -28,6 +28,13 @@ export interface TopologyDraft {
   readonly problems: readonly Problem[]
 }
 
+interface LoadedTopology<T> {
+  readonly topology: T
+  readonly secrets: readonly string[]
+  /** Lines for a dry run about the stack's access to this machine's files and the internet. */
+  describeAccess(): readonly string[]
+}
+
 /** Facts that follow from a topology alone. */
 export interface StackDescription {
   /** A short label for tables, such as `active-passive` or `patroni`. */
@@ -41,6 +48,8 @@ export interface StackDescription {
   readonly consistencyLevels?: readonly string[] | undefined
   /** False if every member accepts writes. */
   readonly hasPrimary: boolean
+  /** True if the workload cannot write, so that data loss is not measured. */
+  readonly isAvailabilityOnly?: boolean
   /** Values for the settings that a runbook omits. */
   readonly defaults: RunbookDefaults
 }
@@ -152,7 +161,7 @@ export interface Stack<T extends Topology = Topology> extends Deployment<T>, Fuz
    * Loads a topology file that has the stack's name as a top-level key, and finds its passwords. Needs no Docker.
    * @throws RunbookInvalid with the file and line of each problem
    */
-  load?(file: string, overrides: readonly string[]): Promise<{ topology: T; secrets: readonly string[] }>
+  load?(file: string, overrides: readonly string[]): Promise<LoadedTopology<T>>
 
   // Drills.
 

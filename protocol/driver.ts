@@ -1,48 +1,24 @@
 // The settings of a load client's driver, and the client's routes that use the driver outside a load plan.
 import { z } from 'zod'
+import { httpAccess, httpTemplate } from './http-template.ts'
 import { workloadNames } from './workload.ts'
 
-/** The values that a response's body must have, by JSON Pointer (RFC 6901). Null also matches a missing value or `[]`. */
-export const bodyCondition = z
-  .record(z.string(), z.json())
-  .refine((values) => Object.keys(values).length > 0, 'expected at least one JSON Pointer')
-  .refine((values) => Object.keys(values).every((key) => /^(\/|$)/.test(key)), 'expected JSON Pointers such as /status')
-/** A response matches if it has one of the statuses, or meets one of the conditions. */
-export const responsePatterns = z.array(
-  z.union([z.int().min(100).max(599), bodyCondition], {
-    error: 'expected a status, or a condition such as { /code: BUSY }',
-  }),
-)
-export type ResponsePattern = z.infer<typeof responsePatterns>[number]
-
-/** The URL, the headers and the strings of `json` may use `{key}`, and `{value}` in a write or `{id}` in a read. */
-const httpTemplate = z.object({
-  method: z.enum(['GET', 'POST', 'PUT', 'PATCH']),
-  url: z.string(),
-  headers: z.record(z.string(), z.string()),
-  json: z.json().optional(),
-  /** A 2xx response is successful if it meets this condition. By default, its body must not report an error. */
-  ok: bodyCondition.optional(),
-})
+/** Final reads bypass the app and its caches. `query` returns the stored keys in its first column. */
+export const verifySettings = z.strictObject({ url: z.string(), query: z.string() })
+const requests = z.array(httpTemplate).min(1)
 
 export const driverSettings = z.discriminatedUnion('kind', [
   /** `postgres:`, `redis:`, `redis+sentinel:` or `etcd:`, with one or more hosts. */
   z.object({ kind: z.literal('url'), url: z.string() }),
-  z.object({
-    kind: z.literal('http'),
-    /** `id` is a JSON Pointer (RFC 6901) into the response. `failed` lists responses that guarantee no effect. */
-    write: httpTemplate.extend({ id: z.string().optional(), failed: responsePatterns }),
-    /** The key is present if a successful response meets `found`, or by default contains it. `value` is a JSON Pointer. */
-    read: httpTemplate.extend({
-      absent: responsePatterns,
-      found: bodyCondition.optional(),
-      value: z.string().optional(),
-    }),
-    /** Final reads bypass the app and its caches. `query` returns the stored keys in its first column. */
-    verify: z.object({ url: z.string(), query: z.string() }).optional(),
-  }),
+  httpAccess.extend({ kind: z.literal('http'), write: requests, read: requests, verify: verifySettings.optional() }),
+  /** Measures availability only: every operation sends these requests, and counts as a read. */
+  httpAccess.extend({ kind: z.literal('check'), check: requests }),
   /** A program in the client's network namespace that speaks JSON lines; see `driverCommandPort`. */
-  z.object({ kind: z.literal('command'), workloads: z.array(z.enum(workloadNames)) }),
+  z.object({
+    kind: z.literal('command'),
+    workloads: z.array(z.enum(workloadNames)),
+    verify: verifySettings.optional(),
+  }),
 ])
 export type DriverSettings = z.infer<typeof driverSettings>
 
@@ -64,6 +40,8 @@ export const clientSettings = z.object({
   members: servers,
   /** With a database URL as the driver or in `verify`, the servers of all regions. Their URLs bypass proxies. */
   replicas: servers,
+  /** The URL of the managed database. */
+  database: z.string().optional(),
   /** The member at each IP address and host name that has only one. */
   memberByHost: z.record(z.string(), z.string()).optional(),
   /** Strings to remove from every message that the client emits. */
@@ -113,6 +91,12 @@ export const verifyReply = z.object({
   written: writtenKey.optional(),
 })
 export type VerifyProblem = NonNullable<z.infer<typeof verifyReply>['problem']>
+
+/** POST /trial runs the test of POST /verify with other settings. Each exchange is a request and its response. */
+export const trialRequest = clientSettings.pick({ driver: true, secrets: true })
+export type TrialRequest = z.infer<typeof trialRequest>
+export const trialReply = z.object({ exchanges: z.array(z.array(z.string())), problem: z.string().nullable() })
+export type TrialReply = z.infer<typeof trialReply>
 
 /** POST /final-read returns the keys that the primary has, or 503 if the presence of any key cannot be determined. */
 export const finalReadRequest = z.object({

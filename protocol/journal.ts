@@ -1,5 +1,6 @@
 // The schema of a drill's journal.json. The stable keys for scripts come first. `null` means "not measured", never zero.
 import { z } from 'zod'
+import { failoverEvidence } from './database-failover.ts'
 import { diagnosis, logSource, roleChange } from './diagnosis.ts'
 import { entryName, operatorCommands } from './names.ts'
 import { consistency, resultTable } from './consistency.ts'
@@ -131,6 +132,7 @@ export const faultRecord = z.object({
   expired: z.boolean().optional(),
   /** The longest interval in which the fault could not be verified as active. */
   unmonitoredMs: z.number().default(0),
+  ...failoverEvidence.shape,
 })
 export type FaultRecord = z.infer<typeof faultRecord>
 

@@ -2,7 +2,7 @@
 import { z } from 'zod'
 import { lineOfText } from './names.ts'
 
-const expression = z.string().superRefine((source, context) => {
+export const regularExpression = z.string().superRefine((source, context) => {
   try {
     if (new RegExp(source).test('')) context.addIssue('expected a regular expression that does not match an empty line')
   } catch (error) {
@@ -12,13 +12,13 @@ const expression = z.string().superRefine((source, context) => {
 
 export const logPattern = z
   .strictObject({
-    match: expression,
+    match: regularExpression,
     phase: lineOfText.optional(),
     cause: lineOfText.optional(),
     setting: lineOfText.optional(),
     when: z.enum(['no-failover', 'primary-available', 'lost-in-failover', 'lost-in-restart']).optional(),
-    after: expression.optional(),
-    unless: expression.optional(),
+    after: regularExpression.optional(),
+    unless: regularExpression.optional(),
     'members-only': z.boolean().optional(),
     'min-seconds': z.number().positive().optional(),
     repeats: z.boolean().optional(),

@@ -137,7 +137,7 @@ const notesKey = nonEmptyText
 export const maxSteps = 1000
 
 export const commandKinds = ['action', 'exec', 'http', ...trafficKinds] as const
-const singleKinds = ['hold', 'fault', 'wait-for', 'approve', 'heal', ...commandKinds] as const
+const singleKinds = ['hold', 'fault', 'wait-for', 'approve', 'heal', 'restart', ...commandKinds] as const
 export const stepKinds = [...singleKinds, 'parallel'] as const
 
 /** A rollback cannot inject faults or ask for approval. */
@@ -157,6 +157,13 @@ const rollbackKeys = {
 const singleKeys = {
   ...rollbackKeys,
   fault: anyFault.optional(),
+  restart: z.literal('apps').optional().meta({
+    description:
+      'Restart the services that use the managed database, and wait until service is steady. This period is not measured.',
+  }),
+  until: z.literal('recovered').optional().meta({
+    description: 'End a `hold` early once service has recovered, but not before the time of `app-recovery` has passed.',
+  }),
   approve: nonEmptyText.optional().meta({
     description: 'Ask the operator this question. The drill continues if they approve and ends if they decline.',
   }),
@@ -184,6 +191,7 @@ function stepOf<Keys extends z.ZodRawShape>(keys: Keys, kinds: readonly string[]
     .strictObject(keys)
     .refine(...exactlyOne(kinds))
     .refine(...expectRequiresHold)
+    .refine((value) => !('until' in value) || 'hold' in value, 'expected "until" only in a hold step')
 }
 
 /** `parallel` steps cannot be nested. */
@@ -254,6 +262,10 @@ export const objectives = z.strictObject({
   'rto-first-write': someTime
     .optional()
     .meta({ description: 'Maximum time from a fault until a write is acknowledged again.' }),
+  'app-recovery': someTime.optional().meta({
+    description:
+      'Maximum time for which the app stays down once the database is back from a `database-failover`. Default: 10s.',
+  }),
   rpo: duration.optional().meta({
     description:
       'Recovery point objective: maximum age of the oldest lost write at the time of the fault. `0` means that no store may lose an acknowledged write.',
@@ -289,6 +301,9 @@ export const objectives = z.strictObject({
     .meta({ description: 'Maximum time from a heal until reads reflect all earlier writes.' }),
 })
 export type Objectives = z.infer<typeof objectives>
+
+/** This objective applies to every database failover, even if the runbook omits it. */
+export const appRecoveryLimitMs = (stated: Objectives): number => stated['app-recovery'] ?? 10_000
 
 /** Parses a percentage without dividing: in floating point 99.9 / 100 exceeds 0.999, so 999 of 1000 would fail. */
 const percent = (text: string): number => Number(`${/[\d.]+/.exec(text)?.[0]}e-2`)

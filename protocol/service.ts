@@ -80,12 +80,16 @@ export interface Service extends Target {
   readonly isTimed?: boolean
   /** Set if it answers POST /final-read for its region. `singly` means one request to the stack for each key. */
   readonly readsKeys?: 'batched' | 'singly' | undefined
+  /** True if it records the tokens and cookies that it receives in `issuedSecretsFile`. */
+  readonly receivesSecrets?: boolean
   /** What the stack does to it while its region is at standby size: stop it, or limit it. A new world begins at full size. */
   readonly atStandby?: readonly ('dead' | 'cpu' | 'memory')[]
   /** Its resources in normal operation (docs/explanation/cost.md). Null if they count, but are not declared. */
   readonly reserved?: Resources | null | undefined
   /** True for a proxy or app that the workload does not pass through. */
   readonly isBypassed?: boolean
+  /** True if it may use the managed database, so that `restart: apps` restarts it. */
+  readonly isApp?: boolean
   /** A job that prepares a region's files runs on that region's host. */
   readonly runsWith?: Region
   /** The interactive program that `connect` runs. Default: a shell. */

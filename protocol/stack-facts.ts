@@ -23,6 +23,8 @@ export const stackFacts = z.object({
   /** The first is the source of truth. */
   stores: z.array(store).readonly(),
   hasPrimary: z.boolean(),
+  /** Set if the workload only checks a URL. Every operation is then a read, and there are no markers or final reads. */
+  isAvailabilityOnly: z.literal(true).optional(),
   hasEpochs: z.boolean(),
   notCovered: z.array(z.string()).readonly(),
   /** The resources that each region and the witness declare for normal operation. Absent if a service declares nothing. */

@@ -1,5 +1,6 @@
 // A single HTTP attempt with a timeout and no retries. The outcome records whether the request was sent.
 import type { IncomingHttpHeaders } from 'node:http'
+import type { ConnectionOptions } from 'node:tls'
 import { Agent, type Dispatcher } from 'undici'
 import { monotonicNs } from './clock.ts'
 
@@ -7,6 +8,7 @@ export interface AttemptOutcome {
   /** When the request began to be written to a connection; null if it never was. */
   readonly sentNs: bigint | null
   readonly status: number | null
+  readonly headers?: IncomingHttpHeaders
   /** Null if the response was missing or incomplete. */
   readonly body: string | null
   /** `timeout` or an error code such as ECONNREFUSED; null after a complete response. */
@@ -37,9 +39,13 @@ export interface AttemptRequest {
  * A browser-like connection pool without pipelining or a size limit. By default it closes idle connections well before
  * the server would (HAProxy: 60 s), so that no request races with a close.
  */
-export function createConnectionPool(connectTimeoutMs = 1000, idleMs = 10_000): Agent {
+export function createConnectionPool(
+  connectTimeoutMs = 1000,
+  idleMs = 10_000,
+  tls: Pick<ConnectionOptions, 'ca' | 'rejectUnauthorized'> = {},
+): Agent {
   return new Agent({
-    connect: { timeout: connectTimeoutMs },
+    connect: { ...tls, timeout: connectTimeoutMs },
     pipelining: 1,
     keepAliveTimeout: idleMs,
     keepAliveMaxTimeout: idleMs,

@@ -10,7 +10,7 @@ import { areaHosts, regionHosts } from '#services/shared/reference/host-numbers.
 const checkout = join(import.meta.dirname, '..')
 const folders = 'chaos,cli,harness,lab,orchestrator,protocol,runtime,services,stacks,testbed,world'
 /** The default topology, and examples written for it. */
-const exemptFiles = ['protocol/layout.ts', 'cli/starter-files.ts', 'cli/examples.ts']
+const exemptFiles = ['protocol/layout.ts', 'cli/init/starter-files.ts', 'cli/examples.ts']
 
 const anyOf = (words: readonly string[]): string => `(?:${words.join('|')})`
 const site = anyOf(sitesOf(standardLayout))

@@ -4,12 +4,13 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { runProcess } from '#runtime/child-process.ts'
-import { copyCore } from './rigs/core-copy.ts'
+import { copyCore, fakeCompose } from './rigs/core-copy.ts'
 
 const copy = copyCore()
 after(() => copy[Symbol.dispose]())
 
 const node = (...argv: string[]) => runProcess([process.execPath, ...argv], { cwd: copy.path })
+const firedrill = (...argv: string[]) => node('--import', fakeCompose, 'cli/main.ts', ...argv)
 
 test('the core type-checks without the shipped stacks, apart from a planted import of one', async () => {
   writeFileSync(join(copy.path, 'cli', 'planted.ts'), "export { referenceStack } from '#stacks/reference/stack.ts'\n")
@@ -20,9 +21,9 @@ test('the core type-checks without the shipped stacks, apart from a planted impo
 })
 
 test('the core validates a runbook for a compose stack, and asks for a topology if there is none', async () => {
-  const valid = await node('cli/main.ts', 'validate', 'region-loss', '--topology', 'examples/etcd/topology.yaml')
+  const valid = await firedrill('validate', 'region-loss', '--topology', 'examples/etcd/topology.yaml')
   assert.equal(valid.exitCode, 0, valid.stderr)
-  const invalid = await node('cli/main.ts', 'validate', 'region-loss')
+  const invalid = await firedrill('validate', 'region-loss')
   assert.equal(invalid.exitCode, 3)
   assert.match(invalid.stdout + invalid.stderr, /--topology/)
 })
@@ -34,7 +35,7 @@ test('a built-in runbook may name a fault kind of a removed stack in a step for 
       join(copy.path, 'runbooks', 'planted.yaml'),
       `title: Planted\nload: { rate: 30/s }\nmethod: ${steps}\n`,
     )
-    return node('cli/main.ts', 'validate', 'planted', '--topology', 'examples/etcd/topology.yaml')
+    return firedrill('validate', 'planted', '--topology', 'examples/etcd/topology.yaml')
   }
   const skipped = await validate('only: reference')
   assert.equal(skipped.exitCode, 0, skipped.stdout + skipped.stderr)

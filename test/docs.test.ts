@@ -13,7 +13,7 @@ import { checkout } from '#world/host/checkout.ts'
 import { referencePages } from './reference-pages.ts'
 import { withResultTables } from './result-tables.ts'
 
-const pages = globSync(['*.md', '{docs,runbooks,examples}/**/*.md', 'examples/*.yml'], { cwd: checkout })
+const pages = globSync(['*.md', '{docs,runbooks,examples}/**/*.md', 'cli/init/templates/*.yml'], { cwd: checkout })
 const read = (file: string): string => readFileSync(join(checkout, file), 'utf8')
 const codeBlock = /^ *```[^]*?^ *```/gm
 const codeSpan = /`([^`]+)`/g
@@ -150,11 +150,19 @@ void test('the index lists every page', () => {
 void test('the README and the tutorial quote valid example runbooks', async () => {
   for (const [page, example] of [
     ['README.md', 'examples/lose-the-primary.yaml'],
-    ['docs/tutorial.md', 'examples/slow-replication.yaml'],
+    ['docs/tutorial-regions.md', 'examples/slow-replication.yaml'],
   ] as const) {
     assert.ok(read(page).includes(read(example)), `${page} differs from ${example}`)
     await loadRunbook(join(checkout, example), { set: [], canApprove: false })
   }
+})
+
+void test('the README and the tutorial quote the fix of the example app', () => {
+  const broken = read('examples/apps/node-postgres/pool.cjs').split('\n')
+  const fixed = read('examples/apps/node-postgres/fixed/pool.cjs').split('\n')
+  const added = fixed.filter((line) => !broken.includes(line)).map((line) => `+${line}`)
+  assert.equal(added.length, 2)
+  for (const page of ['README.md', 'docs/tutorial.md']) assert.ok(read(page).includes(added.join('\n')), page)
 })
 
 void test('the README has at most 900 words', () => {

@@ -1,5 +1,6 @@
 import { describe, mock } from 'node:test'
 import { pathToFileURL } from 'node:url'
+import './fixtures/fake-compose.ts'
 
 /**
  * Runs test files one after another in this process. Each becomes a suite, which limits its top-level hooks to its own tests.

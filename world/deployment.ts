@@ -16,6 +16,8 @@ export interface PrepareContext {
   readonly dockerAt: DockerAt
   /** Whether the hub is another machine, which cannot mount this machine's files. */
   readonly isHubRemote: boolean
+  /** Whether the hub runs in a virtual machine with which this machine shares its files. */
+  readonly isHubVirtual: boolean
   readonly composeVersion: string
   /** Runs Docker Compose against the hub, with additional variables. Rejects only if it is interrupted. */
   runCompose(

@@ -76,6 +76,7 @@ export function createPrepareContext(tools: DockerTools, secrets: string[], inpu
   return {
     dockerAt: (host) => dockerAt(engine.docker, host),
     isHubRemote: !/^(unix|npipe):/.test(engine.endpoint.host) && engine.machine !== hostname(),
+    isHubVirtual: engine.product.hasOwnMachine && engine.product.name !== 'rootless Docker',
     composeVersion: compose.version,
     async runCompose(argv, options) {
       const { COMPOSE_PROFILES, COMPOSE_PROJECT_NAME } = config.environment

@@ -69,7 +69,8 @@ export interface RunningWorld<T extends Topology = Topology> extends AsyncDispos
   unsupportedFaults(): Promise<readonly UnsupportedFault[]>
   /** `kill`, `stop`, `pause` and `unpause` act in parallel and resolve when `containers` reports the new state. */
   kill(targets: readonly Target[]): Promise<void>
-  stop(targets: readonly Target[]): Promise<void>
+  /** @param graceSeconds the time until SIGKILL; by default the container's own */
+  stop(targets: readonly Target[], graceSeconds?: number): Promise<void>
   /**
    * Resolves when each container listens, has exited again, or has had 15 s. A pod starts before its
    * containers, and any of them that is still running in the pod's previous namespace is restarted.
@@ -99,8 +100,12 @@ export interface RunningWorld<T extends Topology = Topology> extends AsyncDispos
   prepareJob(image: string, signal: AbortSignal): Promise<Job>
   /** Replaces the stack's passwords with asterisks. `exec` output must pass through it before being stored. */
   redact(text: string): string
+  /** Adds to the secrets that are redacted when the world is next opened. Call it before a service can log them. */
+  storeSecrets(secrets: readonly string[]): Promise<void>
   /** Writes a small file into a container, even a stopped one. The parent folder must exist. */
   writeFile(target: Target, path: string, text: string): Promise<void>
+  /** The target must own its network namespace, and may be stopped. Denying access also cuts open connections. */
+  setInternetAccess(target: Target, isAllowed: boolean): Promise<void>
   limitsOf(target: Target): Promise<ContainerLimits>
   /** Applies immediately, or at the next start of a stopped container. Omitted limits are unchanged. */
   limit(target: Target, limits: Partial<ContainerLimits>): Promise<void>

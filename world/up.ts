@@ -26,6 +26,7 @@ import { readContainerOutput } from './docker/docker-output.ts'
 import type { WorldLock } from './locks/world-lock.ts'
 import { removeWorld } from './down.ts'
 import { checkHostResources, missingImages } from './prerequisites.ts'
+import { withIssuedSecrets } from './redact.ts'
 import {
   DecisionNeeded,
   describeDeletion,
@@ -205,7 +206,7 @@ async function resumeWorld(options: UpOptions, inputs: WorldInputs, found: Exist
 }
 
 /** @throws EnvironmentError, without removing anything, if another command has locked the world */
-async function removeFailed({ engine, world, lock, say, signal }: UpOptions, redact: Redact): Promise<void> {
+async function removeFailed({ engine, world, topology, lock, say, signal }: UpOptions, redact: Redact): Promise<void> {
   try {
     await lock.claim()
   } catch (error) {
@@ -214,9 +215,9 @@ async function removeFailed({ engine, world, lock, say, signal }: UpOptions, red
     })
   }
   if (!signal.aborted)
-    await keepLogs(engine.docker, world, redact, say).catch((error: unknown) =>
-      say(`could not save the containers' logs: ${messageOf(error)}`),
-    )
+    await withIssuedSecrets(redact, engine.docker, world, topology)
+      .then((redactAll) => keepLogs(engine.docker, world, redactAll, say))
+      .catch((error: unknown) => say(`could not save the containers' logs: ${messageOf(error)}`))
   await removeWorld(engine.docker, world, signal.aborted ? interruptedSettleMs : 0)
 }
 

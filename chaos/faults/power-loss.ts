@@ -97,7 +97,9 @@ export const powerLoss: Fault<Topology, typeof options> = {
     const region = regionOf(world.topology, entry.target)
     const targets = containersOf(world.topology, region)
     const running = await containersInState(world, targets, 'running')
-    const firstNs = await world.wan.changeLinks(cutChanges(entry))
+    // A world with a single site has no links.
+    const changes = cutChanges(entry)
+    const firstNs = await (changes.length === 0 ? world.wan.clockNs() : world.wan.changeLinks(changes))
     // A container that cannot be frozen is already cut off, and is killed with the others.
     const [freezing] = await Promise.allSettled([world.pause(running)])
     const frozenNs = await world.wan.clockNs()

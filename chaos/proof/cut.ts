@@ -24,7 +24,9 @@ const longestDownMs = 2000
 /** Builds the link changes for a cut. The WAN handles flapping and expiry. */
 export function cutChanges(entry: LedgerEntry): LinkChange[] {
   const { cut, spared: _spared, ...options } = cutDetail.parse(entry.detail)
-  return cut.map((links) => ({ id: entry.id, ...links, set: { up: false }, ...options }))
+  return cut
+    .filter((links) => expandLinks([links]).length > 0)
+    .map((links) => ({ id: entry.id, ...links, set: { up: false }, ...options }))
 }
 
 type LinkFilter = (link: Link) => boolean

@@ -57,6 +57,7 @@ export class InterferenceDetector {
   /** Keys of ledger entries that were removed before the drill began. */
   #before: ReadonlySet<string> | null = null
   #stackActivities: readonly PlannedActivity[] = []
+  readonly #ownActivities: PlannedActivity[] = []
   /** Events that cannot be attributed until the ledger is readable again. */
   #pending: readonly ContainerEvent[] = []
   readonly #dockerFaults: FaultRecord[] = []
@@ -97,6 +98,15 @@ export class InterferenceDetector {
   /** Registers one of the drill's own faults, in case the ledger becomes unreadable before the next snapshot. */
   registerOwnFault(entry: LedgerEntry): void {
     if (!this.#known.has(keyOf(entry))) this.#known.set(keyOf(entry), { entry, goneNs: null })
+  }
+
+  /** Registers that the drill stops these containers. Returns a function to call once they have exited. */
+  registerOwnStop(containers: readonly string[], fromNs: bigint): (toNs: bigint) => void {
+    const activity = { containers, actions: ['kill', 'die'], fromNs, toNs: null }
+    const index = this.#ownActivities.push(activity) - 1
+    return (toNs) => {
+      this.#ownActivities[index] = { ...activity, toNs }
+    }
   }
 
   /** The longest gap between two complete snapshots. */
@@ -148,7 +158,8 @@ export class InterferenceDetector {
     const overlaps = (fromNs: bigint, toNs: bigint | null): boolean =>
       latestNs >= fromNs - clockToleranceNs && (toNs === null || earliestNs <= toNs + clockToleranceNs)
     const active = [...this.#known.values()].filter(({ entry, goneNs }) => overlaps(BigInt(entry.injectedNs), goneNs))
-    return [...this.#stackActivities, ...active.flatMap((each) => activitiesOf(this.#topology, each))].some(
+    const ofFaults = active.flatMap((each) => activitiesOf(this.#topology, each))
+    return [...this.#stackActivities, ...this.#ownActivities, ...ofFaults].some(
       ({ containers, actions, fromNs, toNs }) =>
         containers.includes(name) && actions.includes(action) && overlaps(fromNs, toNs),
     )

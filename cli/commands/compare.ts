@@ -25,7 +25,7 @@ export function registerCompare(program: Command): void {
     .addOption(runbookSettingOption())
     .option('--rate <number>', 'operations per second; short for --set load.rate=<number>/s', rateParser(1))
     .option('--seed <number>', 'random seed of the experiment (default: generated)', parseSeed)
-    .option('--dry-run', 'validate and list the drills; does not need Docker')
+    .option('--dry-run', 'validate and list the drills; needs no Docker daemon')
     .option('--yes', 'confirm approve steps, and a duration of more than an hour')
     .option('--allow-exec', 'let exec steps run commands on this machine')
     .option('--junit <file>', 'write a JUnit file')

@@ -71,7 +71,7 @@ async function printRunbooks(options: ListOptions): Promise<void> {
 
 async function runbookEntry({ name, runbook }: RunbookMatch): Promise<Entry> {
   const loaded = runbook ?? (await loadRunbooks([name], { set: [], canApprove: true })).valid[0]?.runbook
-  if (loaded === undefined) return { name, title: '' }
+  if (loaded === undefined) return { name, title: '(needs another --topology)' }
   const { title, description, owner, tags } = loaded
   return { name, title, description, owner, tags }
 }

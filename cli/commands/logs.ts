@@ -22,9 +22,11 @@ export function registerLogs(program: Command): void {
       const target = resolveContainerTarget(await worldTopology(engine, options.world), name)
       await ensureWatchdog(engine, options.world)
       const { id, host } = await findContainer(engine.docker, options.world, target)
-      const redact = await readRedactor(engine.docker, options.world)
       const docker = dockerAt(engine.docker, host)
-      if (options.follow === true) await followLogs(docker, id, redact, createInterruptSignal('stopping'))
-      else print(redact(await readContainerOutput(docker.getContainer(id))))
+      // The log is read first, so that the redactor knows the latest tokens in it.
+      const output = options.follow ? null : await readContainerOutput(docker.getContainer(id))
+      const redact = await readRedactor(engine.docker, options.world)
+      if (output === null) await followLogs(docker, id, redact, createInterruptSignal('stopping'))
+      else print(redact(output))
     })
 }

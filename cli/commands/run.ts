@@ -18,6 +18,7 @@ import { dataSetJournals, type Journal } from '#protocol/journal.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
 import { RunbookInvalid } from '#harness/runbook/problems.ts'
+import { projectRunbooks } from '../project.ts'
 import { canPrompt, promptYesNo } from '../prompt.ts'
 import { checkDiskMemory } from '../disk-memory.ts'
 import { readExistingTopology } from '../existing-topology.ts'
@@ -56,14 +57,14 @@ export function registerRun(program: Command): void {
   const command = program
     .command('run')
     .description('run drills and measure their RTO and RPO')
-    .argument('[runbooks...]', 'built-in runbook names such as region-loss, or files; run in sequence')
+    .argument('[runbooks...]', 'built-in runbook names such as region-loss, or files (default: those in gamedays/)')
     .addOption(worldOption())
     .option('--all', 'run all built-in runbooks')
     .addOption(runbookSettingOption())
     .addOption(steeringModeOption())
     .option('--rate <number>', 'operations per second; short for --set load.rate=<number>/s', rateParser(1))
     .option('--seed <number>', 'random seed for the load (default: generated)', parseSeed)
-    .option('--dry-run', 'print the steps, their targets and the duration; does not need Docker')
+    .option('--dry-run', 'print the steps, their targets and the duration; needs no Docker daemon')
     .option('--yes', 'confirm approve steps, --recreate, and an experiment of more than an hour')
     .option('--allow-exec', 'let exec steps run commands on this machine')
     .option('--approve-in-dashboard', 'wait for approvals in the dashboard, even without a terminal')
@@ -80,7 +81,8 @@ export function registerRun(program: Command): void {
   addGateOptions(addExperimentOptions(command.optionsGroup('Experiments:'))).action(run)
 }
 
-async function run(names: readonly string[], options: RunOptions): Promise<void> {
+async function run(stated: readonly string[], options: RunOptions): Promise<void> {
+  const names = stated.length > 0 || options.all === true ? stated : projectRunbooks(options.topology)
   const present = await findInheritedTopology(options)
   if (isExperiment(options)) {
     if ((options.all ?? options.approveInDashboard) !== undefined)
@@ -126,7 +128,8 @@ async function run(names: readonly string[], options: RunOptions): Promise<void>
 
 async function planOf(loaded: LoadedRunbook): Promise<string> {
   const { topology } = loaded.runbook
-  return renderPlan(loaded, (await reloadTopology(topology))?.secrets)
+  const stack = await reloadTopology(topology)
+  return renderPlan(loaded, stack?.secrets, stack?.describeAccess())
 }
 
 /** Returns the topology of the existing world, or null if there is none or the options override its sites. */
@@ -158,7 +161,9 @@ async function loadAll(
   }
   const wanted = options.all === true ? await listCompatibleRunbooks(loadOptions) : names
   if (wanted.length === 0)
-    throw new EnvironmentError('specify a runbook or --all; ./firedrill list runbooks shows the built-in runbooks')
+    throw new EnvironmentError(
+      'specify a runbook or --all; ./firedrill list runbooks shows the built-in runbooks, and ./firedrill init creates one for your compose file',
+    )
   const { valid, problems } = await loadRunbooks(wanted, loadOptions)
   const oversized = await Array.fromAsync(valid, ({ file, runbook }) => checkDiskMemory(file, runbook.topology))
   const allProblems = [...problems, ...oversized.flat()]

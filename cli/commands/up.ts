@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander'
 import { keepWorld } from '#harness/drill/leftover-state.ts'
-import { topologyNotes } from '#harness/runbook/topology-file.ts'
+import { reloadTopology, topologyNotes } from '#harness/runbook/topology-file.ts'
 import { describeTopology } from '#harness/runbook/describe-topology.ts'
 import { connectEngine, requireEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
@@ -64,6 +64,7 @@ async function up(options: UpOptions): Promise<void> {
     const engine = await requireEngine(hostConfig())
     print(await planUp(engine.docker, options.world, topology, options.recreate === true))
     print(`requested: ${describeTopology(topology, describeStack(topology).summary)}`)
+    for (const line of (await reloadTopology(topology))?.describeAccess() ?? []) print(`  ${line}`)
     return
   }
   const interrupted = createInterruptSignal('stopping, and removing the world if this command created it')
@@ -72,7 +73,8 @@ async function up(options: UpOptions): Promise<void> {
   await keepWorld(world)
   if (interrupted.aborted) throw new EnvironmentError(`interrupted; world ${world.name} is still running`)
   const where = formatWorldFlag(world.name)
-  const first = topology.regions.length === 1 ? 'region-restart' : 'region-loss'
+  let first = topology.regions.length === 1 && topology.file === undefined ? 'region-restart' : 'region-loss'
+  if ('database' in topology) first = 'database-failover'
   print(`world ${world.name} is ready; next: ./firedrill status${where}, ./firedrill run ${first}${where}`)
 }
 

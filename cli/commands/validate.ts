@@ -1,5 +1,4 @@
-import { readdir, stat } from 'node:fs/promises'
-import { join } from 'node:path'
+import { stat } from 'node:fs/promises'
 import type { Command } from 'commander'
 import { runbookSchema } from '#harness/runbook/schema.ts'
 import { loadTopology, topologyNotes } from '#harness/runbook/topology-file.ts'
@@ -7,6 +6,7 @@ import { loadRunbooks, shippedRunbooks } from '#harness/runbook/validate.ts'
 import { EnvironmentError, environmentExitCode } from '#runtime/errors.ts'
 import { RunbookInvalid } from '#harness/runbook/problems.ts'
 import { checkDiskMemory } from '../disk-memory.ts'
+import { projectRunbooks, yamlFilesIn } from '../project.ts'
 import { print, printNotice } from '../shared.ts'
 import { addTopologyFile, runbookSettingOption, topologyFromOptions } from '../topology-options.ts'
 
@@ -14,7 +14,7 @@ export function registerValidate(program: Command): void {
   const command = program
     .command('validate')
     .description('check runbooks or a topology for errors')
-    .argument('[runbooks...]', 'built-in runbook names such as region-loss, files or folders')
+    .argument('[runbooks...]', 'built-in runbook names such as region-loss, files or folders (default: gamedays/)')
     .option('--json', 'print { valid, validFiles, problems } as JSON')
     .option('--allow-exec', 'accept exec steps that run commands on this machine')
     .option('--schema', 'print the JSON Schema of runbooks, for editors')
@@ -35,7 +35,8 @@ interface ValidationResult {
   readonly problems: readonly string[]
 }
 
-async function validate(names: readonly string[], options: ValidateOptions): Promise<void> {
+async function validate(stated: readonly string[], options: ValidateOptions): Promise<void> {
+  const names = stated.length > 0 ? stated : projectRunbooks(options.topology)
   if (options.schema === true) return print(runbookSchema())
   if (names.length === 0 && options.topology === undefined)
     throw new EnvironmentError('specify a runbook, a folder, --topology or --schema')
@@ -74,8 +75,8 @@ function toFailedResult(error: unknown): ValidationResult {
 async function expandFolder(name: string): Promise<readonly string[]> {
   const stats = await stat(name).catch(() => null)
   if (stats?.isDirectory() !== true || (await shippedRunbooks()).includes(name)) return [name]
-  const files = (await readdir(name)).filter((file) => /\.ya?ml$/.test(file))
+  const files = yamlFilesIn(name)
   if (files.length === 0)
     throw new EnvironmentError(`folder ${name} contains no .yaml or .yml files; create a runbook with ./firedrill init`)
-  return files.toSorted().map((file) => join(name, file))
+  return files
 }

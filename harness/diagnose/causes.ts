@@ -4,6 +4,9 @@ import type { Diagnosis } from '#protocol/diagnosis.ts'
 import { formatCount, formatMs } from '#protocol/values.ts'
 import { evidenceOf, findMatches, type Line } from './logs.ts'
 import { linesFor, type Outage, pollLagMs, relevantLines, termsAt } from './outage.ts'
+import { exitsDuring } from '#harness/measure/history/exits.ts'
+import type { FaultRecord } from '#protocol/journal.ts'
+import { sinceMs } from '#protocol/nanoseconds.ts'
 
 type Causes = Diagnosis['causes']
 
@@ -114,6 +117,31 @@ function lostWrites(outage: Outage, lost: readonly AckedWrite[]): Causes {
   ]
 }
 
+function appExits({ context, incident }: Outage, failover: FaultRecord): Causes {
+  const [exit] = exitsDuring(context.record, failover)
+  if (exit === undefined) return []
+  const { container: service, exitCode, lastLines, atNs } = exit
+  const text = lastLines.findLast((line) => /(error|exception|panic)(:|$)/i.test(line)) ?? lastLines.at(-1)
+  const evidence = text === undefined ? null : { atMs: sinceMs(incident.cause.t0Ns, atNs), service, text }
+  return [{ summary: `The app exited with code ${exitCode ?? 'unknown'}`, evidence, setting: null }]
+}
+
+function hungConnections({ connections }: FaultRecord): Causes {
+  const { hung = 0, connecting = 0 } = connections ?? {}
+  if (connecting > 0) return observed("The app was still connecting to the database's old address")
+  if (hung === 0) return []
+  return observed(`${formatCount(hung, 'connection')} to the old server hung, and no timeout had expired`)
+}
+
+/** Quotes the app's own error after an emulated failover. */
+function failingApp(outage: Outage): Causes {
+  const { availableMs, durationMs, lines } = outage
+  if (durationMs - availableMs < settleMs) return []
+  const own = lines.filter(({ atMs, isMember }) => atMs > availableMs && !isMember)
+  const evidence = repeatedError(own, (alike) => alike.at(-1)!.atMs > settledMs(outage))
+  return [{ summary: 'Requests kept failing after the database was back', evidence, setting: null }]
+}
+
 /**
  * Returns the most important cause first.
  * @param failures the clients' errors during the outage
@@ -131,6 +159,11 @@ export function causesOf(outage: Outage, failures: readonly Line[], split: reado
   const explained = new Set(rivalries.flatMap(({ writes }) => writes))
   const otherLost = lost.filter((write) => !explained.has(write))
   const known = patternCauses(outage, failures)
+  if (outage.failover !== undefined) {
+    const exits = appExits(outage, outage.failover)
+    const specific = [...exits, ...hungConnections(outage.failover), ...known, ...lostWrites(outage, lost)]
+    return specific.length > 0 ? specific : failingApp(outage)
+  }
   const generic = known.length > 0 ? [] : [...missingFailover(outage), ...failingClients(outage, failures)]
   return [
     ...rivalries.flatMap(({ summary }) => observed(summary)),

@@ -5,6 +5,7 @@ import type { Evidence } from '#protocol/diagnosis.ts'
 import type { LogPattern } from '#protocol/log-patterns.ts'
 import { templateOf } from '#protocol/log-template.ts'
 import { sinceMs } from '#protocol/nanoseconds.ts'
+import { isWithin } from '#harness/measure/history/restarts.ts'
 
 /** A line from the startup is routine only if its service logs it in this many different seconds. */
 const minRoutineSeconds = 5
@@ -51,14 +52,16 @@ export function cutOffSites({ record }: MeasurementContext): (site: string | und
  * @param normalUntilMs the start of the first incident
  */
 export function classifyLogs(context: MeasurementContext, normalUntilMs: number): readonly Line[] {
-  const { record, load } = context
+  const { record, load, restarts } = context
   const sources = new Map(record.logSources.map((source) => [source.service, source]))
   const members = new Set(record.samples.flatMap((sample) => sample.members ?? []).map(({ service }) => service))
   const isCutOff = cutOffSites(context)
+  const isRestarting = (atMs: number): boolean => restarts.some((restart) => isWithin(atMs, restart))
   const lines = record.logs.flatMap(({ atNs, service, text: raw }) => {
     const atMs = sinceMs(record.originNs, atNs)
     const source = sources.get(service)
     if (source?.isTestbed || isCutOff(source?.site, atMs)) return []
+    if (atMs > normalUntilMs && isRestarting(atMs)) return []
     const text = messageOf(raw)
     return { atMs, service, text, raw, template: templateOf(text), isMember: members.has(service) }
   })
@@ -71,8 +74,10 @@ export function classifyLogs(context: MeasurementContext, normalUntilMs: number)
       const last = alike.findLast(({ atMs }) => atMs < normalUntilMs)
       if (last && (last.atMs >= load.fromMs || countSeconds(alike) >= minRoutineSeconds)) routine.add(template)
     }
-    // The start of the load causes new lines of its own.
-    const novel = [...kinds.values()].map((alike) => alike[0]!).filter(({ atMs }) => atMs > load.fromMs + 1000)
+    // The start of the load and a restart cause new lines of their own.
+    const novel = [...kinds.values()]
+      .map((alike) => alike[0]!)
+      .filter(({ atMs }) => atMs > load.fromMs + 1000 && !isRestarting(atMs))
     const isNoisyBefore = !members.has(service) && countSeconds(novel.filter(({ atMs }) => atMs < normalUntilMs)) > 1
     if (isNoisyBefore || countSeconds(novel) * 1000 > maxNoveltyRatio * (load.toMs - load.fromMs)) noisy.add(service)
   }

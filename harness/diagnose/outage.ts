@@ -7,6 +7,8 @@ import type { Diagnosis, PhaseEnd, RoleChange } from '#protocol/diagnosis.ts'
 import type { LogPattern } from '#protocol/log-patterns.ts'
 import { sinceMs, type Span } from '#protocol/nanoseconds.ts'
 import { cutOffSites, type Line } from './logs.ts'
+import { failoverOf } from '#harness/measure/incidents/causes.ts'
+import type { FaultRecord } from '#protocol/journal.ts'
 
 /** Roles are polled, so a change may be observed this much later. */
 export const pollLagMs = 1500
@@ -39,6 +41,8 @@ export interface Outage extends Pick<Diagnosis, 'durationMs' | 'newPrimary'> {
   readonly stackPhases: readonly PhaseEnd[]
   /** The time from which the database had a reachable primary; Infinity if none was observed. */
   readonly availableMs: number
+  /** Set for an emulated database failover, which ended at `availableMs`. */
+  readonly failover?: FaultRecord
   /** If no member took over and writes were still down when the fault or the load ended, that time. */
   readonly stuckUntilMs: number | null
 }
@@ -118,7 +122,7 @@ export function observeOutage(observations: Observations, incident: MeasuredInci
   const lines = observations.lines
     .filter(({ atMs }) => atMs >= t0Ms && atMs <= Math.max(untilMs, t0Ms + durationMs))
     .map((line) => ({ ...line, atMs: line.atMs - t0Ms }))
-  return {
+  const outage = {
     context,
     incident,
     patterns,
@@ -132,6 +136,10 @@ export function observeOutage(observations: Observations, incident: MeasuredInci
     availableMs: newPrimary?.atMs ?? (keptPrimary ? 0 : Infinity),
     stuckUntilMs: isStuck ? limitMs : null,
   }
+  const failover = failoverOf(context.record, cause)
+  if (failover?.databaseBackNs === undefined) return outage
+  const availableMs = sinceMs(cause.t0Ns, failover.databaseBackNs)
+  return { ...outage, failover, availableMs, newPrimary: null, stuckUntilMs: null }
 }
 
 const failoverWords =

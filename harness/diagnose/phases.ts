@@ -50,7 +50,16 @@ function interventions({ context, t0Ms, stuckUntilMs, hasEnded, newPrimary }: Ou
   return ends.map((end) => boundaryAt({ ...end, service: 'runbook' }))
 }
 
+function emulatedBoundaries({ availableMs, durationMs, hasEnded }: Outage): readonly Boundary[] {
+  const app = hasEnded ? { name: 'app recovery', text: 'served again' } : { name: 'no recovery', text: 'still failing' }
+  return [
+    boundaryAt({ name: 'database down', atMs: availableMs, service: 'runbook', text: 'the emulated failover ended' }),
+    boundaryAt({ ...app, atMs: durationMs, service: 'clients' }),
+  ]
+}
+
 function boundariesOf(outage: Outage): readonly Boundary[] {
+  if (outage.failover !== undefined) return emulatedBoundaries(outage)
   const { stackPhases, newPrimary, durationMs, hasEnded } = outage
   const usedAtMs = newPrimary?.usedAtMs ?? null
   // A client may receive its ack before the stack reports the promotion.

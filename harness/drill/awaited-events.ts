@@ -2,8 +2,8 @@
 import { stableRecoveryMs } from '#harness/measure/incidents/service.ts'
 import type { Check } from '#protocol/journal.ts'
 import { describeStack, readProblems, stackOf, waitLimitMs } from '#harness/registry.ts'
-import type { AwaitedEvent } from '#protocol/runbook.ts'
-import { labelledConditions, waitUntil } from '#runtime/wait.ts'
+import { appRecoveryLimitMs, type AwaitedEvent } from '#protocol/runbook.ts'
+import { labelledConditions, pause, waitUntil } from '#runtime/wait.ts'
 import { targetName } from '#protocol/service.ts'
 import type { DataSet } from '#protocol/data-set.ts'
 import type { RunningWorld } from '#world/running-world.ts'
@@ -11,7 +11,12 @@ import { allLeaves, expectsFinalOutage } from '#protocol/runbook-steps.ts'
 import type { Collector } from './collector.ts'
 import type { CountedAreas } from './isolation.ts'
 import type { Note } from './progress.ts'
-import { sampleDurationMs, unmetSampleConditions, unmetSteadyStateConditions } from './steadiness.ts'
+import {
+  sampleDurationMs,
+  unmetRecoveryConditions,
+  unmetSampleConditions,
+  unmetSteadyStateConditions,
+} from './steadiness.ts'
 import { readPrimaries, readPrimaryRegions } from './primaries.ts'
 
 /** The state from which a failover is counted. */
@@ -101,13 +106,24 @@ export class AwaitedEvents {
     )
   }
 
+  /** Does not fail after `withinMs`, because the measurement judges the recovery. */
+  async holdUntilRecovered(withinMs: number, signal: AbortSignal, note: Note): Promise<void> {
+    // Even if requests succeed, the app has this long to give up its broken connections.
+    const minMs = Math.min(withinMs, appRecoveryLimitMs(this.#collector.loads[0].runbook.objectives))
+    await pause(minMs, signal)
+    const poll = () => this.missingForSteadyState(null, unmetRecoveryConditions)
+    const unmet = await waitUntil(poll, withinMs - minMs, signal, note, samplePollMs)
+    note(unmet.length === 0 ? 'requests succeed' : `not recovered: ${unmet.join('; ')}`)
+  }
+
   /**
    * Waits until every area has recovered from the last change and the error rate has been sampled.
    * @returns an `unknown` check after a timeout. The operations decide whether the drill fails.
    */
   async waitForSample(changesNs: readonly bigint[], signal: AbortSignal, note: Note): Promise<readonly Check[]> {
     const [{ runbook }] = this.#collector.loads
-    if (expectsFinalOutage(runbook)) return []
+    // The errors of a restarted app are no evidence about its recovery.
+    if (expectsFinalOutage(runbook) || runbook.method.at(-1)?.restart !== undefined) return []
     const sinceNs = changesNs.reduce((latest, ns) => (ns > latest ? ns : latest))
     const sampleMs = sampleDurationMs(runbook, this.#counted(runbook.load.from).length)
     const withinMs = sampleMs + waitLimitMs(runbook.topology, 'steady', 0)

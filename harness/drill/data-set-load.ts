@@ -1,5 +1,6 @@
 // Starts and ends one data set's part of a drill's load, and reads its operations from the clients.
 import type { AreaLoad, DrillRecord } from '#harness/measure/record.ts'
+import { describeStack } from '#harness/registry.ts'
 import { createLoadPlan } from '#harness/runbook/load-plan.ts'
 import type { DataSet } from '#protocol/data-set.ts'
 import type { LoadPlan, Operation } from '#protocol/operation.ts'
@@ -54,6 +55,7 @@ export class DataSetLoad {
   }
 
   async writeMarkers(drill: string): Promise<void> {
+    if (describeStack(this.dataSet.topology).isAvailabilityOnly) return
     const plan = createLoadPlan(this.runbook, drill, this.seed, 0n)
     this.markers = await writeMarkers(this.#world, this.runbook.load.from, plan, this.dataSet.controlPort)
   }

@@ -132,7 +132,8 @@ async function readUntilStable(
       throwIfInterrupted(context.signal)
       stable = latest.filter((reading, index): reading is Reading => areEqual(reading, previous[index]))
       errors = regions.flatMap((region, index) => {
-        const reason = typeof latest[index] === 'string' ? latest[index] : 'the data is still changing'
+        const failure = [latest[index], previous[index]].find((reading) => typeof reading === 'string')
+        const reason = failure ?? 'the data is still changing'
         return areEqual(latest[index], previous[index]) ? [] : `${region}: ${reason}`
       })
       return errors.length > 0 || differ(stable.filter(({ isStandby }) => !isStandby))

@@ -37,6 +37,8 @@ export async function inspectFinalState(load: DataSetLoad, context: Inspection):
   const fresh = await context.progress.step('Verify that the world has recovered', (note) =>
     context.lostRegions.length > 0 ? checkSurvivors(load, context) : checkFresh(load, context, note),
   )
+  if (describeStack(dataSet.topology).isAvailabilityOnly)
+    return { finalReads: { primary: null, derived: {} }, checks: [fresh] }
   const shared = await readSharedKeys(load, context, fresh)
   const reading: KeyContext = {
     ...context,

@@ -27,6 +27,7 @@ import type { HostWatch } from './host-watch.ts'
 import type { IsolatingFault } from './isolation.ts'
 import type { Note } from './progress.ts'
 import type { Collector } from './collector.ts'
+import { appsOf } from '#harness/registry.ts'
 
 interface LiveFault {
   readonly entry: LedgerEntry
@@ -42,6 +43,8 @@ type FaultIdentity = Pick<
 >
 
 const returnEveryMs = 1000
+/** An app that ignores SIGTERM, or waits for hung requests, would take Docker's default of 10 s at every restart. */
+const restartGraceSeconds = 2
 const exitLog = { searchedLines: 500, maxLines: 10, maxLineLength: 300, timeoutMs: 5000 }
 
 export interface LiveFaultsContext {
@@ -213,6 +216,7 @@ export class LiveFaults {
     try {
       const proof = await proveFault(this.#context.world, fault.entry)
       fault.record = { ...fault.record, proof }
+      await this.#observe(fault, 'proven')
       return proof
     } catch (error) {
       const { firstNs } = fault.record
@@ -227,6 +231,12 @@ export class LiveFaults {
     }
   }
 
+  async #observe(fault: LiveFault, stage: 'proven' | 'ending'): Promise<void> {
+    const { world } = this.#context
+    const evidence = await faultOf(world.topology, fault.entry.kind).observe?.(world, fault.entry, stage)
+    fault.record = { ...fault.record, ...evidence }
+  }
+
   /** Does nothing if the fault was not injected or is already healed. */
   async heal(id: string, note: Note): Promise<void> {
     const fault = this.#faults.find((each) => each.record.id === id)
@@ -235,6 +245,20 @@ export class LiveFaults {
     if (!fault.healsInBackground) note(await fault.healing)
     // `healRest` checks the result at the end of the method.
     else fault.healing.catch(() => {})
+  }
+
+  /** Restarts the apps, including any that has crashed, without reporting that as an external fault. */
+  async restartApps(note: Note): Promise<void> {
+    const { world } = this.#context
+    const apps = appsOf(world.topology)
+    note(`restarting ${apps.map(({ service }) => service).join(', ')}`)
+    const stopped = this.#outside.registerOwnStop(apps.map(targetName), await world.wan.clockNs())
+    try {
+      await world.stop(apps, restartGraceSeconds)
+      stopped(await world.wan.clockNs())
+    } finally {
+      await world.start(apps, 'normal')
+    }
   }
 
   isKnown(id: string): boolean {
@@ -268,6 +292,8 @@ export class LiveFaults {
       note(
         `the fault had already ended ${formatMs(Number(BigInt(endedNs) - BigInt(firstNs)) / 1e6)} after it began: ${endedBy}`,
       )
+    else if (fault.record.healBeganNs === null)
+      await this.#observe(fault, 'ending').catch((error: unknown) => note(`evidence is missing: ${messageOf(error)}`))
     // If the heal is retried, keep the start time of the first attempt.
     const beganNs = fault.record.healBeganNs ?? (await world.wan.clockNs().catch(() => null))?.toString() ?? null
     fault.record = { ...fault.record, healBeganNs: beganNs }

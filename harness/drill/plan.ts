@@ -12,9 +12,10 @@ import { titleOf } from '#harness/runbook/titles.ts'
 import { describeTopology } from '#harness/runbook/describe-topology.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
 import { faultOf, touchedBy } from '#chaos/library.ts'
-import { describeStack } from '#harness/registry.ts'
+import { appsOf, describeStack } from '#harness/registry.ts'
 import { describeAbortConditions } from './abort-conditions.ts'
 import { redactRunbook, runbookRedactor } from './redaction.ts'
+import { targetName } from '#protocol/service.ts'
 
 const eventDescriptions: Readonly<Record<AwaitedEvent, string>> = {
   suspected: 'the primary is suspected to have failed',
@@ -41,6 +42,7 @@ function describeFaultDuration(fault: FaultSpec): string {
 
 function detailsOf(topology: Topology, step: SingleStep): readonly string[] {
   if (step.skipped !== undefined) return [`skipped: ${step.skipped}`]
+  if (step.restart !== undefined) return [`restarts ${appsOf(topology).map(targetName).join(', ')}; not measured`]
   const custom = step.exec ?? step.http
   if (custom !== undefined) {
     const required = Object.entries({ ...(step.http && { status: '2xx' }), ...custom.expect }).map(([name, value]) =>
@@ -107,7 +109,7 @@ function rollbackLines(runbook: Runbook): readonly string[] {
 }
 
 function describeObjectives({ objectives }: Runbook): string {
-  const timed = new Set(['rto', 'rto-first-write', 'rpo', 'longest-gap', 'failback-gap', 'convergence'])
+  const timed = new Set(['rto', 'rto-first-write', 'app-recovery', 'rpo', 'longest-gap', 'failback-gap', 'convergence'])
   const { anomalies, ...others } = objectives
   const descriptions = Object.entries({ ...others, ...anomalies }).map(([name, value]) => {
     if (typeof value === 'object') return `${name} >= ${value.atLeast}`
@@ -117,7 +119,11 @@ function describeObjectives({ objectives }: Runbook): string {
 }
 
 /** @param secrets the stack's passwords, which a step may repeat */
-export function renderPlan({ name, runbook: stated }: LoadedRunbook, secrets: readonly string[] = []): string {
+export function renderPlan(
+  { name, runbook: stated }: LoadedRunbook,
+  secrets: readonly string[] = [],
+  access: readonly string[] = [],
+): string {
   const runbook = redactRunbook(stated, runbookRedactor(stated, secrets))
   const metadata = { description: runbook.description?.trim(), owner: runbook.owner, tags: runbook.tags.join(', ') }
   const { load, 'steady-state-hypothesis': hypothesis, 'abort-when': conditions } = runbook
@@ -150,6 +156,7 @@ export function renderPlan({ name, runbook: stated }: LoadedRunbook, secrets: re
         : describeAbortConditions(conditions).join('; '),
     ),
     ...(parameterLines.length === 0 ? [] : ['', 'parameters (override with --set name=value)', ...parameterLines]),
+    ...(access.length === 0 ? [] : ['', 'mounts and internet access', ...access.map((line) => `  ${line}`)]),
     '',
     'method',
     ...methodLines(runbook),

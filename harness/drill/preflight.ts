@@ -1,4 +1,5 @@
 // Checks that the world is healthy and idle before a drill, and records the initial state of its stores.
+import { faultOf } from '#chaos/library.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
 import { dataSetsOf, stackOf, waitLimitMs } from '#harness/registry.ts'
 import type { Check } from '#protocol/journal.ts'
@@ -90,6 +91,8 @@ export async function runPreflight(
   const withinMs = waitLimitMs(world.topology, 'resynced', readyWithinMs)
   const missing = await waitUntil(() => labelledConditions(dataSets, check), withinMs, signal, note)
   if (missing.length > 0) throw new DrillRefused(`world ${world.name} is not healthy: ${missing.join('; ')}`)
+  for (const { fault, skipped } of methodLeaves(loaded.runbook).map(({ step }) => step))
+    if (fault && skipped === undefined) await faultOf(world.topology, fault.kind).checkPrerequisites?.(world, fault)
   const baselines = dataSets.map(async (dataSet): Promise<DataSetBaseline> => {
     const current = (await stack.epoch?.(world, dataSet)) ?? null
     const epoch = current && { epoch: current.epoch, region: current.region }

@@ -7,11 +7,14 @@ import { listServices } from '#world/registry.ts'
 import { findSecrets, findVariableSecrets, isSensitiveName, type Redact, redactor } from '#runtime/secrets.ts'
 import { shellQuote } from '#world/topology-environment.ts'
 
+export function findRunbookSecrets(runbook: Runbook): readonly string[] {
+  const steps = allLeaves(runbook).map(({ step }) => step.exec?.command ?? step.http)
+  return [...steps, runbook['abort-when']?.probes, parameterValues(runbook)].flatMap(findSecrets)
+}
+
 /** Returns a function that removes the `known` passwords and those found in the runbook's steps, probes and parameters. */
 export function runbookRedactor(runbook: Runbook, known: readonly string[] = []): Redact {
-  const steps = allLeaves(runbook).map(({ step }) => step.exec?.command ?? step.http)
-  const secrets = [...steps, runbook['abort-when']?.probes, parameterValues(runbook)].flatMap(findSecrets)
-  return redactor([...known, ...secrets, ...findShellSecrets(runbook)])
+  return redactor([...known, ...findRunbookSecrets(runbook), ...findShellSecrets(runbook)])
 }
 
 /** Commands on the host inherit all variables, so a script can also print one that the runbook does not mention. */

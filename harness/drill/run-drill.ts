@@ -63,7 +63,7 @@ import { type HostWatch, watchHosts } from './host-watch.ts'
 import type { CountedAreas } from './isolation.ts'
 import { checkLinearizability } from './linearizability.ts'
 import { evaluateProbe } from './probes.ts'
-import { redactCommand, redactRunbook, runbookRedactor } from './redaction.ts'
+import { findRunbookSecrets, redactCommand, redactRunbook, runbookRedactor } from './redaction.ts'
 import type { Progress } from './progress.ts'
 import { StallWatch } from './stall-watch.ts'
 import { hangThresholdMs } from './steadiness.ts'
@@ -133,6 +133,7 @@ export async function runDrill(options: DrillOptions): Promise<DrillResult> {
   const bytes = recordBaseBytes + Math.ceil(count) * operationBytes
   const folder = await createDrillFolder(options.drillsFolder, drillName(loaded.name, startedAt), bytes)
   const drill = basename(folder.path)
+  await world.storeSecrets(findRunbookSecrets(loaded.runbook))
   const hadLeftoverState = await recordLeftoverState(world, runbook)
   const { atNs: originNs, wallMs: originWallMs } = await world.wan.readClocks()
   const live = new LiveDrillFile({

@@ -4,7 +4,7 @@ import type { Operation } from '#protocol/operation.ts'
 import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
 import { toOperation, write } from '#test/fixtures/histories.ts'
 import { na } from '#test/fixtures/layouts.ts'
-import { unmetSteadyStateConditions } from './steadiness.ts'
+import { unmetRecoveryConditions, unmetSteadyStateConditions } from './steadiness.ts'
 
 const runbookWith = (p99: string) =>
   referenceRunbookSchema.parse({
@@ -18,10 +18,15 @@ const originNs = BigInt(all[0]?.intendedNs ?? 0)
 const at = (ms: number): bigint => originNs + BigInt(ms) * 1_000_000n
 
 /** Evaluates the steady state 9 s after the first operation. */
-function missing(operations: readonly Operation[], disturbedMs = 0, p99 = '<= 500ms'): string {
+function missing(
+  operations: readonly Operation[],
+  disturbedMs = 0,
+  p99 = '<= 500ms',
+  conditions = unmetSteadyStateConditions,
+): string {
   const endedSince = (ns: bigint): readonly Operation[] => operations.filter((each) => BigInt(each.doneNs) >= ns)
   const known = new Set(operations.map(({ seq }) => seq))
-  return unmetSteadyStateConditions({
+  return conditions({
     endedSince,
     hangingIn: (_, fromNs, untilNs) =>
       all.filter(
@@ -71,4 +76,12 @@ void test('an area is not steady while the last request of a DNS client group, e
     }))
   assert.match(missing(withGroup([10])), /na: the last request of a DNS client group failed/)
   assert.equal(missing(withGroup([10, 20])), '')
+})
+
+void test('a recovery needs 7 s without any error', () => {
+  const failingAt = (seq: number): readonly Operation[] =>
+    all.slice(0, 90).with(seq, { ...all[seq]!, outcome: 'failed' })
+  assert.equal(missing(failingAt(25)), '')
+  assert.match(missing(failingAt(25), 0, undefined, unmetRecoveryConditions), /1 failed or slow in the last 7 s/)
+  assert.equal(missing(failingAt(15), 0, undefined, unmetRecoveryConditions), '')
 })

@@ -10,6 +10,7 @@ import { takeSample } from '#harness/measure/metrics/error-rate.ts'
 import { lowestRate, sampleSize } from '#harness/runbook/load-sample.ts'
 import { describeStack } from '#harness/registry.ts'
 import { steadyWindow } from '#harness/runbook/duration.ts'
+import { maxConfirmationMs } from '#harness/measure/uncertainty/cut-off.ts'
 
 const { lengthMs: windowMs, inFlightMs } = steadyWindow
 
@@ -74,6 +75,17 @@ export function unmetSteadyStateConditions(input: SteadyStateInput): readonly st
       `${area}: ${succeeded.length} of ${all} operations succeeded, p99 ${p99 === null ? 'none' : `${Math.round(p99)} ms`}`,
     ]
   })
+}
+
+/** Service is steady, and has been free of errors for so long that a heal cannot be credited with the recovery. */
+export function unmetRecoveryConditions(input: SteadyStateInput): readonly string[] {
+  const quietMs = Math.max(maxConfirmationMs, hangThresholdMs(input.runbook)) + inFlightMs
+  const failing = input.areas.flatMap((area) => {
+    const { service, sporadic } = serviceSince(input, area, -quietMs)
+    const count = service.bad().length + sporadic.length
+    return count === 0 ? [] : `${area}: ${count} failed or slow in the last ${quietMs / 1000} s`
+  })
+  return failing.length > 0 ? failing : unmetSteadyStateConditions(input)
 }
 
 /** The time that `areas` client areas need for the error-rate sample, on average. */

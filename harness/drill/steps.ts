@@ -360,7 +360,11 @@ export class StepRunner {
     if (exec !== undefined) await this.#runCustom(leaf, () => prepareExec(this.scopeOf(at), exec), branch, note)
     if (http !== undefined) await this.#runCustom(leaf, () => prepareHttp(this.scopeOf(at), http), branch, note)
     await this.survivors.beforeStep(leaf, this.#context)
-    if (step.hold !== undefined) await pause(step.hold, branch.signal)
+    if (step.hold !== undefined) {
+      if (step.until === undefined) await pause(step.hold, branch.signal)
+      else await this.#events.holdUntilRecovered(step.hold, branch.signal, note)
+    }
+    if (step.restart !== undefined) await this.#restart(branch, note)
     if (step.fault !== undefined) await this.#inject(at, step.fault, branch, note)
     if (step['wait-for'] !== undefined)
       await this.#waitFor(step['wait-for'].event, step['wait-for'].within, branch, note)
@@ -373,6 +377,13 @@ export class StepRunner {
       branch.isUnsettled = false
       if (branch.rollingBack && !this.liveFaults.isKnown(step.heal)) note('skipped: the fault was not injected')
     }
+  }
+
+  async #restart(branch: Branch, note: Note): Promise<void> {
+    const { world, collector } = this.#context
+    await this.liveFaults.restartApps(note)
+    branch.disturbedNs = await collector.note('restart', 'the apps were restarted')
+    await this.#waitFor('steady', waitLimitMs(world.topology, 'steady', steadyWithinMs), branch, note)
   }
 
   async #approve(question: string, { signal }: Branch): Promise<void> {

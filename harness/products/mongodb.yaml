@@ -18,3 +18,5 @@ patterns:
   - match: 'NotWritablePrimary'
     when: primary-available
     cause: Writes were sent to a secondary although there was a primary
+init:
+  primary: "{ exec: [mongosh, --quiet, --eval, 'quit(db.hello().isWritablePrimary ? 0 : 1)'] }"

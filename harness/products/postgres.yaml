@@ -22,3 +22,13 @@ patterns:
     when: primary-available
     cause: Postgres had no free connections
     setting: max_connections
+# Sources: the documentation of the official, Bitnami, Patroni and Spilo images.
+init:
+  user: [PATRONI_SUPERUSER_USERNAME, PGUSER_SUPERUSER, POSTGRES_USER, POSTGRESQL_USERNAME, POSTGRESQL_USER, PGUSER]
+  password: [PATRONI_SUPERUSER_PASSWORD, PGPASSWORD_SUPERUSER, POSTGRES_PASSWORD, POSTGRESQL_PASSWORD]
+  database: [POSTGRES_DB, POSTGRESQL_DATABASE, PGDATABASE, POSTGRES_USER]
+  default-name: postgres
+  no-password: '\btrust\b|ALLOW_EMPTY_PASSWORD=yes'
+  port: '(?:^PGPORT=|^POSTGRESQL_PORT_NUMBER=|^(?:postgres )?-p |-c port=)(\d+)'
+  proxy-ports: [5432, 6432, 5000, 9999]
+  primary: "{ http: ':8008/primary' } # with Patroni"

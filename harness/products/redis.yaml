@@ -59,3 +59,9 @@ patterns:
     unless: 'append only file|AOF'
     cause: Redis loaded no append-only file
     setting: appendonly
+init:
+  password: [REDIS_PASSWORD, VALKEY_PASSWORD]
+  password-option: 'requirepass[ "'']*([^\s"'']*)'
+  port: '^(?:REDIS|VALKEY)_PORT_NUMBER=(\d+)'
+  proxy-ports: [6379]
+  primary: "{ exec: [sh, -c, 'redis-cli role | grep -qx master'] }"

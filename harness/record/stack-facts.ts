@@ -23,7 +23,7 @@ function describeNotCovered(services: readonly Service[]): readonly string[] {
 }
 
 export function stackFactsOf(topology: Topology): StackFacts {
-  const { label, summary, stores, hasPrimary, hasEpochs } = describeStack(topology)
+  const { label, summary, stores, hasPrimary, hasEpochs, isAvailabilityOnly } = describeStack(topology)
   // A pod repeats the facts of its owner.
   const services = listServices(topology).filter(({ kind }) => kind !== 'pod')
   const notCovered = describeNotCovered(services)
@@ -31,7 +31,8 @@ export function stackFactsOf(topology: Topology): StackFacts {
   const throttledServices = [
     ...new Set(services.filter(({ isThrottled }) => isThrottled).map(({ service }) => service)),
   ]
-  const facts = { label, summary, stores, hasPrimary, hasEpochs, notCovered, throttledServices }
+  const facts: StackFacts = { label, summary, stores, hasPrimary, hasEpochs, notCovered, throttledServices }
+  if (isAvailabilityOnly) facts.isAvailabilityOnly = true
   return capacity === undefined ? facts : { ...facts, capacity }
 }
 

@@ -53,7 +53,12 @@ export function resultSections(journal: Journal): readonly Section[] {
       tables: examples.filter(({ isFirstOfKind }) => !isFirstOfKind),
       isAppendix: true,
     },
-    ...(journal.tables ?? []).map((table, index) => ({ id: `table-${index}`, title: table.title, tables: [table] })),
+    ...(journal.tables ?? []).map((table, index) => ({
+      id: `table-${index}`,
+      title: table.title,
+      tables: [table],
+      isInSummary: table.isInSummary,
+    })),
     {
       id: 'steering',
       title: 'Traffic steering',
@@ -72,7 +77,10 @@ export function resultLines(journal: Journal): readonly string[] {
 /** A label and a text for each line of the tables that belong in the terminal summary. */
 export function summarizeTables({ tables = [] }: Pick<Journal, 'tables'>): readonly (readonly [string, string])[] {
   return tables.flatMap(({ title, columns, rows, isInSummary }) => {
-    const lines = isInSummary ? renderTable([columns, ...rows.map((row) => row.map(String))]).split('\n') : []
+    const leftColumns = rows.flat().some((cell) => typeof cell === 'number') ? 1 : columns.length
+    const lines = isInSummary
+      ? renderTable([columns, ...rows.map((row) => row.map(String))], leftColumns).split('\n')
+      : []
     return lines.map((line, index) => [index === 0 ? title : '', line] as const)
   })
 }

@@ -44,6 +44,8 @@ export interface Section {
   readonly facts?: readonly Fact[]
   readonly diagnoses?: readonly DiagnosisSummary[]
   readonly tables?: readonly ReportTable[]
+  /** HTML shows it on the first screen. */
+  readonly isInSummary?: boolean | undefined
   /** Too long for a terminal or a pull request, so only HTML shows it. */
   readonly isAppendix?: boolean
 }

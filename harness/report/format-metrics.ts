@@ -153,8 +153,9 @@ export function formatLostWrites(journal: Journal, path: string, rpo: Incident['
     return { store, isZero: lostCount === 0, ...formatMetric(journal, `${path}.${store}.lostCount`, lostCount, format) }
   })
   const [first] = each
+  if (first === undefined) return { text: 'not measured', why: 'the workload does not write' }
   const why = each.find((one) => one.why !== null)?.why ?? null
-  if (first !== undefined && each.every(({ text }) => text === first.text)) return { text: first.text, why }
+  if (each.every(({ text }) => text === first.text)) return { text: first.text, why }
   return { text: each.flatMap(({ store, isZero, text }) => (isZero ? [] : [`${store} ${text}`])).join(', '), why }
 }
 
@@ -168,6 +169,8 @@ function lossText(journal: Journal, loss: NamedLoss): string {
 
 /** The loss in each store. If the source of truth lost nothing, adds the resolution: a shorter lag could go unnoticed. */
 export function formatRpo(journal: Journal): string {
+  if (journal.stack.isAvailabilityOnly)
+    return 'not measured: replace "check" in the topology with "write" and "read" (docs/reference/drivers.md)'
   const losses = storeLosses(journal)
   const [{ lostCount, windowRange } = {}] = losses
   const resolution = lostCount === 0 && windowRange?.highMs ? `, resolution ${formatMs(windowRange.highMs)}` : ''

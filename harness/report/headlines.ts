@@ -22,6 +22,7 @@ export function rtoHeadline(journal: Journal): Headline {
 
 /** Counts the lost writes of the store that lost the most. */
 export function rpoHeadline(journal: Journal): Headline {
+  if (journal.stack.isAvailabilityOnly) return { value: 'not measured', detail: formatRpo(journal) }
   const losses = storeLosses(journal).map(({ name, lostCount }) => ({ path: `rpo.${name}.lostCount`, lostCount }))
   const most = Math.max(0, ...losses.map(({ path, lostCount }) => lostCount ?? journal.atLeast[path] ?? 0))
   const count = `${formatCount(most, 'write')} lost`

@@ -46,11 +46,12 @@ export function renderHtml(input: ReportInput): string {
   const sections = sectionsOf(journal, integrity.changed, maxIncidents)
     .map((section) => ({ ...section, content: [...sectionContent(section), ...(additions[section.id] ?? [])] }))
     .filter(({ content }) => content.length > 0)
-  const [diagnosis, ...results] = firstScreen.map((id) => {
+  const unfolded = [...firstScreen, ...sections.filter(({ isInSummary }) => isInSummary).map(({ id }) => id)]
+  const [diagnosis, ...results] = unfolded.map((id) => {
     const section = sections.find((candidate) => candidate.id === id)
     return section && h('section', { id, class: 'card', 'aria-label': section.title }, section.content)
   })
-  const details = sections.filter(({ id }) => !firstScreen.includes(id))
+  const details = sections.filter(({ id }) => !unfolded.includes(id))
   const links = details.map(({ id, title }) => h('a', { href: `#${id}` }, title))
   const source = `Drill ${journal.drill}, runbook ${journal.runbook}, seed ${journal.seed}, world ${journal.world}.`
   return renderDocument(

@@ -118,7 +118,7 @@ function summaryMetricRows(journal: Journal): readonly string[] {
 }
 
 /**
- * Renders the verdict, objectives, RTO, RPO and report path in at most 15 lines plus the findings and diagnoses, without a trailing newline.
+ * Renders the verdict, objectives, RTO, RPO and report path in at most 15 lines plus the tables, findings and diagnoses, without a trailing newline.
  * @param changed warnings about files that were modified after the drill
  */
 export function renderTerminalSummary(journal: Journal, folder: string, changed: readonly string[] = []): string {
@@ -132,7 +132,8 @@ export function renderTerminalSummary(journal: Journal, folder: string, changed:
   const hasPassedChecks = journal.checks.every(({ status }) => status === 'pass')
   const checks = hasPassedChecks ? [row('+ checks', `all ${journal.checks.length} passed`)] : []
   const tail = ['', ...summaryMetricRows(journal), row('Report', `${folder}/report.html`)]
-  const results = summaryResultRows(journal, maxSummaryLines - head.length - checks.length - tail.length)
+  const maxLines = maxSummaryLines + summarizeTables(journal).length
+  const results = summaryResultRows(journal, maxLines - head.length - checks.length - tail.length)
   const findings = findingFacts(journal).flatMap(factRows)
   const diagnoses = diagnosesOf(journal).main.flatMap(diagnosisLines)
   return [...head, ...results, ...checks, ...findings, ...diagnoses, ...tail].map(sanitizeLine).join('\n')

@@ -12,7 +12,8 @@ import { areasTable, incidentObjectivesTable, incidentsTable } from './incidents
 import { collectionTable, warningsOf } from './measurement-warnings.ts'
 import { checksTable, customStepsTable, faultsTable, metricFacts, objectiveFacts } from './results.ts'
 
-const maxMainDiagnoses = 3
+/** One for each mode of the runbook database-failover. */
+const maxMainDiagnoses = 4
 const maxLostWrites = 10
 
 /** The main diagnoses are that of the incident behind the RTO, followed by those that found a cause. */
@@ -50,7 +51,6 @@ export function sectionsOf(journal: Journal, changed: readonly string[], maxInci
     tableSection('checks', checksTable(journal)),
     tableSection('faults', faultsTable(journal)),
     tableSection('operations', collectionTable(journal)),
-    { id: 'topology', title: 'Topology', facts: [{ label: 'world', text: world }] },
     { id: 'environment', title: 'Environment', facts: environmentFacts(journal) },
   ]
   return [
@@ -71,6 +71,8 @@ export function sectionsOf(journal: Journal, changed: readonly string[], maxInci
     ...resultSections(journal),
     { id: 'loss', title: 'Data loss', facts: lost === '' ? [] : [{ label: 'first lost writes', text: lost }] },
     tableSection('steps', customStepsTable(journal)),
+    // Not an appendix, because every report must state the stack's permissions.
+    { id: 'topology', title: 'Topology', facts: [{ label: 'world', text: world }] },
     ...appendices.map((section) => ({ ...section, isAppendix: true })),
     { id: 'drill', title: 'About this drill', facts: drillFacts(journal) },
   ]

@@ -47,7 +47,7 @@ void test('all but three runbooks run on the reference stack with renamed region
   const { valid } = await loadRunbooks(names, { ...base, topology })
   assert.deepEqual(
     names.filter((name) => !valid.some((each) => each.name === name)),
-    ['quarterly-game-day', 'region-restart'],
+    ['database-failover', 'quarterly-game-day', 'region-restart'],
   )
 })
 

@@ -1,6 +1,6 @@
 // Finds the parts of a runbook that its stack does not support.
 import { supportsFault } from '#chaos/library.ts'
-import { describeStack, supportedCommands } from '#harness/registry.ts'
+import { appsOf, describeStack, supportedCommands } from '#harness/registry.ts'
 import { anomalyKindsOf } from '#protocol/consistency.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import type { Runbook, SingleStep } from '#protocol/runbook.ts'
@@ -53,7 +53,9 @@ export function unsupportedInStep(topology: Topology, step: SingleStep): Unsuppo
   }
   const ofFault = fault === undefined ? null : unsupportedInFault(topology, fault)
   if (ofFault !== null) return { ...ofFault, path: ['fault', ...ofFault.path] }
-  const { hasEpochs, hasPrimary } = describeStack(topology)
+  const { hasEpochs, hasPrimary, isAvailabilityOnly } = describeStack(topology)
+  if (isAvailabilityOnly && fault?.kind === 'database-failover' && fault['mode'] === 'read-only')
+    return { path: ['fault', 'mode'], message: 'the read-only mode needs a workload with a write request' }
   if (action !== undefined && !supportedCommands(topology).includes(action.kind))
     return { path: ['action'], message: `the ${topology.stack} stack has no ${action.kind} command` }
   const path = ['wait-for', 'event']
@@ -127,6 +129,12 @@ function* trafficProblems(runbook: Runbook): Generator<Problem> {
 export function capabilityProblems(runbook: Runbook): readonly Problem[] {
   const { topology, load } = runbook
   const { workloads, hasEpochs } = describeStack(topology)
+  const restart = allLeaves(runbook).find(({ step }) => step.restart !== undefined)
+  if (restart !== undefined && appsOf(topology).length === 0) {
+    const message =
+      'this runbook needs an app with a managed database. Set "database" in a compose topology, or run firedrill init beside your compose file.'
+    return [{ path: restart.path, message }]
+  }
   const problems = allLeaves(runbook).flatMap(({ path, step }): Problem[] => {
     const found = step.skipped === undefined ? unsupportedInStep(topology, step) : null
     return found === null

@@ -112,6 +112,15 @@ function objectivesOf(file: RunbookFile, runbook: Runbook, stated: StatedDefault
   return Object.fromEntries([...inherited, ...Object.entries(own)].filter(([name]) => applies(name)))
 }
 
+/** A skipped fault leaves no recovery to wait for, and no reason to restart the apps after its heal. */
+function skipFollowUps(method: readonly Step[]): Step[] {
+  return method.map((step, index) => {
+    const { skipped, fault, heal } = method[index - 1] ?? {}
+    const isFollowUp = (fault && step.until) ?? (heal && step.restart)
+    return skipped !== undefined && isFollowUp ? { ...step, skipped } : step
+  })
+}
+
 /**
  * @param stated the defaults of a topology file that `describeStack` does not know
  * @returns the runbook, and a function that maps a path in it to a path in the file
@@ -145,9 +154,10 @@ export function completeRunbook(
   const runbook: Runbook = {
     ...shared,
     topology,
+    load: describeStack(topology).isAvailabilityOnly ? { ...file.load, reads: 1 } : file.load,
     'steady-state-hypothesis': defaults['steady-state-hypothesis'],
     genericObjectives: defaults.genericObjectives ?? [],
-    method: unrolled.method.map(({ step }) => completeStep(step)),
+    method: skipFollowUps(unrolled.method.map(({ step }) => completeStep(step))),
     rollback: unrolled.rollback.map(({ step }) => completeStep(step)),
   }
   const pathInFile = (path: Path): Path => {

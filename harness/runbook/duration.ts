@@ -1,10 +1,11 @@
 // Lower and upper bounds on the duration of runbook steps.
 import type { Runbook, Step } from '#protocol/runbook.ts'
 
-/** The drill's timeouts for healing, operator commands, the initial steady state, injection and final checks. */
+/** The drill's timeouts for healing, operator commands, the initial steady state, a restart, injection and final checks. */
 const maxHealMs = 60_000
 const maxCommandMs = 60_000
 const maxSteadyMs = 30_000
+const maxRestartMs = 120_000
 const maxInjectMs = 15_000
 const maxFinalChecksMs = 90_000 + 30_000
 
@@ -23,6 +24,7 @@ function totalMs(steps: readonly Step[], msOf: (step: Step) => number): number {
 
 function longestMs(step: Step): number {
   if (step.fault !== undefined) return maxInjectMs
+  if (step.restart !== undefined) return maxRestartMs
   if (step.heal !== undefined) return maxHealMs
   if (step.action?.wait === true) return maxCommandMs
   return step.hold ?? (step['wait-for'] ?? step.exec ?? step.http)?.within ?? 0
@@ -37,7 +39,7 @@ export function watchedMs(steps: readonly Step[]): number {
 export function durationOf({ method, rollback }: Runbook): { readonly minMs: number; readonly maxMs: number } {
   const steps = [...method, ...rollback]
   return {
-    minMs: totalMs(steps, ({ hold = 0 }) => hold),
+    minMs: totalMs(steps, ({ hold = 0, until }) => (until === undefined ? hold : 0)),
     maxMs: maxSteadyMs + totalMs(steps, longestMs) + maxFinalChecksMs,
   }
 }

@@ -52,3 +52,24 @@ void test('compound durations, days and a bare 0 are accepted throughout a runbo
   assert.deepEqual([method[0]?.hold, objectives.rpo, topology['max-loss'], steady.p99], [90_000, 0, 86_400_000, 1500])
   assert.deepEqual([abort?.p99?.aboveMs, abort?.p99?.forMs, abort?.['success-rate']?.forMs], [2500, 70_000, 65_000])
 })
+
+const head = 'title: x\nload: { rate: 50/s }\nmethod:\n  - hold: 1s\n'
+for (const [mistake, text, expected] of [
+  ['a compose file', 'services: { db: {} }', /is a compose file.*init --from book.yaml$/],
+  ['a topology', 'compose: x\nregions: {}', /is a topology.*--topology book.yaml$/],
+  ['an unquoted comparison', `${head}steady-state-hypothesis:\n  success-rate: >= 99%\n`, /:6:.*Write '>= 99%'/],
+  ['an unquoted comparison in braces', `${head}steady-state-hypothesis: { success-rate: >= 99% }`, /Write '>= 99%'/],
+  [
+    'too little indentation',
+    `${head}  - fault:\n    id: a\n    kind: power-loss\n    target: region a`,
+    /:6:5: .*indented block under "fault"/,
+  ],
+  ['too much indentation', `${head}      notes: x`, /:5:.*indentation/],
+  ['a misaligned step', `${head} - hold: 1s`, /:5:.*indentation/],
+  ['a fault without an id', `${head}  - fault: { kind: power-loss, target: region a }`, /id: this key is required/],
+] as const)
+  void test(`${mistake} gives one error that says what to change`, () => {
+    const [first = '', ...others] = problems(text)
+    assert.match(first, expected)
+    assert.deepEqual(others, [])
+  })

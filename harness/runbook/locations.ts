@@ -27,7 +27,7 @@ export function sortByLocation(document: Document, problems: readonly Problem[])
     .map(({ problem }) => problem)
 }
 
-function offsetOf(document: Document, { path, atKey = false }: Pick<Problem, 'path' | 'atKey'>): number {
+export function offsetOf(document: Document, { path, atKey = false }: Pick<Problem, 'path' | 'atKey'>): number {
   // If the file does not contain the path, fall back to its closest ancestor.
   for (let length = path.length; length >= 0; length -= 1) {
     const parent: unknown = length === 0 ? document.contents : document.getIn(path.slice(0, length - 1), true)

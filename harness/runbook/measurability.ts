@@ -6,6 +6,7 @@ import { formatExactMs, formatMs, maxAreaRate, maxDrillMs, maxTotalRate } from '
 import { allLeaves, type LeafStep, mayDisturb, type Path, precedes, trafficCommandOf } from '#protocol/runbook-steps.ts'
 import type { Problem } from './problems.ts'
 import { durationOf, watchedMs } from './duration.ts'
+import { describeStack } from '#harness/registry.ts'
 
 /** A target must span this many mean gaps between operations, which limits the uncertainty to a third of the target. */
 const minGapsPerTarget = 3
@@ -73,7 +74,13 @@ function disturbs(leaf: LeafStep): boolean {
 
 function* existenceProblems(runbook: Runbook): Generator<Problem> {
   const leaves = allLeaves(runbook)
-  if (runbook.load.reads === 1)
+  if (!leaves.some(({ step }) => step.fault?.kind === 'database-failover' && !step.fault.background))
+    yield* missingFor(['app-recovery'], runbook, 'a database-failover fault')
+  if (leaves.some(({ step }) => step.restart !== undefined))
+    yield* missingFor(['longest-gap'], runbook, 'continuous service', 'Remove the restart steps')
+  if (describeStack(runbook.topology).isAvailabilityOnly)
+    yield* missingFor(writeObjectives, runbook, 'writes', 'Replace "check" in the topology with "write" and "read"')
+  else if (runbook.load.reads === 1)
     yield* missingFor(writeObjectives, runbook, 'a load that writes', 'Set load.reads below 1')
   if (runbook.load.reads === 0) yield* missingFor(['convergence'], runbook, 'reads', 'Raise load.reads')
   if (!leaves.some(disturbs))
@@ -176,7 +183,7 @@ function gapProblems(runbook: Runbook, totalLoad: Runbook['load']): readonly Pro
   const { load, objectives } = runbook
   const share = load.from.length / totalLoad.from.length
   const lengthMs = durationOf(runbook).minMs
-  const targets = (['rto', 'rto-first-write', 'longest-gap', 'failback-gap'] as const).map((name) => ({
+  const targets = (['rto', 'app-recovery', 'rto-first-write', 'longest-gap', 'failback-gap'] as const).map((name) => ({
     name,
     path: at(name),
     targetMs: objectives[name],
@@ -185,7 +192,7 @@ function gapProblems(runbook: Runbook, totalLoad: Runbook['load']): readonly Pro
   const noAcks = { name: 'longest-gap' as const, path: ['abort-when', 'no-acks-for'] }
   const all = [...targets, { ...noAcks, targetMs: runbook['abort-when']?.['no-acks-for'] }]
   return all.flatMap(({ name, path, targetMs }) => {
-    const isOfArea = name === 'rto'
+    const isOfArea = name === 'rto' || name === 'app-recovery'
     if (targetMs === undefined || (!isOfArea && load.reads === 1)) return []
     const gapAt = (rate: number): number =>
       meanGaps({ load: { ...load, rate: rate * share } })[isOfArea ? 'ofAreaMs' : 'ofWritesMs']
@@ -244,7 +251,7 @@ function recoveryWindowProblems(runbook: Runbook): readonly Problem[] {
 /** Rejects a load in which reads or writes are so rare that all of them could fail without violating the hypothesis. */
 function rareOperationProblems(runbook: Runbook): readonly Problem[] {
   const { load, objectives, 'steady-state-hypothesis': steady } = runbook
-  if (objectives.rto === undefined) return []
+  if ((objectives.rto ?? objectives['app-recovery']) === undefined) return []
   const share = steady['success-rate']
   const [rare, some] = load.reads >= share ? ['write', 1 - load.reads] : ['read', load.reads]
   if (some === 0 || 1 - some < share) return []

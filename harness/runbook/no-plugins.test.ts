@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 
 const script = `
+import '#test/fixtures/fake-compose.ts'
 import { registerStack } from '#harness/registry.ts'
 import { loadTopology } from '#harness/runbook/topology-file.ts'
 import { loadRunbooks } from '#harness/runbook/validate.ts'

@@ -1,4 +1,5 @@
 // Converts schema errors to one-line messages with the path, the expected value and the actual value.
+import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'
 import { toPrintable, truncate } from '#protocol/names.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
@@ -150,16 +151,19 @@ function expectedOf(issue: z.core.$ZodRawIssue): string {
   return 'expected another value'
 }
 
+const maxKeysBeforeHint = 6
+
 function fromIssue(schema: z.core.$ZodType, root: unknown, issue: z.core.$ZodIssue): readonly SchemaProblem[] {
   const path = issue.path.map((key) => (typeof key === 'symbol' ? String(key) : key))
   if (issue.code === 'unrecognized_keys') {
     const known = keysAt(schema, issue.path, root)
-    return issue.keys.map((key) => ({
-      path: [...path, key],
-      expected: known.length === 0 ? 'expected no such key' : `expected one of the keys ${known.join(', ')}`,
-      found: `the key ${JSON.stringify(key)}${didYouMean(key, known)}`,
-      atKey: true,
-    }))
+    const anyKey = known.length === 0 ? 'expected no such key' : `expected one of the keys ${known.join(', ')}`
+    return issue.keys.map((key) => {
+      const hint = didYouMean(key, known)
+      // A long list would bury the suggestion.
+      const expected = hint !== '' && known.length > maxKeysBeforeHint ? 'expected a known key' : anyKey
+      return { path: [...path, key], expected, found: `the key ${JSON.stringify(key)}${hint}`, atKey: true }
+    })
   }
   if (issue.code === 'invalid_union') {
     // The branch that failed deepest is probably the one that the user intended.
@@ -174,7 +178,9 @@ function fromIssue(schema: z.core.$ZodType, root: unknown, issue: z.core.$ZodIss
   if (issue.code === 'invalid_key')
     return [{ path, expected: issue.message, found: `the key ${JSON.stringify(path.at(-1))}`, atKey: true }]
   const value = valueAt(root, issue.path)
-  return [{ path, expected: issue.message, found: formatValue(value) }]
+  const isMissing = value === undefined && issue.code === 'invalid_type' && typeof path.at(-1) === 'string'
+  const expected = isMissing ? `this key is required; ${issue.message}` : issue.message
+  return [{ path, expected, found: formatValue(value) }]
 }
 
 function depth(issues: readonly z.core.$ZodIssue[]): number {
@@ -192,5 +198,26 @@ export function problemsOf(schema: z.core.$ZodType, root: unknown): readonly Sch
       // Of two failed refinements on the same value, keep the first.
       return isWithin && (other.path.length > issue.path.length || other.code !== 'custom' || otherAt < at)
     })
-  return issues.filter((issue, at) => !follows(issue, at)).flatMap((issue) => fromIssue(schema, root, issue))
+  const problems = issues.filter((issue, at) => !follows(issue, at)).flatMap((issue) => fromIssue(schema, root, issue))
+  const misplaced = findMisplacedKey(root, problems)
+  return misplaced === undefined ? problems : [misplaced]
+}
+
+/** An unknown key after an invalid empty block is indented too little, which also explains the other problems. */
+function findMisplacedKey(root: unknown, problems: readonly SchemaProblem[]): SchemaProblem | undefined {
+  const empty = problems.find(({ path, atKey }) => atKey !== true && valueAt(root, path) === null)
+  if (empty === undefined) return undefined
+  const [parent, block] = [empty.path.slice(0, -1), String(empty.path.at(-1))]
+  const keys = Object.keys(valueAt(root, parent) ?? {})
+  const next = keys[keys.indexOf(block) + 1]
+  const unknown = problems.find(({ path, atKey }) => atKey === true && isDeepStrictEqual(path, [...parent, next]))
+  const note = 'indent it, and the other keys of that block, by two more spaces'
+  return (
+    unknown && {
+      ...unknown,
+      expected: `expected an indented block under "${block}"`,
+      found: `"${next}" in the same column`,
+      note,
+    }
+  )
 }

@@ -158,6 +158,20 @@ function causeOf({ message, pos: [at] }: YAMLParseError | YAMLWarning, document:
   return at + (/^(?:[ \t]*#.*\n)+[ \t]*/.exec(text.slice(at))?.[0].length ?? 0)
 }
 
+function explain({ code, message, pos: [at] }: YAMLParseError | YAMLWarning, text: string): string {
+  const start = text.lastIndexOf('>', at)
+  const [comparison] = /^>=? *\d[^,}#\n]*/.exec(text.slice(start)) ?? []
+  if (comparison !== undefined && at < start + comparison.length)
+    return `a value that starts with > needs quotes. Write '${comparison.trim()}'.`
+  const isMisaligned =
+    code === 'BAD_INDENT' || /^(Nested mappings|Implicit keys)|implicit map key|without - indicator/.test(message)
+  const hint =
+    isMisaligned && !message.startsWith('Flow')
+      ? '. Check the indentation: the entries of a block must start in the same column.'
+      : ''
+  return `${message.split('\n')[0]}${hint}`
+}
+
 type Refuse = (offset: number, message: string) => never
 
 /** @throws RunbookInvalid if the text is not valid YAML or exceeds the limits of `kind` */
@@ -193,8 +207,7 @@ export function readYaml(file: string, text: string, lineCounter: LineCounter, k
     return refuse(broken.pos[0], 'the file contains a second YAML document after "---"; move it to a separate file')
   // The library reports a stack overflow as a parse error.
   if (broken !== undefined && /stack/i.test(broken.message)) return refuse(broken.pos[0], tooDeep)
-  if (broken !== undefined)
-    return refuse(causeOf(broken, document, text), `invalid YAML: ${broken.message.split('\n')[0]}`)
+  if (broken !== undefined) return refuse(causeOf(broken, document, text), `invalid YAML: ${explain(broken, text)}`)
   checkStructure(document, refuse, kind)
   // Detect excessive alias expansion before any caller converts part of the document.
   toPlain(document, file, kind)

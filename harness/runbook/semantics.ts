@@ -47,6 +47,7 @@ export function semanticProblems(loaded: Runbook, permissions: Permissions): rea
     ...leaves.flatMap((leaf) => stepProblems(leaf, runbook.topology, permissions)),
     ...allSkippedProblems(loaded),
     ...idProblems(leaves),
+    ...restartProblems(leaves),
     ...misfitProblems(leaves, runbook.topology),
     ...uncausedStepProblems(leaves, runbook),
     ...loadProblems(runbook),
@@ -204,6 +205,20 @@ function* idProblems(leaves: readonly LeafStep[]): Generator<Problem> {
     if (healed.has(heal) && path[0] !== 'rollback')
       yield { path, message: `${heal} is already healed. Remove this step.` }
     healed.add(heal)
+  }
+}
+
+/** Rejects the restarts that would hide the effect of a fault. */
+function* restartProblems(leaves: readonly LeafStep[]): Generator<Problem> {
+  const failovers = new Set<string>()
+  for (const { path, step } of leaves) {
+    if (step.fault?.kind === 'database-failover') failovers.add(step.fault.id)
+    if (step.heal !== undefined) failovers.delete(step.heal)
+    if (step.restart === undefined) continue
+    if (path.includes('parallel'))
+      yield { path, message: 'nothing is measured during a restart. Move it out of the parallel step.' }
+    for (const id of failovers)
+      yield { path, message: `this restart would hide the connections that ${id} broke. Add "heal: ${id}" before it.` }
   }
 }
 

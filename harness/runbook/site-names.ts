@@ -38,7 +38,10 @@ const oneOf = (names: readonly string[]): string => `one of ${names.join(', ')}`
 
 /** Replaces the generic naming rule in a schema error with the layout's actual region or area names. */
 export function insertSiteNames(layout: Layout, expected: string): string {
-  return expected.replace(regionNameRule, oneOf(layout.regions)).replace(areaNameRule, oneOf(areasOf(layout)))
+  return expected
+    .replace('"region a"', `"region ${layout.regions[0]}"`)
+    .replace(regionNameRule, oneOf(layout.regions))
+    .replace(areaNameRule, oneOf(areasOf(layout)))
 }
 
 export function unknownAmong(names: readonly string[], name: string): Mismatch | null {

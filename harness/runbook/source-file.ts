@@ -4,7 +4,7 @@ import { LineCounter, parse } from 'yaml'
 import type { z } from 'zod'
 import type { TopologySettings } from '#protocol/topology.ts'
 import { messageOf } from '#runtime/errors.ts'
-import { formatLocation } from './locations.ts'
+import { formatLocation, offsetOf } from './locations.ts'
 import { formatProblem, type Problem, problemsOf, RunbookInvalid, type SchemaProblem } from './problems.ts'
 import { readText, readYaml, type YamlKind } from './read-yaml.ts'
 import { applyOverride, effectiveOverrides, parseOverride } from './topology-overrides.ts'
@@ -25,6 +25,8 @@ export interface SourceFile {
   /** The value for `Topology.overrides`. */
   readonly effectiveOverrides: readonly string[]
   schemaProblems(schema: z.ZodType): readonly SchemaProblem[]
+  /** The comment lines directly above a key, joined. */
+  commentAbove(path: Problem['path']): string
   /** Formats a problem as `file:line:column: path: message`. */
   describe(problem: Problem): string
 }
@@ -59,6 +61,14 @@ export async function readSourceFile(file: string, options: readonly string[] = 
     overrides,
     effectiveOverrides: effectiveOverrides(options),
     schemaProblems: (schema) => problemsOf(schema, data),
+    commentAbove(path) {
+      const above = text
+        .slice(0, offsetOf(document, { path, atKey: true }))
+        .split('\n')
+        .slice(0, -1)
+      const comments = above.slice(above.findLastIndex((line) => !/^\s*#/.test(line)) + 1)
+      return comments.map((line) => line.replace('#', '').trim()).join(' ')
+    },
     describe,
   }
 }

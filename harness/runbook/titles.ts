@@ -8,7 +8,9 @@ export function kindOf(step: Step): (typeof stepKinds)[number] {
 }
 
 export function titleOf(step: SingleStep): string {
-  if (step.hold !== undefined) return `Hold for ${formatMs(step.hold)}`
+  if (step.hold !== undefined) return `Hold ${step.until ? 'until recovered, at most' : 'for'} ${formatMs(step.hold)}`
+  if (step.restart !== undefined) return 'Restart the apps'
+  if (step.fault?.kind === 'database-failover') return `Fault: database-failover (${String(step.fault['mode'])})`
   if (step.fault !== undefined) return `Fault: ${step.fault.kind} of ${step.fault.target}`
   if (step['wait-for'] !== undefined) return `Wait for ${step['wait-for'].event}`
   if (step.approve !== undefined) return `Approve: ${step.approve}`

@@ -157,7 +157,7 @@ for (const [label, text, expected] of [
     /^world\.yaml:2:16: areas\.here: expected one of x, y, z, found "a"$/,
   ],
   ['an unknown home region', `${sites}home: a\n`, /^world\.yaml:3:7: home: expected one of x, y, z, found "a"$/],
-  ['an unknown key', `${sites}hom: x\n`, /^world\.yaml:3:1: hom: expected one of the keys stack, pattern, /],
+  ['an unknown key', `${sites}hom: x\n`, /^world\.yaml:3:1: hom: expected a known key.*did you mean "home"/],
   [
     'no majority',
     'regions: [x]\nareas: { here: x }\n',

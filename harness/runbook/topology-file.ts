@@ -6,6 +6,7 @@ import { registeredStacks, stackOf } from '#harness/registry.ts'
 import { electorateOf } from '#protocol/layout.ts'
 import { runbookDefaultsShape } from '#protocol/runbook.ts'
 import { storedTopology, type Topology, type TopologySettings } from '#protocol/topology.ts'
+import { refuseOtherFile } from './file-kind.ts'
 import { type OptionFile, parseAndValidate, readOptionFile, shippedNames } from './option-file.ts'
 import { type Problem, problemsOf, RunbookInvalid } from './problems.ts'
 import { isMapping, readYaml } from './read-yaml.ts'
@@ -128,6 +129,7 @@ export async function shippedTopologies(): Promise<readonly string[]> {
 export async function loadTopology(nameOrPath: string): Promise<TopologySettings> {
   const { file, text } = await readOptionFile(nameOrPath, kind)
   const document = readYaml(file, text, new LineCounter(), kind)
+  refuseOtherFile(file, document, 'topology')
   const owner = registeredStacks().find((stack) => stack.load !== undefined && document.has(stack.name))
   return (await owner?.load?.(nameOrPath, []))?.topology ?? parseTopology(file, text)
 }

@@ -9,7 +9,8 @@ void test('every built-in runbook is valid, and needs a terminal only if it has 
   const names = await shippedRunbooks()
   for (const expected of ['region-loss', 'region-loss-lagging', 'control-plane-loss'])
     assert.ok(names.includes(expected), expected)
-  for (const name of names) {
+  // That runbook needs an app: see app-recovery.test.ts.
+  for (const name of names.filter((other) => other !== 'database-failover')) {
     const needsApproval = name === 'quarterly-game-day'
     const { file } = await loadRunbook(name, { set: [], canApprove: needsApproval })
     assert.ok(existsSync(file.replace(/\.yaml$/, '.md')), `${name} has no documentation page`)
@@ -89,7 +90,7 @@ const mistakes: readonly (readonly [string, string, string, string])[] = [
     'an unknown key',
     'load: {',
     'lod: {',
-    'book.yaml:3:1: lod: expected one of the keys title, description, owner, tags, parameters, topology, stacks, objectives, load, steady-state-hypothesis, abort-when, method, rollback, found the key "lod" (did you mean "load"?)',
+    'book.yaml:3:1: lod: expected a known key, found the key "lod" (did you mean "load"?)',
   ],
   [
     'an unknown pattern',
@@ -287,7 +288,7 @@ void test('--set rejects invalid paths and values', () => {
       /parameters\.Region: expected a name of lower-case letters, .*, found the key "Region"$/,
     ],
     ['parameters={x: null}', /parameters\.x: expected text, a number, true, false, or .*, found nothing$/],
-    ['lod.rate=1/s', /^--set lod\.rate=1\/s: lod: expected one of the keys title, /],
+    ['lod.rate=1/s', /^--set lod\.rate=1\/s: lod: expected a known key/],
     ['load.rate=[', /^--set load\.rate=\[: load\.rate: expected a rate such as "100\/s", found "\["$/],
   ] as const) {
     const found = problems(validRunbookYaml, [setting])

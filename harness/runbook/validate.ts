@@ -41,6 +41,7 @@ import {
   wrongStackProblems,
 } from './topology-file.ts'
 import { overrideLink, setsTopology } from './topology-overrides.ts'
+import { refuseOtherFile } from './file-kind.ts'
 import { shippedNames } from './option-file.ts'
 
 export interface ValidateOptions {
@@ -183,6 +184,7 @@ function parseWithLocations(
 ): Pick<LoadedRunbook, 'runbook' | 'locations'> {
   const lineCounter = new LineCounter()
   const document = readYaml(file, text, lineCounter)
+  refuseOtherFile(file, document, 'runbook')
   const used = referencedParameters(document)
   const { topology = {} } = options
   const whole = isWholeTopology(topology) ? withoutSwarm(topology) : null

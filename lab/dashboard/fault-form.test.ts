@@ -14,7 +14,10 @@ void test('every fault kind has a form with a summary and valid initial values',
   assert.ok(!forms.has('dns-fail'))
   const withDns = { ...layout, steering: 'dns' } as const
   const all = new Map(faultForms(withDns).map((form) => [form.kind, form]))
-  assert.deepEqual([...all.keys()], [...faultKinds()])
+  assert.deepEqual(
+    [...all.keys()],
+    faultKinds().filter((kind) => kind !== 'database-failover'),
+  )
   // Required fields that have no default.
   const needed: Readonly<Record<string, Record<string, string>>> = {
     'process-crash': { process: 'node' },

@@ -1,38 +1,39 @@
-// A drill must not write to the user's folders. Writable bind mounts are therefore copied into one volume, under their
-// full paths, and mounted from there. Services that share a file or folder, or a part of one, still do.
-import { existsSync, globSync, lstatSync, readlinkSync, realpathSync } from 'node:fs'
-import { basename, dirname, join, resolve as resolvePath } from 'node:path'
-import { type Headers, pack } from 'tar-fs'
-import { RunbookInvalid } from '#harness/plugin.ts'
+// A drill must not write to the user's folders or reach the sockets in them. Bind mounts are therefore copied into one
+// volume, under their full paths, and mounted from there. Services that share a folder, or a part of one, still do.
+import { existsSync, statSync } from 'node:fs'
+import { basename, dirname, resolve } from 'node:path'
+import { RunbookInvalid, type SourceFile } from '#harness/plugin.ts'
 import { hostOfSite } from '#protocol/hosts.ts'
-import { EnvironmentError, messageOf } from '#runtime/errors.ts'
+import { formatBytes } from '#protocol/values.ts'
 import { type ComposeProject, isDockerSocket } from './compose-model.ts'
-import type { Definition } from './definition.ts'
-import type Dockerode from 'dockerode'
+import { isSystemPath, isWithin, listFiles, measureFiles, realPath } from './host-files.ts'
+import type { Outline } from './outline.ts'
+import { displayPath, reject } from './source-file.ts'
+import type { TopologySettings } from './topology-schema.ts'
+import type { ComposeTopology } from './topology.ts'
 
-/** The volume's mount point in the WAN container and in each uplink, through which it is filled. */
+/** The volume's mount point in the WAN container and in each uplink. */
 export const copiesFolder = '/var/lib/firedrill/copies'
-/** The key of the driver's /workload folder in `Copies.paths`. */
-export const driverFiles = 'workload'
 
-export const systemPath = /^\/((proc|sys|dev|run|var\/run|var\/lib\/docker|lib\/modules)(\/.*)?|usr|var|etc|home|tmp)?$/
-export const isWithin = (folder: string, path: string): boolean => `${path}/`.startsWith(`${folder}/`)
+/** `path` is the source without symbolic links, or null if the original is mounted instead of a copy. */
+type BindMount = Readonly<{ service: string; source: string; path: string | null; isWritable: boolean }>
+export type CopiedMount = BindMount & { readonly path: string }
+/** `emptied` has the real paths of the folders whose contents are not copied. */
+export type Mounts = Readonly<{ binds: readonly BindMount[]; emptied: readonly string[] }>
 
-/** Also resolves the links in a path that does not exist, because Docker would follow their copies out of the volume. */
-function realPath(path: string): string {
-  if (existsSync(path)) return realpathSync(path)
-  const folder = realPath(dirname(path))
-  const isLink = lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true
-  return isLink ? realPath(resolvePath(folder, readlinkSync(path))) : join(folder, basename(path))
+/** One host's copies. */
+export interface Copies {
+  /** Undefined for the hub. */
+  readonly host?: string | undefined
+  /** Docker's data folder; null if the engine and Compose can mount a subpath of a volume. */
+  readonly root: string | null
+  readonly mounts: readonly CopiedMount[]
 }
 
-function bindMountsOf({ services }: ComposeProject) {
-  return Object.entries(services).flatMap(([service, { volumes }]) =>
-    volumes
-      .filter((mount) => mount.type === 'bind' && !isDockerSocket(mount))
-      .map(({ source = '', read_only: readOnly }) => ({ service, source, isWritable: readOnly !== true })),
-  )
-}
+/** Folders that tools change without affecting the stack. */
+const isToolFolder = (path: string): boolean =>
+  ['drills', 'node_modules', '.git', '.firedrill'].includes(basename(path))
+const isCopied = (mount: BindMount): mount is CopiedMount => mount.path !== null
 
 /** Replaces file-based secrets and configs with the bind mounts that Compose would create, so that they are copied. */
 export function bindGrantedFiles(project: ComposeProject): void {
@@ -41,83 +42,87 @@ export function bindGrantedFiles(project: ComposeProject): void {
       service[key] &&= service[key].filter(({ source: name, target: path = name }) => {
         const [source = '', folder] = [project[key][name]?.file, key === 'secrets' ? '/run/secrets' : '/']
         if (!existsSync(source)) return true
-        service.volumes.push({ type: 'bind', source, target: resolvePath(folder, path), read_only: true })
+        service.volumes.push({ type: 'bind', source, target: resolve(folder, path), read_only: true })
         return false
       })
 }
 
-/** One host's copies. `host` is undefined for the hub, `root` is Docker's data folder, and `paths` is from `planCopies`. */
-export type Copies = Readonly<{ host?: string | undefined; root: string; paths: ReadonlyMap<string, string> }>
+/** @throws RunbookInvalid for a system path without permission, and for a mistake in `mounts` */
+export function planMounts(file: SourceFile, settings: TopologySettings, outline: Outline): Mounts {
+  const keys = Object.keys(settings.mounts)
+  const emptied = keys.map((key) => realPath(resolve(dirname(file.path), key)))
+  const binds: BindMount[] = []
+  for (const [service, { volumes }] of outline.services)
+    for (const mount of volumes.filter(({ type }) => type === 'bind')) {
+      const [source = '', isWritable] = [mount.source, mount.read_only !== true]
+      const isSystem = isSystemPath(source) && !keys.includes(source)
+      binds.push({ service, source, isWritable, path: isSystem || isDockerSocket(mount) ? null : realPath(source) })
+      if (!isSystem || isDockerSocket(mount) || (!isWritable && settings.allow[service]?.includes('host-paths')))
+        continue
+      const message = `${source} is a system path or a socket, through which a drill could reach this machine's services. Remove it, or add "mounts: { ${source}: empty }" to the topology. To use the original, mount it read-only and add "allow: { ${service}: [host-paths] }".`
+      throw new RunbookInvalid([outline.describe(service, ['volumes'], message)])
+    }
+  const paths = binds.filter(isCopied).map(({ path }) => path)
+  const parents = 'command' in Object(settings.workload) ? [...paths, realPath(dirname(file.path))] : paths
+  for (const [index, folder] of emptied.entries()) {
+    const refuse = (message: string): never => reject(file, ['mounts', keys[index]!], message)
+    if (existsSync(folder) && !statSync(folder).isDirectory())
+      refuse('only a folder can start empty. Remove this entry.')
+    if (!parents.some((path) => isWithin(path, folder)))
+      refuse(`no service mounts ${folder}. Name a mounted folder or a part of one, relative to the topology file.`)
+    const inner = paths.find((path) => isWithin(folder, path) && !emptied.includes(path))
+    if (inner !== undefined) refuse(`it contains the mount ${inner}. List that too, or name a smaller folder.`)
+  }
+  return { binds, emptied }
+}
 
-/**
- * Maps each bind source that is mounted from a host's volume to its path there. That includes a source that does not
- * exist, which Docker would otherwise create, and on another machine every source except system paths.
- * @throws RunbookInvalid if a system folder is mounted for writing
- */
-export function planCopies(project: ComposeProject, definition: Definition, isRemote: boolean, host?: string) {
-  const { topology, outline } = definition
+/** A driver command's folder stays mounted, so that an edit needs no new world, unless that is impossible or unsafe. */
+function driverMounts({ driver, file }: ComposeTopology, isRemote: boolean): readonly BindMount[] {
+  if (driver !== 'command') return []
+  const path = realPath(dirname(file))
+  const needsCopy = isRemote || listFiles(path, isToolFolder).some(({ stats }) => stats?.isSocket() ?? true)
+  return [{ service: 'the driver', source: dirname(file), path: needsCopy ? path : null, isWritable: false }]
+}
+
+/** Includes the sources that do not exist, which Docker would otherwise create. */
+export function copiesOn(host: string | undefined, topology: ComposeTopology, { binds }: Mounts, isHubRemote: boolean) {
   const local = topology.instances.filter(({ site, runsWith }) => hostOfSite(topology, runsWith ?? site) === host)
-  const mounts = bindMountsOf(project).filter(({ service }) => local.some(({ source }) => source === service))
-  const changed = mounts.filter(
-    ({ source, isWritable }) => isWritable || ((isRemote || !existsSync(source)) && !systemPath.test(source)),
-  )
-  for (const { service, source } of changed)
-    if (systemPath.test(source))
-      throw new RunbookInvalid([
-        outline.describe(
-          service,
-          ['volumes'],
-          `${source} is a system path and cannot be copied for the drill. Mount it read-only (:ro).`,
-        ),
-      ])
-  const paths = mounts.map(({ source }) => [source, realPath(source)] as const)
-  const copies = new Map(paths.filter(([, path]) => changed.some(({ source }) => isWithin(realPath(source), path))))
-  if (isRemote && !host && topology.driver === 'command') copies.set(driverFiles, realPath(dirname(topology.file)))
-  return copies
+  const own = binds.filter(({ service }) => local.some(({ source }) => source === service))
+  return own.concat(host === undefined ? driverMounts(topology, isHubRemote) : []).filter(isCopied)
 }
 
-/** Folders that tools change without affecting the stack. */
-const ignoredFolders = ['drills', 'node_modules', '.git', '.firedrill']
-
-/** Includes hidden files, which a recursive glob skips. */
-function fileVersions(path: string): readonly string[] {
-  const stats = lstatSync(path, { throwIfNoEntry: false })
-  if (stats?.isFile() === true) return [`${path} ${stats.size} ${stats.mtimeMs}`]
-  if (stats?.isDirectory() !== true) return []
-  return globSync(['*', '.*'], { cwd: path })
-    .filter((name) => !ignoredFolders.includes(name))
-    .flatMap((name) => fileVersions(join(path, name)))
+/** Docker Desktop rewrites bind sources, so its data folder is the last resort. Early `subpath` was faulty (docker/compose 12161). */
+export function supportsSubpath(engineVersion: string, composeVersion: string): boolean {
+  const { compare } = new Intl.Collator('en', { numeric: true })
+  return compare(engineVersion, '26') >= 0 && compare(composeVersion.replace(/^v/, ''), '2.35') >= 0
 }
 
-/** The size and modification time of every mounted file, so that an edited configuration makes a world out of date. */
-export function mountedFileVersions(project: ComposeProject, driverFolder?: string): readonly string[] {
-  const sources = new Set(
-    bindMountsOf(project)
-      .map(({ source }) => realPath(source))
-      .concat(driverFolder ?? []),
-  )
-  return [...sources]
-    .filter((source) => !systemPath.test(source))
-    .flatMap(fileVersions)
+/** The size and modification time of every copied file, so that an edited configuration makes a world out of date. */
+export function mountedFileVersions(mounts: readonly CopiedMount[], emptied: readonly string[]): readonly string[] {
+  return [...new Set(mounts.map(({ path }) => path))]
+    .flatMap((path) => [...listFiles(path, (folder) => isToolFolder(folder) || emptied.includes(folder))])
+    .flatMap(({ path, stats }) => (stats?.isFile() ? `${path} ${stats.size} ${stats.mtimeMs}` : []))
     .toSorted()
 }
 
-/** Preserves owners and modes. @throws EnvironmentError if a file is unreadable */
-export async function copyBindSources(wan: Dockerode.Container, copies: ReadonlyMap<string, string>): Promise<void> {
-  const paths = [...new Set(copies.values())].filter(existsSync)
-  for (const path of paths.filter((each) => !paths.some((other) => other !== each && isWithin(other, each)))) {
-    const map = (header: Headers): Headers => ({ ...header, name: join('.', dirname(path), header.name) })
-    const ignore = (file: string) => path === copies.get(driverFiles) && ['.git', 'drills'].includes(basename(file))
-    const options = { entries: [basename(path)], map, ignore, umask: 0, strict: false }
-    const archive = pack(dirname(path), options) as unknown as NodeJS.ReadableStream
-    await new Promise((resolve, reject) => {
-      archive.on('error', reject)
-      wan.putArchive(archive, { path: copiesFolder }).then(resolve, reject)
-    }).catch((error: unknown) => {
-      throw new EnvironmentError(
-        `cannot copy ${path} for the drill (${messageOf(error)}). Make it readable, or move its old data away.`,
-        { cause: error },
-      )
-    })
+/** One line for each mount, with its treatment and size. */
+export function describeMounts(
+  topology: ComposeTopology,
+  outline: Outline,
+  { binds, emptied }: Mounts,
+): readonly string[] {
+  const treatmentOf = (path: string | null): string => {
+    if (path === null) return 'the original is mounted'
+    if (emptied.includes(path) || !existsSync(path)) return 'starts empty'
+    const { bytes, isPartial } = measureFiles(path, emptied)
+    return `copied, ${formatBytes(bytes)}${isPartial ? ' plus the files that only Docker can read' : ''}`
   }
+  const lines = [...binds, ...driverMounts(topology, false)].map(
+    ({ service, source, path, isWritable }) =>
+      `${service}: ${displayPath(source) || '.'}${isWritable ? '' : ' (read-only)'}: ${treatmentOf(path)}`,
+  )
+  for (const [service, { volumes }] of outline.services)
+    for (const { type, source, target } of volumes)
+      if (type !== 'bind') lines.push(`${service}: ${type} ${source ?? target}: starts empty`)
+  return lines
 }

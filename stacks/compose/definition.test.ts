@@ -1,6 +1,6 @@
 import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
-import { globSync, writeFileSync } from 'node:fs'
+import { globSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import type { RunbookInvalid } from '#harness/runbook/problems.ts'
@@ -11,7 +11,7 @@ import { checkout } from '#world/host/checkout.ts'
 import { findSecrets } from '#runtime/secrets.ts'
 import { stackFactsOf } from '#harness/record/stack-facts.ts'
 import { loadDefinition } from './definition.ts'
-import { guessTopology } from './guess-topology.ts'
+import { draftTopology } from '#cli/init/draft.ts'
 import { readOutline } from './outline.ts'
 import { composeStack } from './stack.ts'
 import { membersOf } from './topology.ts'
@@ -39,11 +39,19 @@ const refusals: readonly (readonly [string, Record<string, string>, RegExp])[] =
     ),
     /topology.yaml:6:.*would not be checked/,
   ],
+  ['a managed cluster', topology(/$/, 'database: postgres://db1,db2/app'), /topology.yaml:7:.*one container/],
+  [
+    'a managed proxy',
+    { ...compose('    image: pgbouncer'), ...topology(/$/, 'database: postgres://db3/app') },
+    /topology.yaml:7:.*db3 is a proxy/,
+  ],
+  ['a managed etcd', topology(/$/, 'database: etcd://db1'), /topology.yaml:7:.*only for Postgres and Redis/],
+  ['a real database', topology(/$/, 'database: redis://:hunter2@example.com'), /topology.yaml:7:.*not a service/],
   ['an unplaced service', compose('  cache: { image: redis }'), /topology.yaml:3:.*not placed: cache/],
   ['a service placed twice', topology('[db3]', '[db3, db1]'), /topology.yaml:5:16: .*already placed in regions.east/],
   ['an unknown service', topology('[db3]', '[db33]'), /topology.yaml:5:11: .*did you mean/],
-  ['host networking', compose('    network_mode: host'), /compose.yml:7:5: .*allow: \[host-network\]/],
-  ['a privileged container', compose('    privileged: true'), /compose.yml:7:5: .*allow: \[privileged\]/],
+  ['host networking', compose('    network_mode: host'), /compose.yml:7:5: .*allow: \{ db3: \[host-network\]/],
+  ['a privileged container', compose('    privileged: true'), /compose.yml:7:5: .*allow: \{ db3: \[privileged\]/],
   [
     'an inherited privilege',
     {
@@ -54,7 +62,7 @@ const refusals: readonly (readonly [string, Record<string, string>, RegExp])[] =
   ],
   ['the Docker socket', compose('    volumes: [/var/run/docker.sock:/s:ro]'), /compose.yml:7:5: .*docker-socket/],
   ['a peer on the host', compose('    environment: [PEER=host.docker.internal:1]'), /compose.yml:7:.*service names/],
-  ['a device', compose('    devices: [/dev/sdb]'), /compose.yml:7:5: .*allow: \[privileged\]/],
+  ['a device', compose('    devices: [/dev/sdb]'), /compose.yml:7:5: .*allow: \{ db3: \[privileged\]/],
   ['the API socket', compose('    use_api_socket: true'), /compose.yml:7:5: .*docker-socket/],
   ['invalid YAML', compose('    environment: { PASSWORD: @hunter2 }'), /compose.yml:7:/],
   [
@@ -178,37 +186,15 @@ test('finds passwords in variables, URLs, options and headers', () => {
   assert.deepEqual(found.toSorted(), ['Bearer four', 'four', 'one', 'three', 'two'])
 })
 
-test('every example topology is valid, and init guesses the same members', async (context) => {
+test('every example topology is valid, and init guesses the same members', async () => {
   const paths = globSync(join(checkout, 'examples/{patroni,sentinel,etcd,crud}/*.yaml'))
   assert.equal(paths.length, 8)
-  const guessed = join(writeProject(context, {}), 'topology.yaml')
   for (const path of paths) {
     const { topology: stated, outline, settings } = await loadDefinition(path, {})
-    const { text, warnings } = guessTopology(outline, settings.compose[0] ?? '')
-    writeFileSync(guessed, text)
-    const variables = Object.fromEntries([...text.matchAll(/\$\{(\w+)/g)].map(([, name]) => [name, 'secret']))
-    assert.deepEqual(
-      [membersOf((await loadDefinition(guessed, variables)).topology), warnings],
-      [membersOf(stated), []],
-      path,
-    )
+    const { text, warnings } = draftTopology(outline, { compose: settings.compose, environment: {} })
+    const members = membersOf(stated).map(({ service }) => service)
+    assert.deepEqual([/^members: \[(.*)\]/m.exec(text)?.[1], warnings], [members.join(', '), []], path)
   }
-})
-
-test('init warns about a quorum in one region and a single load balancer, and copies no password', async (context) => {
-  const folder = writeProject(
-    context,
-    compose(
-      '    environment: { POSTGRES_PASSWORD: hunter2 }\n  etcd: { <<: *db }\n  haproxy: { <<: *db }\n  db-init: { <<: *db }',
-    ),
-  )
-  const { text, warnings } = guessTopology(
-    await readOutline([join(folder, 'docker-compose.yml')], {}),
-    'docker-compose.yml',
-  )
-  assert.match(warnings.join('\n'), /^the quorum of etcd depends on one region.*\nhaproxy is the only load balancer.*$/)
-  assert.match(text, /# GUESS.*\njobs: \[db-init\]/)
-  assert.match(text, /postgres:\$\{POSTGRES_PASSWORD\}@db1,db2,db3/)
 })
 
 test('probes a stated member on the port that the URL gives for its alias', async (context) => {

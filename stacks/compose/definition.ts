@@ -1,4 +1,4 @@
-// Loads and validates a topology file together with the compose files that it names. Needs no Docker.
+// Loads and validates a topology file together with the compose files that it names. Needs no Docker daemon.
 import { existsSync } from 'node:fs'
 import { basename, dirname, parse, resolve } from 'node:path'
 import type { ClientSettings } from '#protocol/driver.ts'
@@ -10,18 +10,22 @@ import { loadHostConfig } from '#runtime/config.ts'
 import { parseBytes } from '#protocol/capacity.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
 import { findSecrets } from '#runtime/secrets.ts'
-import { mapStrings } from '#runtime/json-strings.ts'
+import { mapStrings, stringsIn } from '#runtime/json-strings.ts'
 import { checkLayout, type Problem, readSourceFile, RunbookInvalid, type SourceFile } from '#harness/plugin.ts'
-import type { ComposeService } from './compose-model.ts'
+import { bindGrantedFiles, type Mounts, planMounts } from './bind-mounts.ts'
 import { ExpansionBudget } from './expansion.ts'
-import { findUnsafeSettings, type Outline, readOutline, readVariables } from './outline.ts'
+import { checkAllowed } from './external-hosts.ts'
+import { type Outline, readOutline, refuseUnsetVariables, serviceVariables } from './outline.ts'
+import { findUnsafeSettings } from './permissions.ts'
 import { placeInstances } from './placement.ts'
 import { findStackSecrets } from './secrets.ts'
 import { displayPath, interpolate, reject, type Variables } from './source-file.ts'
+import { readVariables } from './sources.ts'
 import { steeringObstacles } from './steering.ts'
 import { topologySchema, type TopologySettings } from './topology-schema.ts'
 import type { ComposeTopology, Instance } from './topology.ts'
 import { resolveWorkload } from './workload.ts'
+import { findApps } from './database/apps.ts'
 
 /** Everything except `topology` may contain passwords. */
 export interface Definition {
@@ -30,6 +34,7 @@ export interface Definition {
   /** With variables replaced and absolute compose paths. */
   readonly settings: TopologySettings
   readonly outline: Outline
+  readonly mounts: Mounts
   readonly clients: Readonly<Record<Area, Omit<ClientSettings, 'secrets'>>>
   /** The variables from `.env` and the shell that the stack or the topology refers to. */
   readonly external: Variables
@@ -59,6 +64,7 @@ export async function loadDefinition(
   overrides: readonly string[] = [],
 ): Promise<Definition> {
   const file = await readSourceFile(displayPath(resolve(path)), overrides)
+  refuseOpenValues(file)
   const stated = parseSettings(file)
   const compose = stated.compose.map((each) => resolve(dirname(file.path), each))
   for (const each of compose)
@@ -69,11 +75,13 @@ export async function loadDefinition(
   const used: Record<string, string> = {}
   const inherited = readVariables(compose[0] ?? '', environment)
   const own = expandVariables(file, { environment: stated.environment }, inherited, usedInEnvironment)
-  const variables = { ...inherited, ...own.environment }
-  const { workload, primary } = stated
-  const outline = await readOutline(compose, variables)
-  const services = [...outline.services.values()]
-  const expanded = expandVariables(file, { workload, primary }, variables, used, services)
+  const explicit = { ...environment, ...own.environment }
+  const { workload, primary, database } = stated
+  const outline = await readOutline(compose, explicit)
+  refuseUnsetVariables(outline)
+  // The services' values precede .env, because Compose itself has parsed them.
+  const variables = { ...inherited, ...serviceVariables(outline), ...explicit, PWD: inherited['PWD'] }
+  const expanded = expandVariables(file, { workload, primary, database }, variables, used)
   const settings = { ...stated, compose, ...own, ...expanded }
   const referenced = [...outline.variables, ...Object.keys(used)]
   const externalNames = [...referenced.filter((name) => !(name in own.environment)), ...Object.keys(usedInEnvironment)]
@@ -82,8 +90,11 @@ export async function loadDefinition(
   const secrets = [...new Set([...byOrigin, ...findSecrets([usedInEnvironment, used])])]
   checkOverrides(file, referenced, secrets)
 
+  bindGrantedFiles(outline.project)
+  checkAllowed(file, settings, outline)
   const unsafe = findUnsafeSettings(outline, settings.allow)
   if (unsafe.length > 0) throw new RunbookInvalid(unsafe)
+  const mounts = planMounts(file, settings, outline)
   const layout = layoutOf(file, settings)
   const { clients, ...resolved } = resolveWorkload({
     file,
@@ -101,6 +112,8 @@ export async function loadDefinition(
     ...resolved,
     instances: resolved.instances.map((instance) => withResources(instance, outline)),
     defaults: mergeRunbookDefaults(defaults, settings),
+    ...(resolved.database && { apps: findApps(outline, resolved.instances, settings.workload) }),
+    allow: settings.allow,
     ...(settings.steering && { steering: settings.steering }),
     ...(settings.diagnosis && { diagnosis: settings.diagnosis }),
     ...hostSettings.parse(settings),
@@ -108,7 +121,7 @@ export async function loadDefinition(
   }
   const problems = steeringObstacles(topology)
   if (problems.length > 0) throw new RunbookInvalid(problems.map((problem) => file.describe(problem)))
-  return { topology, file, settings, outline, clients, external, secrets }
+  return { topology, file, settings, outline, mounts, clients, external, secrets }
 }
 
 /** A service in a region must declare both CPU and memory. In Compose, 0 means no declaration. */
@@ -146,13 +159,25 @@ function defaultLabel(path: string): string {
   return ['topology', 'firedrill', 'default'].includes(name) ? basename(dir) : `${basename(dir)}/${name}`
 }
 
+/** Stands for a value that `init` could not establish. The comment above it has the question. */
+export const openValue = 'TODO'
+
+function refuseOpenValues(file: SourceFile): void {
+  // Deeper values are request bodies, in which the word may be meant literally.
+  const open = stringsIn(file.data).filter(({ text, path }) => text === openValue && path.length <= 3)
+  const problems = open.map(({ path }) =>
+    file.describe({ path, message: `replace ${openValue}. ${file.commentAbove(path)}` }),
+  )
+  if (problems.length > 0) throw new RunbookInvalid(problems)
+}
+
 function parseSettings(file: SourceFile): TopologySettings {
   const schema = topologySchema((file.data as { readonly workload?: unknown } | null)?.workload)
   const parsed = schema.safeParse(file.data)
   if (parsed.success) return parsed.data
   const problems = file.schemaProblems(schema).map((problem): Problem => {
     const mayQuotePassword =
-      problem.atKey !== true && ['workload', 'primary', 'environment'].includes(String(problem.path[0]))
+      problem.atKey !== true && ['workload', 'primary', 'database', 'environment'].includes(String(problem.path[0]))
     return mayQuotePassword ? { path: problem.path, message: problem.expected } : problem
   })
   throw new RunbookInvalid(problems.map((problem) => file.describe(problem)))
@@ -164,13 +189,10 @@ function expandVariables<Value>(
   settings: Value,
   variables: Variables,
   used: Record<string, string>,
-  services: readonly ComposeService[] = [],
 ): Value {
   const budget = new ExpansionBudget()
   return mapStrings(settings, (text, path) =>
-    interpolate(text, variables, (stated, name, offset) => {
-      const inServices = [...new Set(services.flatMap(({ environment }) => environment[name] || []))]
-      const value = stated ?? (inServices.length === 1 ? inServices[0] : undefined)
+    interpolate(text, variables, (value, name, offset) => {
       if (value === undefined)
         reject(
           file,

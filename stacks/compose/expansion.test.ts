@@ -4,7 +4,7 @@ import { mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { readOutline, readVariables } from './outline.ts'
+import { readOutline } from './outline.ts'
 
 const long = 'x'.repeat(100_000)
 const service = (more = ''): string => `services: { s: { image: i, ${more} } }\n`
@@ -32,5 +32,5 @@ for (const [label, [files, message]] of Object.entries(cases))
     await using folder = await mkdtempDisposable(join(tmpdir(), 'firedrill-'))
     for (const [name, text] of Object.entries(files)) await writeFile(join(folder.path, name), text)
     const main = join(folder.path, 'main')
-    await assert.rejects(async () => readOutline([main], readVariables(main, {})), { name: 'RunbookInvalid', message })
+    await assert.rejects(async () => readOutline([main], {}), { name: 'RunbookInvalid', message })
   })

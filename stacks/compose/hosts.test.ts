@@ -1,11 +1,12 @@
 import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import type Dockerode from 'dockerode'
 import { threeDatabases, threeRegions, writeProject } from '#test/fixtures/compose-project.ts'
-import { bindGrantedFiles, planCopies } from './bind-mounts.ts'
-import { composeProject } from './compose-model.ts'
+import { copiesOn } from './bind-mounts.ts'
 import { type Definition, loadDefinition } from './definition.ts'
 import { checkHosts, refuseSharing } from './hosts.ts'
 import { buildWorldFile } from './world-file.ts'
@@ -19,17 +20,19 @@ async function spread(file: string): Promise<Definition> {
 /** Adds settings to db3, which runs on lab-south, and to a job on the hub. */
 function define(context: TestContext, db3: string, job = '', top = '', topology = threeRegions): Promise<Definition> {
   const compose = `${threeDatabases}    ${db3}\n  init: { image: x, ${job} }\n${top}`
-  const files = { 'docker-compose.yml': compose, 'topology.yaml': `${topology}jobs: [init]` }
+  const files = {
+    'docker-compose.yml': compose,
+    'topology.yaml': `${topology}jobs: [init]\nallow: { db3: [host-paths] }`,
+  }
   return spread(join(writeProject(context, files), 'topology.yaml'))
 }
 
 function derive(definition: Definition, isHubRemote = false) {
-  const project = composeProject.parse(definition.outline.files[0]?.data)
-  bindGrantedFiles(project)
+  const { project } = definition.outline
   const copies = [undefined, ...definition.topology.regions.map((site) => `lab-${site}`)].map((host) => ({
     host,
     root: `/${host ?? 'hub'}`,
-    paths: planCopies(project, definition, isHubRemote || host !== undefined, host),
+    mounts: copiesOn(host, definition.topology, definition.mounts, isHubRemote),
   }))
   const image = { reference: 'x', volumes: [], contents: '' }
   const images = { services: { db1: image, db2: image, db3: image, init: image }, driver: image }
@@ -37,7 +40,7 @@ function derive(definition: Definition, isHubRemote = false) {
   return { copies, ...buildWorldFile({ definition, project, images, copies, secrets: [] }, allocation) }
 }
 
-test('mounted files, secrets and configs are copied only to the remote host that uses them', async (context) => {
+test('mounted files, secrets and configs are copied only to the host that uses them', async (context) => {
   const data = writeProject(context, { a: '', key: '', conf: '' })
   const db3 = `volumes: [${data}/a:/a:ro, /sys:/s:ro]\n    secrets: [key, env]\n    configs: [{ source: conf, target: /etc/c }]`
   const top = `secrets: { key: { file: ${data}/key }, env: { environment: E } }\nconfigs: { conf: { file: ${data}/conf } }`
@@ -51,16 +54,19 @@ test('mounted files, secrets and configs are copied only to the remote host that
   ])
   assert.deepEqual(services['db3-south']?.['secrets'], [{ source: 'env' }])
   assert.deepEqual(
-    copies.map(({ paths }) => paths.size),
-    [0, 0, 0, 3],
+    copies.map(({ mounts }) => mounts.length),
+    [1, 0, 0, 3],
   )
 })
 
-test("the driver's folder is copied only if the hub is another machine", async (context) => {
+test("the driver's folder is copied only if the hub is another machine or it has a socket", async (context) => {
   const workload = 'workload: { image: x, command: [driver] }\nprimary: none\nmembers: [db1, db2, db3]'
   const definition = await define(context, '', '', '', threeRegions.replace(/^workload: .*/m, workload))
   assert.match(JSON.stringify(derive(definition, true).services['driver-south']), /"\/hub\/volumes[^"]+:\/workload:ro/)
   assert.doesNotMatch(JSON.stringify(derive(definition).services['driver-south']), /_copies/)
+  await using server = createServer().listen(join(definition.topology.file, '../socket'))
+  await once(server, 'listening')
+  assert.match(JSON.stringify(derive(definition).services['driver-south']), /_copies/)
 })
 
 test("Swarm's address range avoids static and allocated addresses", async (context) => {

@@ -1,24 +1,28 @@
 // Refuses compose settings that cannot work when a stack's regions are on different Docker hosts.
 import { existsSync } from 'node:fs'
-import { dirname, isAbsolute, resolve } from 'node:path'
+import { dirname } from 'node:path'
 import { type DockerAt, RunbookInvalid } from '#harness/plugin.ts'
 import { hostOfSite } from '#protocol/hosts.ts'
 import { messageOf } from '#runtime/errors.ts'
-import { isWithin, systemPath } from './bind-mounts.ts'
-import { isDockerSocket, type Mount } from './compose-model.ts'
+import type { Mounts } from './bind-mounts.ts'
+import type { Mount } from './compose-model.ts'
 import type { Definition } from './definition.ts'
+import { isWithin } from './host-files.ts'
+
+function isOriginal({ binds }: Mounts, mount: Mount): boolean {
+  return binds.some(({ source, path }) => source === mount.source && path === null)
+}
 
 /** @throws RunbookInvalid if containers on different hosts share writable files or a namespace */
-export function refuseSharing({ topology, outline, settings }: Definition, services = outline.services): void {
+export function refuseSharing({ topology, outline, mounts }: Definition): void {
+  const { services } = outline
   const placed = topology.instances.map((each) => ({
     ...each,
     host: hostOfSite(topology, each.runsWith ?? each.site) ?? 'the hub',
   }))
-  const pathOf = ({ type, source = '' }: Mount): string =>
-    type === 'bind' ? resolve(dirname(settings.compose[0]!), source) : source
-  const overlap = (a: Mount, b: Mount): boolean => isWithin(pathOf(a), pathOf(b)) || isWithin(pathOf(b), pathOf(a))
+  const overlap = (a: Mount, b: Mount): boolean => isWithin(a.source!, b.source!) || isWithin(b.source!, a.source!)
   const mountsOf = (name: string): readonly Mount[] =>
-    services.get(name)!.volumes.filter((each) => each.source && !systemPath.test(each.source) && !isDockerSocket(each))
+    services.get(name)!.volumes.filter((each) => each.source && !isOriginal(mounts, each))
   for (const { service, source, host } of placed)
     for (const other of placed.filter((each) => each.host !== host)) {
       const refuse = (key: string, what: string, fix = 'Remove this setting'): never => {
@@ -41,13 +45,13 @@ export function refuseSharing({ topology, outline, settings }: Definition, servi
 /** @throws RunbookInvalid also if a mounted path is missing on one machine. Only system paths are not copied. */
 export async function checkHosts(definition: Definition, dockerAt: DockerAt): Promise<void> {
   const { topology, outline } = definition
-  // Only Compose resolves relative paths from several folders, so `prepareStack` repeats this check.
-  if (new Set(outline.files.map(({ path }) => dirname(path))).size === 1) refuseSharing(definition)
+  refuseSharing(definition)
   for (const { source: service, site, runsWith } of topology.instances)
     for (const mount of outline.services.get(service)!.volumes) {
       const [host, Source = ''] = [hostOfSite(topology, runsWith ?? site), mount.source]
-      const isCopied = !systemPath.test(Source) && !isDockerSocket(mount)
-      if (host === undefined || (isCopied && (!isAbsolute(Source) || existsSync(Source)))) continue
+      const isCopied = !isOriginal(definition.mounts, mount)
+      if (host === undefined || (isCopied && (isWithin(dirname(outline.files[0]!.path), Source) || existsSync(Source))))
+        continue
       const refuse = (message: string): never => {
         throw new RunbookInvalid([outline.describe(service, ['volumes'], `${message}, or remove the mount.`)])
       }

@@ -1,14 +1,22 @@
 // Turns a compose stack's definition into the compose file and the startup procedure of a world.
+import { statSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { remoteHostsOf } from '#protocol/hosts.ts'
 import type { PrepareContext, PreparedStack } from '#harness/plugin.ts'
-import { bindGrantedFiles, driverFiles, mountedFileVersions, planCopies } from './bind-mounts.ts'
+import { copiesOn, mountedFileVersions, supportsSubpath } from './bind-mounts.ts'
 import type { Definition } from './definition.ts'
 import { refuseSharing } from './hosts.ts'
-import { obtainImages, resolveProject } from './project.ts'
-import { findStackSecrets } from './secrets.ts'
+import { obtainImages } from './project.ts'
 import { startStack } from './startup.ts'
 import type { ComposeTopology } from './topology.ts'
 import { buildWorldFile } from './world-file.ts'
+
+/** The modification times of the files that a driver command names. A reused world would keep running the old ones. */
+function driverVersions({ file, settings: { workload } }: Definition): readonly (number | undefined)[] {
+  if (typeof workload === 'string' || !('command' in workload)) return []
+  const names = workload.command.join(' ').match(/(?<=\/workload\/)[\w./-]+/g) ?? []
+  return names.map((name) => statSync(join(dirname(file.path), name), { throwIfNoEntry: false })?.mtimeMs)
+}
 
 /** @throws UserError for invalid files and missing images */
 export async function prepareStack(
@@ -16,26 +24,39 @@ export async function prepareStack(
   context: PrepareContext,
 ): Promise<PreparedStack<ComposeTopology>> {
   const { dockerAt, isHubRemote } = context
-  const project = await resolveProject(definition, context)
-  const services = new Map(Object.entries(project.services))
-  const outline = { ...definition.outline, services, secrets: Object.values(project.secrets) }
-  const secrets = [...new Set([...definition.secrets, ...findStackSecrets({ ...definition, outline })])]
+  const { secrets, mounts } = definition
+  const { project } = definition.outline
   context.addSecrets(secrets)
-  if (isHubRemote || definition.topology.hosts !== undefined) bindGrantedFiles(project)
-  refuseSharing(definition, services)
+  refuseSharing(definition)
   const hosts = [undefined, ...remoteHostsOf(definition.topology).map(({ name }) => name)]
   const copies = await Array.fromAsync(hosts, async (host) => {
-    const { DockerRootDir: root } = (await dockerAt(host).info()) as { readonly DockerRootDir: string }
-    return { host, root, paths: planCopies(project, definition, isHubRemote || host !== undefined, host) }
+    const engine = (await dockerAt(host).info()) as Readonly<{ DockerRootDir: string; ServerVersion: string }>
+    const root = supportsSubpath(engine.ServerVersion, context.composeVersion) ? null : engine.DockerRootDir
+    return { host, root, mounts: copiesOn(host, definition.topology, mounts, isHubRemote) }
   })
   await context.buildBundledImages(Object.values(project.services).flatMap(({ image }) => image ?? []))
-  const images = await obtainImages({ ...definition, secrets }, project, context)
-  const versions = mountedFileVersions(project, copies[0]?.paths.get(driverFiles))
-  const { workload, members, primary, allow } = definition.settings
+  const images = await obtainImages(definition, project, context)
+  const versions = mountedFileVersions(
+    copies.flatMap((own) => own.mounts),
+    mounts.emptied,
+  )
+  const { workload, database, members, primary } = definition.settings
   // A reused world would not know a new secret.
-  context.addInputs([workload, members, primary, allow, project, images, versions, secrets.toSorted()])
+  context.addInputs([
+    workload,
+    definition.clients,
+    database,
+    members,
+    primary,
+    mounts,
+    project,
+    images,
+    versions,
+    driverVersions(definition),
+    secrets.toSorted(),
+  ])
   return {
     composeFile: (allocation) => buildWorldFile({ definition, project, images, copies, secrets }, allocation),
-    start: (start) => startStack(start, definition, copies, dockerAt),
+    start: (start) => startStack(start, definition, copies, context),
   }
 }

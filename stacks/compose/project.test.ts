@@ -2,14 +2,16 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { threeDatabases, writeProject } from '#test/fixtures/compose-project.ts'
+import type { ProcessResult } from '#runtime/child-process.ts'
+import { composeCli } from '#world/docker/compose.ts'
 import { createPrepareContext, type DockerTools } from '#world/prepare.ts'
 import { loadDefinition } from './definition.ts'
-import { obtainImages, resolveProject } from './project.ts'
+import { obtainImages } from './project.ts'
 
-/** @param script JavaScript that stands in for Docker Compose */
-async function resolveWith(context: TestContext, script: string) {
+async function resolveWith(context: TestContext, result: ProcessResult) {
+  context.mock.method(composeCli, 'config', async () => result)
   const compose = `${threeDatabases}    environment: [DB_PASSWORD=swordfish$]`
-  const folder = writeProject(context, { 'docker-compose.yml': compose, 'compose.js': script })
+  const folder = writeProject(context, { 'docker-compose.yml': compose })
   const definition = await loadDefinition(join(folder, 'topology.yaml'), {})
   const getImage = (name: string) => ({
     inspect: () =>
@@ -18,21 +20,19 @@ async function resolveWith(context: TestContext, script: string) {
         : Promise.resolve({ Id: name, Config: { Labels: { [name]: 'x' } } }),
   })
   const tools = {
-    compose: { command: [process.execPath, 'compose.js'] },
-    config: { environment: { PWD: '/elsewhere' } },
-    engine: { endpoint: { certificates: null, options: {} }, docker: { getImage } },
+    compose: { command: ['true'] },
+    config: { environment: {} },
+    engine: { product: {}, endpoint: { certificates: null, options: {} }, docker: { getImage } },
     signal: context.signal,
   } as unknown as DockerTools
   const host = createPrepareContext(tools, [], [])
-  return { folder, definition, host, project: await resolveProject(definition, host) }
+  return { definition, host, project: definition.outline.project }
 }
 
-const printing = (db1: string): string =>
-  `console.log(\`services: { db1: { ${db1} }, db2: { image: absent }, db3: { image: x } }\`)`
-
-test("PWD is the compose file's folder", async (context) => {
-  const { folder, project } = await resolveWith(context, printing('volumes: ["${process.env.PWD}:/a"]'))
-  assert.equal(project.services['db1']?.volumes[0]?.source, folder)
+const printing = (db1: string): ProcessResult => ({
+  exitCode: 0,
+  stdout: `services: { db1: { ${db1} }, db2: { image: absent }, db3: { image: x } }`,
+  stderr: '',
 })
 
 test('keeps text that Compose 1.29 prints without quotes', async (context) => {
@@ -42,7 +42,7 @@ test('keeps text that Compose 1.29 prints without quotes', async (context) => {
 
 test("removes passwords from Compose's errors", async (context) => {
   await assert.rejects(
-    resolveWith(context, 'console.error("invalid: swordfish$"); process.exit(1)'),
+    resolveWith(context, { exitCode: 1, stdout: '', stderr: 'invalid: swordfish$' }),
     /invalid: \*\*\*$/,
   )
 })

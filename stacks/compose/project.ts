@@ -1,20 +1,17 @@
-// Resolves the user's compose files with Docker Compose itself, and obtains their images.
+// Builds or pulls the images of the user's compose files.
 import { hash } from 'node:crypto'
 import { mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { basename, dirname, join, resolve } from 'node:path'
-import { parseDocument, visit } from 'yaml'
-import { type PrepareContext, RunbookInvalid } from '#harness/plugin.ts'
+import { dirname, join, resolve } from 'node:path'
+import type { PrepareContext } from '#harness/plugin.ts'
 import { lastLines, type ProcessResult } from '#runtime/child-process.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
 import { redactor } from '#runtime/secrets.ts'
-import { escapeDollars, mapStrings, stringsIn } from '#runtime/json-strings.ts'
+import { escapeDollars } from '#runtime/json-strings.ts'
 import type { ComposeEntry } from '#protocol/compose-file.ts'
 import { findImageLabelProblem } from '#protocol/labels.ts'
-import { type ComposeProject, composeProject, type ComposeService, replicaCount } from './compose-model.ts'
+import type { ComposeProject } from './compose-model.ts'
 import type { Definition } from './definition.ts'
-import { findUnsafeSettings } from './outline.ts'
-import { reject } from './source-file.ts'
 import type Dockerode from 'dockerode'
 
 export interface Image {
@@ -35,69 +32,10 @@ async function runCompose(
   context: PrepareContext,
   { settings }: Definition,
   argv: readonly string[],
-  onLine: (line: string) => void = () => {},
+  onLine: (line: string) => void,
 ): Promise<ProcessResult> {
   const cwd = dirname(settings.compose[0] ?? '')
   return context.runCompose(argv, { cwd, environment: { PWD: cwd, ...settings.environment }, onLine })
-}
-
-/**
- * Returns the active services with anchors, variables, `env_file` and `extends` resolved, and with absolute paths.
- * @throws RunbookInvalid
- */
-export async function resolveProject(definition: Definition, context: PrepareContext): Promise<ComposeProject> {
-  const { file, settings, outline, topology } = definition
-  const { exitCode, stdout, stderr } = await runCompose(context, definition, [
-    ...settings.compose.flatMap((path) => ['-f', path]),
-    'config',
-  ])
-  for (const [, warned, required] of stderr.matchAll(
-    /The \W*(\w+)\W* variable is not set|(?:required variable |mandatory value.*?\$\{)(\w+)/g,
-  )) {
-    const name = warned ?? required
-    for (const each of outline.files) {
-      const use = stringsIn(each.data).find(({ text }) => new RegExp(`(?<!\\$)\\$\\{?${name}\\b`).test(text))
-      if (use !== undefined)
-        reject(
-          each,
-          use.path,
-          `the variable ${name} is not set. Export it, or set it in .env or under "environment" in the topology (it may be empty).`,
-        )
-    }
-  }
-  const reason = lastLines(redactor(definition.secrets)(stderr), 3)
-  if (exitCode !== 0) reject(file, ['compose'], `Docker Compose ${context.composeVersion} rejects the file: ${reason}`)
-
-  const document = parseDocument(stdout)
-  // Compose 1.29 writes YAML 1.1, in which text such as 089 and 12e3 needs no quotes.
-  visit(document, {
-    Scalar(_key, node) {
-      if (/^(0\d+|\d+e\d+|0o\d+)$/i.test(node.source ?? '')) node.value = node.source
-    },
-  })
-  const project = composeProject.parse(
-    mapStrings(document.toJS({ maxAliasCount: -1 }), (text) => text.split('$$').join('$')),
-  )
-  const services = new Map<string, ComposeService>()
-  for (const [name, instances] of Map.groupBy(topology.instances, ({ source }) => source)) {
-    const service = project.services[name]
-    if (service === undefined || replicaCount(service) !== instances.length)
-      throw new RunbookInvalid([
-        outline.describe(
-          name,
-          [],
-          'cannot determine the number of containers. Set "deploy.replicas" and "profiles" in the service itself.',
-        ),
-      ])
-    services.set(name, service)
-  }
-  const unsafe = findUnsafeSettings({ ...outline, services }, settings.allow)
-  if (unsafe.length > 0) throw new RunbookInvalid(unsafe)
-  return {
-    name: basename(dirname(settings.compose[0] ?? '')).toLowerCase(),
-    ...project,
-    services: Object.fromEntries(services),
-  }
 }
 
 async function inspectImage(docker: Dockerode, reference: string, locate: (message: string) => string): Promise<Image> {

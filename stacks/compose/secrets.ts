@@ -2,11 +2,13 @@
 import { isUtf8 } from 'node:buffer'
 import { existsSync, readFileSync } from 'node:fs'
 import { messageOf } from '#runtime/errors.ts'
+import { mapStrings } from '#runtime/json-strings.ts'
 import { findSecrets, findVariableSecrets, isSensitiveName, type Variable } from '#runtime/secrets.ts'
 import type { SourceFile } from '#harness/plugin.ts'
-import { otherNames } from './compose-model.ts'
-import type { Outline } from './outline.ts'
+import { certificate } from './http-workload.ts'
+import { type ComposeProject, otherNames } from './compose-model.ts'
 import { displayPath, interpolate, reject, type Variables } from './source-file.ts'
+import type { Sources } from './sources.ts'
 import type { TopologySettings } from './topology-schema.ts'
 
 /** The list reaches containers as base64 in one variable, which Linux limits to 128 KiB. */
@@ -14,45 +16,61 @@ const maxListBytes = 90_000
 /** Unlike `parseEnv`, Compose accepts `NAME: value` and an unquoted `#`. Its errors quote lines that have no name. */
 const envEntry =
   /^[ \t]*(?![\s#]|[A-Z_]+$)(?:(?:export +)?([\w.-]+) *[=:] *)?(?:"((?:\\.|[^"\\])*)"|'([^']*)'|(.*?)(?: #.*)?$)/gm
-const certificate = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g
 const alternative = 'or mount it under "volumes", whose contents are not removed from logs.'
 
 interface SecretSources {
   readonly file: SourceFile
   readonly settings: TopologySettings
-  readonly outline: Outline
+  readonly outline: Sources & { readonly project: ComposeProject }
   /** The variables from `.env` and the shell that the stack or the topology refers to. */
   readonly external: Variables
 }
 
+function envFileEntries({ envFiles }: Sources): readonly Variable[] {
+  return envFiles
+    .flatMap((text) => [...text.matchAll(envEntry)])
+    .map(([, name = '', ...forms]) => [name, forms.join('').trim()])
+}
+
+/** The secrets that are known without a topology, and even if Compose rejects the files. */
+export function findSourceSecrets(sources: Sources, variables: Variables): readonly string[] {
+  const stated = sources.environments
+    .flatMap((block) => Object.entries(block))
+    .filter(([name]) => isSensitiveName(name))
+  const referenced = sources.variables.map((name): Variable => [name, variables[name]])
+  return [
+    ...findSecrets(sources.files.map(({ data }) => data)),
+    ...findVariableSecrets([...envFileEntries(sources), ...stated, ...referenced], sources.serviceNames),
+  ]
+}
+
 /** @throws RunbookInvalid if a secret file is unreadable, or the secrets are too large */
 export function findStackSecrets({ file, settings, outline, external }: SecretSources): readonly string[] {
-  const services = [...outline.services.values()]
-  const inEnvFiles = outline.envFiles
-    .flatMap((text) => [...text.matchAll(envEntry)])
-    .map(([, name = '', ...forms]): Variable => [name, forms.join('').trim()])
-    .filter(([name, value]) => settings.environment[name] !== value)
+  const services = Object.values(outline.project.services)
+  const inEnvFiles = envFileEntries(outline).filter(([name, value]) => settings.environment[name] !== value)
   const stated = JSON.stringify(outline.files.map(({ data }) => data))
-  // Compose may have read env files that the outline misses, such as those of an extended service.
+  // Compose may have read env files that `Sources` misses, such as those of an `include`.
   const isFromEnvFile = (name: string): boolean =>
     !Object.hasOwn(settings.environment, name) &&
     (inEnvFiles.some(([known]) => known === name) || !['"', '='].some((end) => stated.includes(`"${name}${end}`)))
   const inServices = services
     .flatMap(({ environment }) => Object.entries(environment))
     .filter(([name]) => isSensitiveName(name) || isFromEnvFile(name))
-  const contents = outline.secrets.map(({ file: path, environment: name = '' }) =>
+  const contents = Object.values(outline.project.secrets).map(({ file: path, environment: name = '' }) =>
     path === undefined ? (settings.environment[name] ?? external[name] ?? '') : readSecretFile(file, path),
   )
   // A service may log one field of a JSON, YAML or password file.
   const fields = contents.flatMap((text) => text.split(/[\s"'=:,<>]+/)).map((field): Variable => ['', field])
   const expanded = inEnvFiles.map(([name, value]): Variable => [name, interpolate(value ?? '', external)])
   const publicNames = [
-    ...outline.services.keys(),
+    ...outline.serviceNames,
     ...Object.keys(settings.regions),
     ...services.flatMap((service) => [...otherNames(service), service.image ?? '']),
   ]
+  // `capture: { token: /token }` is only the place of a secret.
+  const workload = mapStrings(settings.workload, (text, path) => (path.slice(1, 3).includes('capture') ? '' : text))
   const secrets = new Set([
-    ...findSecrets([settings, services, contents]),
+    ...findSecrets([{ ...settings, workload }, services, contents]),
     ...findVariableSecrets([...expanded, ...Object.entries(external), ...inServices, ...fields], publicNames),
     ...contents.filter(Boolean),
   ])

@@ -30,3 +30,8 @@ export function interpolate(
       name === undefined ? '$' : valueOf(variables[name] || (fallback ?? variables[name]), name, offset),
   )
 }
+
+/** Rewrites `$NAME` as `${NAME}`. */
+export function withBraces(text: string): string {
+  return text.replaceAll(/\$(\$|\w+)/g, (all, name) => (name === '$' ? all : `\${${name}}`))
+}

@@ -3,19 +3,24 @@ import { type Stack, steeringProblems } from '#harness/plugin.ts'
 import { modeOf } from '#protocol/steering/settings.ts'
 import { singleDataSet } from '#protocol/data-set.ts'
 import { formatSettingValue, topologyDifferences } from '#protocol/topology-difference.ts'
+import { describeMounts } from './bind-mounts.ts'
+import { databaseFailover } from './database/failover.ts'
 import { type Definition, loadDefinition } from './definition.ts'
+import { describeInternetAccess } from './external-hosts.ts'
 import { type ComposeWorld, findHealthProblems, readMembers } from './health.ts'
 import { checkHosts } from './hosts.ts'
 import { displayPath, reject } from './source-file.ts'
-import { verifyWorkload, waitUntilReady } from './startup.ts'
+import { isStarting, verifyWorkload, waitUntilReady } from './startup.ts'
 import { dataSetName, servingRegions } from './steering.ts'
 import { composeServices, type ComposeTopology, membersOf } from './topology.ts'
+import { addCommands } from './try-workload.ts'
 
 async function findProblems(world: ComposeWorld): Promise<readonly string[]> {
   const { topology } = world
   const problems = await findHealthProblems(world)
   // Without a built-in role probe, only a write shows that a member has rejoined.
   const needsWrite = problems.length === 0 && topology.roleProbe !== 'client'
+  if (needsWrite && (await isStarting(world))) return ['the stack has not finished starting']
   const own = needsWrite ? await verifyWorkload(world, { withSetup: false }) : problems
   return own.length > 0 ? own.map(({ message }) => message) : steeringProblems(world, servingRegions(topology))
 }
@@ -25,7 +30,10 @@ function summarize(topology: ComposeTopology): string {
   const steering = topology.steering ? `; steering ${modeOf(topology.steering)}` : ''
   const hosts = formatSettingValue(topology.hosts ?? {})
   const placement = hosts && `; hosts ${hosts}${topology.encrypted ? '; encrypted' : ''}`
-  return `${topology.label}, ${topology.driver} driver, members ${members.join(', ')}${steering}${placement}`
+  const allowed = Object.entries(topology.allow ?? {}).map(
+    ([service, own]) => `; ${service} is allowed ${own.join(', ')}`,
+  )
+  return `${topology.label}, ${topology.driver} driver, members ${members.join(', ')}${steering}${placement}${allowed.join('')}`
 }
 
 function reload({ file, overrides = [] }: ComposeTopology): Promise<Definition> {
@@ -41,7 +49,14 @@ async function definitionOf(topology: ComposeTopology): Promise<Definition> {
 }
 
 export const composeStack: Stack<ComposeTopology> = {
-  load: (file, overrides) => loadDefinition(file, undefined, overrides),
+  async load(file, overrides) {
+    const { topology, secrets, outline, settings, mounts } = await loadDefinition(file, undefined, overrides)
+    const describeAccess = () => [
+      ...describeMounts(topology, outline, mounts),
+      ...describeInternetAccess(outline, settings.allow),
+    ]
+    return { topology, secrets, describeAccess }
+  },
   name: 'compose',
   services: composeServices,
   async prepare(topology, connect) {
@@ -63,9 +78,12 @@ export const composeStack: Stack<ComposeTopology> = {
     workloads: topology.workloads,
     consistencyLevels: topology.consistencyLevels,
     hasPrimary: topology.roleProbe !== 'none',
+    isAvailabilityOnly: topology.driver === 'check',
     defaults: topology.defaults,
   }),
   dataSets: (topology) => singleDataSet(dataSetName, topology),
+  faults: [databaseFailover],
+  commands: addCommands,
   problems: findProblems,
   roles: async (world) => ({ members: await readMembers(world) }),
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { eu, na } from '#test/fixtures/layouts.ts'
 import type { ComposeWorld } from './health.ts'
-import { findUnsharedKeys } from './startup.ts'
+import { findUnsharedKeys, isListening } from './startup.ts'
 
 test('every client must find the keys of the others', async () => {
   const keys = new Map([na, eu].map((area) => [area, { key: area, id: null }]))
@@ -10,4 +10,13 @@ test('every client must find the keys of the others', async () => {
   assert.deepEqual(await findUnsharedKeys({ gateway: { control } } as unknown as ComposeWorld, keys), [
     `the client in ${eu} does not find a key that the client in ${na} wrote`,
   ])
+})
+
+test('neither a download nor a loopback listener shows that a service has started', () => {
+  const any6 = '0'.repeat(32)
+  const starting = `0: 0B00007F:A1B3 00000000:0000 0A 00000000:00000000
+    1: 020012AC:C350 010011AC:01BB 01 00000000:00000000
+    0: 00000000000000000000000001000000:1F90 ${any6}:0000 0A 00000000:00000000`
+  assert.ok(!isListening(starting))
+  for (const any of ['00000000', any6]) assert.ok(isListening(`${starting}\n2: ${any}:1F90 ${any}:0000 0A 00000000`))
 })

@@ -1,6 +1,6 @@
 // Starts a compose stack and waits until it is healthy and its workload works from every client.
 import {
-  type DockerAt,
+  type PrepareContext,
   proveWanPath,
   type ReadyOptions,
   type StartContext,
@@ -10,21 +10,24 @@ import { finalReadReply, verifyReply, type VerifyRequest, type WrittenKey } from
 import { areasOf, sitesOf } from '#protocol/layout.ts'
 import type { Area, Region } from '#protocol/sites.ts'
 import { EnvironmentError, messageOf } from '#runtime/errors.ts'
-import { waitUntil } from '#runtime/wait.ts'
+import { retryUntilSuccess, waitUntil } from '#runtime/wait.ts'
 import { type Target, targetName, uplinkOf, wanTarget } from '#protocol/service.ts'
 import { composeKey } from '#protocol/compose-file.ts'
 import { lastLines } from '#runtime/child-process.ts'
-import { type Copies, copyBindSources } from './bind-mounts.ts'
+import { type Copies, copiesFolder } from './bind-mounts.ts'
+import { copyMounts } from './copy-mounts.ts'
 import type { Definition } from './definition.ts'
 import { type ComposeWorld, findContainer, findHealthProblems, type HealthProblem, roleCommandFile } from './health.ts'
+import { internetAccessOf } from './permissions.ts'
 import { servingRegions } from './steering.ts'
-import { composeServices, type ComposeTopology } from './topology.ts'
+import { composeServices, type ComposeTopology, podOf, relaysOf } from './topology.ts'
 
 /** Compose files are tested without latency, and some fail to start with it. This link change removes the delays. */
 const startupChange = 'startup'
 const verifyTimeoutMs = 15_000
 /** A server that is initializing may reject a correct password for a few seconds. */
 const workloadErrorGraceMs = 15_000
+const relayStartMs = 30_000
 const pollIntervalMs = 1000
 
 /** @throws EnvironmentError with the log of the container that prevented the start */
@@ -32,27 +35,47 @@ export async function startStack(
   context: StartContext<ComposeTopology>,
   definition: Definition,
   copies: readonly Copies[],
-  dockerAt: DockerAt,
+  { dockerAt, isHubRemote, isHubVirtual }: PrepareContext,
 ): Promise<void> {
   const { world, signal } = context
   const { primary, 'ready-within': withinMs } = definition.settings
   const sites = [...sitesOf(world.topology)]
   await world.wan.changeLinks([{ id: startupChange, from: sites, to: sites, set: { delayMs: 0 } }])
-  for (const { host, paths } of copies.filter((each) => each.paths.size > 0)) {
+  for (const { host, mounts } of copies.filter((own) => own.mounts.length > 0)) {
     context.note(`copying mounted files${host === undefined ? '' : ` to ${host}`}`)
-    const receiver = findContainer(await world.containers(), host === undefined ? wanTarget : uplinkOf(host))
-    await copyBindSources(dockerAt(host).getContainer(receiver?.id ?? ''), paths)
+    const receiver = host === undefined ? wanTarget : uplinkOf(host)
+    const { stdout: free } = await world.exec(receiver, ['df', '-B1', '--output=avail', copiesFolder])
+    await copyMounts({
+      docker: dockerAt(host),
+      receiver: findContainer(await world.containers(), receiver)?.id ?? '',
+      freeBytes: Number(lastLines(free, 1)),
+      mounts,
+      emptied: definition.mounts.emptied,
+      topologyFile: world.topology.file,
+      isRemote: isHubRemote || host !== undefined,
+      isVirtualMachine: isHubVirtual,
+      signal,
+    })
     context.note('')
   }
   if (typeof primary === 'object' && 'exec' in primary)
     await world.writeFile(wanTarget, roleCommandFile, JSON.stringify(primary.exec))
   await context.up({
     services: composeServices(world.topology)
-      .filter(({ kind }) => kind === 'pod')
+      .filter(({ kind, role }) => kind === 'pod' || role === 'relay')
       .map(composeKey),
   })
+  for (const target of [...internetUsers(definition, 'startup'), ...internetUsers(definition, 'always')]) {
+    if (target.site === null) await context.up({ services: [composeKey(target)], start: false })
+    await world.setInternetAccess(target, true)
+  }
   const timeout = AbortSignal.timeout(withinMs)
   try {
+    // An app may exit if the relay refuses its first connection.
+    for (const relay of relaysOf(world.topology)) {
+      const socket = await retryUntilSuccess(() => world.gateway.connect(targetName(relay), relay.port!), relayStartMs)
+      socket.destroy()
+    }
     await context.up({ signal: AbortSignal.any([signal, timeout]) })
   } catch (error) {
     signal.throwIfAborted()
@@ -67,6 +90,42 @@ export async function startStack(
     }
     throw await explain(world, definition, { target: waiting, message })
   }
+}
+
+/** The containers that own the network namespaces with this access: pods, jobs and services outside the regions. */
+function internetUsers({ topology, outline }: Definition, access: 'startup' | 'always'): readonly Target[] {
+  return topology.instances
+    .filter(({ source }) => internetAccessOf(topology.allow, source) === access)
+    .filter(({ source }) => (outline.services.get(source)?.network_mode ?? 'bridge') === 'bridge')
+    .map(({ site, service }) => ({ site, service: site === null ? service : podOf(service) }))
+}
+
+/** @param sockets the contents of /proc/net/tcp and tcp6. Loopback addresses, which Docker's resolver uses, do not count */
+export function isListening(sockets: string): boolean {
+  const addresses = sockets.match(/\w+(?=:\w+ 0+:0000 0A )/g) ?? []
+  return addresses.some((address) => !/7F$|^0+1000000$/.test(address))
+}
+
+/** Finds the services that may still need the internet. Sends no request, which an app could forward to a real server. */
+async function findStarting(world: ComposeWorld): Promise<readonly HealthProblem[]> {
+  const problems = (await findHealthProblems(world)).filter(({ isOfContainer }) => isOfContainer)
+  const containers = await world.containers()
+  for (const target of world.topology.instances) {
+    const { source, site, networkOwner, role } = target
+    if (problems.length > 0) break
+    if (role === 'job' || internetAccessOf(world.topology.allow, source) !== 'startup') continue
+    if (findContainer(containers, target)?.health !== undefined) continue
+    const owner = site === null ? target : { site, service: podOf(networkOwner) }
+    const sockets = await world.exec(owner, ['cat', '/proc/net/tcp', '/proc/net/tcp6']).catch(() => null)
+    const message = `${source} is not listening on a port (if it never does, give it a health check, which shows when its internet access can end)`
+    if (!isListening(sockets?.stdout ?? '')) problems.push({ target, message })
+  }
+  return problems
+}
+
+/** While this is true, services may have internet access, and only the startup may use the workload. */
+export async function isStarting(world: ComposeWorld): Promise<boolean> {
+  return (await world.wan.linkChanges()).some(({ id }) => id === startupChange)
 }
 
 /** Adds the place in the user's files, and the end of the container's log. */
@@ -100,10 +159,12 @@ async function refuseExited(world: ComposeWorld, definition: Definition): Promis
   }
 }
 
+const trialHint =
+  '. To see each response, start the world with a "check" workload, restore this one, and run firedrill try-workload.'
 const workloadHints = {
   credentials: 'the credentials were rejected',
   contract: 'the workload is faulty',
-  unavailable: 'a test write failed',
+  unavailable: 'the workload does not work',
 }
 
 /** Makes every client write a key and read it back. @param keys receives each client's key */
@@ -150,19 +211,39 @@ export async function findUnsharedKeys(world: ComposeWorld, keys: ReadonlyMap<Ar
   return (await Promise.all(problems)).flat()
 }
 
+/** @throws EnvironmentError if a container exits, or if a problem remains after `ready-within` */
+async function waitUntilResolved(
+  world: ComposeWorld,
+  definition: Definition,
+  { signal, note, isNew }: ReadyOptions,
+  findProblems: (world: ComposeWorld) => Promise<readonly HealthProblem[]>,
+): Promise<void> {
+  const withinMs = definition.settings['ready-within']
+  let problems: readonly HealthProblem[] = []
+  const poll = async (): Promise<readonly string[]> => {
+    await refuseExited(world, definition)
+    problems = await findProblems(world)
+    return problems.map(({ message }) => message)
+  }
+  const isHopeless = isNew ? undefined : watchRivalPrimaries(world)
+  const unmet = await waitUntil(poll, withinMs, signal, note, pollIntervalMs, isHopeless)
+  if (unmet.length === 0) return
+  if (await isHopeless?.()) throw new EnvironmentError(`nothing demotes the second primary: ${unmet.join('; ')}`)
+  const message = `the stack is not ready after ${withinMs / 1000} s: ${unmet.join('; ')}. If it needs more time, raise "ready-within".`
+  throw await explain(world, definition, { target: problems[0]?.target, message })
+}
+
 /** Returns the key that each client wrote. */
 async function waitUntilUsable(
   world: ComposeWorld,
   definition: Definition,
-  { signal, note, isNew }: ReadyOptions,
+  options: ReadyOptions,
 ): Promise<ReadonlyMap<Area, WrittenKey>> {
   const keys = new Map<Area, WrittenKey>()
-  const withinMs = definition.settings['ready-within']
-  let problems: readonly HealthProblem[] = []
+  const hint = world.topology.driver === 'http' ? trialHint : ''
   let failingSinceMs: number | null = null
-  const poll = async (): Promise<readonly string[]> => {
-    await refuseExited(world, definition)
-    problems = await findHealthProblems(world)
+  await waitUntilResolved(world, definition, options, async () => {
+    const problems = await findHealthProblems(world)
     // Jobs and health checks may still be creating users and tables. A failed role probe may mean a wrong password.
     const workload = problems.every(({ isOfContainer }) => isOfContainer !== true)
       ? await verifyWorkload(world, { withSetup: true }, keys)
@@ -170,16 +251,10 @@ async function waitUntilUsable(
     const permanent = workload.find(({ isPermanent }) => isPermanent)
     failingSinceMs = permanent === undefined ? null : (failingSinceMs ?? performance.now())
     if (permanent !== undefined && performance.now() - (failingSinceMs ?? 0) > workloadErrorGraceMs)
-      throw await explain(world, definition, permanent)
-    problems = permanent === undefined ? [...problems, ...workload.slice(0, 1)] : [permanent]
-    return problems.map(({ message }) => message)
-  }
-  const isHopeless = isNew ? undefined : watchRivalPrimaries(world)
-  const unmet = await waitUntil(poll, withinMs, signal, note, pollIntervalMs, isHopeless)
-  if (unmet.length === 0) return keys
-  if (await isHopeless?.()) throw new EnvironmentError(`nothing demotes the second primary: ${unmet.join('; ')}`)
-  const message = `the stack is not ready after ${withinMs / 1000} s: ${unmet.join('; ')}. If it needs more time, raise "ready-within".`
-  throw await explain(world, definition, { target: problems[0]?.target, message })
+      throw await explain(world, definition, { ...permanent, message: permanent.message + hint })
+    return permanent === undefined ? [...problems, ...workload.slice(0, 1)] : [permanent]
+  })
+  return keys
 }
 
 /** @throws EnvironmentError if the stack or its workload does not work, or if traffic bypasses the WAN */
@@ -188,6 +263,13 @@ export async function waitUntilReady(
   definition: Definition,
   options: ReadyOptions,
 ): Promise<readonly Region[]> {
+  const online = internetUsers({ ...definition, topology: world.topology }, 'startup')
+  if (options.isNew && online.length > 0) await waitUntilResolved(world, definition, options, findStarting)
+  // Also in an existing world, whose startup may have been interrupted.
+  for (const target of online) {
+    await world.setInternetAccess(target, false)
+    if (target.site !== null) await world.exec(target, ['firedrill-pod', 'offline'])
+  }
   if (options.isNew) await waitUntilUsable(world, definition, options)
   await world.wan.removeLinkChange(startupChange)
   await proveWanPath(world)

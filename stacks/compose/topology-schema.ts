@@ -1,7 +1,8 @@
 // The schema of a compose stack's topology file. docs/reference/compose-stacks.md describes each key.
 import { z } from 'zod'
-import { bodyCondition, responsePatterns } from '#protocol/driver.ts'
+import { verifySettings } from '#protocol/driver.ts'
 import { hostSettings } from '#protocol/hosts.ts'
+import { scalar, texts } from '#protocol/http-template.ts'
 import { diagnosisSettings } from '#protocol/log-patterns.ts'
 import { lineOfText } from '#protocol/names.ts'
 import { runbookDefaultsShape } from '#protocol/runbook.ts'
@@ -9,45 +10,20 @@ import { areaName, regionName } from '#protocol/sites.ts'
 import { statedSteering } from '#protocol/steering/settings.ts'
 import { positiveDurationText } from '#protocol/values.ts'
 import { workloadNames } from '#protocol/workload.ts'
-import { permissions } from './outline.ts'
+import { exactlyOne, httpWorkloadSchema } from './http-workload.ts'
+
+const permissions = [
+  'internet',
+  'internet-always',
+  'host-network',
+  'host-paths',
+  'privileged',
+  'docker-socket',
+] as const
+export type Permission = (typeof permissions)[number]
 
 const names = z.array(z.string())
-const scalar = z.union([z.string(), z.number(), z.boolean()], { error: 'expected text' }).transform(String)
-const texts = z.record(z.string(), scalar).default({})
 const argv = z.array(scalar).min(1, 'expected a program and its arguments')
-const pointer = z.string().startsWith('/', 'expected a JSON Pointer such as /id').optional()
-const condition = bodyCondition.optional()
-
-export const httpMethods = { get: 'GET', post: 'POST', put: 'PUT', patch: 'PATCH' } as const
-const url = z.string().optional()
-const request = { get: url, post: url, put: url, patch: url, headers: texts, json: z.json().optional() }
-
-function exactlyOne(keys: readonly string[]): [(value: object) => boolean, string] {
-  return [(value) => keys.filter((key) => key in value).length === 1, `expected exactly one of ${keys.join(', ')}`]
-}
-const oneMethod = exactlyOne(Object.keys(httpMethods))
-
-const httpWorkload = z.strictObject({
-  write: z
-    .strictObject({
-      ...request,
-      ok: condition,
-      id: pointer,
-      failed: responsePatterns.default([]),
-    })
-    .refine(...oneMethod)
-    .refine((write) => JSON.stringify(write).includes('{key}'), 'expected a request that contains {key}'),
-  read: z
-    .strictObject({
-      ...request,
-      ok: condition,
-      found: condition,
-      value: pointer,
-      absent: responsePatterns.default([404]),
-    })
-    .refine(...oneMethod),
-  verify: z.strictObject({ url: z.string(), query: z.string() }).optional(),
-})
 
 const commandWorkload = z
   .strictObject({
@@ -57,22 +33,28 @@ const commandWorkload = z
     image: z.string().optional(),
     service: z.string().optional(),
     build: z.string().optional(),
-    environment: texts,
+    environment: texts.default({}),
+    verify: verifySettings.optional(),
   })
   .refine(...exactlyOne(['image', 'service', 'build']))
 
 /** The form of `workload` is chosen beforehand, because a union would report errors for the wrong form. */
+function workloadSchema(workload: unknown) {
+  if (typeof workload !== 'object' || workload === null)
+    return z.string({ error: 'expected a database URL, HTTP templates (check, or write and read) or a command' })
+  return 'command' in workload ? commandWorkload : httpWorkloadSchema({ ...workload })
+}
+
 export function topologySchema(workload: unknown) {
-  const isMapping = typeof workload === 'object' && workload !== null
   return z.strictObject({
     compose: z.union([z.string().transform((path) => [path]), names.min(1)], {
       error: 'expected a path or a list of paths',
     }),
     name: lineOfText.optional(),
-    environment: texts,
+    environment: texts.default({}),
     regions: z
       .record(regionName, names.min(1, 'expected at least one service'))
-      .refine((regions) => [2, 3, 4, 5, 6, 7].includes(Object.keys(regions).length), 'expected 2 to 7 regions'),
+      .refine((regions) => [1, 2, 3, 4, 5, 6, 7].includes(Object.keys(regions).length), 'expected 1 to 7 regions'),
     outside: names.default([]),
     jobs: names.default([]),
     areas: z
@@ -82,11 +64,8 @@ export function topologySchema(workload: unknown) {
     links: z.unknown().optional(),
     steering: statedSteering.optional(),
     ...hostSettings.shape,
-    workload: isMapping
-      ? 'command' in workload
-        ? commandWorkload
-        : httpWorkload
-      : z.string({ error: 'expected a database URL, HTTP templates (write, read) or a command' }),
+    workload: workloadSchema(workload),
+    database: z.string({ error: 'expected a URL such as postgres://app:${DB_PASSWORD}@db/app' }).optional(),
     members: z
       .array(z.string().regex(/^[^:]+(:\d{1,5})?$/, 'expected SERVICE or SERVICE:PORT'))
       .min(1)
@@ -104,7 +83,13 @@ export function topologySchema(workload: unknown) {
       )
       .optional(),
     diagnosis: diagnosisSettings.optional(),
-    allow: z.array(z.enum(permissions)).default([]),
+    allow: z
+      .record(z.string(), z.array(z.enum(permissions)), {
+        error: 'expected permissions by service, such as { app: [internet] }',
+      })
+      .default({}),
+    'external-hosts': names.default([]),
+    mounts: z.record(z.string(), z.enum(['empty'])).default({}),
     'ready-within': positiveDurationText.prefault('3m'),
     ...runbookDefaultsShape,
   })

@@ -1,4 +1,5 @@
 // The topology of a compose stack, and the containers that follow from it.
+import { failoverPorts } from '#protocol/database-failover.ts'
 import { areasOf } from '#protocol/layout.ts'
 import type { RunbookDefaults } from '#protocol/runbook.ts'
 import { ports, type Region } from '#protocol/sites.ts'
@@ -6,6 +7,7 @@ import type { Topology } from '#protocol/topology.ts'
 import type { WorkloadName } from '#protocol/workload.ts'
 import type { Service } from '#protocol/service.ts'
 import { steeringContainers } from '#protocol/steering/modes.ts'
+import type { Allowed } from './permissions.ts'
 
 /** One container of the user's compose file. */
 export interface Instance extends Pick<Service, 'reserved'> {
@@ -24,21 +26,29 @@ export interface Instance extends Pick<Service, 'reserved'> {
   readonly networkOwner: string
 }
 
+/** `unobserved` lists the services whose connections a failover cannot break or count. */
+export type ManagedDatabase = Readonly<{ product: 'postgres' | 'redis'; port: number; unobserved: readonly string[] }>
+
 export type ComposeTopology = Topology &
   Readonly<{
     /** The absolute path of the topology file. Settings that may contain passwords are read from it when needed. */
     file: string
     label: string
     instances: readonly Instance[]
-    /** A database URL's scheme, `http` or `command`. */
+    /** A database URL's scheme, `http`, `check` or `command`. */
     driver: string
+    /** The managed database, which is the only member. */
+    database?: ManagedDatabase
     /** The proxies and apps that the workload does not pass through. */
     bypassed?: readonly string[]
+    /** The services that may use the managed database. */
+    apps?: readonly string[]
     workloads: readonly WorkloadName[]
     consistencyLevels: readonly string[]
     /** How a member's role is determined: by the load client in its region, by a command, or not at all. */
     roleProbe: 'client' | 'exec' | 'none'
     defaults: RunbookDefaults
+    allow?: Allowed
     /** The host of an HTTP workload in each region that has one, if steering can stand in front of them. */
     entryPoints?: Readonly<{ hosts: Record<Region, string>; port: number }>
   }>
@@ -73,6 +83,13 @@ function withClientFeatures(topology: ComposeTopology, service: Service): Servic
   }
 }
 
+/** The relay in the pod of a managed Redis (testbed/redis-relay/), if there is one. */
+export function relaysOf(topology: ComposeTopology): readonly Service[] {
+  if (topology.database?.product !== 'redis') return []
+  const relay = { service: 'firedrill-relay', role: 'relay', image: 'node', port: failoverPorts.relay }
+  return membersOf(topology).map((member) => ({ ...serviceOf(member), ...relay }))
+}
+
 /** Pods come first, because the other containers join their network namespaces. */
 export function composeServices(topology: ComposeTopology): readonly Service[] {
   const clients = areasOf(topology).flatMap((site): readonly Service[] => {
@@ -84,7 +101,8 @@ export function composeServices(topology: ComposeTopology): readonly Service[] {
       hostname: `firedrill-client-${site}`,
       pod: podOf('client'),
     } as const
-    const client = { ...common, service: 'client', image: 'node', port: ports.control }
+    const receivesSecrets = ['http', 'check'].includes(topology.driver)
+    const client = { ...common, service: 'client', image: 'node', port: ports.control, receivesSecrets }
     return topology.driver === 'command' ? [{ ...common, service: 'driver', port: null }, client] : [client]
   })
   const steering = steeringContainers(topology).map(({ sharesNetworkWith: owner, ...own }) => ({
@@ -97,9 +115,10 @@ export function composeServices(topology: ComposeTopology): readonly Service[] {
     ...serviceOf(instance),
     reserved: instance.reserved,
     isBypassed: topology.bypassed?.includes(instance.service) === true,
+    isApp: topology.apps?.includes(instance.service) === true,
     isEntryPoint: entryHosts.includes(instance.networkOwner),
   }))
-  const services = [...instances, ...clients, ...steering]
+  const services = [...instances, ...relaysOf(topology), ...clients, ...steering]
   const pods = services.flatMap(({ pod, ...owner }): readonly Service[] =>
     pod === podOf(owner.service) ? [{ ...owner, service: pod, kind: 'pod', image: 'pod', port: null }] : [],
   )

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { memberUrl, parseDatabaseUrl } from '#protocol/database-url.ts'
 import { type DriverSettings, etcdLevels } from '#protocol/driver.ts'
+import { splitUrl } from '#protocol/http-template.ts'
 import { areasOf, type Layout, mapSites, nearestRegion } from '#protocol/layout.ts'
 import type { Area, Region } from '#protocol/sites.ts'
 import { workloadNames } from '#protocol/workload.ts'
@@ -10,11 +11,12 @@ import { didYouMean } from '#runtime/did-you-mean.ts'
 import { messageOf } from '#runtime/errors.ts'
 import type { SourceFile } from '#harness/plugin.ts'
 import { mapStrings } from '#runtime/json-strings.ts'
+import { httpDriverOf } from './http-workload.ts'
 import type { Outline } from './outline.ts'
 import { findInstances } from './placement.ts'
 import { recognize } from './recognize.ts'
 import { type Path, reject } from './source-file.ts'
-import { httpMethods, type TopologySettings } from './topology-schema.ts'
+import type { TopologySettings } from './topology-schema.ts'
 import type { ComposeTopology, Instance } from './topology.ts'
 
 interface Context {
@@ -77,6 +79,8 @@ function driverFor(context: Context, region: Region): DriverSettings {
     checkDatabaseUrl(context, workload, ['workload'])
     return { kind: 'url', url: workload }
   }
+  if ('verify' in workload && workload.verify)
+    checkDatabaseUrl(context, workload.verify.url, ['workload', 'verify', 'url'])
   if ('command' in workload) {
     if (workload.service !== undefined && !outline.services.has(workload.service))
       reject(file, ['workload', 'service'], `the compose file has no active service "${workload.service}"`)
@@ -91,41 +95,14 @@ function driverFor(context: Context, region: Region): DriverSettings {
           `${name} does not exist in this file's folder, which is mounted at /workload. Create it or correct the path.`,
         )
     }
-    return { kind: 'command', workloads: workload.workloads }
+    return { kind: 'command', workloads: workload.workloads, verify: workload.verify }
   }
-  const { write, read, verify } = workload
-  const template = (name: 'write' | 'read') => {
-    const key =
-      (Object.keys(httpMethods) as (keyof typeof httpMethods)[]).find((each) => each in workload[name]) ?? 'get'
-    const { [key]: url = '', headers, json, ok } = workload[name]
-    const path = ['workload', name, key]
-    const host = URL.canParse(url) ? /^https?:\/\/(?:[^/]*@)?([^:/?]+)/.exec(url)?.[1] : undefined
-    requireHost(context, host ?? reject(file, path, 'expected a URL such as http://app:8080/notes'), path)
-    return { method: httpMethods[key], url, headers, json, ok }
-  }
-  if (read.value !== undefined && verify !== undefined)
-    reject(
-      file,
-      ['workload', 'read', 'value'],
-      'this would not be checked, because the final read uses verify. Remove one of them; a Postgres verify.query can return a column named value.',
-    )
-  if (write.id === undefined && JSON.stringify(read).includes('{id}'))
-    reject(
-      file,
-      ['workload', 'write'],
-      'the read uses {id}. Add "id" with its place in the response to a write, such as "id: /id".',
-    )
-  if (verify !== undefined) checkDatabaseUrl(context, verify.url, ['workload', 'verify', 'url'])
-  return {
-    kind: 'http',
-    write: { ...template('write'), id: write.id, failed: write.failed },
-    read: { ...template('read'), absent: read.absent, found: read.found, value: read.value },
-    verify,
-  }
+  return httpDriverOf({ file, workload, requireHost: (host, path) => requireHost(context, host, path) })
 }
 
 function databaseUrlOf(driver: DriverSettings): string | undefined {
-  return driver.kind === 'url' ? driver.url : driver.kind === 'http' ? driver.verify?.url : undefined
+  if (driver.kind === 'url') return driver.url
+  return 'verify' in driver ? driver.verify?.url : undefined
 }
 
 function kindOf({ services }: Outline, { source }: Instance): string | undefined {
@@ -152,14 +129,37 @@ function findMembers(context: Context, urls: readonly string[]): readonly Member
   const listed = hosts.filter(({ instance }) => instance.site !== null && kindOf(outline, instance) !== 'balancer')
   const distinct = [...new Map(listed.map((each) => [each.instance, each])).values()]
   if (distinct.length > 1) return distinct
-  const kind = parsed[0]?.scheme.split('+')[0] ?? 'database'
-  const similar = instances.filter((each) => each.site !== null && kindOf(outline, each) === kind)
+  const kinds = parsed[0]?.scheme.split('+', 1) ?? ['mongodb', 'mysql', 'database', 'broker']
+  const similar = instances.filter((each) => each.site !== null && kinds.includes(kindOf(outline, each) ?? ''))
   if (similar.length > 0) return similar.map((instance) => ({ instance }))
   return reject(
     file,
     ['workload'],
     'cannot determine which services store the data. List them, as in "members: [db1, db2, db3]".',
   )
+}
+
+/** Resolves the `database` key. */
+function findManagedDatabase(context: Context, url: string) {
+  const { file, settings, outline, instances } = context
+  const path = ['database']
+  for (const key of ['members', 'primary'] as const)
+    if (settings[key] !== undefined) reject(file, [key], `"database" already names the only member. Remove "${key}".`)
+  if (!/^(postgres|postgresql|redis):/.test(url))
+    reject(file, path, 'a failover can be emulated only for Postgres and Redis. Use a postgres:// or redis:// URL.')
+  checkDatabaseUrl(context, url, path)
+  const { scheme, hosts } = parseDatabaseUrl(url)
+  const [instance, ...others] = hosts.flatMap(({ host }) => requireHost(context, host, path))
+  if (instance === undefined || others.length > 0)
+    reject(file, path, 'the URL must name one container. For a cluster, remove "database" and list its "members".')
+  if (instance.site === null) reject(file, path, `${instance.service} is not in a region. Place it in one.`)
+  if (kindOf(outline, instance) === 'balancer')
+    reject(file, path, `${instance.service} is a proxy. Name the database behind it; the app can keep using the proxy.`)
+  const unobserved = instances
+    .filter((other) => other !== instance && other.role !== 'job' && kindOf(outline, other) !== 'tool')
+    .filter(({ site, networkOwner }) => site === null || networkOwner === instance.networkOwner)
+    .map(({ service }) => service)
+  return { instance, port: hosts[0]!.port, product: scheme as 'postgres' | 'redis', unobserved }
 }
 
 /** The words of a workload that may name its hosts: all but credentials, schemes and paths. */
@@ -197,8 +197,9 @@ function findEntryPoints(context: Context, regions: readonly Region[]): Pick<Com
   for (const region of regions) {
     const driver = driverFor(context, region)
     if (driver.kind !== 'http') return {}
-    const { origin, protocol, hostname, port } = new URL(driver.write.url)
-    if (protocol !== 'http:' || origin !== new URL(driver.read.url).origin) return {}
+    const urls = [...driver.write, ...driver.read, ...(driver.login ?? [])].map(({ url }) => new URL(splitUrl(url)[0]))
+    const { origin, protocol, hostname, port } = urls[0]!
+    if (protocol !== 'http:' || urls.some((url) => url.origin !== origin)) return {}
     const local = findInstances(context.outline, context.instances, hostname).find(({ site }) => site === region)
     if (local !== undefined) hosts[region] = local.networkOwner
     ports.add(Number(port || 80))
@@ -210,30 +211,33 @@ function findEntryPoints(context: Context, regions: readonly Region[]): Pick<Com
 export function resolveWorkload({ layout, ...context }: Context & { readonly layout: Layout }) {
   const {
     file,
-    settings: { primary },
+    settings: { primary, database },
   } = context
   const drivers = layout.regions.map((region) => driverFor(context, region))
   const urls = drivers.flatMap((driver) => databaseUrlOf(driver) ?? [])
-  const [url] = urls
-  if (primary === undefined && url === undefined)
+  const managed = database === undefined ? undefined : findManagedDatabase(context, database)
+  // The workload may keep its keys in another store than the managed database.
+  const url = urls.find((text) => managed === undefined || parseDatabaseUrl(text).scheme === managed.product)
+  if (primary === undefined && url === undefined && managed === undefined)
     reject(
       file,
       ['workload'],
-      'this workload cannot identify the primary. Add "primary: { http: \':PORT/PATH\' }" or "primary: { exec: [COMMAND] }", or "primary: none" if every member accepts writes.',
+      'this workload cannot identify the primary. For a single database, add "database: URL". Otherwise add "primary: { http: \':PORT/PATH\' }" or "primary: { exec: [COMMAND] }", or "primary: none" if every member accepts writes.',
     )
-  const members = findMembers(context, urls)
+  const members = managed === undefined ? findMembers(context, urls) : [managed]
   const roleProbe: ComposeTopology['roleProbe'] =
     primary === 'none' ? 'none' : primary !== undefined && 'exec' in primary ? 'exec' : 'client'
   const probeUrl = ({ instance: { networkOwner: host }, port }: Member): string =>
     typeof primary === 'object' && 'http' in primary
       ? `http://${host}${primary.http}`
-      : memberUrl(url ?? '', host, port)
+      : memberUrl(database ?? url ?? '', host, port)
   const [first] = drivers
   const replicas = members.flatMap(({ instance: { service, networkOwner }, port }) =>
     url === undefined ? [] : [{ service, url: memberUrl(url, networkOwner, port) }],
   )
   const clientOf = (area: Area) => ({
     replicas,
+    ...(managed && { database: probeUrl(managed) }),
     driver: driverFor(context, nearestRegion(layout, area)),
     members: members
       .filter(({ instance }) => roleProbe === 'client' && String(instance.site) === area)
@@ -249,5 +253,6 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
     ...findEntryPoints(context, layout.regions),
     bypassed: findBypassed(context, members),
     roleProbe,
+    ...(managed && { database: { product: managed.product, port: managed.port, unobserved: managed.unobserved } }),
   }
 }

@@ -4,25 +4,26 @@ import { appendFileSync, mkdirSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { threeDatabases, threeRegions, writeProject } from '#test/fixtures/compose-project.ts'
-import { mountedFileVersions, planCopies } from './bind-mounts.ts'
+import { copiesOn, mountedFileVersions, supportsSubpath } from './bind-mounts.ts'
 import { composeProject } from './compose-model.ts'
 import { loadDefinition } from './definition.ts'
 import { buildWorldFile } from './world-file.ts'
 
-async function derive(context: TestContext, more: string, topology = threeRegions) {
+async function derive(context: TestContext, more: string, topology = threeRegions, root: string | null = '/docker') {
   const folder = writeProject(context, { 'docker-compose.yml': threeDatabases + more, 'topology.yaml': topology })
   const definition = await loadDefinition(join(folder, 'topology.yaml'), {})
   const project = { name: 'shop', ...composeProject.parse(definition.outline.files[0]?.data) }
   const image = { reference: 'postgres', volumes: ['/declared'], contents: '' }
+  const copied = copiesOn(undefined, definition.topology, definition.mounts, false)
   const input = {
     definition,
     project,
     images: { services: { db1: image, db2: image, db3: image, names: image }, driver: image },
-    copies: [{ root: '/docker', paths: planCopies(project, definition, false) }],
+    copies: [{ root, mounts: copied }],
     secrets: [],
   }
   return {
-    project,
+    copied,
     ...buildWorldFile(input, { world: 'w', creationId: 'id', prefixes: ['198.18.0', '198.18.1'], tag: 'tag' }),
   }
 }
@@ -56,7 +57,7 @@ networks: { default: { external: true, name: production } }`,
 test("no mount can write to the user's files or volumes", async (context) => {
   const data = writeProject(context, { config: '' })
   mkdirSync(join(data, 'shared/part'), { recursive: true })
-  const { services, volumes, project } = await derive(
+  const { services, volumes, copied } = await derive(
     context,
     `    volumes: [${data}/shared:/a, ${data}/shared/part:/b:ro, ${data}/absent:/c:ro, ${data}/config:/d:ro, real:/e, bound:/f]
 volumes:
@@ -71,7 +72,7 @@ volumes:
       `${copy}/shared:/a:rw`,
       `${copy}/shared/part:/b:ro`,
       `${copy}/absent:/c:ro`,
-      `${data}/config`,
+      `${copy}/config:/d:ro`,
       'stack-real',
       'stack-bound',
       'db3-south-6',
@@ -79,11 +80,21 @@ volumes:
   )
   assert.doesNotMatch(JSON.stringify(volumes), /production|external/)
 
-  const before = mountedFileVersions(project)
+  const before = mountedFileVersions(copied, [])
   appendFileSync(join(data, 'config'), 'changed')
-  assert.notDeepEqual(mountedFileVersions(project), before)
+  assert.notDeepEqual(mountedFileVersions(copied, []), before)
   appendFileSync(join(data, 'shared/.hidden'), 'changed')
-  assert.match(mountedFileVersions(project).join(), /\.hidden 7 /)
+  assert.match(mountedFileVersions(copied, []).join(), /\.hidden 7 /)
+  assert.doesNotMatch(mountedFileVersions(copied, [`${data}/shared`]).join(), /hidden/)
+})
+
+test("a recent engine mounts a copy as a subpath, without Docker's data folder", async (context) => {
+  const { services } = await derive(context, '    volumes: [/absent/a:/a:ro]', threeRegions, null)
+  assert.partialDeepStrictEqual(services['db3-south']?.['volumes'], [
+    { type: 'volume', source: 'copies', target: '/a', read_only: true, volume: { subpath: 'absent/a', nocopy: true } },
+  ])
+  assert.ok(supportsSubpath('26.1.5+dfsg1', 'v2.40.3-desktop.1') && supportsSubpath('28.5.0', '5.5.1'))
+  assert.ok(!supportsSubpath('25.0.1', '5.5.1') && !supportsSubpath('28.5.0', '2.9.0'))
 })
 
 test('refuses a writable system folder and a subnet without room', async (context) => {
@@ -116,9 +127,13 @@ test('no network namespace has a DNS server outside the world', async (context) 
     assert.deepEqual(each['dns'], 'network_mode' in each ? undefined : ['10.9.0.253'], name)
 })
 
-test('allow: [internet] leaves the DNS servers unchanged', async (context) => {
-  const { services } = await derive(context, '    dns: 8.8.8.8', `${threeRegions}allow: [internet]`)
-  assert.deepEqual([services['pod-db3-south']?.['dns'], services['pod-db1-east']?.['dns']], ['8.8.8.8', undefined])
+test('only a service with internet access keeps its DNS servers, and its networks stay internal', async (context) => {
+  const { services, networks } = await derive(context, '    dns: 8.8.8.8', `${threeRegions}allow: { db3: [internet] }`)
+  assert.equal(networks['stack-default']?.['internal'], true)
+  assert.deepEqual(
+    [services['pod-db3-south']?.['dns'], services['pod-db1-east']?.['dns']],
+    ['8.8.8.8', ['198.18.0.253']],
+  )
 })
 
 test('refuses a service with a reserved label', async (context) => {

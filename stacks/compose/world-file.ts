@@ -10,12 +10,14 @@ import { hostOfService, type Service, targetName } from '#protocol/service.ts'
 import { escapeDollars } from '#runtime/json-strings.ts'
 import { lowPorts } from '#protocol/steering/modes.ts'
 import { attachmentsOf, type Network, planNetworks } from './addresses.ts'
-import { type Copies, copiesFolder, driverFiles } from './bind-mounts.ts'
-import { type ComposeProject, type ComposeService, composeService } from './compose-model.ts'
+import { type DatabaseInterface, podVariables, relaySettings } from './database/containers.ts'
+import { type Copies, copiesFolder } from './bind-mounts.ts'
+import { type ComposeProject, type ComposeService, composeService, type Mount } from './compose-model.ts'
 import type { Definition } from './definition.ts'
+import { internetAccessOf } from './permissions.ts'
 import type { Image, Images } from './project.ts'
 import { originsOf } from './steering.ts'
-import { composeServices, type Instance, membersOf, podOf, serviceOf } from './topology.ts'
+import { composeServices, type Instance, membersOf, podOf, relaysOf, serviceOf } from './topology.ts'
 import { localWorkload } from './workload.ts'
 
 export interface WorldFileInput {
@@ -73,6 +75,9 @@ class WorldFile {
   readonly #networks: readonly Network[]
   readonly #services: readonly Service[]
   readonly #hosts: readonly Host[]
+  /** The network namespace of the managed database. */
+  readonly #database: Host | undefined
+  readonly #databaseInterfaces = new Map<Network, DatabaseInterface>()
   readonly #volumes: Record<string, ComposeEntry> = {}
   readonly #copiesVolume: string
 
@@ -89,11 +94,14 @@ class WorldFile {
         .filter(({ role, service, pod }) => ['client', 'steering'].includes(role) && pod === podOf(service))
         .map((each) => this.#host(each, { ...everywhere, ...lowPorts }, [targetName(each)])),
     ].filter(({ interfaces }) => interfaces.length > 0)
+    this.#database = topology.database && this.#hostOf(serviceOf(membersOf(topology)[0]!))
+    for (const { network, address } of this.#database?.interfaces ?? [])
+      this.#databaseInterfaces.set(network, { address, spare: network.allocate() })
   }
 
   build(): StackComposeFile {
     const {
-      definition: { topology, settings },
+      definition: { topology },
       project,
     } = this.#input
     const services = Object.fromEntries([
@@ -102,15 +110,16 @@ class WorldFile {
       ...topology.instances.map(
         (instance) => [composeKey(instance), escapeDollars(this.#container(instance))] as const,
       ),
+      ...relaysOf(topology).map(
+        (relay) => [composeKey(relay), { ...relaySettings(topology.database!), ...this.#joinNetwork(relay) }] as const,
+      ),
       ...areasOf(topology).flatMap((area) => this.#clients(area)),
       ...this.#services
         .filter(({ kind, role }) => kind === 'stack' && role === 'steering')
         .map((service) => [composeKey(service), { mem_limit: '1g', ...this.#joinNetwork(service) }] as const),
     ])
     // Without an address on the bridge, the host's other users cannot reach the stack (docs/decisions/003).
-    const isolation = settings.allow.includes('internet')
-      ? {}
-      : { internal: true, driver_opts: { 'com.docker.network.bridge.inhibit_ipv4': 'true' } }
+    const isolation = { internal: true, driver_opts: { 'com.docker.network.bridge.inhibit_ipv4': 'true' } }
     const networks = this.#networks.map(({ name, subnet, gateway, freeRange }) => {
       const config = { subnet, gateway, ...(topology.swarm && { ip_range: freeRange() }) }
       return [stackKey(name), { ...isolation, labels: { failover_role: 'service' }, ipam: { config: [config] } }]
@@ -160,6 +169,11 @@ class WorldFile {
     return this.#hosts.find(({ owner }) => owner.hostname === hostname)
   }
 
+  #usesInternet({ service }: Service): boolean {
+    const { instances, allow } = this.#input.definition.topology
+    return instances.some((own) => own.service === service && internetAccessOf(allow, own.source) !== 'never')
+  }
+
   /** Keeps only DNS servers that run in the stack, and adds the WAN (testbed/wan/dns-sink.ts). Docker uses three. */
   #internalNameServers({ settings, interfaces }: Host): readonly string[] {
     const internal = ['127.0.0.1', ...this.#hosts.flatMap((host) => host.interfaces.map(({ address }) => address))]
@@ -178,7 +192,7 @@ class WorldFile {
     ])
     return {
       ...filterKeys(settings, (key) => networkKeys.includes(key)),
-      ...(this.#input.definition.settings.allow.includes('internet') ? {} : { dns: this.#internalNameServers(host) }),
+      ...(this.#usesInternet(host.owner) ? {} : { dns: this.#internalNameServers(host) }),
       networks: Object.fromEntries(networks),
     }
   }
@@ -226,6 +240,11 @@ class WorldFile {
       environment: { FIREDRILL_ROUTES: routes.join(' ') },
       volumes: providesTools ? [`${this.#volume(`tools-${owner.site}`, owner)}:${toolsFolder}`] : [],
     }
+    const { database } = this.#input.definition.topology
+    const reachable = interfaces.flatMap(({ network }) => this.#databaseInterfaces.get(network) ?? [])
+    if (database !== undefined) Object.assign(entry.environment, podVariables(database, reachable))
+    const start = host === this.#database ? 'start' : 'start-peer'
+    if (reachable.length > 0) Object.assign(entry, { command: ['firedrill-database', start] })
     return [composeKey(pod), entry]
   }
 
@@ -235,10 +254,21 @@ class WorldFile {
     return key
   }
 
-  #copyOf(service: Service, source = ''): string | undefined {
+  /** Returns the mount itself if its source has no copy. */
+  #mountCopy(service: Service, mount: Mount): Mount | string {
     const { copies, definition } = this.#input
-    const { root, paths } = copies.find(({ host }) => host === hostOfService(definition.topology, service))!
-    return paths.has(source) ? `${root}/volumes/${this.#copiesVolume}/_data${paths.get(source)}` : undefined
+    const { root, mounts } = copies.find(({ host }) => host === hostOfService(definition.topology, service))!
+    const path = mounts.find(({ source }) => source === mount.source)?.path
+    if (path === undefined) return mount
+    const [target, isReadOnly] = [mount.target, mount.read_only === true]
+    if (root !== null) return `${root}/volumes/${this.#copiesVolume}/_data${path}:${target}:${isReadOnly ? 'ro' : 'rw'}`
+    return {
+      type: 'volume',
+      source: 'copies',
+      target,
+      read_only: isReadOnly,
+      volume: { subpath: path.slice(1), nocopy: true },
+    }
   }
 
   /** Every volume, whether named, external or anonymous, becomes a new, labeled volume of the world. */
@@ -252,7 +282,7 @@ class WorldFile {
     const covered = new Set([...volumes.map(({ target }) => target), ...[tmpfs].flat()].map(normalize))
     const declared = inherited.length > 0 ? [] : image.volumes.filter((path) => !covered.has(normalize(path)))
     return [...volumes, ...composeService.parse({ volumes: declared }).volumes].map((mount, index) => {
-      const { type, source, target } = mount
+      const { type, source } = mount
       if (type === 'volume') {
         const options = project.volumes[source ?? '']?.driver_opts
         const key = source === undefined ? `${composeKey(service)}-${index}` : stackKey(source)
@@ -262,10 +292,7 @@ class WorldFile {
           source: this.#volume(key, service, options?.['type'] === 'tmpfs' ? { driver_opts: options } : {}),
         }
       }
-      const copy = type === 'bind' ? this.#copyOf(service, source) : undefined
-      if (copy === undefined) return mount
-      // Only the short syntax creates a missing folder with both versions of Compose.
-      return `${copy}:${target}:${mount.read_only === true ? 'ro' : 'rw'}`
+      return this.#mountCopy(service, mount)
     })
   }
 
@@ -291,7 +318,7 @@ class WorldFile {
       image: image.reference,
       // Compose passes the proxies in ~/.docker/config.json to containers.
       environment: {
-        ...(definition.settings.allow.includes('internet') ? {} : { NO_PROXY: '*', no_proxy: '*' }),
+        ...(this.#usesInternet(service) ? {} : { NO_PROXY: '*', no_proxy: '*' }),
         ...settings.environment,
       },
       deploy: filterKeys(settings.deploy, (key) => ['resources', 'restart_policy'].includes(key)),
@@ -358,7 +385,12 @@ class WorldFile {
       environment: { NO_PROXY: '*', no_proxy: '*', FIREDRILL_REGION: region, ...workload.environment },
       volumes: [
         `tools-${area}:${toolsFolder}:ro`,
-        `${this.#copyOf(service, driverFiles) ?? dirname(topology.file)}:/workload:ro`,
+        this.#mountCopy(service, {
+          type: 'bind',
+          source: dirname(topology.file),
+          target: '/workload',
+          read_only: true,
+        }),
         ...this.#mounts(service, composeService.parse({}), image),
       ],
     })

@@ -67,6 +67,9 @@ const fault = z.object({
   expired: z.boolean().optional(),
   momentary: z.boolean().optional(),
   unmonitoredMs: z.number().optional(),
+  mode: z.string().optional(),
+  databaseBackNs: monotonic.optional(),
+  connections: z.record(text, natural).optional(),
 })
 export type RecordedFault = z.infer<typeof fault>
 
@@ -96,6 +99,7 @@ const recordFile = z.object({
       sample: natural.optional(),
     }),
   }),
+  stack: z.object({ isAvailabilityOnly: z.boolean().optional() }).optional(),
   originNs: monotonic,
   load: z
     .object({ fromNs: monotonic, toNs: monotonic, areas: z.record(text, z.object({ planned: natural })) })

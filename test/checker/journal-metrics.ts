@@ -245,7 +245,7 @@ export function differences(metrics: CheckerMetrics, journal: JournalFile): read
   const ids = [
     ...listsDiffer(
       'lost writes',
-      (journal.lost[metrics.stores[0]] ?? []).map(({ id }) => id),
+      (journal.lost[metrics.stores[0] ?? ''] ?? []).map(({ id }) => id),
       metrics.lostIds,
     ),
     ...(metrics.lostObjects === null ? [] : listsDiffer('lost attachments', objects, metrics.lostObjects)),

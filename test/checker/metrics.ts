@@ -8,6 +8,8 @@ import { collectArea, collectUnplanned } from './collected.ts'
 import { hasEpochs, isAck, nanoseconds, stepsByPath, type Ack, type DrillFiles, type Op } from './files.ts'
 import {
   lacksFinalRead,
+  inRound,
+  judgedRounds,
   computeIncidentMetrics,
   gapWithUncertainty,
   type Drill,
@@ -30,6 +32,7 @@ import {
 import { upperBoundOf, windowsOf } from './loss-windows.ts'
 import { isExcluded, isolationsOf } from './isolation.ts'
 import { thresholdsOf } from './restored.ts'
+import { isIntendedIn, restartPeriods } from './restarts.ts'
 
 /** Counts and times in ms, by metric name. Null means unknown or not measured. */
 export interface CheckerMetrics {
@@ -40,7 +43,7 @@ export interface CheckerMetrics {
   readonly lostIds: readonly string[]
   /** `region id` of each lost attachment; null if unknown. */
   readonly lostObjects: readonly string[] | null
-  readonly stores: readonly [string, ...string[]]
+  readonly stores: readonly string[]
   readonly hasEpochs: boolean
 }
 
@@ -51,6 +54,7 @@ type Values = Record<string, number | null>
 const ms = (ns: number): number => ns / 1e6
 
 function measuredStores({ record, shared }: DrillFiles): CheckerMetrics['stores'] {
+  if (record.stack?.isAvailabilityOnly) return []
   const stores = storesOf(record.runbook.topology)
   return shared === undefined ? stores : [stores[0]]
 }
@@ -111,8 +115,15 @@ export function indexDrill(files: DrillFiles): Drill {
   const causes = causesOf(files, load.to, relevant(operations))
   const voided = new Set<Op>(voidWrites(attribute(files, lost, acks, causes), causes))
   const asService = (op: Op): Op => (voided.has(op) ? { ...op, outcome: 'unknown', isVoid: true } : op)
+  const restarts = restartPeriods(record, operations)
+  const isMeasured = (op: Op): boolean => restarts.every((period) => !isIntendedIn(period, op))
   for (const [name, area] of areas)
-    areas.set(name, { ...area, operations: relevant(area.operations).map((op) => asService(op)) })
+    areas.set(name, {
+      ...area,
+      operations: relevant(area.operations)
+        .filter(isMeasured)
+        .map((op) => asService(op)),
+    })
   const thresholds = thresholdsOf(record)
   const judged = new Map(
     [...areas].map(([name, area]) => [name, judgedOperations({ files, causes, thresholds }, area.operations)]),
@@ -122,7 +133,7 @@ export function indexDrill(files: DrillFiles): Drill {
   const counted = [...areas.values()].flatMap((area) =>
     area.operations.filter((op) => !isExcluded(op, isolations, names)),
   )
-  return { files, load, thresholds, areas, judged, operations, counted, isolations, acks, causes, lostIds }
+  return { files, load, thresholds, areas, judged, operations, counted, isolations, restarts, acks, causes, lostIds }
 }
 
 /** Identifies an incident by cause and start time, such as `incident fault@12000000`. */
@@ -274,7 +285,9 @@ export function errorRateValues(rate: ReturnType<typeof errorRateOf>): Values {
 }
 
 function outageValues(drill: Drill): Values {
-  const gap = longestGap(drill.counted, drill.load, drill.load.to)
+  const [gap = null] = judgedRounds(drill)
+    .flatMap(({ counted, load }) => longestGap(counted, load, load.to) ?? [])
+    .sort((left, right) => right.to - right.from - (left.to - left.from))
   const known = gap === null ? null : gapWithUncertainty(drill, gap)
   return {
     'outage.longestMs': known === null ? null : ms(known.to - known.from),
@@ -331,7 +344,7 @@ function lostObjects({ acks, files: { finalReads, record } }: Drill): readonly s
 export function computeCheckerMetrics(files: DrillFiles): CheckerMetrics {
   const drill = indexDrill(files)
   const isComplete = [...drill.areas.values()].every(({ missing }) => missing === 0)
-  const incidents = drill.causes.map((cause) => computeIncidentMetrics(drill, cause))
+  const incidents = drill.causes.map((cause) => computeIncidentMetrics(inRound(drill, cause.t0), cause))
   const loss = lossValues(drill, isComplete && files.shared?.isPartial !== true)
   const acked = ackValues(drill, isComplete)
   const { delivered, appliedTwice } = duplicates(files.finalReads, files.record.runbook.topology)

@@ -37,7 +37,7 @@ function withUnavailableRows({ files, causes }: Setting, operations: readonly Op
 function waitedOut(record: RecordFile): readonly Span[] {
   const origin = BigInt(record.originNs)
   return record.faults
-    .filter((fault) => specOf(record, fault)?.['wait-out'] === true)
+    .filter((fault) => fault.kind === 'database-failover' || specOf(record, fault)?.['wait-out'] === true)
     .map((fault) => ({ from: nanoseconds(fault.firstNs, origin), to: healOf(fault, origin) }))
 }
 

@@ -60,6 +60,42 @@ function unearnedPasses(drill: Drill, journal: z.infer<typeof journalVerdictsSch
   return lines
 }
 
+/** Finds database failovers that met `app-recovery` although the record contradicts it. */
+function unearnedRecoveries(
+  { files, counted }: Drill,
+  journal: z.infer<typeof journalVerdictsSchema>,
+): readonly string[] {
+  const { faults, originNs, runbook } = files.record
+  const at = (ns: string): number => nanoseconds(ns, BigInt(originNs))
+  const results = journal.objectives.find(({ name }) => name === 'app-recovery')?.incidents ?? []
+  const wasDrained = faults.some(({ mode, connections }) => mode === 'silent' && connections?.['idle'] === 0)
+  return faults
+    .filter((fault) => results.some(({ id, status }) => id === fault.id && status === 'met'))
+    .flatMap(({ id, firstNs, databaseBackNs = firstNs, healBeganNs, connections, mode }) => {
+      const [from, back, heal] = [at(firstNs), at(databaseBackNs), at(healBeganNs ?? firstNs)]
+      const highMs = journal.incidents.find((incident) => incident.id === id)?.restoredRange?.highMs ?? Infinity
+      const { open = 0, used = 0, idle = 0 } = connections ?? {}
+      const contradictions = {
+        'took too long': highMs - (back - from) / 1e6 > Number(runbook.objectives?.['app-recovery'] ?? 10_000),
+        'left old connections': ['hung', 'active', 'connecting'].some((state) => connections?.[state] !== 0),
+        'left untested connections': idle > 0 && !(mode === 'read-only' && idle < open && wasDrained),
+        'bypassed the pool': open > 0 && used === 0,
+        'was not noticed': !counted.some(
+          (op) =>
+            op.intended > from &&
+            op.intended < back &&
+            (op.outcome !== 'ok' || op.done - op.intended > (back - from) / 4),
+        ),
+        'ended a container': files.timeline.some(
+          ({ kind, atNs }) => kind === 'container-died' && at(atNs) >= from && at(atNs) < heal,
+        ),
+      }
+      return Object.entries(contradictions).flatMap(([fact, isTrue]) =>
+        isTrue ? `app-recovery: reported as met, but ${id} ${fact}` : [],
+      )
+    })
+}
+
 /** Checks each top-level hold with `expect.from` against the operations that it must count and those that it may count. */
 function miscountedHolds(
   { files: { record }, areas }: Drill,
@@ -125,5 +161,10 @@ export function unsupportedVerdicts(
   const { longestMs, resolutionMs } = journal.outage
   if (gap !== null && longestMs !== null)
     auditExcuse('longest-gap', objective('longest-gap')?.measured ?? '', gap, longestMs - (resolutionMs ?? 0))
-  return [...lines, ...unearnedPasses(drill, journal), ...miscountedHolds(drill, journal)]
+  return [
+    ...lines,
+    ...unearnedPasses(drill, journal),
+    ...unearnedRecoveries(drill, journal),
+    ...miscountedHolds(drill, journal),
+  ]
 }

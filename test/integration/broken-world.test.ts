@@ -104,6 +104,7 @@ class BrokenWorld {
     if (act === 'json') return void json(this.#inspected(container))
     if (act === 'logs') return void response.end(Buffer.from([1, 0, 0, 0, 0, 0, 0, 6, ...Buffer.from('words\n')]))
     if (act === 'archive') {
+      if (searchParams.get('path')?.endsWith('added-secrets')) return void json({ message: 'no such file' }, 404)
       const isToken = searchParams.get('path')?.endsWith('token') === true
       const secret = 'x'.repeat(16)
       const text = isToken

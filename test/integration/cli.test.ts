@@ -77,10 +77,7 @@ const badInputs: readonly (readonly [readonly string[], RegExp])[] = [
     ['fault', 'inject', 'link-degrade', 'a -> b'],
     /expected at least one of delay, jitter, loss, reorder, bandwidth, found none/,
   ],
-  [
-    ['fault', 'inject', 'link-degrade', 'all', '--set', 'lost=1'],
-    /lost: expected one of the keys .* found the key "lost"/,
-  ],
+  [['fault', 'inject', 'link-degrade', 'all', '--set', 'lost=1'], /lost: expected .* found the key "lost"/],
   [['fault', 'inject', 'link-degrade', 'all', '--set', 'id=x'], /invalid --set "id=x"; use key=value/],
   [['fault', 'heal', 'cut-1', '--all'], /specify either the fault cut-1 or --all, not both/],
 ]

@@ -56,7 +56,7 @@ const invalidRunbooks: readonly (readonly [string, string, RegExp])[] = [
   [
     'unknown-key',
     `${head}  - holt: 1s\n`,
-    /unknown-key\.yaml:5:5: method\[0\]\.holt: expected one of the keys hold, .*found the key "holt"/,
+    /unknown-key\.yaml:5:5: method\[0\]\.holt: expected a known key, found the key "holt"/,
   ],
   [
     'unknown-region',
@@ -91,7 +91,7 @@ describe('invalid drill input', () => {
       ['run', 'region-loss', '--set', 'topology.home=d'],
       /--set topology\.home=d: .*expected one of a, b, c, found "d"/,
     ],
-    [['run', 'region-loss', '--set', 'topology.region=a'], /--set topology\.region=a: .*expected one of the keys/],
+    [['run', 'region-loss', '--set', 'topology.region=a'], /--set topology\.region=a: .*did you mean "regions"/],
     [['run', 'region-loss', '--seed', 'x'], /--seed must be an integer/],
     [['validate', 'region-loss', '--set', 'x'], /--set: expected path=value/],
     [

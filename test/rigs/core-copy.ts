@@ -6,6 +6,7 @@ import { join, relative } from 'node:path'
 import { checkout } from '#world/host/checkout.ts'
 
 const shippedStacks = ['stacks/reference', 'stacks/multi-writer', 'orchestrator', 'services']
+export const fakeCompose = './test/fixtures/fake-compose.ts'
 const linked = ['node_modules', '.firedrill']
 /** The tests are omitted too, because many of them use the reference stack as their example. */
 const omitted = new Set([...shippedStacks, ...linked, 'test', 'drills', 'dist', 'docs', '.git'])
@@ -16,6 +17,7 @@ export function copyCore(): Disposable & { readonly path: string } {
   const filter = (path: string): boolean => !omitted.has(relative(checkout, path)) && !path.endsWith('.test.ts')
   cpSync(checkout, copy.path, { recursive: true, filter })
   cpSync(join(checkout, 'test/runner'), join(copy.path, 'test/runner'), { recursive: true, filter })
+  cpSync(join(checkout, fakeCompose), join(copy.path, fakeCompose))
   for (const folder of linked) symlinkSync(join(checkout, folder), join(copy.path, folder))
 
   const list = join(copy.path, 'cli', 'plugins.ts')

@@ -1,15 +1,25 @@
 // Connects a load client to the driver in its settings, and serves the routes of protocol/driver.ts.
+import { appendFileSync } from 'node:fs'
 import type { FastifyInstance } from 'fastify'
-import { type ClientSettings, finalReadRequest, verifyRequest, type WrittenKey } from '#protocol/driver.ts'
+import {
+  type ClientSettings,
+  finalReadRequest,
+  trialRequest,
+  verifyRequest,
+  type WrittenKey,
+} from '#protocol/driver.ts'
 import { type Area, ports } from '#protocol/sites.ts'
 import { addEventsRoute, EventLog } from '#runtime/event-log.ts'
+import { issuedSecretsFile, marksOf } from '#runtime/issued-secrets.ts'
 import type { Log } from '#runtime/log.ts'
 import { expectShape } from '#runtime/malformed.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { redactor } from '#runtime/secrets.ts'
-import { type Driver, finalReadTimeoutMs } from './drivers/driver.ts'
+import { type Driver, finalReadTimeoutMs, type Observer } from './drivers/driver.ts'
 import { createDriver, createReplicaReader, readMember } from './drivers/drivers.ts'
+import { addFailoverRoutes } from './failover-routes.ts'
 import { createRoleMonitor } from './roles.ts'
+import { runTrial } from './trial.ts'
 import { createVerifier } from './verify.ts'
 
 export interface ClientSetup {
@@ -39,6 +49,21 @@ export function memberAt(node: string, memberByHost: ClientSettings['memberByHos
   return `${memberByHost[host]}${defaultPorts.has(port) ? '' : port}`
 }
 
+/** Limits the memory for an app that sets a new cookie in every response. The secrets of logins are always recorded. */
+const maxMarks = 200_000
+
+function createSecretRecorder(): Observer {
+  const recorded = new Set<string>()
+  return {
+    onSecret(secret, isOfLogin) {
+      const marks = marksOf(secret).filter((mark) => !recorded.has(mark))
+      if (marks.length === 0 || (recorded.size > maxMarks && !isOfLogin)) return
+      appendFileSync(issuedSecretsFile, `${marks.join('\n')}\n`)
+      for (const mark of marks) recorded.add(mark)
+    },
+  }
+}
+
 export async function configuredClient(
   settings: ClientSettings,
   area: Area,
@@ -48,7 +73,8 @@ export async function configuredClient(
   const removeSecrets = redactor(settings.secrets)
   // Truncating first could leave part of a password.
   const redact = (text: string): string => removeSecrets(text).slice(0, maxMessageLength)
-  const driver = await createDriver(settings.driver, clients)
+  const observer = createSecretRecorder()
+  const driver = await createDriver(settings.driver, clients, observer)
   const events = new EventLog('client', area, undefined, log)
   const roles = await createRoleMonitor(settings.members, redact)
   let testKey: WrittenKey | undefined
@@ -69,16 +95,23 @@ export async function configuredClient(
     port: ports.control,
     prepare: async () => ({
       invoke: redacting(driver.invoke.bind(driver)),
-      ...(settings.replicas.length > 0 && { replicas }),
+      isAvailabilityOnly: driver.isAvailabilityOnly,
+      // With another driver, the shared workloads' data is not in firedrill's own tables.
+      ...(settings.driver.kind === 'url' && settings.replicas.length > 0 && { replicas }),
     }),
     watch: () => roles.watch((kind, service, reason) => events.add(kind, undefined, reason, { region: area, service })),
     addRoutes(control) {
       addEventsRoute(control, events)
+      if (settings.database !== undefined) addFailoverRoutes(control, settings.database, redact)
       control.addHook('onClose', async () => [driver, roles, reader].forEach((each) => each.close()))
       control.get('/roles', async () => ({ members: await roles.read() }))
       control.post('/verify', async ({ body }) => {
         const problem = await verify(expectShape(verifyRequest, body))
         return { problem: problem && { ...problem, message: redact(problem.message) }, written: testKey }
+      })
+      control.post('/trial', ({ body }) => {
+        const request = expectShape(trialRequest, body)
+        return runTrial({ ...request, secrets: [...settings.secrets, ...request.secrets] }, clients, observer)
       })
       control.post('/final-read', async (incoming, reply) => {
         const { writes, member, prefix } = expectShape(finalReadRequest, incoming.body)

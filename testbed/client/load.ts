@@ -4,8 +4,9 @@ import { firstProbeSeq, type LoadPlan, type LoadStatus } from '#protocol/operati
 import type { Area } from '#protocol/sites.ts'
 import { monotonicNs } from '#runtime/clock.ts'
 import { arrivals, type Arrival } from '#runtime/arrivals.ts'
-import { type Completion, type Driver, isShared } from './drivers/driver.ts'
+import { availabilityCheck, type Completion, type Driver, isShared } from './drivers/driver.ts'
 import type { OperationLog } from './operation-log.ts'
+import type { Workload } from './workloads/workload.ts'
 import { workloads } from './workloads/workloads.ts'
 import { ProbeSchedule } from './probe-schedule.ts'
 
@@ -33,7 +34,9 @@ const toMs = (ns: bigint): number => Number(ns) / 1e6
 
 export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Load {
   const startNs = BigInt(plan.startNs)
-  const workload = workloads[plan.workload](plan, area, layout)
+  const workload: Workload = driver.isAvailabilityOnly
+    ? { generate: () => availabilityCheck }
+    : workloads[plan.workload](plan, area, layout)
   const source = arrivals(layout, plan, area)
   const probes = new ProbeSchedule()
   let probeSeq = firstProbeSeq

@@ -5,10 +5,14 @@ import type { VerifyProblem, VerifyRequest, WrittenKey } from '#protocol/driver.
 import { readTypes, type SharedWorkloadName } from '#protocol/workload.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { Attempt } from './drivers/attempt.ts'
-import { type Completion, type ConfiguredDriver, DriverError, type Invocation, isShared } from './drivers/driver.ts'
-
-/** The harness waits 15 s. */
-const timeLimitMs = 12_000
+import {
+  availabilityCheck,
+  type Completion,
+  type ConfiguredDriver,
+  DriverError,
+  type Invocation,
+  isShared,
+} from './drivers/driver.ts'
 
 const testValue = 7
 /** Too large for 32 bits. */
@@ -40,10 +44,13 @@ async function verifyShared(
   }
 }
 
-/** @param visibleWithinMs how long a write may take to reach the replica that serves reads */
+/**
+ * @param visibleWithinMs how long a write may take to reach the replica that serves reads
+ * @param timeLimitMs for the whole test; the harness waits 15 s
+ */
 export function createVerifier(
   driver: ConfiguredDriver,
-  visibleWithinMs = 5000,
+  { visibleWithinMs = 5000, timeLimitMs = 12_000 } = {},
   onWritten?: (written: WrittenKey) => void,
 ): (request?: VerifyRequest) => Promise<VerifyProblem | null> {
   let hasPassed = false
@@ -57,6 +64,7 @@ export function createVerifier(
         result,
       )
     }
+    if (driver.isAvailabilityOnly) return void (await invoke(availabilityCheck))
     // Once the workload has passed, a missing key indicates replication lag or a failover.
     const missing = { cause: hasPassed ? 'unavailable' : 'contract' } as const
     const [written, unwritten] = [`verify-${randomUUID()}`, `verify-${randomUUID()}`]

@@ -2,9 +2,9 @@
 # that a service's own image may lack; bash, coreutils and tar come with Debian.
 ARG DEBIAN=firedrill-debian
 FROM ${DEBIAN}
-RUN unpack-packages iproute2 busybox-static \
+RUN unpack-packages iproute2 nftables busybox-static \
  && mkdir -p /opt/firedrill && mv /usr/bin/busybox /opt/firedrill/busybox
-COPY testbed/pod/firedrill-pod /usr/local/bin/
-RUN chmod 755 /usr/local/bin/firedrill-pod
+COPY testbed/pod/firedrill-pod testbed/pod/firedrill-database /usr/local/bin/
+RUN chmod 755 /usr/local/bin/firedrill-*
 STOPSIGNAL SIGKILL
 CMD ["firedrill-pod"]

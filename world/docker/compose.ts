@@ -1,8 +1,8 @@
 // Runs the installed Docker Compose (v2 or 1.29) on a world's compose file.
 import { mkdir, rm, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
-import type { HostConfig } from '#runtime/config.ts'
-import { lastLines, runProcess } from '#runtime/child-process.ts'
+import { dirname, join } from 'node:path'
+import { type HostConfig, loadHostConfig } from '#runtime/config.ts'
+import { lastLines, type ProcessResult, runProcess } from '#runtime/child-process.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
 import type { ComposeFile } from '#protocol/compose-file.ts'
 import { worldFolder } from '../host/checkout.ts'
@@ -78,6 +78,42 @@ export async function composeEnvironment(
   }
 }
 
+const programNotFound = 127
+
+/** An object, so that unit tests can replace its method. */
+export const composeCli = {
+  /**
+   * Runs `compose config` on a user's files, which needs no daemon.
+   * @throws EnvironmentError if compose is missing and cannot be installed
+   */
+  async config(paths: readonly string[], variables: HostConfig['environment']): Promise<ProcessResult> {
+    const host = loadHostConfig()
+    const { PATH, HOME, DOCKER_CONFIG } = host.environment
+    const cwd = dirname(paths[0]!)
+    // Secrets are looked up in .env, so Compose must not read other files in its place.
+    const environment = {
+      PATH,
+      HOME,
+      DOCKER_CONFIG,
+      ...variables,
+      COMPOSE_ENV_FILES: undefined,
+      PWD: cwd,
+      PYTHONWARNINGS: 'ignore',
+    }
+    const run = (command: Compose['command']): Promise<ProcessResult> =>
+      runProcess([...command, ...paths.flatMap((path) => ['-f', path]), 'config'], {
+        cwd,
+        environment,
+        silentMs: longestSilenceMs,
+      })
+    // `findCompose` would double the time of Compose 1.29.
+    const plugin = await runProcess(['docker', 'compose', 'version', '--short'], { environment })
+    const result = await run(plugin.exitCode === 0 ? ['docker', 'compose'] : ['docker-compose'])
+    if (result.exitCode !== programNotFound) return result
+    return run((await ensureCompose(host, (line) => process.stderr.write(`firedrill: ${line}\n`))).command)
+  },
+}
+
 /** @param part selects one host's part of the file */
 export function savedComposePath(world: string, part = 'docker-compose'): string {
   return join(worldFolder(world), `${part}.yml`)
@@ -123,7 +159,9 @@ export async function composeUp(options: ComposeOptions): Promise<void> {
     FIREDRILL_PORT: String(config.port ?? ''),
     FIREDRILL_WORLD_STATE: isRepair ? 'existing' : 'new',
   }
-  const mode = [options.start === false ? '--no-start' : '-d', ...(isRepair || options.part ? ['--no-deps'] : [])]
+  const mode = [options.start === false ? '--no-start' : '-d']
+  // Even with --no-start, Compose 1.29 would wait for the dependencies to become healthy.
+  if (isRepair || options.part || options.start === false) mode.push('--no-deps')
   const project = [
     '--project-directory',
     worldFolder(world),

@@ -27,6 +27,7 @@ import { limitContainer, readContainerLimits, readContainerStatistics } from './
 import { readContainerOutput, runInContainer } from './docker-output.ts'
 import { DockerGateway } from './docker-gateway.ts'
 import { forwardOverSsh } from './ssh-forward.ts'
+import { setInternetAccess } from './internet.ts'
 import { streamLog } from './log-stream.ts'
 import { freeze, thaw } from './freeze.ts'
 import type {
@@ -53,7 +54,7 @@ import { type EngineInfo, type UnsupportedFault, unsupportedFaults } from './fau
 import { findService, hostOfTarget, listServices } from '../registry.ts'
 import { dockerAt, readHost } from '../swarm/host-client.ts'
 import { followHostEvents } from '../swarm/host-events.ts'
-import { redactorOf } from '../redact.ts'
+import { redactorOf, storeSecrets, withIssuedSecrets } from '../redact.ts'
 import { buildImages } from '../images/build-images.ts'
 import { createJob, runInToolbox } from './toolbox.ts'
 import { WanClient } from '../wan-client.ts'
@@ -74,17 +75,21 @@ const listenPauseMs = 200
 export class DockerWorld implements RunningWorld {
   readonly name: string
   readonly topology: Topology
-  readonly redact: Redact
+  readonly redact: Redact = (text) => this.redactKnown(text)
   readonly secrets: Secrets
   readonly gateway: DockerGateway
   readonly wan: WanClient
   readonly docker: Dockerode
+  private readonly redactStated: Redact
+  private redactKnown: Redact
+  private secretsUpdate: Promise<Redact> | null = null
   private ids = new Map<string, string>()
 
   constructor(options: Pick<DockerWorld, 'name' | 'topology' | 'redact' | 'secrets' | 'gateway' | 'docker'>) {
     this.name = options.name
     this.topology = options.topology
-    this.redact = options.redact
+    this.redactKnown = options.redact
+    this.redactStated = options.redact
     this.secrets = options.secrets
     this.gateway = options.gateway
     this.wan = new WanClient(options.gateway)
@@ -131,8 +136,9 @@ export class DockerWorld implements RunningWorld {
     })
   }
 
-  async stop(targets: readonly Target[]): Promise<void> {
-    await this.each(targets, async (container) => container.stop().catch(ignoreUnchanged))
+  async stop(targets: readonly Target[], graceSeconds?: number): Promise<void> {
+    const options = graceSeconds === undefined ? {} : { t: graceSeconds }
+    await this.each(targets, async (container) => container.stop(options).catch(ignoreUnchanged))
   }
 
   async start(
@@ -279,6 +285,10 @@ export class DockerWorld implements RunningWorld {
     return createJob(this.docker, this.name, `firedrill-${image}:${tag}`, signal)
   }
 
+  async setInternetAccess(target: Target, isAllowed: boolean): Promise<void> {
+    await this.on(target, ({ id }, docker) => setInternetAccess(docker, id, isAllowed))
+  }
+
   async writeFile(target: Target, path: string, text: string): Promise<void> {
     await this.on(target, (container) => writeContainerFile(container, path, text))
   }
@@ -326,11 +336,24 @@ export class DockerWorld implements RunningWorld {
   }
 
   async logs(target: Target, tail?: number): Promise<string> {
-    return this.redact(await this.on(target, (container) => readContainerOutput(container, tail)))
+    const output = await this.on(target, (container) => readContainerOutput(container, tail))
+    await this.updateSecrets()
+    return this.redact(output)
   }
 
   async streamLog(target: Target, request: LogRequest): Promise<void> {
+    await this.updateSecrets()
     await this.on(target, (container) => streamLog(container, request))
+  }
+
+  async storeSecrets(secrets: readonly string[]): Promise<void> {
+    if (secrets.length > 0) await this.on(wanTarget, (wan) => storeSecrets(wan, secrets))
+  }
+
+  /** An app may log the tokens that it has issued. Concurrent calls share one update. */
+  private async updateSecrets(): Promise<void> {
+    this.secretsUpdate ??= withIssuedSecrets(this.redactStated, this.docker, this.name, this.topology)
+    this.redactKnown = await this.secretsUpdate.finally(() => (this.secretsUpdate = null))
   }
 
   /** @throws EnvironmentError if the world has no such container */
@@ -389,7 +412,7 @@ export async function openWorldOn(docker: Dockerode, name: string): Promise<Dock
   return new DockerWorld({
     name,
     topology,
-    redact: redactorOf(facts.Config.Env),
+    redact: await redactorOf(container, facts.Config.Env),
     secrets,
     gateway: new DockerGateway(address),
     docker,

@@ -66,10 +66,11 @@ export function buildHistory(record: DrillRecord): History {
   const { acks, ...result } = checkWrites(record, account)
   const lostIds = new Set(result.lost?.map((each) => identityOf(each, finalReads)))
   const stalled = stalledSpans(record.stalls, record.originNs)
+  // Shared workloads do not feed the derived stores.
+  const stores = result.consistency === undefined ? stack.stores : stack.stores.slice(0, 1)
   return {
     record,
-    // Shared workloads do not feed the derived stores.
-    stack: result.consistency === undefined ? stack : { ...stack, stores: stack.stores.slice(0, 1) },
+    stack: { ...stack, stores: stack.isAvailabilityOnly ? [] : stores },
     account,
     load: loadSpan(record),
     missing: describeMissingOperations(account),

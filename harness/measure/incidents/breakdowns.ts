@@ -131,7 +131,9 @@ function undisturbed(operations: readonly ClientOperation[], spans: readonly Spa
 export function endsInOutage({ services, load }: MeasurementContext, area: Area): boolean {
   const service = services.get(area)?.service
   if (service === undefined) return false
-  const bad = service.bad().filter(({ intendedMs }) => intendedMs >= load.toMs - 2 * windowMs)
+  const bad = service
+    .bad()
+    .filter(({ intendedMs }) => intendedMs >= load.toMs - 2 * windowMs && intendedMs <= load.toMs)
   return isOutage(service, bad[0]?.intendedMs ?? load.toMs, bad.at(-1)?.intendedMs ?? load.toMs)
 }
 

@@ -152,3 +152,11 @@ export function causesOf(history: History): readonly Cause[] {
 export function specOf({ runbook }: DrillRecord, { id, outside }: FaultRecord): FaultSpec | undefined {
   return outside ? undefined : methodLeaves(runbook).find(({ step }) => step.fault?.id === id)?.step.fault
 }
+
+/** The last emulated database failover among the faults of a cause. */
+export function failoverOf({ faults, originNs }: DrillRecord, cause: Cause): FaultRecord | undefined {
+  return faults.findLast(({ kind, firstNs }) => {
+    const atMs = sinceMs(originNs, firstNs)
+    return kind === 'database-failover' && cause.kind === 'fault' && atMs >= cause.t0Ms && atMs <= cause.lastMs
+  })
+}

@@ -6,7 +6,7 @@ import { sampleSize } from '#harness/runbook/load-sample.ts'
 import type { Span } from '#protocol/nanoseconds.ts'
 import type { ClientOperation } from '../history/operations.ts'
 import type { AreaService } from '../incidents/area-service.ts'
-import type { MeasurementContext } from '../incidents/context.ts'
+import { type MeasurementContext, roundsOf } from '../incidents/context.ts'
 
 /** The last `size` operations of the span, counting each area from its first return to service in it. */
 export function takeSample(areas: readonly AreaService[], span: Span, size: number): readonly ClientOperation[] {
@@ -20,13 +20,22 @@ export function takeSample(areas: readonly AreaService[], span: Span, size: numb
 }
 
 /** The sample after the last fault, command or heal, from the areas that are not isolated at the end. */
-export function finalSample(context: MeasurementContext): readonly ClientOperation[] {
+function sampleOfRound(context: MeasurementContext): readonly ClientOperation[] {
   const { record, load, causes, endsMs, isolations, services } = context
   const changes = [...causes.map(({ lastMs }) => lastMs), ...endsMs, ...isolations.map(({ healMs }) => healMs)]
   const fromMs = Math.max(load.fromMs, ...changes.filter((atMs) => atMs < load.toMs))
   const isolated = new Set(isolations.filter(({ toMs }) => toMs >= load.toMs).map(({ area }) => area))
   const areas = [...services].flatMap(([area, service]) => (isolated.has(area) ? [] : service))
   return takeSample(areas, { fromMs, toMs: load.toMs }, sampleSize(record.runbook, areas.length))
+}
+
+/** The first sample with the highest error rate among the rounds between restarts. */
+export function finalSample(context: MeasurementContext): readonly ClientOperation[] {
+  const ratioOf = (sample: readonly ClientOperation[]): number => errorRateOf(sample)!.failed / sample.length
+  const samples = roundsOf(context)
+    .map(sampleOfRound)
+    .filter(({ length }) => length > 0)
+  return samples.toSorted((left, right) => ratioOf(right) - ratioOf(left))[0] ?? []
 }
 
 /** The bounds are the 95 % Wilson score interval (Wilson 1927). Null for an empty sample. */

@@ -4,14 +4,15 @@ import { allLeaves, methodLeaves, rollbackLeaves } from '#protocol/runbook-steps
 import { formatMs } from '#protocol/values.ts'
 import { sinceMs } from '#protocol/nanoseconds.ts'
 import type { Timing } from '../timing.ts'
-import { commandKind, specOf } from '../incidents/causes.ts'
+import { commandKind, failoverOf, specOf } from '../incidents/causes.ts'
 import { faultEnds } from '../history/fault-spans.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
 import type { PlainIncident } from '../metrics/metrics.ts'
 import { promotionTimes } from '../metrics/roles.ts'
 import type { DrillRecord } from '../record.ts'
 
-const maxConfirmationMs = 6000
+/** Errors that lingered may only have paused, so service must stay good for up to this long. */
+export const maxConfirmationMs = 6000
 
 /** For each recovery time of an incident, the reason why it is a lower bound; null if it is not. */
 export interface CutOff {
@@ -91,7 +92,8 @@ export function findCutOff(context: MeasurementContext, incident: PlainIncident,
       ? restored.ms !== 0 && gapSpan !== null && gapSpan.fromMs < endMs && gapSpan.toMs >= endMs
       : !hasResumed
   const hasNewEpoch = hasResumed && firstAck.epoch !== null
-  const hasFailedOver = hasNewEpoch || promotionTimes(record).some((atMs) => atMs > t0Ms && atMs < endMs)
+  const isEmulated = failoverOf(record, incident.cause) !== undefined
+  const hasFailedOver = hasNewEpoch || isEmulated || promotionTimes(record).some((atMs) => atMs > t0Ms && atMs < endMs)
   const hasGivenUp = timeoutsOf(record, 'failover-complete').some((atMs) => atMs > t0Ms && atMs <= untilMs)
   const reason = (isDown: boolean): string | null => {
     if (!isDown) return hasGivenUp && !hasResumed ? 'the expected failover did not happen' : null

@@ -7,7 +7,7 @@ import type { StoreLossMetrics } from '../verdict/evaluate-objective.ts'
 import { type Timing, unknownTiming, widenBounds, widenLowerBound, worstOf } from '../timing.ts'
 import { missingIn } from '../history/collection.ts'
 import type { History } from '../history/history.ts'
-import type { MeasurementContext } from '../incidents/context.ts'
+import { type MeasurementContext, roundAt } from '../incidents/context.ts'
 import { countedAreas, mapAreas, type ObservedArea } from '../incidents/recovery.ts'
 import type { LossReport } from '../metrics/loss.ts'
 import { gapTime, type PlainIncident, type PlainMetrics, type PlainTime } from '../metrics/metrics.ts'
@@ -84,6 +84,7 @@ function adjust(context: MeasurementContext, time: PlainTime, byMs: number, area
 /** Without a final read, the acks that ended an outage may have been lost. That can only lengthen it. */
 function unlessUnverified(context: MeasurementContext, timing: Timing): Timing {
   const { lost, lossDoubt, stack, causes } = context
+  if (stack.isAvailabilityOnly) return timing
   const doubt = lossDoubt ?? (lost === null ? 'there was no final read to show which acked writes survived' : null)
   if (doubt === null || stack.stores[0]?.isDurable || causes.length === 0 || timing.ms === null) return timing
   return { ...timing, unverified: doubt }
@@ -133,7 +134,7 @@ export function addUncertainty(plain: PlainMetrics): DrillMetrics {
   const { context, incidents, gapSpan, losses } = plain
   return {
     ...plain,
-    incidents: incidents.map((each) => adjustIncident(context, each)),
+    incidents: incidents.map((each) => adjustIncident(roundAt(context, each.cause.t0Ms), each)),
     gap: unlessUnverified(context, adjust(context, gapTime(gapSpan, context.load), 0)),
     stores: Object.fromEntries(losses.map((each) => [each.name, adjustLoss(context, each, each.loss)])),
     excuses: excusesOf(context.record),

@@ -10,7 +10,7 @@ import { formatTiming } from './evaluate-objective.ts'
 import { worstOf } from '../timing.ts'
 import { maxLoadDeviationRatio, type OperationAudit } from '../history/collection.ts'
 import { endsInOutage, isOutageCausedByStarvation, type NoisyArea } from '../incidents/breakdowns.ts'
-import type { Cause } from '../incidents/causes.ts'
+import { type Cause, failoverOf } from '../incidents/causes.ts'
 import { type Thresholds, windowMs } from '../incidents/service.ts'
 import type { LossReport } from '../metrics/loss.ts'
 import type { DrillRecord } from '../record.ts'
@@ -18,6 +18,7 @@ import { describeExternalFault } from '../uncertainty/excuses.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
 import { timeoutsOf } from '../uncertainty/cut-off.ts'
 import type { History } from '../history/history.ts'
+import { roundAt } from '../incidents/context.ts'
 
 /** If monitoring is interrupted for longer than this, the state of a fault is unknown. */
 const maxUnmonitoredMs = 10_000
@@ -71,7 +72,7 @@ export function checkCredentials(record: DrillRecord): readonly Check[] {
     (own) => own[own.findLastIndex(({ status, stale }) => stale || (status !== 401 && status !== 403)) + 1] ?? [],
   )
   if (first === undefined) return []
-  const reason = `the credentials were rejected (status ${first.status}) from ${formatMoment(record, first.doneNs)} until the end of the load; if a token has expired, use one that outlasts the drill`
+  const reason = `the credentials were rejected (status ${first.status}) from ${formatMoment(record, first.doneNs)} until the end of the load; if a token has expired, add a login to the workload`
   return [{ name: 'credentials accepted', kind: 'validity', status: 'unknown', reason }]
 }
 
@@ -198,9 +199,10 @@ export function excuseHostLoss({ faults, events, steps }: DrillRecord, checks: C
 const requiredChecks = [nothingFromOutside, everyStoreRead, 'the world equals a fresh one'] as const
 
 /** Returns an `unknown` result for each required check that is missing from the record. */
-export function missingChecks({ interruption, checks }: DrillRecord): readonly Check[] {
+export function missingChecks({ interruption, checks, stack }: DrillRecord): readonly Check[] {
   if (interruption !== null) return []
   return requiredChecks
+    .filter((name) => name !== everyStoreRead || !stack.isAvailabilityOnly)
     .filter((name) => checks.every((each) => each.name !== name))
     .map((name) => ({ name, kind: 'validity', status: 'unknown', reason: 'this check is missing from the record' }))
 }
@@ -273,11 +275,13 @@ export function checkServiceRecovered(metrics: DrillMetrics): readonly Check[] {
   const judged = incidents.filter(({ cause }) => interruption === null || (hasGivenUp && cause.kind === 'heal'))
   if (expectsFinalOutage(runbook) || (interruption !== null && judged.length === 0)) return []
   const details = judged.flatMap(({ cause, areas: measured, firstWrite, cutOff }) => {
-    if (cause.kind === 'outside') return []
-    const overdue = { fromMs: cause.t0Ms + (runbook.objectives.rto ?? 0), toMs: context.load.toMs }
+    // The objective `app-recovery` judges a database failover.
+    if (cause.kind === 'outside' || failoverOf(context.record, cause)) return []
+    const round = roundAt(context, cause.t0Ms)
+    const overdue = { fromMs: cause.t0Ms + (runbook.objectives.rto ?? 0), toMs: round.load.toMs }
     const out = [...measured].filter(([, each]) => each.restored.ongoingOutageMs !== null && each.isolation === null)
     const worst = worstOf(out.map(([, each]) => each.restored))
-    if (worst !== null && out.some(([area]) => endsInOutage(context, area) && !isUnconfirmed(area)))
+    if (worst !== null && out.some(([area]) => endsInOutage(round, area) && !isUnconfirmed(area)))
       return [toFailure(metrics, cause, `${formatTiming(worst)} (${out.map(([area]) => area).join(', ')})`, overdue)]
     const silent = 'a client group sent nothing after its last failure; hold for longer or raise load.rate'
     if (firstWrite.ongoingOutageMs === null && out.some(([area]) => hasSilentGroup(area)))

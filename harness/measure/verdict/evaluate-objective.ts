@@ -66,7 +66,7 @@ export function formatTiming({ unverified, ...timing }: Timing): string {
 const worstStatus = (all: readonly ObjectiveStatus[]): ObjectiveStatus =>
   (['missed', 'unknown', 'met'] as const).find((each) => all.includes(each)) ?? 'unknown'
 
-interface Evaluation {
+export interface Evaluation {
   readonly id: string
   readonly status: ObjectiveStatus
   readonly text: string
@@ -75,7 +75,7 @@ interface Evaluation {
 }
 
 /** Changes `missed` to `unknown` if an external cause can explain the miss. */
-function unlessExcused(evaluation: Evaluation, excuse: string | null): Evaluation {
+export function unlessExcused<Result extends Evaluation>(evaluation: Result, excuse: string | null): Result {
   if (evaluation.status !== 'missed' || excuse === null) return evaluation
   return { ...evaluation, status: 'unknown', text: `${evaluation.text}, ${excuse}`, isExcused: true }
 }
@@ -122,7 +122,12 @@ function evaluateIncident(
   return unlessExcused({ id, status, text, isExcused: false }, excuses[metric]?.(targetMs) ?? null)
 }
 
-function combineEvaluations(name: string, target: string, all: readonly Evaluation[], none: string): ObjectiveResult {
+export function combineEvaluations(
+  name: string,
+  target: string,
+  all: readonly Evaluation[],
+  none: string,
+): ObjectiveResult {
   const status = worstStatus(all.map((each) => each.status))
   const ofStatus = all.filter((each) => each.status === status)
   // Prefer an excused miss, which has a measured value, to a result without one.
@@ -138,7 +143,7 @@ function combineEvaluations(name: string, target: string, all: readonly Evaluati
 }
 
 /** Sorts the worst result first, because the first result becomes the objective's measured value. */
-function worstFirst(all: readonly Evaluation[], of: (id: string) => Timing): readonly Evaluation[] {
+export function worstFirst(all: readonly Evaluation[], of: (id: string) => Timing): readonly Evaluation[] {
   return all.toSorted((left, right) =>
     isWorse(of(left.id), of(right.id)) ? -1 : isWorse(of(right.id), of(left.id)) ? 1 : 0,
   )

@@ -9,15 +9,18 @@ import { describeRivalPrimaries } from '../metrics/roles.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
 import { countsTowardsRto, formatTiming } from './evaluate-objective.ts'
 import { areasAbove, errorRateOf, formatErrorRate } from '../metrics/error-rate.ts'
+import { failoverOf } from '../incidents/causes.ts'
 
 const reusedWorld = 'An earlier drill changed this world, which may have affected the verdict. Repeat with --recreate.'
 
 function toleratedLosses({ stores, context }: DrillMetrics, objectives: readonly ObjectiveResult[]): readonly string[] {
-  const rpo = objectives.find(({ name }) => name === 'rpo')
   const messages: string[] = []
   const counts = Object.entries(stores).map(([name, loss]) => ({ name, count: loss.lostCount ?? loss.atLeast }))
   const lost = counts.filter(({ count }) => count > 0).map(({ name, count }) => `${name} ${count}`)
-  if (lost.length > 0 && rpo?.status !== 'missed')
+  const isForbidden = objectives.some(
+    ({ name, status }) => ['rpo', 'app-recovery'].includes(name) && status === 'missed',
+  )
+  if (lost.length > 0 && !isForbidden)
     messages.push(`Acknowledged writes were lost (${lost.join(', ')}). To forbid that, set the objective rpo: 0s.`)
   if (Object.values(stores).some(({ windowRange }) => windowRange?.highMs === null))
     messages.push('The RPO is only a lower bound: the loss reaches back to the first write, or lasts until the last.')
@@ -41,14 +44,20 @@ function defaultObjectives({ record }: History, objectives: readonly ObjectiveRe
     .map(({ name, target }) => `The ${name} objective (${target}) is only a default. Set your own in the topology.`)
 }
 
-/** Waits, heals and the failback only follow up on other steps, so skipping them leaves no scenario untested. */
+/** Waits, heals, restarts and the failback only follow up on other steps, so skipping them leaves no scenario untested. */
 function skippedSteps({ record }: History): readonly string[] {
   const failbacks = methodLeaves(record.runbook).flatMap(({ at, step }) => (step.action?.kind === 'failback' ? at : []))
   return record.steps
     .filter(
-      ({ at, kind }) => at.startsWith('method') && !failbacks.includes(at) && !['wait-for', 'heal'].includes(kind),
+      ({ at, kind }) =>
+        at.startsWith('method') && !failbacks.includes(at) && !['wait-for', 'hold', 'heal', 'restart'].includes(kind),
     )
     .flatMap(({ title, skipped }) => (skipped === undefined ? [] : `The step "${title}" was skipped.`))
+}
+
+function emulatedFailover({ record }: History): readonly string[] {
+  if (record.faults.every(({ kind }) => kind !== 'database-failover')) return []
+  return ["The database's own failover was emulated, so its real duration and data loss were not tested."]
 }
 
 function untriedStandbys({ record: { faults, runbook, targetChoice }, stack }: History): readonly string[] {
@@ -64,7 +73,12 @@ function availabilityFindings({ context, incidents, staleReads }: DrillMetrics):
   const { rto, anomalies } = context.record.runbook.objectives
   const messages: string[] = []
   for (const { cause, cutOff, restored } of incidents)
-    if (cutOff.restored !== null && restored.ms !== null && countsTowardsRto(cause.kind))
+    if (
+      cutOff.restored !== null &&
+      restored.ms !== null &&
+      countsTowardsRto(cause.kind) &&
+      !failoverOf(context.record, cause)
+    )
       messages.push(
         `The RTO of ${cause.id} is a lower bound: ${cutOff.restored}.`,
         'Make the fault last longer, or give it wait-out: true if no failover is expected.',
@@ -85,11 +99,12 @@ function availabilityFindings({ context, incidents, staleReads }: DrillMetrics):
   return messages
 }
 
-function smallSamples({ context: { record, thresholds, causes }, sample }: DrillMetrics): readonly string[] {
+function smallSamples({ context: { record, thresholds, causes, restarts }, sample }: DrillMetrics): readonly string[] {
   const messages: string[] = []
   const rate = errorRateOf(sample)
   const limit = 1 - thresholds.successRate
-  if (rate !== null && rate.low < limit && limit < rate.high)
+  // A restart ends the sample, whatever its size.
+  if (rate !== null && restarts.length === 0 && rate.low < limit && limit < rate.high)
     messages.push("The error rate's interval includes its limit. To narrow it, raise load.sample.")
   for (const own of areasAbove(sample, limit))
     if (own.rate.low <= limit)
@@ -107,7 +122,12 @@ export function findingsOf(metrics: DrillMetrics, objectives: readonly Objective
     availability: availabilityFindings(metrics),
     'small-sample': smallSamples(metrics),
     'reused-world': context.record.hadLeftoverState === true ? [reusedWorld] : [],
-    'not-covered': [...skippedSteps(context), ...(context.stack.notCovered ?? []), ...untriedStandbys(context)],
+    'not-covered': [
+      ...emulatedFailover(context),
+      ...skippedSteps(context),
+      ...(context.stack.notCovered ?? []),
+      ...untriedStandbys(context),
+    ],
     'default-objective': defaultObjectives(context, objectives),
   }
   return findingKinds.flatMap((kind) => [...new Set(messages[kind])].map((message) => ({ kind, message })))

@@ -1,5 +1,5 @@
 // Converts the metrics into the fields of the journal.
-import { containerExit, type Incident, type Journal, type Range, type StoreLoss } from '#protocol/journal.ts'
+import type { Incident, Journal, Range, StoreLoss } from '#protocol/journal.ts'
 import { sinceMs } from '#protocol/nanoseconds.ts'
 import { countAmongAcks, countOrLowerBound } from '#protocol/counts.ts'
 import { parameterValues } from '#protocol/runbook.ts'
@@ -20,6 +20,9 @@ import { errorRateOf } from '../metrics/error-rate.ts'
 import type { CutOff } from '../uncertainty/cut-off.ts'
 import { clientMetrics } from '../metrics/clients.ts'
 import type { Analysis, InternalMetrics } from '../analysis.ts'
+import { exitsOf } from '../history/exits.ts'
+import { isWithin } from '../history/restarts.ts'
+import type { MeasurementContext } from '../incidents/context.ts'
 
 export interface AnalyzedMetrics extends DrillMetrics {
   readonly analysis: Analysis
@@ -219,12 +222,11 @@ function requestsOf({ account, missing }: History, reasons: Reasons): Journal['r
   return { ok: count('ok'), failed: count('failed'), unknown: count('unknown') }
 }
 
-function containerExitsOf({ record }: History): Pick<Journal, 'containerExits'> {
+function containerExitsOf({ record, restarts }: MeasurementContext): Pick<Journal, 'containerExits'> {
   const exits = new Map<string, NonNullable<Journal['containerExits']>[number]>()
-  for (const { source, kind, detail, atNs } of record.events) {
-    const exit = source === 'harness' && kind === 'container-died' ? containerExit.safeParse(detail).data : undefined
-    if (exit === undefined) continue
-    const first = exits.get(exit.container) ?? { ...exit, atNs, count: 0 }
+  for (const exit of exitsOf(record)) {
+    if (restarts.some(({ heal }) => isWithin(sinceMs(record.originNs, exit.atNs), heal))) continue
+    const first = exits.get(exit.container) ?? { ...exit, count: 0 }
     exits.set(exit.container, { ...first, count: first.count + 1 })
   }
   return exits.size === 0 ? {} : { containerExits: [...exits.values()] }
@@ -271,6 +273,5 @@ export function journalMetrics(metrics: AnalyzedMetrics, reasons: Reasons) {
     logSources: record.logSources,
     ...measureSteering(context),
     ...(context.consistency && { consistency: context.consistency }),
-    tables: [...(record.tables ?? []), ...(metrics.analysis.tables ?? [])],
   }
 }

@@ -26,6 +26,7 @@ import { type AnalyzedMetrics, internalMetrics, journalMetrics, reportDetails } 
 import { objectiveResults } from './objectives.ts'
 import { Reasons } from './reasons.ts'
 import { sampleChecks } from './sample-checks.ts'
+import { appRecovery } from './app-recovery.ts'
 
 function checkNoSplitBrain({ context, split }: DrillMetrics): readonly Check[] {
   if (split === null) return []
@@ -52,7 +53,7 @@ function checksOf(metrics: AnalyzedMetrics): Check[] {
     checkNoDuplicateOperations(account),
     ...checkNoSplitBrain(metrics),
     ...checkEarlierData(context),
-    ...workloadChecks(context),
+    ...(context.stack.isAvailabilityOnly ? [] : workloadChecks(context)),
     ...(metrics.analysis.checks ?? []),
     checkFaultsStayedActive(record, healed),
     checkNoUnexplainedOutage(metrics),
@@ -70,7 +71,9 @@ function checksOf(metrics: AnalyzedMetrics): Check[] {
 export function reachVerdict(metrics: AnalyzedMetrics): Journal {
   const { record } = metrics.context
   const reasons = new Reasons()
+  const recovery = appRecovery(metrics)
   const objectives = [
+    ...recovery.objectives,
     ...objectiveResults(metrics),
     ...consistencyObjectives(metrics.context, metrics.staleReads),
     ...evaluateExpectations(metrics),
@@ -88,6 +91,7 @@ export function reachVerdict(metrics: AnalyzedMetrics): Journal {
     objectives,
     findings: findingsOf(metrics, objectives),
     ...journalMetrics(metrics, reasons),
+    tables: [...recovery.tables, ...(record.tables ?? []), ...(metrics.analysis.tables ?? [])],
     ...internalMetrics(metrics.analysis.metrics, reasons),
     unknown: reasons.unknown,
     unverified: reasons.unverified,

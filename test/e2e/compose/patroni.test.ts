@@ -1,4 +1,4 @@
-// The README's first example: a stack that firedrill knows only from its Compose file.
+// The README's cluster: a stack that firedrill knows only from its Compose file.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { journal as journalShape } from '#protocol/journal.ts'

@@ -1,8 +1,9 @@
-// Injects, proves and heals every registered fault kind. A kind that this world does not support fails its test.
+// Injects, proves and heals every fault kind of the reference stack. A kind that this world does not support fails its test.
 import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { allFaults } from '#chaos/library.ts'
+import { supportedFaults } from '#chaos/library.ts'
+import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { acquireFaultWorld, checksumOrders, insertOrders } from '#test/rigs/fault-world.ts'
 import { releaseSharedWorld } from '#test/rigs/take-world.ts'
 import { tryFault, waitUntilHealthy } from '#test/rigs/try-fault.ts'
@@ -21,7 +22,7 @@ before(async () => {
 })
 after(releaseSharedWorld)
 
-for (const { kind, examples } of allFaults())
+for (const { kind, examples } of supportedFaults(referenceTopology.parse({ steering: 'dns' })))
   void test(`${kind} takes effect, and healing it leaves a healthy world with all its orders`, async (context) => {
     await tryFault(world, { kind, options: replacements.get(kind) ?? examples[0] }, context)
     await waitUntilHealthy(world)

@@ -1,4 +1,5 @@
 // Tracks the deadline of an operation and whether it was sent, which decides between `failed` and `unknown`.
+import type { IncomingHttpHeaders } from 'node:http'
 import type { Dispatcher } from 'undici'
 import type { SharedInvocation } from '#protocol/workload.ts'
 import { type AttemptRequest, attemptRequest } from '#runtime/attempt.ts'
@@ -8,6 +9,10 @@ import { type Driver, DriverError, type Invocation, isShared, type Result, type 
 
 /** A Postgres login with TLS takes up to nine round trips of up to 1 s. */
 export const connectTimeoutMs = 10_000
+
+export type HttpRequest = Omit<AttemptRequest, 'timeoutMs'>
+/** `url` is that of the request. */
+export type HttpResponse = Readonly<{ url: string; status: number; headers: IncomingHttpHeaders; body: string }>
 
 export class Attempt {
   sentNs: bigint | null = null
@@ -37,12 +42,12 @@ export class Attempt {
   }
 
   /** @throws unless a complete response arrives before the deadline */
-  async http(pool: Dispatcher, request: Omit<AttemptRequest, 'timeoutMs'>): Promise<{ status: number; body: string }> {
+  async http(pool: Dispatcher, request: HttpRequest): Promise<HttpResponse> {
     const transport = this.#transport ?? attemptRequest.bind(null, pool)
-    const { sentNs, status, body, error } = await transport({ ...request, timeoutMs: this.remainingMs })
+    const { sentNs, status, headers = {}, body, error } = await transport({ ...request, timeoutMs: this.remainingMs })
     this.sentNs ??= sentNs
     if (status === null || body === null) throw new Error(error ?? 'no response')
-    return { status, body }
+    return { url: request.origin + request.path, status, headers, body }
   }
 }
 

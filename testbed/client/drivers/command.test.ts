@@ -10,7 +10,7 @@ import { createVerifier } from '../verify.ts'
 import { createCommandDriver } from './command.ts'
 
 type Program = (
-  request: { id: number; op: string; key: string; value: number; final?: true },
+  request: { id: number; op: string; key: string; value: number; final?: true; writeId?: string },
   print: (fields: object) => void,
   socket: Socket,
 ) => unknown
@@ -44,6 +44,19 @@ void test('a correct command passes verification and serves final reads', async 
   await add(driver, 'one')
   assert.deepEqual(await read('one', 'two'), [['one']])
   await assert.rejects(read('one', 'broken'), /cannot read broken: down/)
+})
+
+void test("a read receives the server's ID of its write", async (context) => {
+  const rows: string[] = []
+  const driver = await start(context, ({ op, key, writeId }, print) => {
+    if (op === 'write') print(key === 'anonymous' ? {} : { writeId: rows.push(key) })
+    else print({ found: rows[Number(writeId) - 1] === key })
+  })
+  assert.equal(await createVerifier(driver)(), null)
+  assert.equal((await add(driver, 'kept')).id, '2')
+  const writes = ['kept', 'lost'].map((key) => ({ key, id: '2' }))
+  assert.deepEqual(await driver.finalRead(writes, 10_000), [['kept']])
+  assert.partialDeepStrictEqual(await add(driver, 'anonymous'), { outcome: 'unknown', cause: 'contract' })
 })
 
 void test('replies may arrive in any order', async (context) => {
@@ -89,7 +102,7 @@ for (const [name, count, expected] of counters) {
       if (op === 'write' || op === 'increment') stored.set(key, value)
       print({ found: stored.has(key), value: op === 'count' ? count(stored.get(key)) : undefined })
     }
-    const problem = await createVerifier(await start(context, program, ['counter']), 0)()
+    const problem = await createVerifier(await start(context, program, ['counter']), { visibleWithinMs: 0 })()
     assert.match(problem === null ? 'passed' : `${problem.cause}: ${problem.message}`, expected)
   })
 }
@@ -104,7 +117,7 @@ const faults: Record<string, Program> = {
 }
 for (const [message, program] of Object.entries(faults)) {
   void test(`verification reports a faulty command: ${message}`, async (context) => {
-    const problem = await createVerifier(await start(context, program), 0)()
+    const problem = await createVerifier(await start(context, program), { visibleWithinMs: 0 })()
     assert.equal(problem?.cause, 'contract')
     assert.match(problem.message, new RegExp(message))
   })

@@ -9,7 +9,7 @@ import { onLines } from '#runtime/lines.ts'
 import { maxOutputBytes } from '#runtime/output-limit.ts'
 import { parseJson } from '#runtime/parse-json.ts'
 import { Attempt, invokeWith } from './attempt.ts'
-import { type ConfiguredDriver, DriverError, readResult, type Result } from './driver.ts'
+import { type ConfiguredDriver, DriverError, type Observer, readResult, type Result } from './driver.ts'
 import { readEach } from './read-each.ts'
 
 const restartAfterMs = 1000
@@ -17,6 +17,7 @@ const restartAfterMs = 1000
 const reply = z.object({
   id: z.number(),
   outcome: z.enum(['ok', 'failed', 'unknown']),
+  writeId: z.union([z.string(), z.int().transform(String)]).nullish(),
   found: z.boolean().nullish(),
   value: z.unknown().optional(),
   replaced: z.array(z.int()).nullish(),
@@ -34,9 +35,11 @@ class Session {
   readonly #socket: Socket
   readonly #connected: Promise<unknown>
   readonly #pending = new Map<number, PromiseWithResolvers<Reply>>()
+  readonly #observer: Observer
   #lastId = 0
 
-  constructor(port: number) {
+  constructor(port: number, observer: Observer) {
+    this.#observer = observer
     const exited = (): DriverError => this.fail('exited; see its standard error with `firedrill logs`')
     this.#socket = connect({ host: '127.0.0.1', port, noDelay: true })
     this.#connected = once(this.#socket, 'connect').then(
@@ -80,6 +83,7 @@ class Session {
       this.#socket.write(`${JSON.stringify({ id: this.#lastId, ...request })}\n`)
       return pending.promise
     })
+    this.#observer.onExchange?.('request', JSON.stringify(request), JSON.stringify({ ...response, id: undefined }))
     const { outcome, error, found } = response
     if (outcome !== 'ok') throw new DriverError(error ?? outcome, outcome === 'failed' ? { outcome } : {})
     if (request.op === 'read' && typeof found !== 'boolean') throw this.fail('answered a read without `found`')
@@ -87,20 +91,40 @@ class Session {
   }
 }
 
-export function createCommandDriver(port: number, declaredWorkloads: readonly WorkloadName[]): ConfiguredDriver {
+export function createCommandDriver(
+  port: number,
+  declaredWorkloads: readonly WorkloadName[],
+  observer: Observer = {},
+): ConfiguredDriver {
   let latest: Session | null = null
+  let assignsIds: boolean | undefined
   function session(): Session {
     if (latest === null || monotonicMs() - (latest.failure?.atMs ?? Infinity) > restartAfterMs)
-      latest = new Session(port)
+      latest = new Session(port, observer)
     return latest
   }
   const invoke = invokeWith({
     async add({ key, value, consistency }, attempt) {
-      const { node = null } = await session().request(attempt, { op: 'write', key, value, consistency })
-      return { outcome: 'ok', node }
+      const { node = null, writeId: id = null } = await session().request(attempt, {
+        op: 'write',
+        key,
+        value,
+        consistency,
+      })
+      assignsIds ??= id !== null
+      if (assignsIds !== (id !== null)) throw session().fail('returned `writeId` for only some writes')
+      return { outcome: 'ok', node, id }
     },
-    async contains({ key, consistency, final }, attempt) {
-      const { found, value } = await session().request(attempt, { op: 'read', key, consistency, final })
+    async contains({ key, id, consistency, final }, attempt) {
+      // The write was not acknowledged, so the command cannot look it up.
+      if (assignsIds && id === null) return readResult(false)
+      const { found, value } = await session().request(attempt, {
+        op: 'read',
+        key,
+        writeId: id ?? undefined,
+        consistency,
+        final,
+      })
       if (!final || value === undefined) return readResult(found!)
       return { ...readResult(found!), value: JSON.stringify(value) }
     },

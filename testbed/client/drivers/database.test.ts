@@ -169,7 +169,7 @@ void describe('a database driver', { concurrency: true }, () => {
     const { address } = await fakeRedis(context)
     const request = { method: 'GET' as const, url: '', headers: {}, failed: [], absent: [] }
     const verify = { url: `redis://${address}`, query: 'SMEMBERS notes' }
-    const read = await memberReader(context, { kind: 'http', write: request, read: request, verify }, address)
+    const read = await memberReader(context, { kind: 'http', write: [request], read: [request], verify }, address)
     assert.deepEqual((await read()).json(), {
       present: ['k1', 'k1'],
       altered: [],

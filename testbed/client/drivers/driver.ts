@@ -21,6 +21,9 @@ export type Invocation = (SetInvocation | SharedInvocation) & {
   readonly probe?: true | undefined
 }
 
+/** The only operation of a driver that measures availability only. */
+export const availabilityCheck: Invocation = { kind: 'read', type: 'contains', key: 'check', id: null }
+
 export function isShared(invocation: Invocation): invocation is Extract<Invocation, SharedInvocation> {
   return invocation.type !== 'add' && invocation.type !== 'contains'
 }
@@ -44,6 +47,8 @@ export interface Driver {
   invoke(invocation: Invocation, timeoutMs: number, transport?: Transport): Promise<Completion>
   /** Whether the history names a read by the server's ID instead of the key. */
   readonly readsById?: boolean
+  /** True if the driver cannot write, and answers every read with the same request. */
+  readonly isAvailabilityOnly?: boolean | undefined
   /** For final reads: by replica name, an `invoke` that reads that replica directly. Includes unreachable replicas. */
   replicas?(): Promise<ReadonlyMap<string, Driver['invoke']>>
 }
@@ -60,6 +65,13 @@ export interface ConfiguredDriver extends Driver {
   /** Returns the rows of these keys, or all rows of a `verify.query`. @throws if any key cannot be read */
   finalRead(writes: readonly WrittenKey[], timeoutMs: number): Promise<readonly Row[]>
   close(): void
+}
+
+export interface Observer {
+  /** Receives each token and cookie that the app issues, possibly many times. */
+  readonly onSecret?: (secret: string, isOfLogin: boolean) => void
+  /** Receives each request with its response or error. They contain secrets. */
+  readonly onExchange?: (name: string, sent: string, received: string) => void
 }
 
 /** An error about which the driver knows more than its message, for example that the write had no effect. */

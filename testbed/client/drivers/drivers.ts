@@ -3,7 +3,7 @@ import { type DatabaseUrl, parseDatabaseUrl } from '#protocol/database-url.ts'
 import { type ClientSettings, driverCommandPort, type DriverSettings } from '#protocol/driver.ts'
 import { Attempt, invokeWith } from './attempt.ts'
 import { createDatabaseDriver, createServer, type Database, type DatabaseConnection } from './database.ts'
-import { type ConfiguredDriver, type Driver, finalReadTimeoutMs } from './driver.ts'
+import { type ConfiguredDriver, type Driver, finalReadTimeoutMs, type Observer } from './driver.ts'
 import type { Connection, ServerStatus } from './endpoint.ts'
 import { invokeOnItems } from './items.ts'
 
@@ -30,19 +30,34 @@ async function createUrlDriver(text: string, clients: number, query?: string): P
 }
 
 /** @param clients the number of load clients in the world */
-export async function createDriver(settings: DriverSettings, clients: number): Promise<ConfiguredDriver> {
+export async function createDriver(
+  settings: DriverSettings,
+  clients: number,
+  observer: Observer = {},
+): Promise<ConfiguredDriver> {
   if (settings.kind === 'url') return createUrlDriver(settings.url, clients)
-  if (settings.kind === 'command')
-    return (await import('./command.ts')).createCommandDriver(driverCommandPort, settings.workloads)
-  const database = settings.verify && (await createUrlDriver(settings.verify.url, clients, settings.verify.query))
-  return (await import('./http.ts')).createHttpDriver(settings, database)
+  if (settings.kind === 'check') return (await import('./http.ts')).createCheckDriver(settings, observer)
+  const driver =
+    settings.kind === 'command'
+      ? (await import('./command.ts')).createCommandDriver(driverCommandPort, settings.workloads, observer)
+      : (await import('./http.ts')).createHttpDriver(settings, observer)
+  if (settings.verify === undefined) return driver
+  const database = await createUrlDriver(settings.verify.url, clients, settings.verify.query)
+  return {
+    ...driver,
+    finalRead: database.finalRead.bind(database),
+    close() {
+      driver.close()
+      database.close()
+    },
+  }
 }
 
 /** A final read that bypasses proxies, Sentinels and the app. @throws if the member has no URL or is unreadable */
 export async function readMember({ driver, replicas }: ClientSettings, member: string, keys: readonly string[]) {
   const url = replicas.find(({ service }) => service === member)?.url
   if (url === undefined) throw new Error('the workload has no database URL')
-  const query = driver.kind === 'http' ? driver.verify?.query : undefined
+  const query = 'verify' in driver ? driver.verify?.query : undefined
   const link = (await loadMember(url))()
   const attempt = new Attempt(finalReadTimeoutMs)
   try {

@@ -19,8 +19,8 @@ async function start(context: TestContext, write = {}, read = {}) {
   const request = { url: `http://127.0.0.1:${await listen(context, server)}/{key}`, headers: {} }
   const driver = createHttpDriver({
     kind: 'http',
-    write: { ...request, method: 'PUT', failed: [], ...write },
-    read: { ...request, method: 'GET', absent: [404], ...read },
+    write: [{ ...request, method: 'PUT', failed: [], ...write }],
+    read: [{ ...request, method: 'GET', absent: [404], ...read }],
   })
   context.after(() => driver.close())
   const finalRead = () =>

@@ -35,7 +35,7 @@ async function start(context: TestContext, pointer = '/note/id') {
   }
   const read = { method: 'GET' as const, url: `${url}{id}`, headers: {}, absent: [404] }
   const client = await configuredClient(
-    { driver: { kind: 'http', write, read }, members: [], replicas: [], secrets: ['hunter2'] },
+    { driver: { kind: 'http', write: [write], read: [read] }, members: [], replicas: [], secrets: ['hunter2'] },
     na,
     3,
     createLog('client', 'silent'),
@@ -82,6 +82,6 @@ void test('a steered request keeps its Host header and reports its region, and f
 
 void test('a wrong ID pointer is a contract problem, reported without secrets', async (context) => {
   const { driver, post } = await start(context, '/hunter2')
-  assert.match((await post('/verify', { withSetup: true })).body, /"contract".*no ID at \/\*\*\*;/)
-  assert.match((await add(driver, 'key')).reason ?? '', /no ID at \/\*\*\*;/)
+  assert.match((await post('/verify', { withSetup: true })).body, /"contract".*no id at \W+\/\*\*\*/)
+  assert.match((await add(driver, 'key')).reason ?? '', /no id at \W+\/\*\*\*/)
 })

@@ -1,4 +1,5 @@
-# Copy to .github/workflows/drill.yml. Expects the tarball from `npm pack` in vendor/ and runbooks in gamedays/.
+# Expects firedrill.yaml in the repository's root, and the tarball from firedrill's `npm pack` in vendor/.
+# Pass the variables of an uncommitted .env file as repository secrets, under `env`.
 name: Disaster recovery drill
 on:
   workflow_dispatch:
@@ -16,11 +17,11 @@ jobs:
         with:
           node-version: 24
       - name: Install
-        run: npm install --global --ignore-scripts ./vendor/firedrill-0.1.0.tgz
+        run: npm install --global --ignore-scripts ./vendor/firedrill-*.tgz
       - name: Validate the runbooks
-        run: firedrill validate gamedays
+        run: firedrill validate
       - name: Run the drill
-        run: firedrill run gamedays/lose-a-region.yaml --yes --no-dashboard --junit drills/junit.xml
+        run: firedrill run --yes --no-dashboard --junit drills/junit.xml
       - name: Write the job summary
         if: always()
         run: if [ -f drills/latest/report.md ]; then cat drills/latest/report.md >> "$GITHUB_STEP_SUMMARY"; fi

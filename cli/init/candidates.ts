@@ -1,0 +1,66 @@
+// Collects the evidence about each container of a compose file.
+import { globSync } from 'node:fs'
+import { basename } from 'node:path'
+import { type ComposeService, otherNames } from '#stacks/compose/compose-model.ts'
+import { readOptionalFile } from '#stacks/compose/expansion.ts'
+import type { Outline } from '#stacks/compose/outline.ts'
+import { listInstances } from '#stacks/compose/placement.ts'
+import { commandLine, recognize, type ServiceKind } from '#stacks/compose/recognize.ts'
+import type { Instance } from '#stacks/compose/topology.ts'
+
+export interface Candidate extends Instance {
+  readonly settings: ComposeService
+  readonly kind: ServiceKind | 'job' | undefined
+  /** The command and the environment, followed by the mounted configuration files without their comments. */
+  readonly text: string
+}
+export type Group = readonly Candidate[]
+
+const jobName = /(?<![a-z])(init|setup|migrat\w+|seed|bootstrap|creator)(?![a-z])/
+
+export const namesOf = (group: Group): string[] => group.map(({ service }) => service)
+export const textOf = (group: Group): string => group.map(({ text }) => text).join('\n')
+/** `db` for `db-1` and `db-a`. */
+export const stemOf = ({ service }: Candidate): string => service.replace(/[-_]?\d+$|[-_][a-z]$/, '')
+
+function configurationOf({ entrypoint, command, environment, volumes }: ComposeService): string {
+  const line = commandLine(entrypoint, command).replaceAll(
+    /\$\{?(\w+)\}?/g,
+    (all, name: string) => environment[name] ?? all,
+  )
+  const mounted = volumes
+    .flatMap(({ type, source = '' }) => (type === 'bind' ? source : []))
+    .flatMap((path) => (/\.(conf|cfg)$/.test(path) ? path : globSync(`${path}/*.{conf,cfg}`)))
+  // A folder may also contain the files of other services.
+  const named = mounted.filter((path) => line.includes(`/${basename(path)}`))
+  const texts = (named.length > 0 ? named : mounted).map((path) =>
+    (readOptionalFile(path) ?? '').replaceAll(/(^|\s)#.*/g, ''),
+  )
+  return [line, ...Object.entries(environment).map((pair) => pair.join('=')), ...texts].join('\n')
+}
+
+export function listCandidates(outline: Outline): Group {
+  return listInstances(outline)
+    .map((instance): Candidate => {
+      const settings = outline.services.get(instance.source)!
+      const restarts = ['always', 'unless-stopped'].includes(String(settings['restart']))
+      const isJob = instance.role === 'job' || (jobName.test(instance.source) && !restarts)
+      const kind = isJob ? 'job' : recognize(instance.source, settings)
+      return { ...instance, settings, kind, text: configurationOf(settings) }
+    })
+    .toSorted((left, right) => left.service.localeCompare(right.service, 'en', { numeric: true }))
+}
+
+/** Whether a service depends on one of the group, or names it in its configuration. */
+export function uses({ settings, text }: Candidate, group: Group): boolean {
+  const words = [...Object.keys(settings.depends_on), ...[text, ...settings.links].join(' ').split(/[^\w.-]+/)]
+  return group.some((other) => [other.source, ...otherNames(other.settings)].some((name) => words.includes(name)))
+}
+
+/** The container's side of its published and exposed ports. */
+export function portsOf({ settings }: Candidate): readonly number[] {
+  const stated = [settings['ports'] ?? [], settings['expose'] ?? []].flat() as (string | number | { target: number })[]
+  return stated.map((port) =>
+    typeof port === 'object' ? port.target : Number.parseInt(String(port).split(':').at(-1)!),
+  )
+}

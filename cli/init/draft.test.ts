@@ -1,0 +1,156 @@
+import '../stacks.ts'
+import assert from 'node:assert/strict'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test, type TestContext } from 'node:test'
+import { loadDefinition } from '#stacks/compose/definition.ts'
+import { writeProject } from '#test/fixtures/compose-project.ts'
+import { firedrillInProcess } from '#test/rigs/in-process.ts'
+
+const pair = (name: string, settings: string): string => `${name}1: { ${settings} }, ${name}2: { ${settings} }`
+const files = {
+  '.env': 'PW=hunter2',
+  'db.env': 'PATRONI_SUPERUSER_USERNAME=boss\nPATRONI_SUPERUSER_PASSWORD=hunter2',
+  'password.txt': 'hunter2\n',
+  'sentinel.conf': '# port 1\nport 5000\nsentinel monitor shop db1 7000 2',
+}
+const trusting = 'command: pg_autoctl create postgres --auth trust, environment: { PGUSER: me, PGDATABASE: shop }'
+const postgres = 'image: postgres, environment: [POSTGRES_PASSWORD=hunter2]'
+const app = (check: string, database = 'db'): string =>
+  `web: { image: 'shop:postgres', depends_on: [${database}], environment: [PORT=81], healthcheck: { test: '${check}' } }`
+const web = app('curl -f http://localhost:$$PORT/up || exit 1')
+
+async function init(context: TestContext, services: string, ...options: string[]) {
+  const compose = `services: { ${services} }\nsecrets: { pw: { file: password.txt } }`
+  const folder = writeProject(context, { ...files, 'docker-compose.yml': compose })
+  return { topology: join(folder, 'firedrill.yaml'), ...(await firedrillInProcess('init', folder, ...options)) }
+}
+
+/** Each pattern is matched against the topology's text, followed by the clients' settings. */
+const cases: readonly (readonly [string, string, RegExp])[] = [
+  ['a login in an env_file', pair('db', 'image: patroni, env_file: db.env'), /boss:hunter2@db1,db2/],
+  ['a default password', pair('pg', 'environment: ["POSTGRES_PASSWORD=${X:-hunter2}"]'), /postgres:hunter2@/],
+  ['a variable without braces', pair('pg', 'environment: [POSTGRES_PASSWORD=$PW]'), /postgres:hunter2@/],
+  [
+    "Bitnami's login",
+    pair(
+      'pg',
+      'environment: [POSTGRESQL_POSTGRES_PASSWORD=x, POSTGRESQL_USERNAME=me, POSTGRESQL_PASSWORD=hunter2, POSTGRESQL_DATABASE=shop]',
+    ),
+    /me:hunter2@pg1,pg2\/shop/,
+  ],
+  [
+    "Spilo's superuser",
+    pair('spilo', 'environment: [PGPASSWORD_STANDBY=x, PGPASSWORD_SUPERUSER=hunter2]'),
+    /postgres:hunter2@/,
+  ],
+  [
+    "pg_auto_failover's monitor and login",
+    `${pair('db', trusting)}, monitor: { command: pg_autoctl create monitor }`,
+    /\[db1, monitor\].*\/me@db1,db2\/shop/s,
+  ],
+  [
+    "Sentinel's ports and master name",
+    `${pair('db', 'command: redis-server --port 7000 --requirepass $PW')}, ${pair('sentinel', 'volumes: [".:/c"]')}`,
+    /:hunter2@sentinel1:5000,sentinel2:5000\/shop.*@db1:7000/,
+  ],
+  ['a client of etcd', `${pair('etcd', '')}, test: { image: etcd-client }`, /members: \[etcd1, etcd2\]/],
+  ['a common prefix', `${pair('pg-node', trusting)}, pg-etcd: {}`, /members: \[pg-node1, pg-node2\]/],
+  ['an app with a cache', `${web}, db: { ${postgres} }, cache: { image: redis }`, /^database: postgres:.*web:81\/up/ms],
+  ['an app with Redis', `${web}, db: { image: redis }`, /^database: redis:\/\/db$/m],
+  [
+    'a password file',
+    `${web}, db: { image: postgres, secrets: [pw], environment: [POSTGRES_PASSWORD_FILE=/run/secrets/pw] }`,
+    /postgres:hunter2@db/,
+  ],
+  [
+    'a user named like the password',
+    `${web}, db: { image: postgres, environment: [POSTGRES_USER=hunter2, POSTGRES_PASSWORD=hunter2] }`,
+    /hunter2:hunter2@db/,
+  ],
+  [
+    'a proxy, a job and a weak quorum',
+    `${pair('db', postgres)}, etcd: {}, haproxy: { ports: ['1:5000', 7000] }, db-init: {}`,
+    /quorum of etcd.*only load balancer.*@haproxy:5000.*jobs: \[db-init\]/s,
+  ],
+]
+for (const [name, services, expected] of cases)
+  test(`init recognizes ${name}, and its project is valid`, async (context) => {
+    const { topology } = await init(context, services)
+    const text = readFileSync(topology, 'utf8')
+    assert.match(text + JSON.stringify((await loadDefinition(topology, {})).clients), expected)
+    assert.doesNotMatch(text, /hunter2/)
+    const { stdout, stderr } = await firedrillInProcess('validate', '--topology', topology)
+    assert.match(stdout + stderr, /gamedays.*is valid/)
+  })
+
+const driver = ['workload.command', 'primary']
+const url = ['workload.check.get']
+const openCases: readonly (readonly [string, string, readonly string[], RegExp])[] = [
+  [
+    'a MySQL replica',
+    'source: { image: mysql }, replica: { image: mysql, command: --read-only }',
+    driver,
+    /@@read_only/,
+  ],
+  [
+    'keepers',
+    `${pair('s', 'image: clickhouse/clickhouse-server')}, ${pair('k', 'image: clickhouse/clickhouse-keeper')}`,
+    driver,
+    /^members: \[s1, s2\]/m,
+  ],
+  [
+    'an arbiter and a router',
+    `${pair('mongo', '')}, mongo-arbiter: {}, mongo3: { command: mongos --port 1 }`,
+    ['members', ...driver],
+    /example: \[mongo1, mongo2\].*mongosh/ms,
+  ],
+  ['Redis Cluster', pair('redis', 'image: bitnami/redis-cluster'), driver, /no built-in driver/],
+  ['shards', `${pair('shard-a', postgres)}, ${pair('shard-b', postgres)}`, ['members'], /other shards/],
+  ['an unknown cluster', pair('node', 'image: x'), ['members', ...driver], /node1, node2/],
+  [
+    "workers with the servers' image",
+    `${pair('n', 'image: nats')}, ${pair('w', 'image: nats, command: work')}`,
+    ['members', ...driver],
+    /clients/,
+  ],
+  ['an app without a health check', `web: { ports: ['1:80'] }, db: { ${postgres} }`, url, /web:80/],
+  ['a token in a health check', `${app('curl localhost/up?k=hunter2')}, db: { ${postgres} }`, url, /web/],
+  ['a header in a health check', `${app('curl -H k:hunter2 localhost/up')}, db: { ${postgres} }`, url, /web/],
+  ['a health check of an unrelated service', `${app('curl localhost', '')}, db: { ${postgres} }`, url, /Which URL/],
+  ['a literal password', `${web}, db: { command: redis-server --requirepass hunter22 }`, ['database'], /DB_PASSWORD/],
+  ['two databases', `${web}, db: { ${postgres} }, test: { ${postgres} }`, ['database'], /db or test/],
+  ["MySQL's cache", `${web}, db: { image: redis }, mysql: {}`, ['database'], /mysql or db/],
+  [
+    'an app in front of a cluster',
+    `${app('curl localhost', 'db1')}, ${pair('db', postgres)}`,
+    ['primary'],
+    /get: http:..web/,
+  ],
+]
+for (const [name, services, keys, expected] of openCases)
+  test(`init asks about ${name}, and validate quotes the questions`, async (context) => {
+    const { topology } = await init(context, services)
+    const text = readFileSync(topology, 'utf8')
+    assert.match(text, expected)
+    assert.doesNotMatch(text, /hunter2/)
+    const { exitCode, stderr } = await firedrillInProcess('validate', '--topology', topology)
+    assert.deepEqual([exitCode, stderr.match(/\S+(?=: replace TODO.*\?)/g)], [3, keys])
+  })
+
+test('the suggested answers are valid, and name the driver that init wrote', async (context) => {
+  const { topology } = await init(context, pair('mysql', ''))
+  writeFileSync(topology, readFileSync(topology, 'utf8').replaceAll(/# For example: (.*)(\n.*)TODO/g, '$2$1'))
+  assert.equal((await loadDefinition(topology, {})).topology.driver, 'command')
+})
+
+for (const [services, options, expected] of [
+  ['web: { image: postgrest/postgrest }', [], /found no database.*Add a Postgres/],
+  [`${web}, db: { image: mysql }`, [], /only for Postgres and Redis/],
+  ['redis: {}', ['--url', 'http://app/?token=hunter2'], /contains a secret/],
+] as const)
+  test(`init writes nothing and reports ${expected.source}`, async (context) => {
+    const { topology, exitCode, stderr } = await init(context, services, ...options)
+    assert.match(stderr, expected)
+    assert.deepEqual([exitCode, existsSync(topology)], [3, false])
+  })

@@ -1,0 +1,8 @@
+# Node and node-postgres from Debian's packages. firedrill builds the base image.
+ARG BASE=firedrill-debian
+FROM ${BASE}
+RUN unpack-packages nodejs node-pg busybox && ln -s /usr/bin/busybox /usr/local/bin/wget
+ARG POOL=pool.cjs
+COPY app.cjs ${POOL} /srv/
+USER nobody
+CMD ["node", "/srv/app.cjs"]

@@ -1,0 +1,6 @@
+const { Pool } = require('pg')
+
+const connectionString = process.env.DATABASE_URL
+const pool = new Pool({ connectionString })
+
+module.exports = pool

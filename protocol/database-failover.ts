@@ -1,0 +1,63 @@
+// The emulated failover of a managed database (docs/decisions/029).
+import { z } from 'zod'
+
+export const failoverModes = ['reset', 'silent', 'read-only', 'new-address'] as const
+export type FailoverMode = (typeof failoverModes)[number]
+
+/**
+ * The TCP connections from services and driver commands to the database's port. Each old connection that they still hold
+ * before the heal is `hung`, `active` or `idle`.
+ */
+const appConnections = z.object({
+  /** Open before the fault, and for longer than one request. */
+  open: z.number(),
+  /** Of the open connections, those that had just carried a request. */
+  used: z.number(),
+  /** Waiting for an acknowledgement or a reply that will never come. */
+  hung: z.number(),
+  /** Used since the database was back, which is possible only in the mode `read-only`. */
+  active: z.number(),
+  /** Broken, but not used since. */
+  idle: z.number(),
+  /** Pending attempts to connect to the old address, in the mode `new-address`. */
+  connecting: z.number(),
+})
+export type AppConnections = z.infer<typeof appConnections>
+
+/** The fields that `database-failover` adds to its fault record once it is proven. */
+export const failoverEvidence = z.object({
+  mode: z.enum(failoverModes).optional(),
+  /** From `lastNs` to this time, the database was certainly down. In the mode `read-only`, old connections could read. */
+  databaseDownUntilNs: z.string().optional(),
+  /** From this time, new connections certainly worked. */
+  databaseBackNs: z.string().optional(),
+  /** Counted just before the heal. Absent if that failed. */
+  connections: appConnections.optional(),
+})
+export type FailoverEvidence = z.infer<typeof failoverEvidence>
+
+/** In the database's pod. Connections to `admin` reach the database even during a failover. */
+export const failoverPorts = { admin: 9005, relay: 9006 } as const
+
+/** The Redis relay's own command. Its arguments are the commands to refuse on all connections that are now open. */
+export const relayCommand = 'firedrill-refuse'
+
+/**
+ * POST /database/admin of a load client. `check` tests the privileges for the last three actions. `disconnect` ends the
+ * open sessions, `demote` makes them read-only, `promote` lets new ones write, and `restore` lets all write.
+ */
+export const adminRequest = z.object({ action: z.enum(['check', 'disconnect', 'demote', 'promote', 'restore']) })
+export type AdminAction = z.infer<typeof adminRequest>['action']
+export const adminReply = z.object({ problem: z.string().nullable() })
+
+/** POST /database/probe. `canary` opens a connection and keeps it, `old` tests it, and `old-address` dials its address. */
+export const probeRequest = z.object({
+  connection: z.enum(['canary', 'old', 'old-address', 'new']),
+  timeoutMs: z.number(),
+})
+export type ProbedConnection = z.infer<typeof probeRequest>['connection']
+export const probeReply = z.object({
+  state: z.enum(['writable', 'read-only', 'silent', 'closed']),
+  error: z.string().optional(),
+})
+export type ProbeReply = z.infer<typeof probeReply>

@@ -1,0 +1,55 @@
+import '#cli/stacks.ts'
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { test, type TestContext } from 'node:test'
+import { readSourceFile } from '#harness/plugin.ts'
+import { writeProject } from '#test/fixtures/compose-project.ts'
+import { httpDriverOf, httpWorkloadSchema } from './http-workload.ts'
+
+const ca = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----'
+const write = { post: 'http://app/{key}' }
+const read = { get: 'http://app/{key}' }
+
+async function translate(context: TestContext, stated: Record<string, unknown>) {
+  const folder = writeProject(context, {
+    'topology.yaml': JSON.stringify({ workload: stated }),
+    'ca.pem': `key\n${ca}`,
+  })
+  return httpDriverOf({
+    file: await readSourceFile(join(folder, 'topology.yaml')),
+    workload: httpWorkloadSchema(stated).parse(stated),
+    requireHost: (host) => assert.equal(host, 'app', `foreign host ${host}`),
+  })
+}
+
+test('passes on the shared headers and only the certificates of the CA file', async (context) => {
+  const headers = { Authorization: 'Bearer {token}' }
+  const driver = await translate(context, {
+    ca: 'ca.pem',
+    login: { post: 'https://user:pass@app/login', capture: { token: '/token' } },
+    headers,
+    write: [{ ...write, id: { header: 'Location' } }, { put: 'https://app:8443{id}/pay' }],
+    read,
+  })
+  assert.partialDeepStrictEqual(driver, {
+    tls: { ca, rejectUnauthorized: true },
+    write: [
+      { method: 'POST', headers },
+      { method: 'PUT', headers },
+    ],
+  })
+})
+
+for (const [change, message] of [
+  [{ login: { post: 'http://auth.example?@app/' } }, /foreign host auth\.example/],
+  [{ headers: { Authorization: '{token}' } }, /\{token\} is not defined/],
+  [{ write: [write, { post: 'http://app/{id}' }] }, /write\[1\].*\{id\} is not defined/],
+  [{ write: { ...write, capture: { key: '/key' } } }, /other than key/],
+  [{ write: { ...write, ok: [303] } }, /redirect: PATH/],
+  [{ write: { ...write, json: {}, form: {} } }, /at most one/],
+  [{ read: [{ ...read, value: '/n' }, read] }, /only the last response/],
+  [{ ca: 'absent.pem' }, /not a readable PEM/],
+] as const)
+  test(`refuses ${JSON.stringify(change)}`, async (context) => {
+    await assert.rejects(translate(context, { write, read, ...change }), message)
+  })

@@ -1,0 +1,102 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { chmodSync, mkdirSync, statSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:net'
+import { join } from 'node:path'
+import { after, test, type TestContext } from 'node:test'
+import { loadHostConfig } from '#runtime/config.ts'
+import { copiesFolder } from '#stacks/compose/bind-mounts.ts'
+import { copyMounts, type CopyRequest } from '#stacks/compose/copy-mounts.ts'
+import { writeProject } from '#test/fixtures/compose-project.ts'
+import { requireEngine } from '#world/docker/docker-engine.ts'
+import { runInContainer } from '#world/docker/docker-output.ts'
+import { worldLabel } from '#world/docker/world-containers.ts'
+
+const { docker, endpoint } = await requireEngine(loadHostConfig())
+const receiver = await docker.createContainer({
+  Image: 'firedrill-node',
+  Cmd: ['sleep', 'infinity'],
+  User: 'root',
+  Labels: { [worldLabel]: 'test-copy-mounts' },
+  Volumes: { [copiesFolder]: {} },
+  HostConfig: { NetworkMode: 'none' },
+})
+after(() => receiver.remove({ force: true, v: true }))
+await receiver.start()
+
+/** Has characters that are special to the shell and to tar. */
+const skipped = "data/it's [a]"
+
+function createFolder(context: TestContext): string {
+  const folder = writeProject(context, {})
+  chmodSync(folder, 0o755)
+  mkdirSync(join(folder, skipped), { recursive: true, mode: 0o700 })
+  for (const file of ['conf', 'data/rows', `${skipped}/.old`])
+    writeFileSync(join(folder, file), 'x'.repeat(100_000), { mode: 0o600 })
+  return folder
+}
+
+/** Returns each copy's path and mode. */
+async function copy(folder: string, options: Partial<CopyRequest> = {}): Promise<readonly string[]> {
+  await copyMounts({
+    docker,
+    receiver: receiver.id,
+    freeBytes: 1e6,
+    mounts: ['conf', 'data', 'absent'].map((source) => ({
+      service: 'db',
+      source,
+      path: join(folder, source),
+      isWritable: source !== 'conf',
+    })),
+    emptied: [join(folder, skipped)],
+    topologyFile: join(folder, 'topology.yaml'),
+    isRemote: false,
+    isVirtualMachine: false,
+    signal: AbortSignal.any([]),
+    ...options,
+  })
+  const argv = ['find', copiesFolder + folder, '-mindepth', '1', '-printf', '%P %m\\n']
+  const { stdout } = await runInContainer(receiver, argv, {
+    what: 'find',
+    limitMs: 60_000,
+    variables: [],
+    maxBytes: undefined,
+  })
+  return stdout.trim().split('\n').toSorted()
+}
+
+for (const isRemote of [false, true])
+  test(`a ${isRemote ? 'remote' : 'local'} copy keeps modes, and omits sockets and skipped files`, async (context) => {
+    const folder = createFolder(context)
+    await using server = createServer().listen(join(folder, 'data/socket'))
+    await once(server, 'listening')
+    assert.deepEqual(await copy(folder, { isRemote }), [
+      'absent 755',
+      'conf 600',
+      'data 700',
+      `${skipped} 700`,
+      'data/rows 600',
+    ])
+  })
+
+test('in a virtual machine, any user can access the copies', async (context) => {
+  const copies = await copy(createFolder(context), { isVirtualMachine: true })
+  assert.deepEqual(copies, ['absent 777', 'conf 644', 'data 777', `${skipped} 777`, 'data/rows 666'])
+})
+
+test('a folder that the user cannot read is measured, and copied only if it fits', async (context) => {
+  const folder = createFolder(context)
+  using undo = new DisposableStack()
+  chmodSync(join(folder, 'data'), 0)
+  undo.defer(() => chmodSync(join(folder, 'data'), 0o700))
+  if (process.geteuid!() === 0) {
+    process.setegid!(statSync(new URL(endpoint.host).pathname).gid)
+    process.seteuid!(65_534)
+    undo.defer(() => process.seteuid!(0))
+  }
+  await assert.rejects(
+    copy(folder, { emptied: [], freeBytes: 250_000 }),
+    /needs 3\d\d kB.*250 kB free.*mounts: \{ \.\/data: empty }/,
+  )
+  assert.ok((await copy(folder)).includes('data/rows 600'))
+})

@@ -1,0 +1,63 @@
+// The routes of protocol/database-failover.ts. The load client serves them because it has the database's password.
+import { lookup } from 'node:dns/promises'
+import type { FastifyInstance } from 'fastify'
+import {
+  adminRequest,
+  failoverPorts,
+  type ProbedConnection,
+  type ProbeReply,
+  probeRequest,
+} from '#protocol/database-failover.ts'
+import { type DatabaseHost, parseDatabaseUrl } from '#protocol/database-url.ts'
+import { messageOf } from '#runtime/errors.ts'
+import { expectShape } from '#runtime/malformed.ts'
+import { Attempt, connectTimeoutMs } from './drivers/attempt.ts'
+import { openSession, type Session } from './drivers/failover.ts'
+
+/** A timer can fire this much before its deadline. */
+const timerSlackMs = 20
+
+export function addFailoverRoutes(control: FastifyInstance, text: string, redact: (text: string) => string): void {
+  const url = parseDatabaseUrl(text)
+  const { host, port } = url.hosts[0]!
+  let canary: { readonly session: Session; readonly address: DatabaseHost } | undefined
+
+  async function withSession<Result>(to: DatabaseHost, attempt: Attempt, work: (session: Session) => Promise<Result>) {
+    const session = await openSession(url, to, attempt)
+    return work(session).finally(() => session.link.close())
+  }
+
+  async function canWrite(connection: ProbedConnection, attempt: Attempt): Promise<boolean> {
+    const test = (session: Session): Promise<boolean> => session.canWrite(attempt)
+    if (connection === 'new') return withSession({ host, port }, attempt, test)
+    if (connection === 'canary') {
+      canary?.session.link.close()
+      const address = { host: (await lookup(host, 4)).address, port }
+      canary = { session: await openSession(url, address, attempt), address }
+    }
+    if (canary === undefined) throw new Error('the load client has restarted')
+    return connection === 'old-address' ? withSession(canary.address, attempt, test) : test(canary.session)
+  }
+
+  control.post('/database/probe', async ({ body }): Promise<ProbeReply> => {
+    const { connection, timeoutMs } = expectShape(probeRequest, body)
+    const attempt = new Attempt(timeoutMs)
+    try {
+      return { state: (await canWrite(connection, attempt)) ? 'writable' : 'read-only' }
+    } catch (error) {
+      if (attempt.remainingMs < timerSlackMs) return { state: 'silent' }
+      return { state: 'closed', error: redact(messageOf(error)) }
+    }
+  })
+
+  control.post('/database/admin', async ({ body }) => {
+    const { action } = expectShape(adminRequest, body)
+    const attempt = new Attempt(connectTimeoutMs)
+    try {
+      await withSession({ host, port: failoverPorts.admin }, attempt, (session) => session[action](attempt))
+      return { problem: null }
+    } catch (error) {
+      return { problem: redact(messageOf(error)) }
+    }
+  })
+}
