@@ -34,7 +34,6 @@ export const failoverEvidence = z.object({
   /** Counted just before the heal. Absent if that failed. */
   connections: appConnections.optional(),
 })
-export type FailoverEvidence = z.infer<typeof failoverEvidence>
 
 /** In the database's pod. Connections to `admin` reach the database even during a failover. */
 export const failoverPorts = { admin: 9005, relay: 9006 } as const

@@ -27,13 +27,13 @@ export function runTests(names: readonly string[], shard?: string): Promise<bool
   const files = globSync('**/*.test.ts', { cwd: checkout, exclude: ['**/node_modules', 'drills'] })
   const whole = planTests(selectors.length === 0 ? ['default'] : selectors, files)
   const plan = shard === undefined ? whole : selectShard(whole, shard)
-  // The coverage of only some unit tests would be misleading.
-  const coverage = plan.unit.length === planTests(['unit'], files).unit.length
+  const needsDocker = plan.integration.length + plan.worlds.length > 0
+  // The coverage of only some unit tests would be misleading, and the larger suites have no time to measure it.
+  const coverage = !needsDocker && plan.unit.length === planTests(['unit'], files).unit.length
   const unit = [
     { files: plan.unit.filter((file) => !generatesCases(file)), concurrency: 2, batched: true, coverage },
     { files: plan.unit.filter(generatesCases), concurrency: 2, batched: true },
   ]
-  const needsDocker = plan.integration.length + plan.worlds.length > 0
   return needsDocker ? withImages(unit, plan, shard !== undefined) : runTestGroups(unit, checkout)
 }
 
