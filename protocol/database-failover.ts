@@ -13,6 +13,8 @@ const appConnections = z.object({
   open: z.number(),
   /** Of the open connections, those that had just carried a request. */
   used: z.number(),
+  /** Of the open connections of a pool, those without a pending request at the instant of a `reset`. */
+  spare: z.number().optional(),
   /** Waiting for an acknowledgement or a reply that will never come. */
   hung: z.number(),
   /** Used since the database was back, which is possible only in the mode `read-only`. */

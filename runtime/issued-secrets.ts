@@ -12,7 +12,15 @@ export function marksOf(secret: string): readonly string[] {
   return (secret.match(longWord) ?? []).flatMap((word) => [word.slice(0, markLength), word.slice(-markLength)])
 }
 
+/** The character class changes at about 45% of the positions in hexadecimal or base64 text, and at 15% in a class name. */
+function looksRandom(word: string): boolean {
+  if (word.length < 20) return false
+  const changes = word.match(/\d(?=[A-Za-z])|[A-Za-z](?=\d)|[a-z](?=[A-Z])/g)?.length ?? 0
+  return changes >= word.length / (/\d/.test(word) ? 7 : 4)
+}
+
+/** Also redacts random words, because a token has no marks until a client has received it. */
 export function redactMarked(text: string, marks: ReadonlySet<string>): string {
-  if (marks.size === 0) return text
-  return text.replaceAll(longWord, (word) => (marksOf(word).some((mark) => marks.has(mark)) ? '***' : word))
+  const isSecret = (word: string): boolean => looksRandom(word) || marksOf(word).some((mark) => marks.has(mark))
+  return text.replaceAll(longWord, (word) => (isSecret(word) ? '***' : word))
 }

@@ -55,6 +55,7 @@ const apps: Readonly<Record<string, readonly [AppModel, Verdict, RegExp]>> = {
   ],
   'does not need the database': [{ respond: () => 'ok' }, 'unknown', /succeeded while the database was down/],
   'bypasses a pool that has keepalives': [{ connections: { used: 0 } }, 'unknown', /none of the app's 10 open/],
+  'has only busy connections': [{ connections: { spare: 0 } }, 'unknown', /every connection was busy/],
   'has a second, unused pool': [{ connections: { idle: 9 } }, 'unknown', /kept 9 broken connections/],
 }
 
@@ -68,6 +69,12 @@ for (const [behavior, [model, verdict, expected]] of Object.entries(apps))
       assert.match(summary, /reset +met .* new-address +met /s)
       assert.ok(journal.incidents.every(({ cause }) => cause === 'fault'))
     })
+
+test('an app without persistent connections passes only with writes', async () => {
+  const model = { connections: { open: 0, used: 0 } }
+  assert.equal(checked(await modelledFailovers(model)).verdict, 'pass')
+  assert.equal(checked(await modelledFailovers(model, withCheck)).verdict, 'unknown')
+})
 
 test('an app that acknowledges failed writes fails without an rpo objective', async () => {
   const journal = checked(await modelledFailovers({ respond: recoversAfter(0, 'lost') }))

@@ -1,6 +1,7 @@
 // Removes passwords from the parts of a runbook that can contain them, before it is displayed or stored.
 import { allLeaves, mapSteps } from '#protocol/runbook-steps.ts'
 import { parameterValues, type Runbook, type SingleStep } from '#protocol/runbook.ts'
+import type { Topology } from '#protocol/topology.ts'
 import { mapStrings } from '#runtime/json-strings.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import { listServices } from '#world/registry.ts'
@@ -14,16 +15,18 @@ export function findRunbookSecrets(runbook: Runbook): readonly string[] {
 
 /** Returns a function that removes the `known` passwords and those found in the runbook's steps, probes and parameters. */
 export function runbookRedactor(runbook: Runbook, known: readonly string[] = []): Redact {
-  return redactor([...known, ...findRunbookSecrets(runbook), ...findShellSecrets(runbook)])
+  return redactor([...known, ...findRunbookSecrets(runbook), ...findCommandSecrets(runbook)])
 }
 
 /** Commands on the host inherit all variables, so a script can also print one that the runbook does not mention. */
-function findShellSecrets(runbook: Runbook): readonly string[] {
+function findCommandSecrets(runbook: Runbook): readonly string[] {
   const commands = allLeaves(runbook).flatMap(({ step: { exec } }) => (exec && !exec.in ? exec.command : []))
-  if (commands.length === 0) return []
-  const words = new Set(commands.join(' ').split(/\W+/))
+  return commands.length === 0 ? [] : findShellSecrets(runbook.topology, new Set(commands.join(' ').split(/\W+/)))
+}
+
+/** The secrets in this process's variables whose names are sensitive or among `words`. They are never stored. */
+export function findShellSecrets(topology: Topology, words: ReadonlySet<string> = new Set()): readonly string[] {
   const used = Object.entries(loadHostConfig().environment).filter(([name]) => words.has(name) || isSensitiveName(name))
-  const { topology } = runbook
   return findVariableSecrets(used, [...topology.regions, ...listServices(topology).map(({ service }) => service)])
 }
 

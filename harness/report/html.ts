@@ -49,7 +49,8 @@ export function renderHtml(input: ReportInput): string {
   const unfolded = [...firstScreen, ...sections.filter(({ isInSummary }) => isInSummary).map(({ id }) => id)]
   const [diagnosis, ...results] = unfolded.map((id) => {
     const section = sections.find((candidate) => candidate.id === id)
-    return section && h('section', { id, class: 'card', 'aria-label': section.title }, section.content)
+    const heading = !firstScreen.includes(id) && h('h2', {}, section?.title)
+    return section && h('section', { id, class: 'card', 'aria-label': section.title }, heading, section.content)
   })
   const details = sections.filter(({ id }) => !unfolded.includes(id))
   const links = details.map(({ id, title }) => h('a', { href: `#${id}` }, title))

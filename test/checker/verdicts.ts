@@ -79,7 +79,8 @@ function unearnedRecoveries(
         'took too long': highMs - (back - from) / 1e6 > Number(runbook.objectives?.['app-recovery'] ?? 10_000),
         'left old connections': ['hung', 'active', 'connecting'].some((state) => connections?.[state] !== 0),
         'left untested connections': idle > 0 && !(mode === 'read-only' && idle < open && wasDrained),
-        'bypassed the pool': open > 0 && used === 0,
+        'reset no idle connection': connections?.['spare'] === 0,
+        'bypassed the pool': used === 0 && (open > 0 || files.record.stack?.isAvailabilityOnly === true),
         'was not noticed': !counted.some(
           (op) =>
             op.intended > from &&

@@ -60,7 +60,10 @@ function findDoubt({ context: { record, operations } }: DrillMetrics, { fault }:
   if (sent.some(({ outcome, doneMs }) => outcome === 'ok' && doneMs < down.toMs))
     return 'requests succeeded while the database was down; use a URL that needs it, over TCP'
   if (connections === undefined) return "the app's connections could not be counted"
-  const { open, used, hung, connecting, active, idle } = connections
+  const { open, used, spare, hung, connecting, active, idle } = connections
+  if (open === 0 && relevantKind === 'read')
+    return 'the app had no open connection, so these requests may bypass its pool; add a write request'
+  if (spare === 0) return 'every connection was busy, so the reset of an idle one was not tested; lower load.rate'
   if (open > 0 && used === 0)
     return `the workload used none of the app's ${formatCount(open, 'open connection')}; use requests that go through its pool`
   // A last-in, first-out pool reaches its spare connections only when requests queue, as they do in the silent mode.

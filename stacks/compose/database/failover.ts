@@ -10,7 +10,7 @@ import type { LedgerEntry } from '#protocol/wan.ts'
 import type { ComposeWorld } from '../health.ts'
 import { type ComposeTopology, membersOf } from '../topology.ts'
 import { administer, databasePod, expectState, otherPods, readAppSockets, runInPods } from './control.ts'
-import { type AppSocket, countHeld, countPooled } from './sockets.ts'
+import { type AppSocket, countHeld, countSpare, findPooled, parseSockets } from './sockets.ts'
 
 const options = {
   mode: z.enum(failoverModes).default('reset').describe('The fate of the connections that were open before.'),
@@ -22,7 +22,7 @@ const options = {
 const detail = z.object({
   mode: options.mode,
   downtime: z.number(),
-  open: z.number(),
+  ports: z.array(z.number()),
   used: z.number(),
   mark: z.string(),
 })
@@ -38,6 +38,8 @@ const proofMs = 5000
 
 /** Evidence for the drill's record. A heal does not depend on it. */
 const downtimes = new WeakMap<LedgerEntry, { downUntilNs: bigint; backNs: bigint; oldSockets: readonly AppSocket[] }>()
+/** By the fault's mark. */
+const spareCounts = new Map<string, number>()
 
 /** `inject` begins the downtime. `prove` waits for its end and reopens the database, so that it can test both stages. */
 export const databaseFailover: Fault<ComposeTopology, typeof options> = {
@@ -73,12 +75,15 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     const first = await readEstablished(world)
     await expectState(world, 'canary', 'writable')
     await checkPrerequisites(world, spec)
-    return { ...countPooled(first, await readEstablished(world)), mark: String(randomInt(1, 2 ** 31)) }
+    return { ...findPooled(first, await readEstablished(world)), mark: String(randomInt(1, 2 ** 31)) }
   },
   async inject(world, entry) {
-    const { mode, mark } = detail.parse(entry.detail)
+    const { mode, mark, ports } = detail.parse(entry.detail)
+    // A Redis client usually sends all requests over one connection.
+    const hasPool = ports.length > (world.topology.database?.product === 'redis' ? 1 : 0)
     return world.wan.time(async () => {
-      await runInPods(world, [databasePod(world)], 'fail', mode, mark)
+      const closed = await runInPods(world, [databasePod(world)], 'fail', mode, mark)
+      if (mode === 'reset' && hasPool) spareCounts.set(mark, countSpare(parseSockets(closed), ports))
       // The sessions of a lost server keep neither locks nor connection slots.
       await administer(world, mode === 'read-only' ? 'demote' : 'disconnect')
     })
@@ -100,13 +105,13 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     return `during the downtime, ${during.join(' and ')}; after it, ${after.join(' and ')}`
   },
   async observe(world, entry, stage) {
-    const { mode, open, used } = detail.parse(entry.detail)
+    const { mode, mark, ports, used } = detail.parse(entry.detail)
     const downtime = downtimes.get(entry)
     if (downtime === undefined) return {}
     const { downUntilNs, backNs, oldSockets } = downtime
     if (stage === 'proven') return { mode, databaseDownUntilNs: `${downUntilNs}`, databaseBackNs: `${backNs}` }
     const held = countHeld(mode, oldSockets, await readAppSockets(world), await elapsedMs(world, backNs))
-    return { connections: { open, used, ...held } }
+    return { connections: { open: ports.length, used, spare: spareCounts.get(mark), ...held } }
   },
   probeEnded: async (world) => ((await hasRules(world)) ? null : "the rules in the database's pod are gone"),
   async heal(world, entry) {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { countHeld, countPooled, parseSockets } from './sockets.ts'
+import { countHeld, countSpare, findPooled, parseSockets } from './sockets.ts'
 
 const sockets =
   parseSockets(`ESTAB 0      38     198.18.0.2:4001 198.18.0.3:5432 ino:71 sk:1 cubic lastsnd:900 lastrcv:9000
@@ -21,6 +21,13 @@ void test('a read-only connection is active if it was used after the database wa
 })
 
 void test("a request's own connection does not show that the pool is used", () => {
-  assert.deepEqual(countPooled(old, sockets), { open: 3, used: 1 })
-  assert.deepEqual(countPooled(old, sockets.slice(1)), { open: 2, used: 0 })
+  assert.deepEqual(findPooled(old, sockets), { ports: [4001, 4002, 4003], used: 1 })
+  assert.deepEqual(findPooled(old, sockets.slice(1)), { ports: [4002, 4003], used: 0 })
+})
+
+void test('a connection is spare if it is in the pool and the server has answered it', () => {
+  const atServer = parseSockets(`ESTAB 0 0 db:5432 app:4001 ino:1 lastsnd:40 lastrcv:44
+ESTAB 0 0 db:5432 app:4002 ino:2 lastsnd:40
+ESTAB 0 0 db:5432 canary:4009 ino:3 lastsnd:40 lastrcv:44`)
+  assert.equal(countSpare(atServer, [4001, 4002]), 1)
 })

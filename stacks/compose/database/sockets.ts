@@ -10,22 +10,33 @@ export interface AppSocket {
   /** True if it has unacknowledged data, or has received nothing since its last request. */
   readonly isWaiting: boolean
   readonly sentMsAgo: number
+  readonly receivedMsAgo: number
+  readonly localPort: number
+  readonly peerPort: number
 }
 
 /** Parses the output of `ss -HOtnie`, which omits times of zero. */
 export function parseSockets(output: string): readonly AppSocket[] {
-  return [...output.matchAll(/^(\S+) +\d+ +(\d+) .* ino:(\d+).*/gm)].map(([line, state, queued, inode]) => {
+  const lines = [...output.matchAll(/^(\S+) +\d+ +(\d+) +\S+:(\d+) +\S+:(\d+).* ino:(\d+).*/gm)]
+  return lines.map(([line, state, queued, local, peer, inode]) => {
     const sentMsAgo = Number(/ lastsnd:(\d+)/.exec(line)?.[1] ?? 0)
     const receivedMsAgo = Number(/ lastrcv:(\d+)/.exec(line)?.[1] ?? 0)
     const isWaiting = Number(queued) > 0 || sentMsAgo < receivedMsAgo
-    return { inode: inode!, isEstablished: state === 'ESTAB', isWaiting, sentMsAgo }
+    const ports = { localPort: Number(local), peerPort: Number(peer) }
+    return { inode: inode!, isEstablished: state === 'ESTAB', isWaiting, sentMsAgo, receivedMsAgo, ...ports }
   })
 }
 
-/** Counts the connections that are in both of two successive readings. */
-export function countPooled(first: readonly AppSocket[], second: readonly AppSocket[]) {
+/** Finds the connections that are in both of two successive readings. */
+export function findPooled(first: readonly AppSocket[], second: readonly AppSocket[]) {
   const pooled = first.filter(({ inode }) => second.some((socket) => socket.inode === inode))
-  return { open: pooled.length, used: pooled.filter(({ sentMsAgo }) => sentMsAgo < recentUseMs).length }
+  const used = pooled.filter(({ sentMsAgo }) => sentMsAgo < recentUseMs).length
+  return { ports: pooled.map(({ localPort }) => localPort), used }
+}
+
+/** Counts the server's connections from the given ports on which it has answered the last request. */
+export function countSpare(atServer: readonly AppSocket[], ports: readonly number[]): number {
+  return atServer.filter((socket) => ports.includes(socket.peerPort) && socket.sentMsAgo <= socket.receivedMsAgo).length
 }
 
 /** @param old the sockets that were established during the downtime */

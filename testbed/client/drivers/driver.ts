@@ -88,11 +88,17 @@ export function readResult(isFound: boolean): Result {
   return isFound ? { outcome: 'ok' } : { outcome: 'ok', stale: true }
 }
 
-/** Maps with limited concurrency, and stops at the first error. */
-export async function inBatches<In, Out>(inputs: readonly In[], read: (input: In) => Promise<Out>): Promise<Out[]> {
-  const concurrency = 32
+/** Maps with limited concurrency, and stops after the first batch with an error, when no call is pending. */
+export async function inBatches<In, Out>(
+  inputs: readonly In[],
+  read: (input: In) => Promise<Out>,
+  concurrency = 32,
+): Promise<Out[]> {
   const results: Out[] = []
-  for (let from = 0; from < inputs.length; from += concurrency)
-    results.push(...(await Promise.all(inputs.slice(from, from + concurrency).map(read))))
+  for (let from = 0; from < inputs.length; from += concurrency) {
+    const batch = inputs.slice(from, from + concurrency).map(read)
+    await Promise.allSettled(batch)
+    results.push(...(await Promise.all(batch)))
+  }
   return results
 }

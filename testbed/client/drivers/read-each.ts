@@ -37,7 +37,9 @@ export function readEach(invoke: Driver['invoke']): ConfiguredDriver['finalRead'
         throw new Error('the read finds a key that was never written')
     }
     await selfTest()
-    const rows = await inBatches(writes, (write) => read(write, timeoutMs))
+    const readAll = (concurrency?: number) => inBatches(writes, (write) => read(write, timeoutMs), concurrency)
+    // A small app may reject many concurrent requests.
+    const rows = await readAll().catch(() => readAll(2))
     await selfTest()
     return rows.filter((row) => row !== null)
   }

@@ -112,9 +112,10 @@ for (const [name, product] of Object.entries(products))
         assert.equal(await run('app', 'node', '-e', query), `${await resolve()} 5\n`)
         assert.equal((await run('db', ...product.shell, ...product.sessions)).includes('spare'), mode === 'read-only')
         const { connections } = await fault.observe!(world, entry, 'ending')
+        const spare = mode === 'reset' ? 2 : undefined
         assert.deepEqual(
           { ...connections, used: 0 },
-          { open: 2, used: 0, hung: 0, active: 0, idle: 0, connecting: 0, ...expected[mode].held },
+          { open: 2, used: 0, spare, hung: 0, active: 0, idle: 0, connecting: 0, ...expected[mode].held },
         )
 
         assert.deepEqual([await fault.probeEnded!(world, entry), await fault.isHealed(world, entry)], [null, null])

@@ -1,0 +1,10 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { redactMarked } from './issued-secrets.ts'
+
+test('tokens that no client has received are redacted, but names are not', () => {
+  const tokens = '9b1deb4d-3b7d-4bad-9bdd-2b0d7b3dcb6d eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9 qXwTzRkLmNaBvYcPdUeHsGjF'
+  assert.equal(redactMarked(tokens, new Set()), '*** *** ***')
+  const names = 'SQLTransientConnectionException 2026-12-30T081500-database-failover-local-17 HikariPool-1-housekeeper'
+  assert.equal(redactMarked(names, new Set()), names)
+})
