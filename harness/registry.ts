@@ -31,9 +31,12 @@ export function stackOf({ stack }: Pick<Topology, 'stack'>): Stack {
   return found
 }
 
-export function describeStack(topology: Topology): StackDescription & { readonly hasEpochs: boolean } {
+export function describeStack(
+  topology: Topology,
+): StackDescription & Readonly<{ hasEpochs: boolean; isAvailabilityOnly: boolean }> {
   const stack = stackOf(topology)
-  return { ...stack.describe(topology), hasEpochs: stack.epoch !== undefined }
+  const described = stack.describe(topology)
+  return { ...described, hasEpochs: stack.epoch !== undefined, isAvailabilityOnly: described.workloads.length === 0 }
 }
 
 export function dataSetsOf(topology: Topology): DataSets {

@@ -43,13 +43,12 @@ export interface StackDescription {
   readonly summary: string
   /** The stores whose data loss is measured. The first is the source of truth. */
   readonly stores: readonly Store[]
+  /** Empty if the clients cannot write. Only availability is then measured, with the reads of `set`. */
   readonly workloads: readonly WorkloadName[]
   /** The values of `load.consistency`. The first is the default. */
   readonly consistencyLevels?: readonly string[] | undefined
   /** False if every member accepts writes. */
   readonly hasPrimary: boolean
-  /** True if the workload cannot write, so that data loss is not measured. */
-  readonly isAvailabilityOnly?: boolean
   /** Values for the settings that a runbook omits. */
   readonly defaults: RunbookDefaults
 }

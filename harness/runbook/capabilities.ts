@@ -128,7 +128,8 @@ function* trafficProblems(runbook: Runbook): Generator<Problem> {
 
 export function capabilityProblems(runbook: Runbook): readonly Problem[] {
   const { topology, load } = runbook
-  const { workloads, hasEpochs } = describeStack(topology)
+  const { workloads: writable, hasEpochs, isAvailabilityOnly } = describeStack(topology)
+  const workloads = isAvailabilityOnly ? ['set'] : writable
   const restart = allLeaves(runbook).find(({ step }) => step.restart !== undefined)
   if (restart !== undefined && appsOf(topology).length === 0) {
     const message =

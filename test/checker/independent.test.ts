@@ -14,6 +14,7 @@ void test('the checker imports no product code', () => {
     'files',
     'collected',
     'causes',
+    'restarts',
     'restored',
     'stuck',
     'sporadic',
