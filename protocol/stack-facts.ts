@@ -25,6 +25,8 @@ export const stackFacts = z.object({
   hasPrimary: z.boolean(),
   /** Set if the workload only checks a URL. Every operation is then a read, and there are no markers or final reads. */
   isAvailabilityOnly: z.literal(true).optional(),
+  /** Set if the final read goes through the user's app or command, instead of to a database. */
+  isReadIndirectly: z.literal(true).optional(),
   hasEpochs: z.boolean(),
   notCovered: z.array(z.string()).readonly(),
   /** The resources that each region and the witness declare for normal operation. Absent if a service declares nothing. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { findSecrets, findVariableSecrets, redactor } from './secrets.ts'
+import { findSecrets, findVariableSecrets, isSensitiveName, redactor } from './secrets.ts'
 
 void test('a Rails key, a Go DSN, a Redis AUTH and a password in ASCII-only JSON are removed', () => {
   const settings = {
@@ -63,4 +63,15 @@ void test('short values under a sensitive name and paths that carry a token are 
     DATA: '/var/lib/postgresql16',
   }
   assert.deepEqual(findVariableSecrets(Object.entries({ ...secret, ...harmless }), []), Object.values(secret))
+})
+
+test('the password of a login is removed, also in hexadecimal', () => {
+  const logins = Object.entries({ BASIC_AUTH: 'me:Zq8one', NEO4J_AUTH: 'neo4j/Zq8two', HOST_AUTH: 'trust' })
+  const redact = redactor(
+    findVariableSecrets(
+      logins.filter(([name]) => isSensitiveName(name)),
+      [],
+    ),
+  )
+  assert.equal(redact('Zq8one Zq8two trust <5a 71 38 6f 6e 65>'), '*** *** trust <***>')
 })

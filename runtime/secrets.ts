@@ -2,7 +2,8 @@
 import { unescape } from 'node:querystring'
 import { stringsIn } from './json-strings.ts'
 
-const secretName = /(pass(word|wd|phrase)?|pwd|secret|token|authorization|cookie|(api|access|secret)[-_]?key(_base)?)$/i
+const secretName =
+  /(pass(word|wd|phrase)?|pwd|secret|token|authorization|basic[-_]?auth|cookie|(api|access|secret)[-_]?key(_base)?)$/i
 const inText = [
   /:\/\/[^\s:/@]*:(\S+)@/g,
   /\w:(\S+)@(?:tcp|unix)\(/g,
@@ -43,7 +44,9 @@ export type Variable = readonly [name: string, value: string | null | undefined]
 /** Whether a variable may hold a secret regardless of its origin. */
 export function isSensitiveName(name: string): boolean {
   return (
-    secretName.test(name) || secretWord.test(name) || /password|secret|webhook|credential|(^|_)dsn(_|$)/i.test(name)
+    secretName.test(name) ||
+    secretWord.test(name) ||
+    /password|secret|webhook|credential|(^|_)(dsn_|(dsn|auth|creds|login)$)/i.test(name)
   )
 }
 
@@ -56,7 +59,9 @@ export function findVariableSecrets(variables: readonly Variable[], publicNames:
     value.split(/\b[a-z+]+:\/\/|[\s,;:=/'"[\]]/).every(isPublicWord)
   return variables.flatMap(([name, value]) => {
     if (!value || notSecret.test(value) || /^(PWD|OLDPWD|COMPOSE_(FILE|PROFILES|PROJECT_NAME))$/.test(name)) return []
-    const passwords = findSecrets({ [name]: value })
+    const isLogin = /(auth|creds|credentials?|login)$/i.test(name)
+    const afterUser = isLogin ? (value.match(/(?<=^[\w.@-]+[:/])[^/].*/) ?? []) : []
+    const passwords = [...findSecrets({ [name]: value }), ...afterUser]
     const isSuspect = value.length >= longLength || /password/i.test(name)
     const isNamed = secretWord.test(name) && !settingName.test(name) && !keyFile.test(value)
     return isNamed || (isSuspect && !isPublic(value)) ? [...new Set([...passwords, value])] : passwords
@@ -95,9 +100,22 @@ function base64Forms(secret: string): readonly string[] {
     .flatMap((form) => [form, form.replaceAll('+', '-').replaceAll('/', '_')])
 }
 
+/** Node prints a Buffer as bytes with spaces. */
+function hexForms(secret: string): readonly string[] {
+  const hex = Buffer.from(secret).toString('hex')
+  return hex.length < longLength ? [] : [hex, hex.replaceAll(/..(?!$)/g, '$& ')]
+}
+
 function formsOf(secret: string): readonly string[] {
   const lines = secret.split(/\s*\n\s*/).filter((line) => line.length >= 4)
-  return [secret, ...lines, ...urlForms(secret.toWellFormed()), ...jsonForms(secret), ...base64Forms(secret)]
+  return [
+    secret,
+    ...lines,
+    ...urlForms(secret.toWellFormed()),
+    ...jsonForms(secret),
+    ...hexForms(secret),
+    ...base64Forms(secret),
+  ]
 }
 
 /** A password such as `redis` does not match in `redis1` or `my-redis`, but does after `-p` or an escape sequence. */
@@ -147,7 +165,7 @@ const urlPasswords = [
   /([?&;]\w{0,20}(?:password|secret|token|api_?key)=)(?!\$\{)[^\s"'&;\\]+/gi,
 ]
 
-/** Replaces the secrets with `***`, also in their URL, JSON and base64 forms, as well as the password of any URL. */
+/** Replaces the secrets with `***`, also in their URL, JSON, hexadecimal and base64 forms, as well as the password of any URL. */
 export function redactor(secrets: readonly string[]): Redact {
   const forms = [...new Set(secrets.filter(Boolean).flatMap(formsOf))]
   const findLong = fragmentFinder(forms.filter(({ length }) => length >= longLength))

@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { DrillRecord } from '#harness/measure/record.ts'
+import type { Operation } from '#protocol/operation.ts'
+import { withStackFacts } from '#harness/record/stack-facts.ts'
 import { renderPlan } from '#harness/drill/plan.ts'
 import { renderJunit } from '#harness/report/junit.ts'
 import { renderMarkdown } from '#harness/report/markdown.ts'
@@ -74,6 +76,29 @@ test('an app without persistent connections passes only with writes', async () =
   const model = { connections: { open: 0, used: 0 } }
   assert.equal(checked(await modelledFailovers(model)).verdict, 'pass')
   assert.equal(checked(await modelledFailovers(model, withCheck)).verdict, 'unknown')
+})
+
+test('reads that hide the database behind a cache or a 404 do not pass', async () => {
+  const record = await modelledFailovers({})
+  const { key } = record.operations.find(({ kind, outcome }) => kind === 'write' && outcome === 'ok')!
+  const backMs = Number(record.faults[1]!.databaseBackNs) / 1e6
+  const withReads = (fromMs: number, toMs: number, result: Partial<Operation>): DrillRecord => ({
+    ...record,
+    operations: record.operations.map((operation) => {
+      const afterMs = Number(operation.intendedNs) / 1e6 - backMs
+      return operation.kind === 'read' && afterMs > fromMs && afterMs < toMs
+        ? { ...operation, key, ...result }
+        : operation
+    }),
+  })
+  const silentRow = (changed: DrillRecord): string => measure(changed).tables![0]!.rows[1]!.join(' ')
+  assert.match(silentRow(withReads(1000, 20_000, { stale: true })), /^silent missed .* missed existing keys/)
+  assert.match(silentRow(withReads(1000, 5000, { stale: true })), /^silent unknown reads still missed/)
+  const cached = withReads(-5000, -4000, { outcome: 'ok' })
+  assert.match(silentRow(cached), /^silent unknown reads come from a cache/)
+  const topology = { ...cached.runbook.topology, hasVerify: true }
+  const verified = measure(withStackFacts({ ...cached, runbook: { ...cached.runbook, topology } }))
+  assert.match(renderTerminalSummary(verified, ''), /^PASS.*served from a cache/s)
 })
 
 test('an app that acknowledges failed writes fails without an rpo objective', async () => {

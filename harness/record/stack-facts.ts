@@ -33,6 +33,7 @@ export function stackFactsOf(topology: Topology): StackFacts {
   ]
   const facts: StackFacts = { label, summary, stores, hasPrimary, hasEpochs, notCovered, throttledServices }
   if (isAvailabilityOnly) facts.isAvailabilityOnly = true
+  if (services.some(({ readsKeys }) => readsKeys === 'singly')) facts.isReadIndirectly = true
   return capacity === undefined ? facts : { ...facts, capacity }
 }
 

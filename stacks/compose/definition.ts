@@ -112,6 +112,7 @@ export async function loadDefinition(
     ...resolved,
     instances: resolved.instances.map((instance) => withResources(instance, outline)),
     defaults: mergeRunbookDefaults(defaults, settings),
+    ...(typeof settings.workload === 'object' && 'verify' in settings.workload && { hasVerify: true }),
     ...(resolved.database && { apps: findApps(outline, resolved.instances, settings.workload) }),
     allow: settings.allow,
     ...(settings.steering && { steering: settings.steering }),

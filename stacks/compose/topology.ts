@@ -43,6 +43,8 @@ export type ComposeTopology = Topology &
     bypassed?: readonly string[]
     /** The services that may use the managed database. */
     apps?: readonly string[]
+    /** Set if the workload names a database for the final read. */
+    hasVerify?: boolean
     workloads: readonly WorkloadName[]
     consistencyLevels: readonly string[]
     /** How a member's role is determined: by the load client in its region, by a command, or not at all. */
@@ -79,7 +81,7 @@ function withClientFeatures(topology: ComposeTopology, service: Service): Servic
   return {
     ...service,
     events: topology.roleProbe === 'client' ? 'optional' : undefined,
-    readsKeys: ['http', 'command'].includes(topology.driver) ? 'singly' : 'batched',
+    readsKeys: ['http', 'command'].includes(topology.driver) && !topology.hasVerify ? 'singly' : 'batched',
   }
 }
 

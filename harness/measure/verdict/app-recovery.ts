@@ -1,7 +1,7 @@
 // Judges how an app recovered from each emulated database failover (docs/reference/measuring.md#app-recovery).
 import type { ResultTable } from '#protocol/consistency.ts'
 import type { FaultRecord, ObjectiveResult } from '#protocol/journal.ts'
-import { sinceMs, spanSince } from '#protocol/nanoseconds.ts'
+import { sinceMs } from '#protocol/nanoseconds.ts'
 import { appRecoveryLimitMs } from '#protocol/runbook.ts'
 import { methodLeaves } from '#protocol/runbook-steps.ts'
 import { formatCount, formatMs } from '#protocol/values.ts'
@@ -10,6 +10,7 @@ import { isWithin } from '../history/restarts.ts'
 import { failoverOf } from '../incidents/causes.ts'
 import { evaluateTiming, type Timing, unknownTiming, widenLowerBound } from '../timing.ts'
 import type { DrillMetrics, MeasuredIncident } from '../uncertainty/uncertainty.ts'
+import { countMisses, downtimeOf, hasCachedReads } from './downtime.ts'
 import { combineEvaluations, type Evaluation, formatTiming, unlessExcused, worstFirst } from './evaluate-objective.ts'
 
 interface Failover {
@@ -17,6 +18,7 @@ interface Failover {
   readonly fault: FaultRecord
   /** The time from which the database was back, since the drill's origin. */
   readonly backMs: number
+  readonly healMs: number
 }
 
 interface Recovery extends Evaluation {
@@ -34,7 +36,10 @@ function timeAfterReturn({ incident: { restored, cutOff, cause }, backMs }: Fail
 }
 
 /** Describes a failure that counts even if requests succeeded in time; null if there is none. */
-function findDefect({ context, incidents }: DrillMetrics, { incident, fault, backMs }: Failover): string | null {
+function findDefect(
+  { context, incidents }: DrillMetrics,
+  { incident, fault, backMs, healMs }: Failover,
+): string | null {
   const { record, lostByCause } = context
   const [exit] = exitsDuring(record, fault)
   if (exit !== undefined) return `${exit.container} exited`
@@ -43,15 +48,21 @@ function findDefect({ context, incidents }: DrillMetrics, { incident, fault, bac
   const span = { fromMs: backMs, toMs: incident.untilMs }
   if (incidents.some(({ cause }) => cause.kind === 'during' && isWithin(cause.t0Ms, span))) return 'went down again'
   const { hung = 0, connecting = 0 } = fault.connections ?? {}
-  const waitedMs = sinceMs(record.originNs, fault.healBeganNs ?? fault.firstNs) - backMs
-  const isOverdue = waitedMs >= appRecoveryLimitMs(record.runbook.objectives)
-  return isOverdue && hung + connecting > 0 ? `${formatCount(hung + connecting, 'connection')} hung` : null
+  const dueMs = backMs + appRecoveryLimitMs(record.runbook.objectives)
+  const misses = countMisses(context, { fromMs: dueMs, toMs: healMs })
+  if (misses > 0) return `${formatCount(misses, 'read')} missed existing keys`
+  return healMs >= dueMs && hung + connecting > 0 ? `${formatCount(hung + connecting, 'connection')} hung` : null
 }
 
 /** Describes why successful requests do not show that the app recovered; null if they do. */
-function findDoubt({ context: { record, operations } }: DrillMetrics, { fault }: Failover): string | null {
-  const { lastNs, databaseDownUntilNs = lastNs, connections } = fault
-  const down = spanSince(record.originNs, { fromNs: lastNs, toNs: databaseDownUntilNs })
+function findDoubt(
+  { context }: DrillMetrics,
+  { fault, backMs, healMs }: Failover,
+  recoveredInMs: number,
+): string | null {
+  const { record, operations, stack } = context
+  const { connections } = fault
+  const down = downtimeOf(context, fault)
   // A health check may be cached briefly, and an app that writes may serve its reads from a cache.
   const secondHalf = { ...down, fromMs: (down.fromMs + down.toMs) / 2 }
   const relevantKind = record.runbook.load.reads === 1 ? 'read' : 'write'
@@ -59,6 +70,10 @@ function findDoubt({ context: { record, operations } }: DrillMetrics, { fault }:
   if (sent.length === 0) return 'too few requests while the database was down; raise load.rate'
   if (sent.some(({ outcome, doneMs }) => outcome === 'ok' && doneMs < down.toMs))
     return 'requests succeeded while the database was down; use a URL that needs it, over TCP'
+  if (stack.isReadIndirectly && hasCachedReads(context, fault))
+    return 'reads come from a cache, which can hide lost writes; add "verify" to the workload'
+  if (countMisses(context, { fromMs: backMs + recoveredInMs, toMs: healMs }) > 0)
+    return 'reads still missed existing keys after requests succeeded again; the app may hide database errors'
   if (connections === undefined) return "the app's connections could not be counted"
   const { open, used, spare, hung, connecting, active, idle } = connections
   if (open === 0 && relevantKind === 'read')
@@ -83,7 +98,8 @@ function judge(metrics: DrillMetrics, incident: MeasuredIncident, fault: FaultRe
     const timing = unknownTiming('the failover could not be verified')
     return { ...common, timing, status: 'unknown', text: formatTiming(timing) }
   }
-  const failover = { incident, fault, backMs: sinceMs(originNs, fault.databaseBackNs) }
+  const healMs = sinceMs(originNs, fault.healBeganNs ?? fault.firstNs)
+  const failover = { incident, fault, backMs: sinceMs(originNs, fault.databaseBackNs), healMs }
   const timing = timeAfterReturn(failover)
   const time = timing.ongoingOutageMs === null ? formatTiming(timing) : `still down after ${formatMs(timing.lowMs)}`
   const limitMs = appRecoveryLimitMs(runbook.objectives)
@@ -96,8 +112,8 @@ function judge(metrics: DrillMetrics, incident: MeasuredIncident, fault: FaultRe
     return unlessExcused(result, interference ?? excuses.starvation.excuse(outage, timing.lowMs - limitMs))
   }
   if (timing.unknown !== null) return result
-  if (timing.highMs === Infinity) return { ...result, text: `${time}; wait longer before the heal` }
-  const doubt = findDoubt(metrics, failover)
+  if (timing.highMs === Infinity) return { ...result, text: `${time}; hold longer before the heal, without "until"` }
+  const doubt = findDoubt(metrics, failover, timing.highMs)
   return doubt === null ? result : { ...result, status: 'unknown', text: doubt }
 }
 

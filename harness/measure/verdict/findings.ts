@@ -3,6 +3,7 @@ import { type Finding, findingKinds, type ObjectiveResult } from '#protocol/jour
 import { sendsProbes } from '#harness/runbook/load-sample.ts'
 import { formatMs } from '#protocol/values.ts'
 import { methodLeaves } from '#protocol/runbook-steps.ts'
+import { hasCachedReads } from './downtime.ts'
 import type { History } from '../history/history.ts'
 import { compareSurvivorReads } from '../metrics/loss.ts'
 import { describeRivalPrimaries } from '../metrics/roles.ts'
@@ -55,9 +56,15 @@ function skippedSteps({ record }: History): readonly string[] {
     .flatMap(({ title, skipped }) => (skipped === undefined ? [] : `The step "${title}" was skipped.`))
 }
 
-function emulatedFailover({ record }: History): readonly string[] {
+function emulatedFailover(history: History): readonly string[] {
+  const { record, stack } = history
   if (record.faults.every(({ kind }) => kind !== 'database-failover')) return []
-  return ["The database's own failover was emulated, so its real duration and data loss were not tested."]
+  const messages = ["The database's own failover was emulated, so its real duration and data loss were not tested."]
+  if (stack.isAvailabilityOnly)
+    messages.push('Only the check was tested. Writes and other requests may not have recovered.')
+  if (record.faults.some((fault) => hasCachedReads(history, fault)))
+    messages.push('Reads were served from a cache, so reads from the database may not have recovered.')
+  return messages
 }
 
 function untriedStandbys({ record: { faults, runbook, targetChoice }, stack }: History): readonly string[] {
