@@ -34,6 +34,8 @@ function checked(record: DrillRecord): Journal {
   return journal
 }
 
+const withVerify = { ...withWrites, topology: { ...withWrites.topology, hasVerify: true } }
+
 const failsRatio = (ratio: number) => (afterMs: number, chance: number) =>
   afterMs < 0 || chance < ratio ? 'error' : 'ok'
 
@@ -62,7 +64,7 @@ const apps: Readonly<Record<string, readonly [AppModel, Verdict, RegExp]>> = {
 }
 
 for (const [behavior, [model, verdict, expected]] of Object.entries(apps))
-  for (const [workload, options] of Object.entries({ writes: withWrites, 'a check': withCheck }))
+  for (const [workload, options] of Object.entries({ writes: withVerify, 'a check': withCheck }))
     test(`with ${workload}, an app that ${behavior}: ${verdict}, and the other modes are met`, async () => {
       const journal = checked(await modelledFailovers(model, options))
       const summary = renderTerminalSummary(journal, 'drill')
@@ -95,10 +97,11 @@ test('reads that hide the database behind a cache or a 404 do not pass', async (
   assert.match(silentRow(withReads(1000, 20_000, { stale: true })), /^silent missed .* missed existing keys/)
   assert.match(silentRow(withReads(1000, 5000, { stale: true })), /^silent unknown reads still missed/)
   const cached = withReads(-5000, -4000, { outcome: 'ok' })
-  assert.match(silentRow(cached), /^silent unknown reads come from a cache/)
+  assert.match(silentRow(cached), /^silent unknown .*cache/)
+  assert.equal(checked(cached).rpo['database']?.lostCount, null)
   const topology = { ...cached.runbook.topology, hasVerify: true }
-  const verified = measure(withStackFacts({ ...cached, runbook: { ...cached.runbook, topology } }))
-  assert.match(renderTerminalSummary(verified, ''), /^PASS.*served from a cache/s)
+  const verified = checked(withStackFacts({ ...cached, runbook: { ...cached.runbook, topology } }))
+  assert.deepEqual([verified.verdict, verified.rpo['database']?.lostCount], ['unknown', 0])
 })
 
 test('an app that acknowledges failed writes fails without an rpo objective', async () => {

@@ -69,6 +69,7 @@ const fault = z.object({
   unmonitoredMs: z.number().optional(),
   mode: z.string().optional(),
   databaseBackNs: monotonic.optional(),
+  databaseDownUntilNs: monotonic.optional(),
   connections: z.record(text, natural).optional(),
 })
 export type RecordedFault = z.infer<typeof fault>
@@ -99,7 +100,7 @@ const recordFile = z.object({
       sample: natural.optional(),
     }),
   }),
-  stack: z.object({ isAvailabilityOnly: z.boolean().optional() }).optional(),
+  stack: z.object({ isAvailabilityOnly: z.boolean().optional(), isReadIndirectly: z.boolean().optional() }).optional(),
   originNs: monotonic,
   load: z
     .object({ fromNs: monotonic, toNs: monotonic, areas: z.record(text, z.object({ planned: natural })) })

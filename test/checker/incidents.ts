@@ -261,10 +261,21 @@ export function isOfNext(drill: Drill, op: Op, until: number): boolean {
   return until < drill.load.to && outcomeTime(op, drill.thresholds) >= until
 }
 
+export function isReadFromCache({ record, operations }: Drill['files']): boolean {
+  if (record.stack?.isReadIndirectly !== true) return false
+  const hits = operations.filter(({ kind, outcome, stale }) => kind === 'read' && outcome === 'ok' && !stale)
+  return record.faults.some(
+    ({ mode, lastNs = '0', databaseDownUntilNs = '0' }) =>
+      mode !== 'read-only' &&
+      hits.some((hit) => BigInt(hit.intendedNs) > BigInt(lastNs) && BigInt(hit.doneNs) < BigInt(databaseDownUntilNs)),
+  )
+}
+
 /** Whether the acks that ended an outage may have been lost unnoticed. */
-export function lacksFinalRead({ files: { finalReads, record, shared }, causes }: Drill): boolean {
+export function lacksFinalRead({ files, causes }: Drill): boolean {
+  const { finalReads, record, shared } = files
   return (
-    (shared?.isPartial ?? finalReads.primary === null) &&
+    (shared?.isPartial ?? (finalReads.primary === null || isReadFromCache(files))) &&
     causes.length > 0 &&
     record.stack?.isAvailabilityOnly !== true &&
     record.runbook.topology.commit !== 'quorum'

@@ -14,6 +14,7 @@ import {
   gapWithUncertainty,
   type Drill,
   type IncidentMetrics,
+  isReadFromCache,
 } from './incidents.ts'
 import { longestGap } from './gaps.ts'
 import {
@@ -345,7 +346,7 @@ export function computeCheckerMetrics(files: DrillFiles): CheckerMetrics {
   const drill = indexDrill(files)
   const isComplete = [...drill.areas.values()].every(({ missing }) => missing === 0)
   const incidents = drill.causes.map((cause) => computeIncidentMetrics(inRound(drill, cause.t0), cause))
-  const loss = lossValues(drill, isComplete && files.shared?.isPartial !== true)
+  const loss = lossValues(drill, isComplete && files.shared?.isPartial !== true && !isReadFromCache(files))
   const acked = ackValues(drill, isComplete)
   const { delivered, appliedTwice } = duplicates(files.finalReads, files.record.runbook.topology)
   return {

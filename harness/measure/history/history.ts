@@ -6,6 +6,7 @@ import { type Span, spanSince } from '#protocol/nanoseconds.ts'
 import type { StackFacts } from '#protocol/stack-facts.ts'
 import type { DrillRecord } from '../record.ts'
 import { auditOperations, describeMissingOperations, isLate, loadSpan, type OperationAudit } from './collection.ts'
+import { hasCachedReads } from './downtime.ts'
 import { type AckedWrite, ackedWrites, type ClientOperation, identityOf } from './operations.ts'
 
 export interface History extends WorkloadResult {
@@ -54,7 +55,10 @@ function lateSpans(operations: readonly ClientOperation[]): readonly Span[] {
  */
 function checkWrites(record: DrillRecord, account: OperationAudit) {
   const acks = ackedWrites([...account.operations, ...account.probes])
-  const result = checkWorkload(record, account, acks)
+  let result = checkWorkload(record, account, acks)
+  const isCached = record.faults.some((fault) => hasCachedReads({ record, operations: account.operations }, fault))
+  if (isCached && record.stack.isReadIndirectly)
+    result = { ...result, lossDoubt: 'a cache may have answered the final read; add "verify"' }
   if (record.stack.hasEpochs || result.lost === null) return { ...result, acks }
   const added = (result.vanished ?? []).map((write): AckedWrite => ({ ...write, outcome: 'ok', doneMs: write.sentMs }))
   return { ...result, acks: ackedWrites([...acks, ...added]), lost: ackedWrites([...result.lost, ...added]) }

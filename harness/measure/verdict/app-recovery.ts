@@ -10,7 +10,7 @@ import { isWithin } from '../history/restarts.ts'
 import { failoverOf } from '../incidents/causes.ts'
 import { evaluateTiming, type Timing, unknownTiming, widenLowerBound } from '../timing.ts'
 import type { DrillMetrics, MeasuredIncident } from '../uncertainty/uncertainty.ts'
-import { countMisses, downtimeOf, hasCachedReads } from './downtime.ts'
+import { countMisses, downtimeOf, hasCachedReads } from '../history/downtime.ts'
 import { combineEvaluations, type Evaluation, formatTiming, unlessExcused, worstFirst } from './evaluate-objective.ts'
 
 interface Failover {
@@ -60,7 +60,7 @@ function findDoubt(
   { fault, backMs, healMs }: Failover,
   recoveredInMs: number,
 ): string | null {
-  const { record, operations, stack } = context
+  const { record, operations } = context
   const { connections } = fault
   const down = downtimeOf(context, fault)
   // A health check may be cached briefly, and an app that writes may serve its reads from a cache.
@@ -70,8 +70,8 @@ function findDoubt(
   if (sent.length === 0) return 'too few requests while the database was down; raise load.rate'
   if (sent.some(({ outcome, doneMs }) => outcome === 'ok' && doneMs < down.toMs))
     return 'requests succeeded while the database was down; use a URL that needs it, over TCP'
-  if (stack.isReadIndirectly && hasCachedReads(context, fault))
-    return 'reads come from a cache, which can hide lost writes; add "verify" to the workload'
+  if (hasCachedReads(context, fault))
+    return 'reads succeeded while the database was down; use a read that bypasses the cache'
   if (countMisses(context, { fromMs: backMs + recoveredInMs, toMs: healMs }) > 0)
     return 'reads still missed existing keys after requests succeeded again; the app may hide database errors'
   if (connections === undefined) return "the app's connections could not be counted"

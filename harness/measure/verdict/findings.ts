@@ -3,7 +3,6 @@ import { type Finding, findingKinds, type ObjectiveResult } from '#protocol/jour
 import { sendsProbes } from '#harness/runbook/load-sample.ts'
 import { formatMs } from '#protocol/values.ts'
 import { methodLeaves } from '#protocol/runbook-steps.ts'
-import { hasCachedReads } from './downtime.ts'
 import type { History } from '../history/history.ts'
 import { compareSurvivorReads } from '../metrics/loss.ts'
 import { describeRivalPrimaries } from '../metrics/roles.ts'
@@ -56,14 +55,11 @@ function skippedSteps({ record }: History): readonly string[] {
     .flatMap(({ title, skipped }) => (skipped === undefined ? [] : `The step "${title}" was skipped.`))
 }
 
-function emulatedFailover(history: History): readonly string[] {
-  const { record, stack } = history
+function emulatedFailover({ record, stack }: History): readonly string[] {
   if (record.faults.every(({ kind }) => kind !== 'database-failover')) return []
   const messages = ["The database's own failover was emulated, so its real duration and data loss were not tested."]
   if (stack.isAvailabilityOnly)
     messages.push('Only the check was tested. Writes and other requests may not have recovered.')
-  if (record.faults.some((fault) => hasCachedReads(history, fault)))
-    messages.push('Reads were served from a cache, so reads from the database may not have recovered.')
   return messages
 }
 

@@ -1,8 +1,11 @@
 // Evidence about an app's reads during and after an emulated database failover.
 import type { FaultRecord } from '#protocol/journal.ts'
 import { type Span, spanSince } from '#protocol/nanoseconds.ts'
-import type { History } from '../history/history.ts'
-import { isWithin } from '../history/restarts.ts'
+import type { DrillRecord } from '../record.ts'
+import type { ClientOperation } from './operations.ts'
+import { isWithin } from './restarts.ts'
+
+type History = Readonly<{ record: DrillRecord; operations: readonly ClientOperation[] }>
 
 /** An app may apply its writes asynchronously. */
 const visibleWithinMs = 3000
@@ -14,7 +17,7 @@ export function downtimeOf({ record }: History, { lastNs, databaseDownUntilNs = 
 
 /** Whether a read found its key while the database was unreadable. */
 export function hasCachedReads(history: History, fault: FaultRecord): boolean {
-  if (history.stack.isAvailabilityOnly || fault.mode === undefined || fault.mode === 'read-only') return false
+  if (history.record.stack.isAvailabilityOnly || fault.mode === undefined || fault.mode === 'read-only') return false
   const { fromMs, toMs } = downtimeOf(history, fault)
   return history.operations.some(
     ({ kind, outcome, stale, intendedMs, doneMs }) =>
