@@ -106,6 +106,8 @@ export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec> {
   readonly outlastsHeal?: true
   /** Set if the fault deletes data until it is healed. Meanwhile, a read that finds nothing counts as failed. */
   readonly deletesData?: true
+  /** Set if the fault needs real disks. A runbook that has it gets them without asking. */
+  readonly needsDisks?: true
   /** Runs the option checks that the schema cannot express. */
   validate?(topology: T, spec: Spec): readonly FaultOptionError[]
   /**

@@ -16,6 +16,8 @@ export type Topology = Layout &
     home: Region
     /** How remote client areas find a region; see `steeringOf`. */
     steering?: StatedSteering | undefined
+    /** The size of each real disk in bytes. Without it, volumes are folders on Docker's own disk. */
+    disks?: number | undefined
     diagnosis?: DiagnosisSettings | undefined
     /** For a stack with a topology file of its own: its absolute path. */
     file?: string | undefined

@@ -6,6 +6,7 @@ import type { UnsupportedFault } from './docker/fault-support.ts'
 import type { WanClient } from './wan-client.ts'
 import type { Gateway } from './gateway.ts'
 import type { Environment } from '#protocol/journal.ts'
+import type { Disks } from '#protocol/disks.ts'
 
 /** The Docker that a world runs on, for reports. */
 export type EngineFacts = NonNullable<Environment['docker']>
@@ -64,6 +65,7 @@ export interface RunningWorld<T extends Topology = Topology> extends AsyncDispos
   readonly secrets: Secrets
   readonly gateway: Gateway
   readonly wan: WanClient
+  readonly disks: Disks
   containers(): Promise<readonly ContainerFacts[]>
   engine(): Promise<EngineFacts>
   unsupportedFaults(): Promise<readonly UnsupportedFault[]>

@@ -117,6 +117,7 @@ export async function loadDefinition(
     allow: settings.allow,
     ...(settings.steering && { steering: settings.steering }),
     ...(settings.diagnosis && { diagnosis: settings.diagnosis }),
+    ...(settings.disks && { disks: settings.disks }),
     ...hostSettings.parse(settings),
     ...(overrides.length > 0 && { overrides: file.effectiveOverrides }),
   }

@@ -11,6 +11,7 @@ import { statedSteering } from '#protocol/steering/settings.ts'
 import { positiveDurationText } from '#protocol/values.ts'
 import { workloadNames } from '#protocol/workload.ts'
 import { exactlyOne, httpWorkloadSchema } from './http-workload.ts'
+import { diskSettings } from '#protocol/disks.ts'
 
 const permissions = [
   'internet',
@@ -63,6 +64,7 @@ export function topologySchema(workload: unknown) {
       .default({}),
     links: z.unknown().optional(),
     steering: statedSteering.optional(),
+    ...diskSettings.shape,
     ...hostSettings.shape,
     workload: workloadSchema(workload),
     database: z.string({ error: 'expected a URL such as postgres://app:${DB_PASSWORD}@db/app' }).optional(),

@@ -16,6 +16,7 @@ import type { TopologySettings } from '#protocol/topology.ts'
 import { topologyDifferences } from '#protocol/topology-difference.ts'
 import { linksText } from '#services/shared/topology-settings.ts'
 import * as names from '#services/shared/multi-writer/topology.ts'
+import { diskSettings } from '#protocol/disks.ts'
 
 type Topology = names.MultiWriterTopology
 
@@ -61,6 +62,7 @@ export const schema = z.strictObject({
   'load-shedding': z.boolean().default(false).describe('With `capacity`, reject excess requests early.'),
   bridge: z.enum(names.bridgeNames).default('built-in').describe('The program that copies changes between regions.'),
   consumers: z.boolean().default(false).describe('Run three consumer groups with different delivery guarantees.'),
+  ...diskSettings.shape,
   ...hostSettings.shape,
 })
 const defaults = schema.parse({ stack: 'multi-writer' })

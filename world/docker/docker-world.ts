@@ -59,6 +59,7 @@ import { buildImages } from '../images/build-images.ts'
 import { createJob, runInToolbox } from './toolbox.ts'
 import { WanClient } from '../wan-client.ts'
 import { hasStatus, ignoreStatus } from './docker-client.ts'
+import type { Disks } from '#protocol/disks.ts'
 
 /** Version of the compose that created a container. */
 const composeVersionLabel = 'com.docker.compose.version'
@@ -79,6 +80,7 @@ export class DockerWorld implements RunningWorld {
   readonly secrets: Secrets
   readonly gateway: DockerGateway
   readonly wan: WanClient
+  declare readonly disks: Disks
   readonly docker: Dockerode
   private readonly redactStated: Redact
   private redactKnown: Redact

@@ -13,6 +13,7 @@ import { statedSteering } from '#protocol/steering/settings.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { mapStores, storeNames } from './stores.ts'
 import { drillMs, durationWithin, memorySize } from '#protocol/values.ts'
+import { diskSettings } from '#protocol/disks.ts'
 
 /** Space for two copies of a new cluster during a rebuild, plus retained WAL. */
 export const minDiskBytes = 256 * 2 ** 20
@@ -124,6 +125,7 @@ export const referenceTopology = z.strictObject({
     description:
       'Give each Postgres an in-memory disk of this size, such as `256MiB`. Required by the `disk-full` fault. By default Postgres uses the host disk without a limit.',
   }),
+  ...diskSettings.shape,
   ...hostSettings.shape,
 })
 export type ReferenceTopology = z.infer<typeof referenceTopology>

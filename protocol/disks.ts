@@ -1,0 +1,52 @@
+// Real disks: each volume of a region is an ext4 file system on a loop device (docs/explanation/real-disks.md).
+import { z } from 'zod'
+import type { Target } from './service.ts'
+import { memorySize } from './values.ts'
+
+/** The part of every stack's topology that selects real disks. */
+export const diskSettings = z.object({
+  disks: memorySize
+    .pipe(z.number().min(32 * 2 ** 20, 'expected a disk of at least 32MiB'))
+    .optional()
+    .meta({
+      description:
+        'Put each volume on a real disk of this size, such as `1GiB`, so that `power-loss` discards unsynced data. A runbook with a disk fault sets this automatically.',
+    }),
+})
+
+/** A volume that only services of one region use, apart from jobs. */
+export interface Disk {
+  /** Unique in its world. */
+  readonly name: string
+  /** Its mount point in a service that writes to it. */
+  readonly path: string
+  /** The services that mount it, even read-only. */
+  readonly users: readonly Target[]
+}
+
+/** `cut`: all I/O fails. `frozen`: writes block. `full`: less than 1 MiB is free. */
+export const diskCondition = z.enum(['healthy', 'cut', 'frozen', 'full'])
+export type DiskState = Disk & { readonly condition: z.infer<typeof diskCondition> }
+
+/**
+ * Each method applies to all disks that any of the targets can write to, and so to none in a world without real disks.
+ * All are idempotent, and throw an EnvironmentError on failure.
+ */
+export interface Disks {
+  list(targets: readonly Target[]): Promise<readonly Disk[]>
+  /** Asks the kernel. This starts a container, which takes about a second. */
+  state(targets: readonly Target[]): Promise<readonly DiskState[]>
+  /** Fails all further I/O, so that unsynced data never reaches the disk. Also ends a freeze. */
+  cut(targets: readonly Target[]): Promise<void>
+  /** Reconnects the disks that are cut. All their users must be stopped. */
+  restore(targets: readonly Target[]): Promise<void>
+  /** Replaces the disks with ones that hold only the image's files, like new volumes. All their users must be stopped. */
+  wipe(targets: readonly Target[]): Promise<void>
+  /** Allocates all free space to a hidden file. */
+  fill(targets: readonly Target[]): Promise<void>
+  free(targets: readonly Target[]): Promise<void>
+  /** Syncs, and then blocks all writes. A blocked process cannot end, so `kill`, `stop` and `pause` thaw first. */
+  freeze(targets: readonly Target[]): Promise<void>
+  thaw(targets: readonly Target[]): Promise<void>
+  sync(targets: readonly Target[]): Promise<void>
+}
