@@ -28,6 +28,7 @@ import { compareWal } from './core/history.ts'
 import { Refused } from './core/refused.ts'
 import { PointInTimeInstance, withSession } from './point-in-time-instance.ts'
 import { localTarget } from './postgres-server.ts'
+import { syncFileSystem } from './durable-state.ts'
 import { replaceCluster } from './rebuild.ts'
 import { executePlan, type PlannedRestore, removeDirectory } from './restore.ts'
 import { restoreFromBestSource } from './restore-sources.ts'
@@ -79,6 +80,7 @@ export class Backups {
   async restoreCluster(signal: AbortSignal, target: RecoveryTarget): Promise<History> {
     const { cluster } = this.#options
     const { plan } = await this.#restore(this.#stores, target, cluster.dataNext, signal)
+    await syncFileSystem(cluster.dataNext)
     await replaceCluster(cluster)
     return plan.history
   }

@@ -1,6 +1,8 @@
 // Persists the agent's promise, history and incomplete marker. They must be durable before the agent responds.
+import { execFile } from 'node:child_process'
 import { open, readFile, rename } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { promisify } from 'node:util'
 import { z } from 'zod'
 import type { PersistedState } from './core/decisions.ts'
 import { history } from '#services/shared/reference/epoch.ts'
@@ -38,6 +40,11 @@ export async function syncFolder(path: string): Promise<void> {
   } finally {
     await folder.close()
   }
+}
+
+/** Faster than syncing each of the thousand files of a cluster. */
+export async function syncFileSystem(path: string): Promise<void> {
+  await promisify(execFile)('sync', ['--file-system', path])
 }
 
 export async function saveState(path: string, state: PersistedState): Promise<void> {

@@ -6,7 +6,7 @@ import { dirname } from 'node:path'
 import { promisify } from 'node:util'
 import { type PersistedState, newDisk } from './core/decisions.ts'
 import type { Log } from '#runtime/log.ts'
-import { loadState, saveState, syncFolder } from './durable-state.ts'
+import { loadState, saveState, syncFileSystem, syncFolder } from './durable-state.ts'
 import { type Cluster, paths } from './paths.ts'
 import type { Account } from './postgres-server.ts'
 
@@ -40,7 +40,7 @@ export async function prepareVolume(cluster: Cluster, account: Account, log: Log
   log.info({ template: paths.template }, 'first start: copying the template cluster')
   await rm(dataNext, { recursive: true, force: true })
   await run('cp', ['--archive', paths.template, dataNext])
-  // Skip fsync: the copy has no user data yet, and syncing a thousand files would slow down startup.
+  await syncFileSystem(dataNext)
   const fresh = newDisk(randomBytes(8).toString('hex'))
   await saveState(state, fresh)
   await rename(dataNext, data)

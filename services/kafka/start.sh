@@ -10,6 +10,7 @@ if [ ! -d "$data/data" ]; then
   heartbeat_ms=5000 session_ms=60000
   rm -rf "$data/data.new"
   cp -a /opt/kafka/formatted "$data/data.new"
+  find "$data/data.new" -exec sync {} +
   mv "$data/data.new" "$data/data"
 fi
 rm -f "$data/data/.lock"

@@ -1,6 +1,7 @@
 // Direct access to the files of a bucket. The S3 gateway keeps the current version of each key at buckets/BUCKET/KEY.
 import { createHash } from 'node:crypto'
 import { createReadStream, mkdirSync, renameSync, statSync } from 'node:fs'
+import { open } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 
 /** Error codes that indicate a damaged file, unlike EMFILE or ENOMEM. */
@@ -42,6 +43,14 @@ export class BucketFiles {
       return hash.digest('hex')
     } catch (error) {
       return nullIfUnreadable(error)
+    }
+  }
+
+  /** Makes the current version durable, which the gateway does not do. Ignores a missing file. */
+  async sync(key: string): Promise<void> {
+    for (const path of [this.path(key), dirname(this.path(key))]) {
+      await using file = await open(path).catch(nullIfUnreadable)
+      await file?.sync()
     }
   }
 

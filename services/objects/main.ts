@@ -62,6 +62,7 @@ function createCertificate(): void {
   execFileSync('openssl', ['req', '-x509', ...validity, ...key, ...names, '-out', `${certificateFile}.next`], {
     stdio: 'pipe',
   })
+  execFileSync('sync', [keyFile, `${certificateFile}.next`])
   renameSync(`${certificateFile}.next`, certificateFile)
 }
 

@@ -184,6 +184,7 @@ export class ObjectStore {
     // A replica that a crash kept out of the log carries its original stamp in its metadata.
     const head = new HeadObjectCommand({ Bucket: this.#bucket, Key: key, VersionId: versionId })
     const original = etag === null ? undefined : (await this.#s3.send(head)).Metadata?.['stamp']
+    await this.#files.sync(key)
     this.#add({ key, versionId, stamp: original ?? this.changes.nextStamp(versionId), md5, bytes, fingerprint })
   }
 
@@ -281,10 +282,12 @@ export class ObjectStore {
   }
 
   /** Aborts the upload if the body stream fails, because the S3 client would otherwise wait forever. */
-  async #put(input: PutObjectCommandInput): Promise<PutObjectCommandOutput> {
+  async #put(input: PutObjectCommandInput & { readonly Key: string }): Promise<PutObjectCommandOutput> {
     const broken = new AbortController()
     if (input.Body instanceof Readable) finished(input.Body).catch((error: unknown) => broken.abort(error))
-    return this.#s3.send(new PutObjectCommand(input), { abortSignal: broken.signal })
+    const output = await this.#s3.send(new PutObjectCommand(input), { abortSignal: broken.signal })
+    await this.#files.sync(input.Key)
+    return output
   }
 
   /** Simulates ransomware: tries to delete every version permanently, then deletes every key. */

@@ -12,6 +12,7 @@ if [ ! -d $folder/data ]; then
   cp -a /var/lib/postgresql/template $folder/new
   printf 'DROP DATABASE firedrill\nCREATE DATABASE firedrill\n' | postgres --single -D $folder/new $settings postgres >/dev/null
   printf 'local all all trust\nhost firedrill agent app.%s trust\n' "$FIREDRILL_SITE" >$folder/new/pg_hba.conf
+  sync --file-system $folder/new
   mv $folder/new $folder/data
 fi
 # After a kill, these files name a process ID that the new container may reuse.
