@@ -35,11 +35,14 @@ export function parseClaim(claim: string): ParsedClaim {
   return { verb: claim.slice(0, at) as ClaimType, resource: claim.slice(at + 1) }
 }
 
-/** Different run states (paused, dead, hung) conflict. Any other claim type conflicts only with itself. */
+/**
+ * Different run states (paused, dead, hung) conflict. So does any of them with a damaged disk, because stopping a service
+ * thaws its disks, and a cut disk prevents its start. Any other claim type conflicts only with itself.
+ */
 function excludes(one: ParsedClaim, other: ParsedClaim): boolean {
   if (one.resource !== other.resource) return false
-  const bothStates = shared.includes(one.verb) && shared.includes(other.verb)
-  return bothStates ? one.verb !== other.verb : one.verb === other.verb
+  if (one.verb === other.verb) return !shared.includes(one.verb)
+  return [one, other].every(({ verb }) => shared.includes(verb) || verb === 'disk')
 }
 
 export type Claimant = Pick<FaultSpec, 'kind' | 'target' | 'id'>

@@ -8,8 +8,8 @@ import { allFaults, supportedFaults } from './library.ts'
 
 /** Commonly requested faults that firedrill does not support, each with the explanation for the error message. */
 export const unsupportedFaults: Readonly<Record<string, string>> = {
-  'disk-slow': 'throttling a disk requires a privileged container; try cpu-starvation on postgres.X, or disk-full',
-  'disk-read-only': 'remounting a file system requires a privileged container; try disk-full',
+  'disk-slow': 'throttling a disk requires a privileged container; try disk-stall or cpu-starvation',
+  'disk-read-only': 'remounting a file system requires a privileged container; try disk-error or disk-full',
 }
 
 function describeUnknownFaultKind(found: unknown): string {

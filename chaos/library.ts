@@ -7,6 +7,7 @@ import { targetName } from '#protocol/service.ts'
 import { containerKill } from './faults/container-kill.ts'
 import { containerPause, regionFreeze } from './faults/container-pause.ts'
 import { cpuStarvation } from './faults/cpu-starvation.ts'
+import { diskError, diskFull, diskLoss, diskStall } from './faults/disk-faults.ts'
 import { linkDegrade } from './faults/link-degrade.ts'
 import { memoryLimit } from './faults/memory-limit.ts'
 import { partition } from './faults/partition.ts'
@@ -26,6 +27,10 @@ const genericFaults: readonly Fault[] = [
   processCrash,
   cpuStarvation,
   memoryLimit,
+  diskFull,
+  diskStall,
+  diskError,
+  diskLoss,
 ]
 const steeringFaults: readonly Fault[] = [dnsFail, healthCheckBlind]
 

@@ -7,7 +7,7 @@ import { EnvironmentError } from '#runtime/errors.ts'
 import { redactor } from '#runtime/secrets.ts'
 import type { ComposeFile } from '#protocol/compose-file.ts'
 import { escapeDollars } from '#runtime/json-strings.ts'
-import { hasTmpfsDisks, imagesOf } from '#world/registry.ts'
+import { imagesOf } from '#world/registry.ts'
 import { type DockerTools, prepareDeployment } from '#world/prepare.ts'
 import { buildImages } from '#world/images/build-images.ts'
 import { hostConfig, printNotice } from './shared.ts'
@@ -16,8 +16,8 @@ import { hostConfig, printNotice } from './shared.ts'
 export async function composeText(topology: Topology): Promise<string> {
   if (topology.hosts !== undefined)
     throw new EnvironmentError('one compose file cannot span several hosts; remove "hosts", or use ./firedrill up')
-  if (hasTmpfsDisks(topology))
-    throw new EnvironmentError('a Compose file cannot limit disk sizes; remove the disk setting, or use ./firedrill up')
+  if (topology.disks !== undefined)
+    throw new EnvironmentError('a Compose file cannot create real disks; remove "disks", or use ./firedrill up')
   const stack = await prepareDeployment(topology, () => connect(topology))
   const file = worldComposeFile(topology, { ...stack, secrets: [] }, defaultAllocation(stack.networkCount))
   const redact = redactor(stack.secrets.flatMap((secret) => [secret, escapeDollars(secret)]))

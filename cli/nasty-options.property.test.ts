@@ -109,7 +109,7 @@ test('parsing arbitrary option values never causes an internal error', async () 
 
 const paths = [
   ['load.rate', 'load', 'load.from[0]', 'method[0].hold', 'method[99]', 'method[0]', 'objectives.rto', 'title'],
-  ['topology.commit', 'topology.disk', 'topology.steering.ttl', 'abort-when.p99', 'parameters', 'rollback[0]', ''],
+  ['topology.commit', 'topology.disks', 'topology.steering.ttl', 'abort-when.p99', 'parameters', 'rollback[0]', ''],
 ].flat()
 const path = fc.constantFrom(...paths)
 const setting = fc.tuple(fc.oneof(path, anyText), anyText).map(([name, value]) => `--set=${name}=${value}`)

@@ -57,7 +57,7 @@ for (const [line, expected] of [
   ['compare result.json', /use \.\/firedrill report/],
   ['fuzz --mtbf 1m', /--mtbf applies only to a soak test/],
   ['up --build-only --recreate', /cannot be used with/],
-  ['up --print-compose --set disk=1GiB', /cannot limit disk sizes/],
+  ['up --print-compose --set disks=1GiB', /cannot create real disks/],
   ['status --metrics --json', /cannot be used with/],
   ['switchover', /required option '--to <region>'/],
   ['run region-loss --dry-run --rate 60 --set load.rate=70/s', /--rate conflicts with --set load\.rate=70\/s/],

@@ -43,7 +43,7 @@ void test('with backups in every pattern, cost rises strictly from cold standby 
 })
 
 for (const options of [
-  { topology: 'standard', set: ['disk=512MiB', 'steering=dns', 'backups=true'] },
+  { topology: 'standard', set: ['steering=dns', 'backups=true'] },
   { topology: 'two-regions-and-a-witness', set: [] },
   { topology: 'placed-data', set: [] },
   { topology: 'multi-writer', set: ['bridge=mirrormaker'] },

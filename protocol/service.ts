@@ -102,8 +102,6 @@ export interface Service extends Target {
   readonly userImage?: string
   /** Its part of the memory that Docker must have beyond the testbed's 1 GiB. This is an estimate, not a limit. */
   readonly memoryGiB?: number
-  /** The size of its in-memory disk. */
-  readonly tmpfsBytes?: number
   /** Set if its region can be the primary, and elect one, without it. */
   readonly isAuxiliary?: true
   /** Set if it answers GET /clock on the control port, which verifies a pause independently of Docker. */

@@ -2,7 +2,7 @@
 # See disk-full.md.
 title: Fill the primary's disk
 description: The primary's Postgres runs out of disk space.
-topology: { steering: glb, commit: quorum, disk: 512MiB }
+topology: { steering: glb, commit: quorum, disks: 512MiB }
 objectives: { rto: 20s, rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }
 method:

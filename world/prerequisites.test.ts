@@ -47,14 +47,3 @@ test('reports each unmet prerequisite with a fix', () => {
   )
   assert.ok(findings.every(({ fix }) => fix !== null))
 })
-
-test('in-memory disks count as memory, and may take at most half of it', () => {
-  const check = (diskGiB: number, memoryGiB: number): string => {
-    const topology = { ...topologyWith(standardLayout), disk: diskGiB * gibibyte }
-    return problems({ ...engine, memoryBytes: memoryGiB * gibibyte }, topology, true).join()
-  }
-  assert.match(check(64, 4), /need 384 GiB$/)
-  assert.match(check(7, 24), /need 42 GiB$/)
-  assert.match(check(0.5, 3), /need 4\.2 GiB$/)
-  assert.equal(check(0.5, 5), '')
-})

@@ -123,18 +123,13 @@ function engineFindings({ product, version, endpoint }: Engine): readonly Findin
 
 export function checkMemory(memoryBytes: number, topology: Topology, sites = topology.regions, isHub = true): Finding {
   let processBytes = (isHub ? testbedMemoryGiB : remoteMemoryGiB) * gibibyte
-  let tmpfsBytes = 0
   for (const service of listServices(topology)) {
     const region = topology.regions.find((name) => name === service.site)
     const isLocal = region === undefined ? isHub : sites.includes(region)
     if (!isLocal) continue
     processBytes += Math.ceil((service.memoryGiB ?? 0) * gibibyte)
-    tmpfsBytes += service.tmpfsBytes ?? 0
   }
-  // An untrusted runbook can size and fill these disks, so they get at most half of the memory.
-  const neededMemory = Math.max(processBytes + tmpfsBytes, 2 * tmpfsBytes)
-  const memoryFix = `${tmpfsBytes > 0 ? 'lower topology.disk, which is kept in memory, or ' : ''}give Docker or the machine more memory`
-  return checkCapacity('memory for containers', memoryBytes, neededMemory, memoryFix)
+  return checkCapacity('memory for containers', memoryBytes, processBytes, 'give Docker or the machine more memory')
 }
 
 function checkCapacity(resource: string, availableBytes: number, neededBytes: number, fix: string): Finding {

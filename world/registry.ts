@@ -74,7 +74,3 @@ export function imagesOf(topology: Topology): readonly string[] {
 export function userImagesOf(topology: Topology): readonly string[] {
   return [...new Set(listServices(topology).flatMap(({ userImage }) => userImage ?? []))]
 }
-
-export function hasTmpfsDisks(topology: Topology): boolean {
-  return listServices(topology).some(({ tmpfsBytes = 0 }) => tmpfsBytes > 0)
-}

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import type { FaultSpec } from '#protocol/faults.ts'
-import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { ap } from '#test/fixtures/layouts.ts'
 import { skipPauses } from '#test/fixtures/skip-pauses.ts'
@@ -12,27 +11,6 @@ import { parseFault } from '../fault-schema.ts'
 import { faultOf } from '../library.ts'
 
 const spec = (options: object): FaultSpec => parseFault({ id: 'x', ...options })
-const answering = { state: 'standby', responsive: true }
-
-function stubAgentStatus(world: FakeWorld, region: string, overrides: object): void {
-  world.responses.set(`postgres.${region}`, [{ ...agent, ...overrides, region }])
-}
-const agent = {
-  incarnation: 'one',
-  state: 'standby',
-  promised: 1,
-  consistent: true,
-  disk: 'disk-1',
-  empty: false,
-  position: null,
-  history: [],
-  following: null,
-  streaming: true,
-  epochCommitted: false,
-  followers: [],
-  responsive: true,
-  systemIdentifier: '1',
-}
 
 void describe('limits', () => {
   const starved = spec({ kind: 'cpu-starvation', target: 'app.a, app.b', share: 0.1 })
@@ -128,46 +106,6 @@ void describe('limits', () => {
       return error instanceof FaultImpossible && error.message.includes('no control groups')
     })
     assert.deepEqual([world.ledger, [...world.limits]], [[], []])
-  })
-})
-
-void describe('a full disk', () => {
-  const full = spec({ kind: 'disk-full', target: 'postgres.b' })
-  function worldWithDisks(): FakeWorld {
-    const world = createFakeWorld()
-    return Object.assign(world, { topology: referenceTopology.parse({ disk: '512MiB' }) })
-  }
-
-  void test('is refused with a hint if the topology has no dedicated disks', async () => {
-    await assert.rejects(injectFault(createFakeWorld(), 'drill', full), (error) => {
-      return error instanceof FaultImpossible && error.message.includes('disk: 512MiB')
-    })
-  })
-
-  void test('is filled and emptied from the WAN container, and healing restarts Postgres', async () => {
-    const world = worldWithDisks()
-    let isFull = false
-    world.onExec = (container, argv) => {
-      assert.equal(container, 'wan')
-      const script = argv.join(' ')
-      if (script.includes('/dev/zero of=firedrill-filler')) isFull = true
-      if (script.includes('rm -f firedrill-filler')) isFull = false
-      if (script.includes('bs=1 count=1')) return isFull ? 'No space left on device\nfree 0' : 'free 9'
-      return isFull ? 'free 0' : 'free 9\nemptied'
-    }
-    const { entry } = await injectFault(world, 'drill', full)
-    assert.match(await proveFault(world, entry), /writing one more byte fails/)
-    world.setState('postgres.b', 'exited')
-    stubAgentStatus(world, 'b', answering)
-    assert.match(await healFault(world, entry), /its disk has free space, and Postgres is back/)
-    assert.deepEqual([world.stateOf('postgres.b'), isFull], ['running', false])
-  })
-
-  void test('is not proven while a byte can still be written', async () => {
-    const world = worldWithDisks()
-    world.onExec = () => 'free 12'
-    const { entry } = await injectFault(world, 'drill', full)
-    await assert.rejects(proveFault(world, entry), FaultUnproven)
   })
 })
 

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { parseFault } from '#chaos/fault-schema.ts'
 import { type Target, targetName } from '#protocol/service.ts'
+import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { FaultUnproven, NothingToBreak } from '../fault.ts'
 import { healFault, injectFault, proveFault } from '../inject.ts'
@@ -21,49 +22,32 @@ function withExec(world: FakeWorld, answer: (command: string) => Partial<ExecRes
     },
   }
 }
-const acts = (world: FakeWorld): readonly string[] => world.done.filter((each) => /^(exec|kill|start)/.test(each))
+const acts = (world: FakeWorld): readonly string[] => world.done.filter((each) => /^(wipe|kill|start)/.test(each))
+const withDisks = referenceTopology.parse({ disks: '1GiB' })
 const lost = parseFault({ id: 'x', kind: 'kafka-loss', target: 'kafka.a' })
 const kept = parseFault({ id: 'x', kind: 'kafka-loss', target: 'kafka.a', data: 'kept' })
 const empty = parseFault({ id: 'x', kind: 'redis-empty', target: 'redis.b' })
 const member = parseFault({ id: 'x', kind: 'etcd-loss', target: 'etcd.b' })
 
-void test('kafka-loss moves the data away before the kill, and only with data: lost', async () => {
+void test('kafka-loss erases the disk after the kill, and only with data: lost', async () => {
   for (const [spec, wanted] of [
-    [lost, ['exec kafka.a', 'kill kafka.a']],
+    [lost, ['kill kafka.a', 'wipe disks kafka.a']],
     [kept, ['kill kafka.a']],
   ] as const) {
-    const world = withExec(createFakeWorld(), () => ({}))
+    const world = createFakeWorld(withDisks)
     const { entry } = await injectFault(world, 'drill', spec)
     assert.deepEqual(acts(world), wanted)
     assert.match(await proveFault(world, entry), /nothing listens at port 9092 of kafka\.a/)
   }
 })
 
-void test('healing kills and restarts a broker that was left running without its data', async () => {
-  const world = withExec(createFakeWorld(), (command) => ({ exitCode: command.includes('[ -d ') ? 1 : 0 }))
-  const { entry } = await injectFault(world, 'drill', lost)
-  world.setState('kafka.a', 'running')
-  world.done.length = 0
-  await faultOf({ stack: 'reference' }, 'kafka-loss').heal(world, entry)
-  assert.deepEqual(acts(world).slice(0, 3), ['exec kafka.a', 'kill kafka.a', 'start kafka.a'])
-})
-
-void test('a broker that has its disk is not killed by heal', async () => {
-  const world = withExec(createFakeWorld(), () => ({}))
-  const { entry } = await injectFault(world, 'drill', lost)
-  await faultOf({ stack: 'reference' }, 'kafka-loss').heal(world, entry)
-  world.done.length = 0
-  await faultOf({ stack: 'reference' }, 'kafka-loss').heal(world, entry)
-  assert.ok(acts(world).every((each) => !each.startsWith('kill')))
-})
-
 void test('a fault is refused if no target is running', async () => {
   for (const [spec, name] of [
-    [lost, 'kafka.a'],
+    [kept, 'kafka.a'],
     [empty, 'redis.b'],
     [member, 'etcd.b'],
   ] as const) {
-    const world = createFakeWorld()
+    const world = createFakeWorld(withDisks)
     world.setState(name, 'exited')
     await assert.rejects(injectFault(world, 'drill', spec), NothingToBreak)
     assert.deepEqual(world.ledger, [])

@@ -210,10 +210,11 @@ function activitiesOf(topology: Topology, { entry, goneNs }: KnownFault): readon
   // Only Docker can kill the first process of a container that has no init process.
   const killed = kind === 'process-crash' ? services.filter(({ pod }) => pod !== undefined) : []
   const pods = kind === 'power-loss' ? services.map(namespaceOwner) : []
+  const remounted = kind === 'disk-error' ? services : []
   const healSpan = { ...span, fromNs: BigInt(healingNs) }
   const isSurvivable = sparesProcesses(topology, kind)
   // A container that exits after the heal has started it again has failed to start.
-  const isRestarting = healing === true && ['container-kill', 'power-loss'].includes(kind)
+  const isRestarting = healing === true && ['container-kill', 'disk-loss', 'power-loss'].includes(kind)
   const exitSpan = isRestarting ? { ...span, toNs: healSpan.fromNs } : span
   return [
     ...claimed,
@@ -221,7 +222,7 @@ function activitiesOf(topology: Topology, { entry, goneNs }: KnownFault): readon
     { ...span, containers: killed.map(targetName), actions: ['kill'] },
     ...(healing === true
       ? [
-          { ...healSpan, containers: pods.map(targetName), actions: ['kill'] },
+          { ...healSpan, containers: [...pods, ...remounted].map(targetName), actions: ['kill'] },
           { ...healSpan, containers: [...services, ...pods].map(targetName), actions: ['update'] },
         ]
       : []),

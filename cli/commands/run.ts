@@ -20,7 +20,6 @@ import { EnvironmentError } from '#runtime/errors.ts'
 import { RunbookInvalid } from '#harness/runbook/problems.ts'
 import { projectRunbooks } from '../project.ts'
 import { canPrompt, promptYesNo } from '../prompt.ts'
-import { checkDiskMemory } from '../disk-memory.ts'
 import { readExistingTopology } from '../existing-topology.ts'
 import { writeJunitError } from '../output-file.ts'
 import { outOption, requireWritableOut } from '../out-option.ts'
@@ -165,9 +164,7 @@ async function loadAll(
       'specify a runbook or --all; ./firedrill list runbooks shows the built-in runbooks, and ./firedrill init creates one for your compose file',
     )
   const { valid, problems } = await loadRunbooks(wanted, loadOptions)
-  const oversized = await Array.fromAsync(valid, ({ file, runbook }) => checkDiskMemory(file, runbook.topology))
-  const allProblems = [...problems, ...oversized.flat()]
-  if (allProblems.length > 0) throw new RunbookInvalid(allProblems)
+  if (problems.length > 0) throw new RunbookInvalid(problems)
   return valid
 }
 

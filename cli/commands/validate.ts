@@ -5,7 +5,6 @@ import { loadTopology, topologyNotes } from '#harness/runbook/topology-file.ts'
 import { loadRunbooks, shippedRunbooks } from '#harness/runbook/validate.ts'
 import { EnvironmentError, environmentExitCode } from '#runtime/errors.ts'
 import { RunbookInvalid } from '#harness/runbook/problems.ts'
-import { checkDiskMemory } from '../disk-memory.ts'
 import { projectRunbooks, yamlFilesIn } from '../project.ts'
 import { print, printNotice } from '../shared.ts'
 import { addTopologyFile, runbookSettingOption, topologyFromOptions } from '../topology-options.ts'
@@ -54,15 +53,12 @@ async function validateFiles(names: readonly string[], options: ValidateOptions)
   if (names.length === 0 && options.topology !== undefined) {
     const topology = await topologyFromOptions(options)
     for (const note of topologyNotes(topology)) printNotice(note)
-    const problems = await checkDiskMemory(options.topology, topology)
-    return { validFiles: problems.length === 0 ? [options.topology] : [], problems }
+    return { validFiles: [options.topology], problems: [] }
   }
   const topology = options.topology === undefined ? undefined : await loadTopology(options.topology)
   const files = (await Promise.all(names.map(expandFolder))).flat()
   const { valid, problems } = await loadRunbooks(files, { ...options, topology, canApprove: true })
-  const oversized = await Array.fromAsync(valid, ({ file, runbook }) => checkDiskMemory(file, runbook.topology))
-  const validFiles = valid.filter((_, index) => oversized[index]?.length === 0).map(({ file }) => file)
-  return { validFiles, problems: [...problems, ...oversized.flat()] }
+  return { validFiles: valid.map(({ file }) => file), problems }
 }
 
 function toFailedResult(error: unknown): ValidationResult {

@@ -62,18 +62,17 @@ void test('a loss excuses a later abort, but neither an earlier one nor a safety
   assert.deepEqual(statuses('9000000000'), ['unknown', 'fail'])
 })
 
-void test('loses-host must name a host of a topology with persistent disks', async () => {
+void test('loses-host must name a host of the topology', async () => {
   const text = await readFile(new URL('../../test/fixtures/host-loss.yaml', import.meta.url), 'utf8')
-  const parse = (host: string, more = {}) =>
+  const parse = (host: string) =>
     parseRunbook('book.yaml', text, {
-      topology: { hosts: { a: host }, ...more },
+      topology: { hosts: { a: host } },
       set: [],
       canApprove: true,
       allowExec: true,
     })
   parse('lab-2')
   assert.throws(() => parse('lab-3'), /no region runs on lab-2/)
-  assert.throws(() => parse('lab-2', { disk: '512MiB' }), /kept in memory/)
 })
 
 /** Each reading of the clock advances it by 10 s. */

@@ -58,10 +58,10 @@ void test('settings use runbook syntax', () => {
     describeTopology(topology, describeStack(topology).summary),
     /^pattern active-passive; steering glb; commit quorum; home a; fence-path in-band$/,
   )
-  const async = { ...topology, commit: 'async', steering: { mode: 'dns', ttl: '5s' }, disk: 2 ** 29 } as const
+  const async = { ...topology, commit: 'async', steering: { mode: 'dns', ttl: '5s' }, disks: 2 ** 29 } as const
   assert.match(
     describeTopology(async, describeStack(async).summary),
-    /steering mode:dns,ttl:5s; .*max-loss 5\.00 s; accept-data-loss false; .*disk 512 MiB$/,
+    /steering mode:dns,ttl:5s; .*max-loss 5\.00 s; accept-data-loss false; .*disks 512 MiB$/,
   )
 })
 

@@ -15,7 +15,7 @@ void test('a conflict with a pattern names the pattern, not the settings that it
   for (const [setting, expected] of [
     ['topology.app=my-app', /active-active needs one database per region.*\(my-app\).*Remove topology\.app/],
     ['topology.commit=async', /active-active does not support commit: async\. Set commit: quorum/],
-    ['topology.disk=256MiB', /^--set topology\.disk=256MiB: .*with pattern active-active .*at least 768MiB/],
+    ['topology.disks=256MiB', /^--set topology\.disks=256MiB: .*pattern active-active.*at least 768MiB/],
   ] as const) {
     const message = problems(validRunbookYaml, ['topology.pattern=active-active', setting]).join('\n')
     assert.match(message, expected)

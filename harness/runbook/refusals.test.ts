@@ -9,7 +9,7 @@ void test('rejects values that a container or the WAN would reject, and accepts 
   const slow = (delay: string): string => `fault: { id: slow, kind: link-degrade, target: 'a <-> b', delay: ${delay} }`
   const check = (set: string, method = 'hold: 1s'): string => problems({ method: [method] }, [set]).join('\n')
   assert.match(check('topology.steering={ mode: dns, ttl: 500ms }'), /topology\.steering\.ttl: expected whole seconds/)
-  assert.match(check('topology.disk=65GiB'), /topology\.disk: expected .*64GiB/)
+  assert.match(check('topology.disks=64MiB'), /topology\.disks: .*at least 256MiB/)
   assert.match(check('load.seed=1', slow('2m')), /method\[0\]\.fault\.delay: expected .*60s/)
   assert.equal(check('topology.max-loss=0s'), '')
 })

@@ -17,7 +17,7 @@ import {
   type Path,
   precedes,
 } from '#protocol/runbook-steps.ts'
-import { hasTmpfsDisks, standbyClaims } from '#world/registry.ts'
+import { standbyClaims } from '#world/registry.ts'
 import { loadFromAreas } from '#protocol/data-set.ts'
 import { conflictWithStack } from '#chaos/conflicts.ts'
 import { unsupportedInFault } from './capabilities.ts'
@@ -99,8 +99,6 @@ function stepProblems({ path, step }: LeafStep, topology: Topology, permissions:
     if (path[0] === 'rollback') refuse('a rollback cannot lose a host. Move this step to the method.')
     if (topology.hosts !== 'auto' && !Object.values(topology.hosts ?? {}).includes(host))
       refuse(`no region runs on ${host}. Use a Docker context from the topology's "hosts".`)
-    if (hasTmpfsDisks(topology))
-      refuse('losing the host would erase its database, because topology.disk is kept in memory. Remove "disk".')
   }
   if (step.fault !== undefined) {
     problems.push(...faultProblems(topology, [...path, 'fault'], nominalTarget(topology, step.fault)))

@@ -162,7 +162,7 @@ function generateRunbook(random: SeededRandom): string {
     home: random.pick(['a', 'b', 'c']),
     steering: random.pick(['glb', { mode: 'dns', ...maybe(random, 'ttl', durations) }]),
     ...maybe(random, 'max-loss', durations),
-    ...maybe(random, 'disk', sizes),
+    ...maybe(random, 'disks', sizes),
     'accept-data-loss': random.withProbability(0.5),
     'fence-path': random.pick(['in-band', 'out-of-band']),
   }
@@ -183,12 +183,11 @@ function generateRunbook(random: SeededRandom): string {
 
 function topologyRuns(runbook: Runbook): void {
   const { topology } = referenceRunbook(runbook)
-  const { services, volumes } = referenceComposeFile(topology)
+  const { services } = referenceComposeFile(topology)
   const variables = environmentOf(services['wan'])
   for (const site of sitesOf(topology)) loadSiteConfig({ ...variables, FIREDRILL_SITE: site })
   loadWorldConfig(variables)
   assert.deepEqual(readTopology(Object.entries(variables).map(([name, value]) => `${name}=${value}`)), topology)
-  if (topology.disk !== null) assert.match(JSON.stringify(volumes), /"o":"size=\d+,mode=0755"/)
 }
 
 function loadRuns(runbook: Runbook, random: SeededRandom): void {

@@ -69,12 +69,6 @@ const mistakes: readonly (readonly [string, string, string, string])[] = [
     `book.yaml:7:32: method[1].fault.kind: expected a supported fault kind (disk-read-only is not supported: ${unsupportedFaults['disk-read-only']}), found "disk-read-only"`,
   ],
   [
-    'disk-full without a disk size',
-    'kind: power-loss, target: region a',
-    'kind: disk-full, target: postgres.a',
-    'book.yaml:7:32: method[1].fault.kind: disk-full needs a topology with a disk size, such as disk: 512MiB.',
-  ],
-  [
     'a heal of an unknown fault',
     'heal: outage',
     'heal: other',

@@ -29,8 +29,8 @@ export interface SiteContainer extends SiteService {
   /** Overrides the defaults. */
   readonly settings: ComposeEntry & { readonly environment?: Readonly<Record<string, string>> }
   readonly hasSecrets: boolean
-  /** The settings of its volume, which is mounted at /var/lib/firedrill/SERVICE. */
-  readonly disk?: ComposeEntry
+  /** True if it has a volume, which is mounted at /var/lib/firedrill/SERVICE. */
+  readonly hasVolume?: boolean
 }
 
 /** With the 1 MiB young generation of the other services, a busy server spends 10% of its time collecting garbage. */
@@ -116,13 +116,10 @@ export function siteComposeFile(
     const environment = { ...nets, ...settings.environment }
     const entry = { ...settings, environment, ...networkSettings(plan, hosts[`hosts-${site}`], container) }
     const volumes = container.hasSecrets ? [secretsMount] : []
-    if (container.disk) volumes.push(`${composeKey(container)}:/var/lib/firedrill/${service}`)
+    if (container.hasVolume) volumes.push(`${composeKey(container)}:/var/lib/firedrill/${service}`)
     return volumes.length > 0 ? { ...entry, volumes } : entry
   }
-  const volumeOf = ({ site, role, disk }: SiteContainer) => ({
-    labels: { [siteLabel]: site, [roleLabel]: role },
-    ...disk,
-  })
+  const volumeOf = ({ site, role }: SiteContainer) => ({ labels: { [siteLabel]: site, [roleLabel]: role } })
   return {
     origins: stack.origins,
     fragments: {
@@ -155,7 +152,7 @@ export function siteComposeFile(
       },
     })),
     volumes: Object.fromEntries(
-      containers.flatMap((container) => (container.disk ? [[composeKey(container), volumeOf(container)]] : [])),
+      containers.flatMap((container) => (container.hasVolume ? [[composeKey(container), volumeOf(container)]] : [])),
     ),
   }
 }

@@ -15,7 +15,7 @@ import { maxCommitWaitMs } from './settings.ts'
 type Hosts = Readonly<Record<string, Partial<SiteContainer>>>
 
 const busProcess = (name: string) => ({ command: ['node', `services/multi-writer/bus/${name}-main.ts`] })
-const store = (image: 'postgres' | 'redis' | 'kafka') => ({ image, port: servicePorts[image], disk: {} })
+const store = (image: 'postgres' | 'redis' | 'kafka') => ({ image, port: servicePorts[image], hasVolume: true })
 
 function regionHosts(topology: MultiWriterTopology, region: Region): Hosts {
   const environment = { FIREDRILL_SOURCES: otherRegions(topology, region).join(' ') }

@@ -47,7 +47,7 @@ function formatSetting([name, value]: readonly [string, unknown]): string {
       .map(([component, regions = []]) => `${component} in ${regions.join(',') || 'no region'}`)
       .join('; ')
   if (typeof value !== 'number') return `${name} ${formatSettingValue(value)}`
-  return `${name} ${name === 'disk' ? `${value / 2 ** 20} MiB` : formatMs(value)}`
+  return `${name} ${name === 'disks' ? `${value / 2 ** 20} MiB` : formatMs(value)}`
 }
 
 export function describeReference(topology: ReferenceTopology): StackDescription {

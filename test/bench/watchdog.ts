@@ -111,7 +111,7 @@ export async function measureCleanup(
 }
 
 /** Topology settings that the disk and backup faults require. */
-export const watchdogTopology = { disk: '512MiB', backups: true }
+export const watchdogTopology = { disks: '512MiB', backups: true }
 
 function drillText(world: ReferenceWorld, kind: string): string {
   const { home, commit, steering } = world.topology

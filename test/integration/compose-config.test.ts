@@ -30,8 +30,8 @@ interface Effective {
 for (const settings of [
   {},
   { commit: 'async', 'max-loss': '0s', steering: { mode: 'dns', ttl: '0s' }, 'accept-data-loss': true },
-  { home: 'c', steering: { mode: 'dns', ttl: '24h' }, 'max-loss': '24h', 'fence-path': 'out-of-band', disk: '64GiB' },
-  { 'max-loss': '33.3s', steering: 'anycast-glb', disk: '0.3GiB' },
+  { home: 'c', steering: { mode: 'dns', ttl: '24h' }, 'max-loss': '24h', 'fence-path': 'out-of-band' },
+  { 'max-loss': '33.3s', steering: 'anycast-glb', disks: '0.3GiB' },
 ])
   test(`compose and every container accept ${JSON.stringify(settings)}`, async () => {
     const folder = await mkdtemp(join(tmpdir(), 'firedrill-compose-'))
@@ -57,7 +57,6 @@ for (const settings of [
         assert.equal(labels?.['firedrill.made'], 'x')
       }
       for (const name of ['wan', 'postgres-b']) assert.match(String(services[name]?.mem_limit), /^[1-9]/, name)
-      if (wanted.disk !== null) assert.equal(volumes['postgres-a']?.driver_opts?.o, `size=${wanted.disk},mode=0755`)
     } finally {
       await rm(folder, { recursive: true })
     }

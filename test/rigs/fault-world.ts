@@ -6,7 +6,7 @@ import type { DockerWorld } from '#world/docker/docker-world.ts'
 import { acquireSharedWorld } from './take-world.ts'
 
 export function acquireFaultWorld(): Promise<DockerWorld> {
-  const settings = ['backups=true', 'attachments=true', 'disk=512MiB'].flatMap((setting) => ['--set', setting])
+  const settings = ['backups=true', 'attachments=true', 'disks=512MiB'].flatMap((setting) => ['--set', setting])
   return acquireSharedWorld('--steering', 'dns', ...settings)
 }
 

@@ -265,17 +265,12 @@ test('anchors and quoting preserve every value in YAML 1.1 and 1.2', () => {
     dns: [],
     user: null,
   }
-  const { fragments = {}, ...generated } = referenceComposeFile(referenceTopology.parse({ disk: '256MiB' }))
+  const { fragments = {}, ...generated } = referenceComposeFile(referenceTopology.parse({}))
   const expected = { ...generated, services: { ...generated.services, odd }, configs: { one: { file: '/one' } } }
   for (const version of ['1.1', '1.2'] as const) {
     const parsed = parse(composeYaml({ ...expected, fragments }), { version, merge: true, maxAliasCount: -1 }) as object
     assert.deepEqual(Object.fromEntries(Object.entries(parsed).filter(([key]) => !key.startsWith('x-'))), expected)
   }
-})
-
-void test('an in-memory disk raises the memory limit of its writers by its size', () => {
-  const { services } = referenceComposeFile(referenceTopology.parse({ disk: '0.3GiB' }))
-  assert.partialDeepStrictEqual(services, { wan: { mem_limit: '1434m' }, 'postgres-a': { mem_limit: '2356m' } })
 })
 
 test('the WAN is the only DNS server of every container in a site', async () => {

@@ -7,7 +7,7 @@ import { b, c } from '#test/fixtures/layouts.ts'
 import { splitByHost, type WorldFile } from './split-file.ts'
 
 const swarm = { hosts: [{ name: 'lab', nodeId: 'n', sites: [b, c] }], underlayMtu: 1420, mtu: 1370 }
-const topology = { ...referenceTopology.parse({ disk: '256MiB', hosts: 'auto', encrypted: true }), swarm }
+const topology = { ...referenceTopology.parse({ hosts: 'auto', encrypted: true }), swarm }
 const whole = referenceComposeFile(topology) as unknown as WorldFile
 const { files, overlays } = splitByHost(whole, topology, swarm, 'project')
 const [hub, lab] = [files.get(undefined)!, files.get('lab')!]
@@ -42,11 +42,11 @@ void test('site networks stay local, and all networks have the MTU of the overla
   })
 })
 
-void test("an uplink mounts its regions' disks, but not the WAN's state, and publishes no port", () => {
+void test("an uplink mounts the secrets, but not the WAN's state, and publishes no port", () => {
   const { volumes, ports, environment } = lab.services['uplink-lab']!
   assert.deepEqual(
     (volumes as string[]).map((each) => each.split(':')[0]),
-    ['secrets', 'postgres-b', 'postgres-c'],
+    ['secrets'],
   )
   assert.deepEqual([ports, 'postgres-b' in hub.volumes], [[], false])
   const { containers } = transitNetwork.parse(JSON.parse(environment!['FIREDRILL_TRANSIT']!)).uplinks[0]!

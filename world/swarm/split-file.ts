@@ -96,10 +96,7 @@ export function splitByHost(file: WorldFile, topology: Topology, swarm: SwarmPla
     const local = pick(wan.networks ?? {}, (key) => hostOf(networks[key]!) === host)
     const toTransit = { transit: { ipv4_address: uplink?.address ?? transit.wan } }
     const environment = { ...wan.environment, FIREDRILL_TRANSIT: JSON.stringify(transit) }
-    const volumes = (wan.volumes ?? []).filter((mount) => {
-      const volume = file.volumes[sourceOf(mount)]!
-      return siteLabel in volume.labels ? hostOf(volume) === host : host === undefined || sourceOf(mount) !== 'wan'
-    })
+    const volumes = (wan.volumes ?? []).filter((mount) => host === undefined || sourceOf(mount) !== 'wan')
     if (host === undefined) return { wan: { ...wan, environment, volumes, networks: { ...local, ...toTransit } } }
     const toSites = mapValues(local, (each) => ({ ipv4_address: each.ipv4_address!.replace(/\d+$/, `${uplinkOctet}`) }))
     return {

@@ -5,6 +5,6 @@ import { z } from 'zod'
 export const redisMemoryUsage = z.object({ usedBytes: z.number(), limitBytes: z.number() })
 export type RedisMemoryUsage = z.infer<typeof redisMemoryUsage>
 
-/** GET /disk on an agent: the file system of its Postgres volume. This is Docker's disk unless the topology sets `disk`. */
+/** GET /disk on an agent: the file system of its Postgres volume. This is Docker's disk unless the topology sets `disks`. */
 export const diskCapacity = z.object({ freeBytes: z.number(), sizeBytes: z.number() })
 export type DiskCapacity = z.infer<typeof diskCapacity>

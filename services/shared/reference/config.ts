@@ -47,7 +47,6 @@ export type WorldConfig = AddressPlan &
     fencePath: ReferenceTopology['fence-path']
     streamAhead: boolean
     cacheLifetimeMs: number
-    diskBytes: number | null
     timelineWaitMs: number
     /** The libfaketime variables, to pass to child processes that do not inherit the environment. */
     clock: Readonly<Record<string, string>>
@@ -81,7 +80,6 @@ export function loadWorldConfig(source?: Variables): WorldConfig {
     fencePath: topology['fence-path'],
     streamAhead: topology['stream-ahead'],
     cacheLifetimeMs: cacheLifetimeMs(topology),
-    diskBytes: topology.disk,
     timelineWaitMs: readVariables(environment, source).FIREDRILL_TIMELINE_LOOK_MS,
     nets: config.addressPlan.nets,
     secretsFile: config.secretsFile,

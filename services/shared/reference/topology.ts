@@ -12,16 +12,8 @@ import { type Region, regionName } from '#protocol/sites.ts'
 import { statedSteering } from '#protocol/steering/settings.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { mapStores, storeNames } from './stores.ts'
-import { drillMs, durationWithin, memorySize } from '#protocol/values.ts'
+import { drillMs, durationWithin } from '#protocol/values.ts'
 import { diskSettings } from '#protocol/disks.ts'
-
-/** Space for two copies of a new cluster during a rebuild, plus retained WAL. */
-export const minDiskBytes = 256 * 2 ** 20
-/** The size of each Postgres disk, which is allocated in the host's memory. */
-const diskBytes = z
-  .number()
-  .min(minDiskBytes, 'expected a disk of at least 256MiB')
-  .max(64 * 2 ** 30, 'expected a disk of at most 64GiB (it is kept in memory)')
 
 /** Milliseconds of replication lag. 0: nothing may be lost. */
 const maxLossMs = drillMs.min(0)
@@ -120,10 +112,6 @@ export const referenceTopology = z.strictObject({
   'stream-ahead': z.boolean().default(true).meta({
     description:
       'Let agents request WAL from a new primary before Postgres does, which saves round trips during a failover. Set to false for standard Postgres behavior.',
-  }),
-  disk: memorySize.pipe(diskBytes).nullable().default(null).meta({
-    description:
-      'Give each Postgres an in-memory disk of this size, such as `256MiB`. Required by the `disk-full` fault. By default Postgres uses the host disk without a limit.',
   }),
   ...diskSettings.shape,
   ...hostSettings.shape,

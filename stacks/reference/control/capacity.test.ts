@@ -20,13 +20,13 @@ function capacityWith(change: Partial<RegionCapacity>): WorldCapacity {
 }
 
 void test('reports a nearly full Redis or dedicated disk, but no new or unreachable one', () => {
-  const report = (change: Partial<RegionCapacity>, disk: number | null = gibibyte) =>
-    describeNearlyFullStores(capacityWith(change), { disk }).join()
+  const report = (change: Partial<RegionCapacity>, topology: { disks?: number } = { disks: gibibyte }) =>
+    describeNearlyFullStores(capacityWith(change), topology).join()
   const redis = { usedBytes: 240 * 2 ** 20, limitBytes: redisLimitBytes }
   const disk = { freeBytes: 2 ** 20, sizeBytes: gibibyte }
   assert.equal(report({ redis }), 'Redis of region b uses 240 MB of 256 MB')
   assert.equal(report({ disk }), 'the disk of Postgres in region b has 1 MB free')
-  assert.deepEqual([report({}), report({ redis: null, disk: null }), report({ disk }, null)], ['', '', ''])
+  assert.deepEqual([report({}), report({ redis: null, disk: null }), report({ disk }, {})], ['', '', ''])
 })
 
 void test('reports a Redis that filled up during a drill', () => {

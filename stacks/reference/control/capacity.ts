@@ -39,7 +39,7 @@ const minFreeDiskBytes = 64 * 2 ** 20
 /** A full store would cause failures that have nothing to do with a drill's faults. */
 export function describeNearlyFullStores(
   capacity: WorldCapacity,
-  topology: Pick<ReferenceTopology, 'disk'>,
+  topology: Pick<ReferenceTopology, 'disks'>,
 ): readonly string[] {
   const messages: string[] = []
   for (const [region, { redis, disk }] of Object.entries(capacity)) {
@@ -48,7 +48,7 @@ export function describeNearlyFullStores(
         `Redis of region ${region} uses ${formatMegabytes(redis.usedBytes)} of ${formatMegabytes(redis.limitBytes)}`,
       )
     // Docker's own disk may be full for reasons that a new world does not remove.
-    if (topology.disk !== null && disk !== null && disk.freeBytes < minFreeDiskBytes)
+    if (topology.disks !== undefined && disk !== null && disk.freeBytes < minFreeDiskBytes)
       messages.push(`the disk of Postgres in region ${region} has ${formatMegabytes(disk.freeBytes)} free`)
   }
   return messages

@@ -15,8 +15,7 @@ import {
   withSteering,
 } from '#services/shared/site-containers.ts'
 import { servicePorts } from '#services/shared/ports.ts'
-import type { ComposeEntry, StackComposeFile, WorldAllocation } from '#protocol/compose-file.ts'
-import { defaultMemoryMiB } from '#protocol/capacity.ts'
+import type { StackComposeFile, WorldAllocation } from '#protocol/compose-file.ts'
 import type { Service } from '#protocol/service.ts'
 import type { RegionHost } from '#services/shared/reference/host-numbers.ts'
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
@@ -34,19 +33,6 @@ function imageOf(host: Host): string {
 
 /** Redis, Kafka and etcd cannot have libfaketime preloaded (docs/decisions/013). */
 const lateClock = { ...clock, LD_PRELOAD: '/usr/local/lib/clock/late-faketime.so' }
-
-/**
- * Where the WAN mounts a region's size-limited Postgres volume. A tmpfs disappears with its last mount, so this keeps
- * the data while Postgres is down, and lets `disk-full` free it.
- */
-export function diskFolder(region: string): string {
-  return `/var/lib/firedrill/disks/${region}`
-}
-
-/** A tmpfs disk counts as memory of the writer, which must not be killed when its disks are full. */
-function memoryLimit({ disk }: ReferenceTopology, ownMiB: number, diskCount: number): ComposeEntry {
-  return { mem_limit: `${ownMiB + Math.ceil((diskCount * (disk ?? 0)) / 2 ** 20)}m` }
-}
 
 function appSettings(topology: ReferenceTopology, region: Region): Settings {
   const database = {
@@ -74,7 +60,7 @@ function hostSettings(topology: ReferenceTopology, { service, site }: ReferenceS
     postgres: {
       stop_grace_period: '5s',
       shm_size: '128m',
-      ...memoryLimit(topology, fullMemoryMiB('postgres'), 1),
+      mem_limit: `${fullMemoryMiB('postgres')}m`,
       // The agent starts and signals Postgres as another user, manages that user's files, and tunes the route.
       cap_add: ['CHOWN', 'DAC_OVERRIDE', 'FOWNER', 'KILL', 'NET_ADMIN', 'SETGID', 'SETUID'],
       sysctls: walSysctls,
@@ -105,15 +91,12 @@ function container(topology: ReferenceTopology, definition: ReferenceService): S
     ...definition,
     image: imageOf(service),
     settings: hostSettings(topology, definition),
+    hasVolume: withDisk.includes(service),
     hasSecrets: withSecrets.includes(service),
     memoryGiB: memoryGiB(topology, service),
   }
   if (service === 'app' && topology.app !== null) return { ...common, userImage: topology.app }
-  if (service === 'postgres' && topology.disk !== null) {
-    const disk = { driver_opts: { type: 'tmpfs', device: 'tmpfs', o: `size=${topology.disk},mode=0755` } }
-    return { ...common, disk, tmpfsBytes: topology.disk }
-  }
-  return withDisk.includes(service) ? { ...common, disk: {} } : common
+  return common
 }
 
 export function containersOf(topology: ReferenceTopology): readonly SiteContainer[] {
@@ -134,16 +117,11 @@ export function originsOf(topology: ReferenceTopology): Origins {
 }
 
 export function referenceEntries(topology: ReferenceTopology, allocation: WorldAllocation): StackComposeFile {
-  const disks = topology.disk === null ? [] : topology.regions
   return siteComposeFile(topology, allocation, {
     containers: containersOf(topology),
     origins: originsOf(topology),
     siteRole: (site) => siteRole(topology, site),
-    wan: {
-      environment: { FIREDRILL_MODULE: 'services/wan/module.ts' },
-      ...(disks.length > 0 && memoryLimit(topology, defaultMemoryMiB, disks.length)),
-      volumes: disks.map((region) => `postgres-${region}:${diskFolder(region)}`),
-    },
+    wan: { environment: { FIREDRILL_MODULE: 'services/wan/module.ts' } },
   })
 }
 

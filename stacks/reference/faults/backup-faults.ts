@@ -13,7 +13,7 @@ import { servicesTarget } from '#protocol/faults.ts'
 import { regionOf } from '#protocol/fault-target.ts'
 import { listBackups, takeBackup } from '../control/backups.ts'
 import { queryObjectStore, readDamage, readObjectStoreStatus } from '../control/object-stores.ts'
-import { runShellScript } from './lost-disk.ts'
+import { runShellScript } from './stores.ts'
 import { runningTargets } from './stores.ts'
 import { ordersView, type ReferenceWorld } from '../control/data-set-view.ts'
 

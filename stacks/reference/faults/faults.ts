@@ -6,8 +6,7 @@ import { regionOf, servicesInTarget } from '#protocol/fault-target.ts'
 import { regionHosts } from '#services/shared/reference/host-numbers.ts'
 import { backupsDeleted, badBackup } from './backup-faults.ts'
 import { badDelete, badDeploy } from './operator-errors.ts'
-import { diskFull } from './disk-full.ts'
-import { diskLoss } from './disk-loss.ts'
+import { referenceDiskLoss } from './disk-loss.ts'
 import { etcdLoss } from './etcd-loss.ts'
 import { fenceBreak } from './fence-break.ts'
 import { kafkaLoss } from './kafka-loss.ts'
@@ -37,8 +36,7 @@ export const referenceFaults: readonly Fault<ReferenceTopology>[] = [
   processCrash,
   replicationLag,
   postgresCrash,
-  diskFull,
-  diskLoss,
+  referenceDiskLoss,
   referenceClockSkew,
   redisEmpty,
   redisHang,

@@ -1,32 +1,17 @@
 // Kills a region's Kafka broker, optionally with the loss of its disk.
-//
-// The data is moved away just before the kill, because commands cannot run in a stopped container. Only the old topic IDs
-// are kept, to verify that the restarted broker created new topics.
 import { z } from 'zod'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { copiesPartition, positionsReply } from '#services/shared/bridge.ts'
-import { topicPrefixOf } from '#services/shared/reference/data-set.ts'
-import { ordersTopic } from '#services/shared/reference/order.ts'
 import type { Region } from '#protocol/sites.ts'
 import { type Target, targetName } from '#protocol/service.ts'
-import { type Fault, FaultUnproven, servicesOf } from '#harness/plugin.ts'
+import { diskLoss, type Fault, FaultUnproven, servicesOf } from '#harness/plugin.ts'
 import { servicesTarget } from '#protocol/faults.ts'
 import { regionOf } from '#protocol/fault-target.ts'
 import { servicePorts } from '#services/shared/ports.ts'
-import { runShellScript } from './lost-disk.ts'
 import { type DataSetView, proveInEachDataSet, type ReferenceWorld } from '../control/data-set-view.ts'
 import { reachableRegions, readOrdersEndOffsets, storeLoss } from './stores.ts'
 
-const lossDetail = z.object({ data: z.enum(['kept', 'lost']) })
 const requestTimeoutMs = 2000
-
-const folder = '/var/lib/firedrill/kafka'
-const putAside = `set -e; cd ${folder}; rm -rf lost; mv data lost`
-const hasData = `[ -d ${folder}/data ]`
-const deleteOldData = `cd ${folder}; [ ! -d lost ] || find lost -type f ! -name partition.metadata -delete`
-/** Script that prints the old and the current ID of the orders topic, one per line. A missing ID gives an empty line. */
-const topicIds = ({ dataSet }: DataSetView): string =>
-  `cd ${folder}; for each in lost data; do grep -s topic_id $each/${topicPrefixOf(dataSet)}${ordersTopic}-0/partition.metadata || echo; done`
 
 async function listens(world: ReferenceWorld, target: Target): Promise<boolean> {
   try {
@@ -57,21 +42,21 @@ async function caughtUp(view: DataSetView, region: Region, running: ReadonlySet<
   return isCaughtUp ? `its bridge has caught up with ${sources.map((each) => `kafka.${each}`).join(' and ')}` : null
 }
 
-async function isBack(
-  view: DataSetView,
-  target: Target,
-  data: 'kept' | 'lost',
+/** Returns evidence once the broker has its topics and the events of the other regions; otherwise null. */
+export function checkBrokerRecovered(
+  world: ReferenceWorld,
+  broker: Target,
   running: ReadonlySet<string>,
 ): Promise<string | null> {
-  const region = regionOf(view.topology, target.site ?? '')
-  const own = await readOrdersEndOffsets(view, region)
-  if (own === null) return null
-  const [before = '', now = ''] = (await runShellScript(view.world, target, topicIds(view))).split('\n')
-  if (data === 'lost' && before === now) return null
-  const disk = data === 'lost' && before !== '' ? 'its orders topic was recreated' : 'its topics exist'
-  const filled = await caughtUp(view, region, running)
-  return filled === null ? null : `${targetName(target)} responds and ${disk}; ${filled}`
+  const region = regionOf(world.topology, broker.site ?? '')
+  return proveInEachDataSet(world, region, async (view) => {
+    if ((await readOrdersEndOffsets(view, region)) === null) return null
+    const filled = await caughtUp(view, region, running)
+    return filled === null ? null : `${targetName(broker)} responds and its topics exist; ${filled}`
+  })
 }
+
+const brokerLoss = storeLoss({ checkRecovered: checkBrokerRecovered })
 
 const options = {
   data: z
@@ -81,11 +66,7 @@ const options = {
 }
 
 export const kafkaLoss: Fault<ReferenceTopology, typeof options> = {
-  ...storeLoss({
-    disk: () => ({ putAside, hasData, deleteOldData }),
-    checkRecovered: (world, broker, running, { detail }) =>
-      proveInEachDataSet(world, broker.site, (view) => isBack(view, broker, lossDetail.parse(detail).data, running)),
-  }),
+  ...brokerLoss,
   kind: 'kafka-loss',
   target: servicesTarget(['kafka'], '"kafka.a"'),
   options,
@@ -95,6 +76,9 @@ export const kafkaLoss: Fault<ReferenceTopology, typeof options> = {
     spec.data === 'lost'
       ? `${spec.target} loses all events; writes continue, events wait in the outbox, and the broker is refilled from other regions`
       : `${spec.target} is down; writes continue, and events wait in the outbox until it restarts`,
+  needsDisks: true,
+  missingSetting: (topology) => diskLoss.missingSetting?.(topology) ?? null,
+  inject: (world, entry) => (entry.detail['data'] === 'lost' ? diskLoss : brokerLoss).inject(world, entry),
 
   async prove(world, { target }) {
     const targets = servicesOf(world.topology, target)

@@ -1,11 +1,18 @@
 // Queries and behavior shared by the Postgres, Kafka, Redis and etcd faults.
-import { type Fault, NothingToBreak, runningContainerNames, runningServicesOf, servicesOf } from '#harness/plugin.ts'
+import {
+  type Fault,
+  FaultUnproven,
+  NothingToBreak,
+  runningContainerNames,
+  runningServicesOf,
+  servicesOf,
+} from '#harness/plugin.ts'
 import { topicPrefixOf } from '#services/shared/reference/data-set.ts'
 import { otherElectors } from '#protocol/layout.ts'
 import { ordersTopic } from '#services/shared/reference/order.ts'
 import type { LinkClass, Region } from '#protocol/sites.ts'
 import { type KafkaSession, withTopicPrefix } from '#services/shared/clients/kafka.ts'
-import type { Target } from '#protocol/service.ts'
+import { type Target, targetName } from '#protocol/service.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { regionsDependingOn } from '#protocol/fault-target.ts'
 import {
@@ -21,11 +28,17 @@ import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { servicePorts } from '#services/shared/ports.ts'
 import type { AgentStatus } from '#services/shared/reference/agent.ts'
 import { type DataSetView, proveInEachDataSet, type ReferenceWorld } from '../control/data-set-view.ts'
-import { type LostDiskScripts, runShellScript, startAfterDiskLoss } from './lost-disk.ts'
 import { queryAgent } from '../control/view-world.ts'
 
 export interface OpenSession extends AsyncDisposable {
   readonly session: KafkaSession
+}
+
+/** Runs a script in a container and returns its stdout. @throws FaultUnproven if it fails */
+export async function runShellScript(world: ReferenceWorld, target: Target, script: string): Promise<string> {
+  const { exitCode, stdout, stderr } = await world.exec(target, ['sh', '-c', script])
+  if (exitCode !== 0) throw new FaultUnproven(`"${script}" failed in ${targetName(target)}: ${stderr.trim()}`)
+  return stdout
 }
 
 /** @throws NothingToBreak if no target is running */
@@ -81,8 +94,6 @@ export async function reachableRegions(
 }
 
 interface StoreLoss {
-  /** Shell scripts for a fault that may destroy the disk. */
-  readonly disk?: (target: Target) => LostDiskScripts
   /** Returns evidence that the restarted container has recovered; null until then. */
   readonly checkRecovered: (
     world: ReferenceWorld,
@@ -92,8 +103,8 @@ interface StoreLoss {
   ) => Promise<string | null>
 }
 
-/** The behavior of a fault that kills stores, and restarts them in its heal. With `data: kept`, the disk survives. */
-export function storeLoss({ disk, checkRecovered }: StoreLoss) {
+/** The behavior of a fault that kills stores, and restarts them in its heal. */
+export function storeLoss({ checkRecovered }: StoreLoss) {
   return {
     affectedRegions: (topology, target) => regionsDependingOn(topology, servicesOf(topology, target)),
     claims: (topology, target) => servicesOf(topology, target).map(claimOn('dead')),
@@ -101,19 +112,15 @@ export function storeLoss({ disk, checkRecovered }: StoreLoss) {
 
     async inject(world, entry) {
       const targets = await runningTargets(world, entry.target)
-      return world.wan.time(async () => {
-        if (disk !== undefined && entry.detail['data'] !== 'kept')
-          await Promise.all(targets.map((target) => runShellScript(world, target, disk(target).putAside)))
-        await world.kill(targets)
-      })
+      return world.wan.time(() => world.kill(targets))
     },
 
     heal(world, entry, claimOwners = noClaims) {
       const targets = unclaimedTargets(servicesOf(world.topology, entry.target), 'dead', claimOwners)
-      return disk === undefined ? world.start(targets) : startAfterDiskLoss(world, targets, disk)
+      return world.start(targets)
     },
 
-    async isHealed(world, entry, claimOwners = noClaims) {
+    isHealed: async (world, entry, claimOwners = noClaims) => {
       const running = await runningContainerNames(world)
       const targets = servicesOf(world.topology, entry.target)
       const evidence = unclaimedTargets(targets, 'dead', claimOwners).map((target) =>

@@ -85,7 +85,9 @@ function affectedRegions(topology: Topology, spec: GeneratedFault['spec']): read
   if (spec.target.includes('objects.')) return null
   // Controllers do not monitor client connectivity, so cutting only app or DNS traffic causes no failover.
   if (spec.kind === 'partition' && (spec.class === 'app' || spec.class === 'dns')) return null
-  if (spec.kind !== 'container-kill') return [regionOf(topology, spec.target)]
+  // A stalled or failing disk may still pass the agent's probe, which does not write.
+  if (spec.kind === 'disk-stall' || spec.kind === 'disk-error') return null
+  if (spec.target.startsWith('region ')) return [regionOf(topology, spec.target)]
   const killed = servicesOf(topology, spec.target)
   if (killed.some(({ site }) => isRemoteArea(topology, site ?? ''))) return null
   return topology.regions.filter((region) => killed.some((each) => each.site === region))

@@ -111,7 +111,8 @@ function isNearlyFull(topology: ReferenceTopology, capacity: WorldCapacity, regi
   const { redis = null, disk = null } = capacity[region] ?? {}
   return (
     (redis !== null && redis.usedBytes > nearlyFull * redis.limitBytes) ||
-    (disk !== null && disk.freeBytes < (topology.disk === null ? minFreeBytes : (1 - nearlyFull) * disk.sizeBytes))
+    (disk !== null &&
+      disk.freeBytes < (topology.disks === undefined ? minFreeBytes : (1 - nearlyFull) * disk.sizeBytes))
   )
 }
 

@@ -3,7 +3,7 @@ import { z } from 'zod'
 import type { Problem, TopologyDraft } from '#harness/plugin.ts'
 import { isRegion, isRemoteArea, regionAt, siteEntries, standardLayout } from '#protocol/layout.ts'
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
-import { minDiskBytes, type ReferenceTopology, referenceTopology } from '#services/shared/reference/topology.ts'
+import { type ReferenceTopology, referenceTopology } from '#services/shared/reference/topology.ts'
 import type { TopologySettings } from '#protocol/topology.ts'
 import { explicitLinks, explicitPlacement } from '../deployment/settings.ts'
 import { patternProblems, settingsImpliedByPattern } from './pattern-problems.ts'
@@ -22,16 +22,6 @@ function dataSetProblems(topology: ReferenceTopology): readonly Problem[] {
   })
   return [
     ...unknown,
-    ...(topology.disk !== null && topology.disk < minDiskBytes * (further.length + 1)
-      ? [
-          refused(
-            'disk',
-            `at least ${(minDiskBytes / 2 ** 20) * (further.length + 1)}MiB`,
-            'the data sets share the disk',
-            `${topology.disk / 2 ** 20}MiB`,
-          ),
-        ]
-      : []),
     ...(topology.commit === 'async'
       ? [refused('commit', 'quorum', 'async fences a whole region, including its other data sets', 'async')]
       : []),
@@ -51,7 +41,7 @@ const checkedKeys = {
   witness: true,
   links: true,
   commit: true,
-  disk: true,
+  disks: true,
   app: true,
   'more-data-sets': true,
   replicas: true,
@@ -59,6 +49,9 @@ const checkedKeys = {
   hosts: true,
   encrypted: true,
 } as const
+
+/** For each data set: two copies of a new cluster during a rebuild, plus retained WAL. */
+const minDiskMiB = 256
 
 /** Checks a topology's settings against each other. Problem paths are relative to the topology. */
 function topologyProblems(topology: ReferenceTopology): readonly Problem[] {
@@ -86,6 +79,12 @@ function topologyProblems(topology: ReferenceTopology): readonly Problem[] {
     ]
   }
   const problems: Problem[] = []
+  const neededMiB = minDiskMiB * (Object.keys(topology['more-data-sets']).length + 1)
+  if (topology.disks !== undefined && topology.disks < neededMiB * 2 ** 20)
+    problems.push({
+      path: ['disks'],
+      message: `Postgres needs ${minDiskMiB}MiB for each data set of pattern ${topology.pattern}. Use at least ${neededMiB}MiB.`,
+    })
   if (commit === 'quorum' && regions.length <= 2 && witness === null)
     problems.push({
       path: ['regions'],

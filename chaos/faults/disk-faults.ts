@@ -1,0 +1,151 @@
+// Faults of the real disks under a service's volumes (protocol/disks.ts).
+import { claimOn } from '#protocol/claims.ts'
+import type { Disk, DiskState } from '#protocol/disks.ts'
+import type { FaultSpec } from '#protocol/faults.ts'
+import { includesTarget, shortName, type Target, targetName } from '#protocol/service.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { type Fault, FaultUnproven } from '../fault.ts'
+import { regionsOfServices, servicesOf, targetableServices } from '../proof/targets.ts'
+import { containerKill } from './container-kill.ts'
+
+function namesOf({ topology }: RunningWorld, targets: readonly Target[]): string {
+  return targets.map((target) => shortName(targetableServices(topology), target)).join(', ')
+}
+
+function describeDisks(world: RunningWorld, disks: readonly Disk[]): string {
+  return disks.map(({ path, users }) => `${path} of ${namesOf(world, users)}`).join('; ')
+}
+
+/** Explains why a fault would miss a target's data, or damage another service's. Null if it would do neither. */
+async function findUnsuitableVolume(world: RunningWorld, { target }: FaultSpec): Promise<string | null> {
+  const targets = servicesOf(world.topology, target)
+  for (const service of targets) {
+    const name = namesOf(world, [service])
+    const disks = await world.disks.list([service])
+    if (disks.length === 0)
+      return `${name} has no writable volume that only its region uses. Put its data in one, or target another service`
+    for (const { path, users } of disks) {
+      const others = users.filter((user) => !includesTarget(targets, user))
+      if (others.length > 0) return `${name} shares ${path} with ${namesOf(world, others)}. Target them together`
+    }
+  }
+  return null
+}
+
+function diskFault(kind: string) {
+  return {
+    kind,
+    examples: [{ target: 'postgres.b' }],
+    needsDisks: true,
+    missingSetting: ({ disks }) => (disks === undefined ? 'real disks, such as disks: 1GiB' : null),
+    impossible: findUnsuitableVolume,
+    affectedRegions: regionsOfServices,
+    generate(random, topology) {
+      const services = targetableServices(topology)
+      const members = services.filter(({ role }) => role === 'primary' || role === 'replica')
+      const target = targetName(random.pick(members.length > 0 ? members : services))
+      return { spec: { kind, target }, lastsMs: random.between(2000, 7000, 500) }
+    },
+    takesMs: { inject: 2000, heal: 2000 },
+  } satisfies Partial<Fault>
+}
+
+/** The behavior of a fault that keeps disks in a condition while their services run. */
+function conditionFault(steps: {
+  readonly condition: DiskState['condition']
+  /** Describes the condition, as the kernel reports it. */
+  readonly evidence: string
+  apply(world: RunningWorld, targets: readonly Target[]): Promise<void>
+  undo(world: RunningWorld, targets: readonly Target[]): Promise<void>
+}) {
+  const { condition } = steps
+  const readDisks = (world: RunningWorld, target: string) => world.disks.state(servicesOf(world.topology, target))
+  function findUnaffected(world: RunningWorld, disks: readonly DiskState[]): string | null {
+    const disk = disks.find((candidate) => candidate.condition !== condition)
+    return disk === undefined ? null : `${describeDisks(world, [disk])} is ${disk.condition}, not ${condition}`
+  }
+  return {
+    claims: (topology, target) => servicesOf(topology, target).map(claimOn('disk')),
+    inject: (world, { target }) => world.wan.time(() => steps.apply(world, servicesOf(world.topology, target))),
+
+    async prove(world, { target }) {
+      const disks = await readDisks(world, target)
+      const problem = findUnaffected(world, disks)
+      if (problem !== null) throw new FaultUnproven(problem)
+      return `${describeDisks(world, disks)}: ${steps.evidence}`
+    },
+
+    probeEnded: async (world, { target }) => findUnaffected(world, await readDisks(world, target)),
+
+    async heal(world, entry, claimOwners) {
+      await steps.undo(world, servicesOf(world.topology, entry.target))
+      await containerKill.heal(world, entry, claimOwners)
+    },
+
+    async isHealed(world, entry, claimOwners) {
+      const running = await containerKill.isHealed(world, entry, claimOwners)
+      if (running === null) return null
+      const disks = await readDisks(world, entry.target)
+      return disks.some((disk) => disk.condition === condition) ? null : `${running}; no disk is ${condition}`
+    },
+  } satisfies Partial<Fault>
+}
+
+export const diskFull: Fault = {
+  ...diskFault('disk-full'),
+  summary: "fill a service's disks; healing frees the space, and starts the service if it has exited",
+  ...conditionFault({
+    condition: 'full',
+    evidence: 'no space is left',
+    apply: (world, targets) => world.disks.fill(targets),
+    undo: (world, targets) => world.disks.free(targets),
+  }),
+}
+
+export const diskStall: Fault = {
+  ...diskFault('disk-stall'),
+  summary: "block all writes to a service's disks while it keeps running; healing lets them complete",
+  ...conditionFault({
+    condition: 'frozen',
+    evidence: 'the file system is frozen',
+    apply: (world, targets) => world.disks.freeze(targets),
+    undo: (world, targets) => world.disks.thaw(targets),
+  }),
+}
+
+export const diskError: Fault = {
+  ...diskFault('disk-error'),
+  summary: "fail all I/O on a service's disks; healing restarts the service with only the data that it had synced",
+  ...conditionFault({
+    condition: 'cut',
+    evidence: 'the device fails all I/O',
+    apply: (world, targets) => world.disks.cut(targets),
+    async undo(world, targets) {
+      // A heal is repeated, and must not kill a service that is recovering.
+      if ((await world.disks.state(targets)).every(({ condition }) => condition !== 'cut')) return
+      // ext4 recovers from an aborted journal only when it is mounted again.
+      await world.kill(targets)
+      await world.disks.restore(targets)
+    },
+  }),
+}
+
+export const diskLoss: Fault = {
+  ...containerKill,
+  ...diskFault('disk-loss'),
+  options: {},
+  summary: 'kill a service and erase its disks; healing restarts it with empty volumes',
+  describe: (_, { target }) => `${target}: killed immediately; it restarts with empty volumes`,
+
+  async inject(world, { target }) {
+    const targets = servicesOf(world.topology, target)
+    const effect = await world.wan.time(() => world.kill(targets))
+    await world.disks.wipe(targets)
+    return effect
+  },
+
+  async prove(world, entry) {
+    const disks = await world.disks.list(servicesOf(world.topology, entry.target))
+    return `${await containerKill.prove(world, entry)}; erased ${describeDisks(world, disks)}`
+  },
+}
