@@ -22,6 +22,8 @@ export interface ComposeFile {
 export interface StackComposeFile extends ComposeFile {
   /** The destinations of steered traffic. Required if the topology has steering. */
   readonly origins?: Origins | null
+  /** The initial files of real disks: a volume, and the folder in it for each disk's volume. */
+  readonly seeds?: Readonly<{ volume: string; paths: Readonly<Record<string, string>> }>
 }
 
 /** The secrets that the WAN generates on its first start. */

@@ -1,6 +1,6 @@
 // Real disks: each volume of a region is an ext4 file system on a loop device (docs/explanation/real-disks.md).
 import { z } from 'zod'
-import type { Target } from './service.ts'
+import type { Service, Target } from './service.ts'
 import { memorySize } from './values.ts'
 
 /** The part of every stack's topology that selects real disks. */
@@ -13,6 +13,18 @@ export const diskSettings = z.object({
         'Put each volume on a real disk of this size, such as `1GiB`, so that `power-loss` discards unsynced data. A runbook with a disk fault sets this automatically.',
     }),
 })
+
+/** The container that holds the loop devices of a world. */
+export const diskKeeper: Service = {
+  site: null,
+  service: 'firedrill-disks',
+  kind: 'disks',
+  linkClass: 'app',
+  role: 'service',
+  port: null,
+  hostname: 'firedrill-disks',
+  image: 'disks',
+}
 
 /** A volume that only services of one region use, apart from jobs. */
 export interface Disk {
@@ -44,6 +56,7 @@ export interface Disks {
   wipe(targets: readonly Target[]): Promise<void>
   /** Allocates all free space to a hidden file. */
   fill(targets: readonly Target[]): Promise<void>
+  /** Also ends a freeze. Fails on a disk that is cut. */
   free(targets: readonly Target[]): Promise<void>
   /** Syncs, and then blocks all writes. A blocked process cannot end, so `kill`, `stop` and `pause` thaw first. */
   freeze(targets: readonly Target[]): Promise<void>

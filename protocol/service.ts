@@ -53,8 +53,9 @@ export interface Service extends Target {
   /**
    * `stack`: part of the system under test, and a possible fault target. `client`: generates load. `pod`: owns the
    * network namespace of other containers. `job`: runs once at creation and is never restarted. `wan`: an uplink.
+   * `disks`: the disk keeper.
    */
-  readonly kind: 'stack' | 'client' | 'pod' | 'job' | 'wan'
+  readonly kind: 'stack' | 'client' | 'pod' | 'job' | 'wan' | 'disks'
   readonly linkClass: LinkClass
   /** The `failover_role` label. */
   readonly role: string

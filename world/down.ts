@@ -8,6 +8,7 @@ import { worldsFolder } from './host/checkout.ts'
 import { containersOf, ownNetworks, recordedHosts, worldFilter } from './docker/world-containers.ts'
 import { dockerAt, readHost, requireHost } from './swarm/host-client.ts'
 import { hasStatus } from './docker/docker-client.ts'
+import { thawWorld } from './disks/docker-disks.ts'
 
 const removalTimeoutMs = 60_000
 /** How long after the last removal to wait for Docker to notice that a network is unused. */
@@ -43,6 +44,7 @@ interface RemovalFailure {
  * @throws EnvironmentError if resources remain after a minute, or after cleaning the other hosts if one is unreachable
  */
 export async function removeWorld(hub: Dockerode, world: string, settleMs = 0): Promise<RemovalResult> {
+  await thawWorld(hub, world)
   const networks = await ownNetworks(hub, worldFilter(world))
   const removed: RemovalResult = { containers: 0, networks: 0, volumes: 0, stuckNetworks: [] }
   const problems: string[] = []

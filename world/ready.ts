@@ -22,6 +22,8 @@ export async function waitForWorld(world: RunningWorld, options: ReadyOptions): 
   const wait = async (): Promise<void> => {
     const serving = await deployment.waitUntilReady(world, { ...options, signal })
     await waitForSteering(world, serving, { ...options, signal })
+    // A production server's initial files reached its disk long ago.
+    await world.disks.sync(listServices(world.topology))
   }
   // In an existing world, the stack may be stopping or starting its dormant containers.
   if (options.isNew || deployment.standbyRegions === undefined)

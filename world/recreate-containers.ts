@@ -29,6 +29,7 @@ import { dormantTargets, findService, imagesOf, listServices } from './registry.
 import { fingerprintLabel, prefixesLabel, tagLabel, worldComposeFile } from './docker/testbed.ts'
 import { prepareWithDocker } from './prepare.ts'
 import type Dockerode from 'dockerode'
+import { diskKeeper } from '#protocol/disks.ts'
 
 const projectLabel = 'com.docker.compose.project'
 const volumeLabel = 'com.docker.compose.volume'
@@ -126,6 +127,10 @@ export async function recreateMissingContainers(options: RecreateOptions): Promi
   await up({ services: ['wan'] })
   await using reached = await openWorldOn(docker, world)
   await waitForWan(reached, context.signal)
+  if (topology.disks !== undefined) {
+    await up({ services: [diskKeeper.service] })
+    await reached.disks.attach()
+  }
   const dormant = await dormantTargets(reached)
   const wanted = services.filter((each) => !includesTarget(dormant, each))
   for (const each of absent.filter((service) => hasPods || includesTarget(dormant, service)))

@@ -6,6 +6,7 @@ import { otherRegions } from '#protocol/layout.ts'
 import { claimOn, type ClaimOwners } from '#protocol/claims.ts'
 import type { Deployment } from './deployment.ts'
 import type { RunningWorld } from './running-world.ts'
+import { diskKeeper } from '#protocol/disks.ts'
 
 const deployments = new Map<string, Deployment>()
 
@@ -23,6 +24,7 @@ export function deploymentOf({ stack }: Pick<Topology, 'stack'>): Deployment {
 /** Every container of a world except the WAN. */
 export function listServices(topology: Topology): readonly Service[] {
   const own = deploymentOf(topology).services(topology)
+  if (topology.disks !== undefined) return [...own, diskKeeper]
   return topology.swarm === undefined ? own : [...topology.swarm.hosts.map(({ name }) => uplinkOf(name)), ...own]
 }
 

@@ -50,6 +50,7 @@ import { worldComposeFile } from './docker/testbed.ts'
 import { precheck, prepareInputs, type WorldInputs } from './prepare.ts'
 import { waitForWorld } from './ready.ts'
 import type Dockerode from 'dockerode'
+import { diskKeeper } from '#protocol/disks.ts'
 
 /** Docker may still be processing requests that compose sent before it was interrupted. */
 const interruptedSettleMs = 2000
@@ -246,8 +247,22 @@ async function start(options: UpOptions, { images, stack }: WorldInputs, compose
     await waitForWan(running, options.signal)
     await lock.attach()
     const signal = AbortSignal.any([options.signal, lock.lost])
-    const up: StartContext<Topology>['up'] = (request) =>
-      composeUp({ onLine: note, ...request, signal: AbortSignal.any([signal, request?.signal ?? signal]) })
+    const { disks } = running
+    const startDisks = async (): Promise<void> => {
+      try {
+        await composeUp({ onLine: note, services: [diskKeeper.service], signal })
+        await disks.selfTest()
+      } catch (cause) {
+        const fix = 'Drills without "disks" and without disk faults do not need them.'
+        throw new EnvironmentError(`cannot create real disks on this Docker: ${messageOf(cause)}. ${fix}`, { cause })
+      }
+    }
+    let disksStarted: Promise<void> | undefined
+    const up: StartContext<Topology>['up'] = async (request) => {
+      // Not earlier, because the stack first copies the disks' initial files.
+      if (topology.disks !== undefined) await (disksStarted ??= startDisks())
+      await composeUp({ onLine: note, ...request, signal: AbortSignal.any([signal, request?.signal ?? signal]) })
+    }
     await (stack.start?.({ world: running, up, signal, note }) ?? up())
   }
   const waitUntilReady = async (note: ProgressCallback): Promise<void> => {

@@ -25,7 +25,7 @@ function describeNotCovered(services: readonly Service[]): readonly string[] {
 export function stackFactsOf(topology: Topology): StackFacts {
   const { label, summary, stores, hasPrimary, hasEpochs, isAvailabilityOnly } = describeStack(topology)
   // A pod repeats the facts of its owner.
-  const services = listServices(topology).filter(({ kind }) => kind !== 'pod')
+  const services = listServices(topology).filter(({ kind }) => kind !== 'pod' && kind !== 'disks')
   const notCovered = describeNotCovered(services)
   const capacity = capacityBySite(topology, services)
   const throttledServices = [

@@ -91,6 +91,20 @@ export function copiesOn(host: string | undefined, topology: ComposeTopology, { 
   return own.concat(host === undefined ? driverMounts(topology, isHubRemote) : []).filter(isCopied)
 }
 
+/** The copied folders that get a real disk: those that only one region uses, and that overlap no other mount. */
+export function foldersOnDisks({ disks, instances }: ComposeTopology, { binds }: Mounts): readonly string[] {
+  if (disks === undefined) return []
+  const byPath = Map.groupBy(binds.filter(isCopied), ({ path }) => path)
+  const usersOf = ({ service }: BindMount) => instances.filter(({ source, role }) => source === service && role !== 'job')
+  return [...byPath].flatMap(([path, mounts]) => {
+    const sites = new Set(mounts.flatMap(usersOf).map(({ site }) => site))
+    const isWritten = mounts.some((mount) => mount.isWritable && usersOf(mount).length > 0)
+    const isFolder = !existsSync(path) || statSync(path).isDirectory()
+    const overlaps = byPath.keys().some((other) => other !== path && (isWithin(other, path) || isWithin(path, other)))
+    return isWritten && isFolder && !overlaps && sites.size === 1 && !sites.has(null) ? path : []
+  })
+}
+
 /** Docker Desktop rewrites bind sources, so its data folder is the last resort. Early `subpath` was faulty (docker/compose 12161). */
 export function supportsSubpath(engineVersion: string, composeVersion: string): boolean {
   const { compare } = new Intl.Collator('en', { numeric: true })

@@ -3,7 +3,7 @@ import { statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { remoteHostsOf } from '#protocol/hosts.ts'
 import type { PrepareContext, PreparedStack } from '#harness/plugin.ts'
-import { copiesOn, mountedFileVersions, supportsSubpath } from './bind-mounts.ts'
+import { copiesOn, foldersOnDisks, mountedFileVersions, supportsSubpath } from './bind-mounts.ts'
 import type { Definition } from './definition.ts'
 import { refuseSharing } from './hosts.ts'
 import { obtainImages } from './project.ts'
@@ -55,8 +55,9 @@ export async function prepareStack(
     driverVersions(definition),
     secrets.toSorted(),
   ])
+  const diskFolders = foldersOnDisks(definition.topology, mounts)
   return {
-    composeFile: (allocation) => buildWorldFile({ definition, project, images, copies, secrets }, allocation),
+    composeFile: (allocation) => buildWorldFile({ definition, project, images, copies, diskFolders, secrets }, allocation),
     start: (start) => startStack(start, definition, copies, context),
   }
 }

@@ -25,6 +25,8 @@ export interface WorldFileInput {
   readonly project: ComposeProject
   readonly images: Images
   readonly copies: readonly Copies[]
+  /** The paths of the copies that become real disks. */
+  readonly diskFolders?: readonly string[]
   readonly secrets: readonly string[]
 }
 
@@ -79,6 +81,7 @@ class WorldFile {
   readonly #database: Host | undefined
   readonly #databaseInterfaces = new Map<Network, DatabaseInterface>()
   readonly #volumes: Record<string, ComposeEntry> = {}
+  readonly #seeds: Record<string, string> = {}
   readonly #copiesVolume: string
 
   constructor(input: WorldFileInput, allocation: WorldAllocation) {
@@ -129,6 +132,7 @@ class WorldFile {
       origins: originsOf(topology),
       networks: Object.fromEntries(networks),
       volumes: this.#volumes,
+      seeds: { volume: 'copies', paths: this.#seeds },
       ...escapeDollars({ secrets: project.secrets, configs: project.configs }),
     }
   }
@@ -256,11 +260,16 @@ class WorldFile {
 
   /** Returns the mount itself if its source has no copy. */
   #mountCopy(service: Service, mount: Mount): Mount | string {
-    const { copies, definition } = this.#input
+    const { copies, definition, diskFolders = [] } = this.#input
     const { root, mounts } = copies.find(({ host }) => host === hostOfService(definition.topology, service))!
     const path = mounts.find(({ source }) => source === mount.source)?.path
     if (path === undefined) return mount
     const [target, isReadOnly] = [mount.target, mount.read_only === true]
+    if (diskFolders.includes(path) && service.kind !== 'client') {
+      const source = this.#volume(`folder-${diskFolders.indexOf(path)}`, service)
+      this.#seeds[source] = path
+      return { type: 'volume', source, target, read_only: isReadOnly, volume: { nocopy: true } }
+    }
     if (root !== null) return `${root}/volumes/${this.#copiesVolume}/_data${path}:${target}:${isReadOnly ? 'ro' : 'rw'}`
     return {
       type: 'volume',

@@ -155,6 +155,7 @@ export async function composeUp(options: ComposeOptions): Promise<void> {
   const environment = {
     ...(await composeEnvironment(config.environment, engine.endpoint)),
     FIREDRILL_CGROUP_PARENT: cgroupParentFor(engine.cgroupDriver),
+    FIREDRILL_DOCKER_ROOT: engine.rootFolder,
     FIREDRILL_PUBLISH: publishAddress(engine.endpoint),
     FIREDRILL_PORT: String(config.port ?? ''),
     FIREDRILL_WORLD_STATE: isRepair ? 'existing' : 'new',

@@ -59,7 +59,7 @@ import { buildImages } from '../images/build-images.ts'
 import { createJob, runInToolbox } from './toolbox.ts'
 import { WanClient } from '../wan-client.ts'
 import { hasStatus, ignoreStatus } from './docker-client.ts'
-import type { Disks } from '#protocol/disks.ts'
+import { DockerDisks } from '../disks/docker-disks.ts'
 
 /** Version of the compose that created a container. */
 const composeVersionLabel = 'com.docker.compose.version'
@@ -80,7 +80,7 @@ export class DockerWorld implements RunningWorld {
   readonly secrets: Secrets
   readonly gateway: DockerGateway
   readonly wan: WanClient
-  declare readonly disks: Disks
+  readonly disks: DockerDisks
   readonly docker: Dockerode
   private readonly redactStated: Redact
   private redactKnown: Redact
@@ -96,6 +96,7 @@ export class DockerWorld implements RunningWorld {
     this.gateway = options.gateway
     this.wan = new WanClient(options.gateway)
     this.docker = options.docker
+    this.disks = new DockerDisks(this.docker, this.name, this.topology.disks !== undefined)
   }
 
   async containers(): Promise<readonly ContainerFacts[]> {
@@ -129,6 +130,7 @@ export class DockerWorld implements RunningWorld {
   }
 
   async kill(targets: readonly Target[]): Promise<void> {
+    await this.disks.thawIfFrozen(targets)
     await this.each(targets, async (container) => {
       await container.kill().catch(async (error: unknown) => {
         if (!hasStatus(error, 409)) throw error
@@ -139,6 +141,7 @@ export class DockerWorld implements RunningWorld {
   }
 
   async stop(targets: readonly Target[], graceSeconds?: number): Promise<void> {
+    await this.disks.thawIfFrozen(targets)
     const options = graceSeconds === undefined ? {} : { t: graceSeconds }
     await this.each(targets, async (container) => container.stop(options).catch(ignoreUnchanged))
   }
@@ -148,6 +151,7 @@ export class DockerWorld implements RunningWorld {
     priority: StartPriority = this.topology.regions.length > 1 ? 'spare' : 'normal',
   ): Promise<void> {
     if (includesTarget(targets, wanTarget)) await this.launch(wanTarget)
+    if ((await this.disks.list(targets)).length > 0) await this.disks.attach()
     const startSite = async (services: readonly Service[]): Promise<void> => {
       const requested = services.filter((each) => includesTarget(targets, each))
       const pods = services.filter(
@@ -242,6 +246,7 @@ export class DockerWorld implements RunningWorld {
   }
 
   async pause(targets: readonly Target[]): Promise<void> {
+    await this.disks.thawIfFrozen(targets)
     await this.each(targets, freeze)
   }
 

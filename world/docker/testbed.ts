@@ -18,7 +18,8 @@ import { isRemoteArea } from '#protocol/layout.ts'
 import type { PreparedWorld } from '../deployment.ts'
 import { secretsVariable } from '../redact.ts'
 import { creationIdLabel, worldLabel } from './world-containers.ts'
-import { deploymentOf } from '../registry.ts'
+import { listServices } from '../registry.ts'
+import { withDisks } from '../disks/plan.ts'
 
 type Variables = Readonly<Record<string, string>>
 
@@ -86,7 +87,7 @@ function completeEntry(
   }
 
   const defaults = { ...containerDefaults, image: userImage ?? `firedrill-${image}:${allocation.tag}` }
-  if (kind === 'pod') return { ...defaults, ...entry, labels }
+  if (kind === 'pod' || kind === 'disks') return { ...defaults, ...entry, labels }
 
   const settings = { cpu_shares: service.cpuShares }
   const environment = { ...worldEnvironment(topology, allocation.world), FIREDRILL_SITE: site }
@@ -121,11 +122,12 @@ export function worldComposeFile(
   port: number | null = null,
 ): ComposeFile {
   const { world, creationId, prefixes, tag } = allocation
-  const { origins: destinations, ...file } = stack.composeFile({ ...allocation, prefixes: prefixes.slice(0, -1) })
+  const stated = stack.composeFile({ ...allocation, prefixes: prefixes.slice(0, -1) })
+  const { origins: destinations, ...file } = withDisks(topology, allocation, stated)
   const settings = worldEnvironment(topology, world)
   const origins: Variables = destinations ? { FIREDRILL_ORIGINS: JSON.stringify(destinations) } : {}
   const services = { ...file.services }
-  for (const service of deploymentOf(topology).services(topology)) {
+  for (const service of listServices(topology).filter(({ kind }) => kind !== 'wan')) {
     const key = composeKey(service)
     services[key] = completeEntry(topology, allocation, origins, service, services[key] ?? {})
   }
