@@ -3,6 +3,8 @@ import { z } from 'zod'
 import type { Service, Target } from './service.ts'
 import { memorySize } from './values.ts'
 
+export const defaultDiskSize = '1GiB'
+
 /** The part of every stack's topology that selects real disks. */
 export const diskSettings = z.object({
   disks: memorySize

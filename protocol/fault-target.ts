@@ -1,6 +1,6 @@
 // The parser for fault targets, which runbooks, the ledger and journals store as strings.
 import { type Region, siteNamePattern } from './sites.ts'
-import { isElector, isRegion, type Layout } from './layout.ts'
+import { electorateOf, isElector, isRegion, type Layout } from './layout.ts'
 import type { Topology } from './topology.ts'
 import type { Service } from './service.ts'
 
@@ -102,6 +102,13 @@ export function regionOf(layout: Layout, target: string): Region {
   if (isRegion(layout, name)) return name
   const known = layout.regions.map((region) => `"region ${region}"`)
   throw new RangeError(`expected ${oneOf.format(known)}, found ${JSON.stringify(target)}`)
+}
+
+export const allRegions = 'all regions'
+
+/** Like `regionOf`, but also accepts `all regions`, which includes a witness. */
+export function regionsOf(layout: Layout, target: string): readonly Region[] {
+  return target === allRegions ? electorateOf(layout) : [regionOf(layout, target)]
 }
 
 /** Returns `fallback` if parsing throws a RangeError. Invalid targets are reported by runbook validation instead. */

@@ -1,6 +1,7 @@
 // The parts from which each fault kind builds its schema. chaos/library.ts has the kinds.
 import { z } from 'zod'
 import {
+  allRegions,
   anyOf,
   rolePatterns,
   serviceNamePattern,
@@ -17,13 +18,17 @@ const flapPhase = durationWithin(flapPhaseMs)
 /** Enough to list every service of every site. The limit matters because links grow quadratically with sites. */
 export const maxTargetLength = 1500
 
+const expectedRegion = `expected "region of primary", "region of a standby", "random region" or "region X" where X is ${regionNameRule}`
+
 export const regionTarget = z
   .string()
-  .regex(
-    anyOf(patterns.region, rolePatterns.region),
-    `expected "region of primary", "region of a standby", "random region" or "region X" where X is ${regionNameRule}`,
-  )
+  .regex(anyOf(patterns.region, rolePatterns.region), expectedRegion)
   .meta({ description: 'A region, such as `region a`, `region of primary`, `region of a standby` or `random region`.' })
+
+export const regionsTarget = z
+  .string()
+  .regex(anyOf(patterns.region, rolePatterns.region, allRegions), `${expectedRegion}, or "${allRegions}"`)
+  .meta({ description: `${regionTarget.description} \`${allRegions}\` selects all at once.` })
 
 /** Schema for a list of services, such as `controller.a`, `controller.*` or `controller.*, etcd.*`. Null allows any. */
 export function servicesTarget(services: readonly string[] | null, example: string): z.ZodString {

@@ -15,10 +15,11 @@ export function formatSettingValue(value: unknown): string {
 /** The form in which settings are compared. Order is ignored in links and in placements (lists of regions by name). */
 function formatSetting(topology: Topology, name: string): string {
   if (name === 'links') return encodeLinks(topology.links) || 'default'
+  if (name === 'disks') return topology.disks === undefined ? 'none' : `${topology.disks / 2 ** 20}MiB`
   if (name === 'encrypted') return String(topology.encrypted === true)
   if (name === 'overrides') {
     // These settings are compared by their results.
-    const rest = topology.overrides?.filter((override) => !/^(steering|hosts|encrypted|links)[.=]/.test(override))
+    const rest = topology.overrides?.filter((override) => !/^(steering|hosts|encrypted|links|disks)[.=]/.test(override))
     return rest?.toSorted().join(', ') || 'none'
   }
   const { [name]: value = {} }: Readonly<Record<string, unknown>> = topology

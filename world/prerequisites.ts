@@ -13,6 +13,7 @@ import { imageId } from './images/base.ts'
 import { listWorlds } from './docker/world-containers.ts'
 import { topologyOptions } from './topology-environment.ts'
 import { imagesOf, listServices } from './registry.ts'
+import { listLoopDevices } from './disks/loop-devices.ts'
 
 /** The keys are part of the output of `doctor --json`. */
 export interface Finding {
@@ -44,6 +45,7 @@ export async function checkPrerequisites(config: HostConfig, topology: Topology)
     findings.push(
       ...checkHostResources(engine, topology, missing.length === 0),
       ...faultFindings(engine),
+      ...leakedDiskFindings(),
       imageFinding(topology, missing),
     )
     const noRange = await checkAddressRange(engine.docker, config.networkBase, sitesOf(topology).length)
@@ -148,6 +150,16 @@ export function faultFindings({ unsupportedFaults }: Engine): readonly Finding[]
   return unsupportedFaults.map(({ kind, reason }) =>
     finding('warning', `fault ${kind} is not supported: ${reason}`, fix),
   )
+}
+
+/** A device outlives its world only while it is frozen, or mounted outside Docker. */
+function leakedDiskFindings(): readonly Finding[] {
+  return listLoopDevices()
+    .filter(({ isDeleted }) => isDeleted)
+    .map(({ device, world }) => {
+      const fix = `reboot, or run as root: unshare -m sh -c 'mount ${device} /mnt && fsfreeze --unfreeze /mnt'`
+      return finding('warning', `${device} is a leftover disk of the removed world ${world}`, fix)
+    })
 }
 
 export async function missingImages(engine: Engine, topology: Topology): Promise<readonly string[]> {

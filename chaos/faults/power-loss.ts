@@ -1,21 +1,30 @@
-// A region loses power: its links are cut at one instant, its containers are frozen, and then they are killed. Volumes survive.
+// A region loses power: its links are cut at one instant, its containers are frozen, its real disks are cut, and then
+// the containers are killed.
 // Its clients keep running, and so do its pods, so that the names of the dead services still resolve.
 import { type ContainerFacts, type Service, type Target, targetName } from '#protocol/service.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { isElector } from '#protocol/layout.ts'
-import type { Region } from '#protocol/sites.ts'
-import { permanentOption, regionTarget } from '#protocol/faults.ts'
+import { permanentOption, regionsTarget } from '#protocol/faults.ts'
 import { claimOn, describeClaims, noClaims, unclaimedTargets } from '#protocol/claims.ts'
 import { faultDurationMs } from '#protocol/fault-lease.ts'
 import { combineStatuses, containerFaultStatus, linkFaultStatus } from '#protocol/fault-status.ts'
-import { regionOf } from '#protocol/fault-target.ts'
+import { allRegions, regionsOf } from '#protocol/fault-target.ts'
 import { listServices } from '#world/registry.ts'
 import { checkContainersRunning, containersInState, inspectContainers } from '../proof/containers.ts'
 import { type Fault, FaultUnproven } from '../fault.ts'
 import { thaw } from '../proof/pausing.ts'
 import { cutChanges, proveCut, verifyDelivery } from '../proof/cut.ts'
-import { containersOf, expandLinks, type Link, linkName, namespaceOwner, parseCutTarget } from '../proof/targets.ts'
+import {
+  containersIn,
+  type CutTarget,
+  expandLinks,
+  linksOf,
+  type Link,
+  linkName,
+  namespaceOwner,
+  parseCutTarget,
+} from '../proof/targets.ts'
 
 /** Tearing containers down costs about a second of CPU time, which must not compete with the failover being measured. */
 const killDelayMs = 2000
@@ -25,6 +34,10 @@ const podRestartGraceMs = 30_000
 
 const podsOf = (services: readonly Service[]): readonly Target[] =>
   services.filter(({ pod }) => pod !== undefined).map(namespaceOwner)
+
+function cutOf(topology: Topology, target: string): CutTarget {
+  return target === allRegions ? { cut: linksOf(topology, 'all'), spared: [] } : parseCutTarget(topology, target, 'cut')
+}
 
 const isDead = ({ state }: ContainerFacts): boolean => state === 'exited' || state === 'dead'
 
@@ -36,6 +49,13 @@ async function restartPods(world: RunningWorld, id: string, services: readonly S
     for (const pod of podsOf(services.filter((each) => dead.has(targetName(each))))) await world.kill([pod])
   }
   await world.start(podsOf(services), 'normal')
+}
+
+/** After an interrupted injection, a container may still be using a disk that is cut. */
+async function restoreDisks(world: RunningWorld, services: readonly Service[]): Promise<void> {
+  const cut = (await world.disks.state(services)).filter(({ condition }) => condition === 'cut')
+  for (const user of cut.flatMap(({ users }) => users)) await world.kill([user])
+  await world.disks.restore(services)
 }
 
 /** Blocks or unblocks TCP in the services' running pods. */
@@ -52,9 +72,10 @@ async function switchPods(
 }
 
 /** Whether another voting site is running. Its dropped packets are the evidence for the cut. */
-function hasRunningPeer(topology: Topology, facts: readonly ContainerFacts[], region: Region): boolean {
+function hasRunningPeer(topology: Topology, facts: readonly ContainerFacts[], target: string): boolean {
+  const down = regionsOf(topology, target)
   return facts.some(
-    ({ site, state }) => site !== null && isElector(topology, site) && site !== region && state === 'running',
+    ({ site, state }) => site !== null && isElector(topology, site) && !down.includes(site) && state === 'running',
   )
 }
 
@@ -70,32 +91,33 @@ const options = {
 
 export const powerLoss: Fault<Topology, typeof options> = {
   kind: 'power-loss',
-  target: regionTarget,
+  target: regionsTarget,
   options,
   examples: [{ target: 'region b' }],
-  summary: "cut a region's links, then kill its containers; disks are preserved",
+  summary: "cut a region's links, then kill its containers; real disks lose their unsynced data",
   endsBy: 'the WAN (links) and the watchdog (containers)',
   touches: (topology, spec) => {
-    const links = expandLinks(parseCutTarget(topology, spec.target, 'cut').cut).map(linkName)
-    return [...containersOf(topology, regionOf(topology, spec.target)).map(targetName), ...links]
+    const links = expandLinks(cutOf(topology, spec.target).cut).map(linkName)
+    return [...containersIn(topology, spec.target).map(targetName), ...links]
   },
 
-  validate: (_, spec) =>
-    spec.permanent === true && spec.for !== undefined
-      ? [{ key: 'permanent', expected: 'expected a runbook fault without "for"', found: 'a fault that expires' }]
-      : [],
-  affectedRegions: (topology, target) => [regionOf(topology, target)],
+  validate(_, { permanent, target, for: duration }) {
+    if (permanent !== true) return []
+    if (target === allRegions) return [{ key: 'permanent', expected: 'expected a region that survives', found: target }]
+    if (duration === undefined) return []
+    return [{ key: 'permanent', expected: 'expected a runbook fault without "for"', found: 'a fault that expires' }]
+  },
+  affectedRegions: (topology, target) => regionsOf(topology, target),
   takesRegion: true,
-  claims: (topology, target) => containersOf(topology, regionOf(topology, target)).map(claimOn('dead')),
+  claims: (topology, target) => containersIn(topology, target).map(claimOn('dead')),
 
   detail: (topology, spec) => ({
-    ...parseCutTarget(topology, spec.target, 'cut'),
+    ...cutOf(topology, spec.target),
     expiresInMs: faultDurationMs(spec) + (podsOf(listServices(topology)).length > 0 ? podRestartGraceMs : 0),
   }),
 
   async inject(world, entry) {
-    const region = regionOf(world.topology, entry.target)
-    const targets = containersOf(world.topology, region)
+    const targets = containersIn(world.topology, entry.target)
     const running = await containersInState(world, targets, 'running')
     // A world with a single site has no links.
     const changes = cutChanges(entry)
@@ -103,50 +125,57 @@ export const powerLoss: Fault<Topology, typeof options> = {
     // A container that cannot be frozen is already cut off, and is killed with the others.
     const [freezing] = await Promise.allSettled([world.pause(running)])
     const frozenNs = await world.wan.clockNs()
-    // Docker thaws a container to kill it, and child processes would answer the local client until PID 1 has exited.
-    await switchPods(world, targets, 'disconnect')
-    // A short fault must be complete before it expires, and a single region has no failover to protect.
-    const remainingMs = Number(BigInt(entry.expiresNs) - frozenNs) / 1e6
-    if (remainingMs > 3 * killDelayMs && world.topology.regions.length > 1) await world.sleep(killDelayMs)
     const isInForce = async (): Promise<boolean> =>
       (await world.wan.readLedger()).some(({ id, healing }) => id === entry.id && healing !== true)
+    // Before the kill, because Docker unmounts the volumes of a dead container, which syncs them.
+    if (world.topology.disks !== undefined && (await isInForce())) await world.disks.cut(targets)
+    // Docker thaws a container to kill it, and child processes would answer the local client until PID 1 has exited.
+    await switchPods(world, targets, 'disconnect')
+    // A short fault must be complete before it expires, and a blackout has no failover to protect.
+    const hasSurvivors = entry.target !== allRegions && world.topology.regions.length > 1
+    const remainingMs = Number(BigInt(entry.expiresNs) - frozenNs) / 1e6
+    if (remainingMs > 3 * killDelayMs && hasSurvivors) await world.sleep(killDelayMs)
     // One at a time: Docker 20.10 can deadlock when containers of one network end at once (moby/moby issue 46661).
     for (const target of targets) if (await isInForce()) await world.kill([target])
     return { firstNs, lastNs: freezing.status === 'fulfilled' ? frozenNs : await world.wan.clockNs() }
   },
 
   async prove(world, entry) {
-    const region = regionOf(world.topology, entry.target)
-    const facts = await inspectContainers(world, containersOf(world.topology, region))
+    const facts = await inspectContainers(world, containersIn(world.topology, entry.target))
     const alive = facts.filter((each) => !isDead(each)).map(targetName)
     if (alive.length > 0)
-      throw new FaultUnproven(`could not power off region ${region}; still running: ${alive.join(', ')}`)
-    const cut = hasRunningPeer(world.topology, await world.containers(), region)
+      throw new FaultUnproven(`could not power off ${entry.target}; still running: ${alive.join(', ')}`)
+    const cut = hasRunningPeer(world.topology, await world.containers(), entry.target)
       ? await proveCut(world, entry, isBetweenRegions(world.topology))
       : 'and no other region is running to send packets to it'
-    return `no container of region ${region} runs, ${cut}`
+    const disks = await world.disks.state(facts)
+    const connected = disks.find(({ condition }) => condition !== 'cut')
+    if (connected !== undefined)
+      throw new FaultUnproven(`could not cut the disk at ${connected.path} in ${entry.target}`)
+    const ofDisks = disks.length === 0 ? '' : `the unsynced data of ${disks.length} disk(s) is discarded, `
+    return `no container of ${entry.target} runs, ${ofDisks}${cut}`
   },
 
   endedIn: (topology, entry, snapshot) =>
     combineStatuses([
       linkFaultStatus(entry, cutChanges(entry).length, snapshot),
-      containerFaultStatus(containersOf(topology, regionOf(topology, entry.target)), 'dead', snapshot),
+      containerFaultStatus(containersIn(topology, entry.target), 'dead', snapshot),
     ]),
 
   async heal(world, entry, claimOwners = noClaims) {
-    const all = containersOf(world.topology, regionOf(world.topology, entry.target))
+    const all = containersIn(world.topology, entry.target)
     const targets = unclaimedTargets(all, 'dead', claimOwners)
+    await restoreDisks(world, all)
     // An interrupted injection leaves frozen containers.
     await thaw(world, targets, claimOwners)
     await restartPods(world, entry.id, targets)
     await switchPods(world, all, 'reconnect')
     await world.wan.removeLinkChange(entry.id)
-    await world.start(targets)
+    await world.start(targets, entry.target === allRegions ? 'normal' : undefined)
   },
 
   async isHealed(world, entry, claimOwners = noClaims) {
-    const region = regionOf(world.topology, entry.target)
-    const all = containersOf(world.topology, region)
+    const all = containersIn(world.topology, entry.target)
     const free = unclaimedTargets(all, 'dead', claimOwners)
     if ((await checkContainersRunning(world, free)) !== null) return null
     const changes = await world.wan.linkChanges()
@@ -154,7 +183,7 @@ export const powerLoss: Fault<Topology, typeof options> = {
     const delivery = await verifyDelivery(world, entry, isBetweenRegions(world.topology))
     if (delivery === null) return null
     const containers = free.length === all.length ? 'all containers' : 'all other containers'
-    return `${containers} of region ${region} run, ${delivery}${describeClaims(all, 'dead', claimOwners)}`
+    return `${containers} of ${entry.target} run, ${delivery}${describeClaims(all, 'dead', claimOwners)}`
   },
 
   generate: (random, topology) => ({

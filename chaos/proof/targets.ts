@@ -2,7 +2,7 @@
 import type { Topology } from '#protocol/topology.ts'
 import { listServices } from '#world/registry.ts'
 import type { Service, Target } from '#protocol/service.ts'
-import { parseFaultTarget, regionOf, regionsDependingOn, servicesInTarget } from '#protocol/fault-target.ts'
+import { parseFaultTarget, regionOf, regionsOf, regionsDependingOn, servicesInTarget } from '#protocol/fault-target.ts'
 import { isElector, isRegion, isSite, type Layout, otherElectors, remoteAreasOf, sitesOf } from '#protocol/layout.ts'
 import type { Region, Site } from '#protocol/sites.ts'
 
@@ -13,6 +13,11 @@ export function targetableServices(topology: Topology): readonly Service[] {
 
 export function containersOf(topology: Topology, region: Region): readonly Service[] {
   return targetableServices(topology).filter(({ site }) => site === region)
+}
+
+/** The containers of `region a` or `all regions`. @throws RangeError for any other target */
+export function containersIn(topology: Topology, target: string): readonly Service[] {
+  return regionsOf(topology, target).flatMap((region) => containersOf(topology, region))
 }
 
 /** The service's pod, or the service itself if it has none. Either way, that container has bash and coreutils. */

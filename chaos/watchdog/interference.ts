@@ -1,6 +1,6 @@
 // Detects interference with a drill: faults injected by others, and Docker events that neither a fault nor the stack
 // explains. Does no I/O; the drill passes in its snapshots.
-import { parseOrDefault, regionInTarget, regionOf } from '#protocol/fault-target.ts'
+import { parseOrDefault, servicesInTarget } from '#protocol/fault-target.ts'
 import { faultRecord, type FaultRecord } from '#protocol/journal.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { LedgerEntry, LedgerHistory } from '#protocol/wan.ts'
@@ -10,7 +10,7 @@ import type { ContainerEvent, FaultSnapshot } from '#protocol/fault-status.ts'
 import type { PlannedActivity } from '#world/deployment.ts'
 import { isolatedAreas } from '../affected-regions.ts'
 import { claimsOf } from '../conflicts.ts'
-import { containersOf, namespaceOwner, servicesOf } from '../proof/targets.ts'
+import { containersIn, namespaceOwner, servicesOf } from '../proof/targets.ts'
 import { faultOf } from '../library.ts'
 import { faultSchema } from '../fault-schema.ts'
 
@@ -196,10 +196,7 @@ function keyOf({ id, injectedNs }: LedgerEntry): string {
 function activitiesOf(topology: Topology, { entry, goneNs }: KnownFault): readonly PlannedActivity[] {
   const { kind, target, injectedNs, healing, healingNs = injectedNs } = entry
   const services = parseOrDefault(
-    () =>
-      regionInTarget(target) === null
-        ? servicesOf(topology, target)
-        : containersOf(topology, regionOf(topology, target)),
+    () => (servicesInTarget(target).length > 0 ? servicesOf(topology, target) : containersIn(topology, target)),
     [],
   )
   const span = { fromNs: BigInt(injectedNs), toNs: goneNs }

@@ -11,7 +11,12 @@ import { steeringSettingProblems } from './steering-setting.ts'
 /** Resolves the stated `links` between valid sites, and checks them together with `steering` and `hosts`. */
 export function checkLayout(sites: Layout, stated: TopologySettings): ResolvedLinks {
   const { links, problems } = resolveLinks(sites, stated['links'])
-  const wrongHosts = hostProblems(sites, hostSettings.safeParse(stated).data ?? {})
+  const wrongHosts = [...hostProblems(sites, hostSettings.safeParse(stated).data ?? {})]
+  if (stated['hosts'] !== undefined && stated['disks'] !== undefined)
+    wrongHosts.push({
+      path: ['hosts'],
+      message: 'real disks and disk faults need a single Docker host. Remove "hosts".',
+    })
   return { links, problems: [...problems, ...steeringSettingProblems(sites, stated['steering']), ...wrongHosts] }
 }
 

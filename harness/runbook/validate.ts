@@ -43,6 +43,8 @@ import {
 import { overrideLink, setsTopology } from './topology-overrides.ts'
 import { refuseOtherFile } from './file-kind.ts'
 import { shippedNames } from './option-file.ts'
+import { faultOf } from '#chaos/library.ts'
+import { defaultDiskSize } from '#protocol/disks.ts'
 
 export interface ValidateOptions {
   /** Settings from `--topology`. They override the runbook, and `--set` overrides them. */
@@ -119,10 +121,20 @@ async function parseSource(source: Source, options: ValidateOptions): Promise<Lo
   const name = toPrintable(basename(file).replace(/\.ya?ml$/, '')) || 'runbook'
   let { topology, set } = options
   if (isWholeTopology(topology)) {
+    const disks = readYaml(source.shown, source.text, new LineCounter()).getIn(['topology', 'disks'])
+    if (disks !== undefined && topology.disks === undefined) set = [`topology.disks=${disks as string}`, ...set]
     topology = await withOverrides(topology, set.filter(setsTopology))
     set = set.filter((option) => !setsTopology(option))
   }
-  return { name, file: toPrintable(file), ...parseWithLocations(source, { ...options, topology, set }) }
+  const parsed = parseWithLocations(source, { ...options, topology, set })
+  if (!lacksDisks(parsed.runbook)) return { name, file: toPrintable(file), ...parsed }
+  return parseSource(source, { ...options, set: [...options.set, `topology.disks=${defaultDiskSize}`] })
+}
+
+function lacksDisks(runbook: Runbook): boolean {
+  const { topology } = runbook
+  if (topology.disks !== undefined) return false
+  return allLeaves(runbook).some(({ step }) => step.fault && faultOf(topology, step.fault.kind).needsDisks)
 }
 
 /**
@@ -248,7 +260,8 @@ function checkRunbook(
   options: ValidateOptions,
 ): CheckedRunbook {
   const blocks = isMapping(plain) ? plain : {}
-  if (whole !== null && 'topology' in blocks) {
+  const setsOnlyDisks = Object.keys(blocks['topology'] ?? {}).join() === 'disks'
+  if (whole !== null && 'topology' in blocks && !setsOnlyDisks) {
     const stack = configurableStacks().size > 0 ? selectedStack(blocks['topology']) : 'default'
     const message = `this block configures the ${stack} stack, but the topology is a ${whole.stack} stack. Use --topology standard, or move the block to stacks.${stack}.topology.`
     return { runbook: null, problems: [{ path: ['topology'], message, atKey: true }] }

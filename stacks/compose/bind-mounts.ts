@@ -95,7 +95,8 @@ export function copiesOn(host: string | undefined, topology: ComposeTopology, { 
 export function foldersOnDisks({ disks, instances }: ComposeTopology, { binds }: Mounts): readonly string[] {
   if (disks === undefined) return []
   const byPath = Map.groupBy(binds.filter(isCopied), ({ path }) => path)
-  const usersOf = ({ service }: BindMount) => instances.filter(({ source, role }) => source === service && role !== 'job')
+  const usersOf = ({ service }: BindMount) =>
+    instances.filter(({ source, role }) => source === service && role !== 'job')
   return [...byPath].flatMap(([path, mounts]) => {
     const sites = new Set(mounts.flatMap(usersOf).map(({ site }) => site))
     const isWritten = mounts.some((mount) => mount.isWritable && usersOf(mount).length > 0)

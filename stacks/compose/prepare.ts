@@ -57,7 +57,8 @@ export async function prepareStack(
   ])
   const diskFolders = foldersOnDisks(definition.topology, mounts)
   return {
-    composeFile: (allocation) => buildWorldFile({ definition, project, images, copies, diskFolders, secrets }, allocation),
+    composeFile: (allocation) =>
+      buildWorldFile({ definition, project, images, copies, diskFolders, secrets }, allocation),
     start: (start) => startStack(start, definition, copies, context),
   }
 }

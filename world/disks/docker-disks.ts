@@ -20,7 +20,12 @@ type Names = readonly string[]
 
 /** Returns the lines of the output. An `is-` command prints the disks to which it applies. */
 async function run(container: Dockerode.Container, command: string, names: Names): Promise<Names> {
-  const options = { what: `the disk command "${command}" did not finish`, limitMs: commandTimeoutMs, variables: [], maxBytes: undefined }
+  const options = {
+    what: `the disk command "${command}" did not finish`,
+    limitMs: commandTimeoutMs,
+    variables: [],
+    maxBytes: undefined,
+  }
   const { exitCode, stdout, stderr } = await runInContainer(container, ['firedrill-disks', command, ...names], options)
   if (exitCode !== 0) throw new EnvironmentError(`the disk command "${command}" failed: ${lastLines(stderr, 2)}`)
   return stdout.split('\n').filter((line) => line !== '')
@@ -192,7 +197,12 @@ export class DockerDisks implements Disks {
       // Docker uses these if the volume does not exist yet.
       const DriverConfig = { Name: 'local', Options: volumeOptions(DockerRootDir, this.#world, name) }
       const paths = { Source: volumeName(this.#world, name), Target: `/disks/${name}` }
-      return { Type: 'volume' as const, ...paths, ReadOnly: isFreezer, VolumeOptions: { NoCopy: true, Labels, DriverConfig } }
+      return {
+        Type: 'volume' as const,
+        ...paths,
+        ReadOnly: isFreezer,
+        VolumeOptions: { NoCopy: true, Labels, DriverConfig },
+      }
     })
     const tool = await this.#docker.createContainer({
       Image: keeper.ImageID,

@@ -1,0 +1,44 @@
+// The faults that fit any stack, on a small Redis stack with real disks. The tests share one world.
+import assert from 'node:assert/strict'
+import { after, before, test } from 'node:test'
+import '#cli/stacks.ts'
+import { servicesOf } from '#chaos/proof/targets.ts'
+import { firedrill } from '#test/rigs/firedrill.ts'
+import { countLeftoverResources, countStuckNetworks } from '#test/rigs/left-on-machine.ts'
+import { docker } from '#test/rigs/take-world.ts'
+import { tryFault } from '#test/rigs/try-fault.ts'
+import { testWorldName } from '#test/rigs/world-name.ts'
+import { listLoopDevices } from '#world/disks/loop-devices.ts'
+import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
+
+const name = testWorldName('redis-faults')
+const devices = () => listLoopDevices().filter((device) => device.world === name)
+let world: DockerWorld
+
+async function shell(service: string, script: string): Promise<string> {
+  const { stdout, stderr } = await world.exec(servicesOf(world.topology, service)[0]!, ['sh', '-c', script])
+  return (stdout + stderr).trim()
+}
+
+before(async () => {
+  const topology = 'test/fixtures/redis-faults/topology.yaml'
+  const { stdout, stderr } = await firedrill('up', '--world', name, '--topology', topology, '--no-dashboard')
+  assert.match(stdout + stderr, new RegExp(`world ${name} is ready`))
+  world = await openWorldOn(docker, name)
+})
+
+after(async () => {
+  await world?.[Symbol.asyncDispose]()
+  const { stdout, stderr } = await firedrill('down', '--world', name)
+  assert.equal(await countLeftoverResources(docker, name), countStuckNetworks(stdout + stderr))
+  assert.deepEqual(devices(), [])
+})
+
+void test('a blackout keeps only the synced data of a volume and of a copied folder', async (context) => {
+  const folders = Object.entries({ 'redis1.a': '/var/lib/firedrill/redis', 'redis2.b': '/data' })
+  for (const [service, folder] of folders)
+    await shell(service, `cd ${folder} && echo kept >probe && sync -f . && echo lost >>probe`)
+  await tryFault(world, { kind: 'power-loss', options: { target: 'all regions' } }, context)
+  for (const [service, folder] of folders) assert.equal(await shell(service, `cat ${folder}/probe`), 'kept')
+  assert.match(await shell('redis2.b', 'cat /data/seed.txt'), /copied/)
+})
