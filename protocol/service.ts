@@ -103,6 +103,8 @@ export interface Service extends Target {
   readonly userImage?: string
   /** Its part of the memory that Docker must have beyond the testbed's 1 GiB. This is an estimate, not a limit. */
   readonly memoryGiB?: number
+  /** Whether it has a volume for its data. Absent if that depends on a user's image. */
+  readonly hasVolume?: boolean
   /** Set if its region can be the primary, and elect one, without it. */
   readonly isAuxiliary?: true
   /** Set if it answers GET /clock on the control port, which verifies a pause independently of Docker. */

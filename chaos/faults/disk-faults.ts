@@ -4,7 +4,7 @@ import type { Disk, DiskState } from '#protocol/disks.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import { includesTarget, shortName, type Target, targetName } from '#protocol/service.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { type Fault, FaultUnproven } from '../fault.ts'
+import { type Fault, FaultImpossible, FaultUnproven } from '../fault.ts'
 import { regionsOfServices, servicesOf, targetableServices } from '../proof/targets.ts'
 import { containerKill } from './container-kill.ts'
 
@@ -39,10 +39,14 @@ function diskFault(kind: string) {
     needsDisks: true,
     missingSetting: ({ disks }) => (disks === undefined ? 'real disks, such as disks: 1GiB' : null),
     impossible: findUnsuitableVolume,
+    async checkPrerequisites(world, spec) {
+      const reason = await findUnsuitableVolume(world, spec)
+      if (reason !== null) throw new FaultImpossible(`cannot inject ${kind}: ${reason}`)
+    },
     affectedRegions: regionsOfServices,
     generate(random, topology) {
       const services = targetableServices(topology)
-      const members = services.filter(({ role }) => role === 'primary' || role === 'replica')
+      const members = services.filter(({ hasVolume, role }) => hasVolume ?? role === 'replica')
       const target = targetName(random.pick(members.length > 0 ? members : services))
       return { spec: { kind, target }, lastsMs: random.between(2000, 7000, 500) }
     },

@@ -53,6 +53,10 @@ patterns:
     members-only: true
     when: lost-in-failover
     cause: Redis replicates asynchronously
+  - match: 'Creating AOF base file .* on server start'
+    members-only: true
+    when: lost-in-restart
+    cause: Redis started with an empty data directory
   - match: 'Ready to accept connections'
     members-only: true
     when: lost-in-restart

@@ -29,8 +29,6 @@ export interface SiteContainer extends SiteService {
   /** Overrides the defaults. */
   readonly settings: ComposeEntry & { readonly environment?: Readonly<Record<string, string>> }
   readonly hasSecrets: boolean
-  /** True if it has a volume, which is mounted at /var/lib/firedrill/SERVICE. */
-  readonly hasVolume?: boolean
 }
 
 /** With the 1 MiB young generation of the other services, a busy server spends 10% of its time collecting garbage. */

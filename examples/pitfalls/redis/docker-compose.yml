@@ -6,13 +6,14 @@ services:
     command: sh /start-redis.sh ${REDIS_OPTIONS:-}
     environment:
       ASK_PEERS_AT_START: ${ASK_PEERS_AT_START:-no}
+      WAIT_IF_EMPTY: ${WAIT_IF_EMPTY:-no}
   redis2: { <<: *redis, hostname: redis2 }
   redis3: { <<: *redis, hostname: redis3 }
 
   sentinel1: &sentinel
     profiles: [sentinel]
     build: .
-    command: redis-server sentinel.conf --sentinel
+    command: redis-server sentinel.conf --sentinel down-after-milliseconds mymaster ${DOWN_AFTER:-4000}
     depends_on: [redis1, redis2, redis3]
   sentinel2: *sentinel
   sentinel3: *sentinel

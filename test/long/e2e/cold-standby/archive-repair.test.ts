@@ -13,7 +13,7 @@ import { acquireSharedWorld, releaseSharedWorld, sharedWorldName } from '#test/r
 import { tryFault } from '#test/rigs/try-fault.ts'
 
 after(releaseSharedWorld)
-const world = await acquireSharedWorld('--set', 'topology.pattern=cold-standby')
+const world = await acquireSharedWorld('--set', 'topology.pattern=cold-standby', '--set', 'disks=1GiB')
 const view = ordersView(asReference(world))
 
 /** Waits until every store has one range without gaps that reaches the present. */

@@ -13,7 +13,7 @@ import { acquireSharedWorld, releaseSharedWorld, sharedWorldName } from '#test/r
 import { tryFault, waitUntilHealthy } from '#test/rigs/try-fault.ts'
 
 after(releaseSharedWorld)
-const world = await acquireSharedWorld('--set', 'backups=true')
+const world = await acquireSharedWorld('--set', 'backups=true', '--set', 'disks=1GiB')
 const view = ordersView(asReference(world))
 const run = (...argv: string[]) => firedrill(...argv, '--world', sharedWorldName)
 const sql = async (text: string): Promise<string> => runSql(view, await primaryOf(view), text)

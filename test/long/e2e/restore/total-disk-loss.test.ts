@@ -16,7 +16,7 @@ import { acquireSharedWorld, releaseSharedWorld, sharedWorldName as world } from
 
 let view: DataSetView
 before(async () => {
-  view = ordersView(asReference(await acquireSharedWorld('--set', 'backups=true')))
+  view = ordersView(asReference(await acquireSharedWorld('--set', 'backups=true', '--set', 'disks=1GiB')))
 })
 after(releaseSharedWorld)
 
