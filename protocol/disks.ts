@@ -1,6 +1,6 @@
 // Real disks: each volume of a region is an ext4 file system on a loop device (docs/explanation/real-disks.md).
 import { z } from 'zod'
-import type { Service, Target } from './service.ts'
+import { includesTarget, type Service, type Target } from './service.ts'
 import { memorySize } from './values.ts'
 
 export const defaultDiskSize = '1GiB'
@@ -36,6 +36,13 @@ export interface Disk {
   readonly path: string
   /** The services that mount it, even read-only. */
   readonly users: readonly Target[]
+  /** True if it began as a copy of a bind-mounted folder. */
+  readonly isCopy?: boolean
+}
+
+/** A fault spares a copied folder that its targets share with another service, which usually holds configuration. */
+export function isSpared({ isCopy, users }: Disk, targets: readonly Target[]): boolean {
+  return isCopy === true && users.some((user) => !includesTarget(targets, user))
 }
 
 /** `cut`: all I/O fails. `frozen`: writes block. `full`: less than 1 MiB is free. */

@@ -1,6 +1,6 @@
 // Faults of the real disks under a service's volumes (protocol/disks.ts).
 import { claimOn } from '#protocol/claims.ts'
-import type { Disk, DiskState } from '#protocol/disks.ts'
+import { type Disk, type DiskState, isSpared } from '#protocol/disks.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import { includesTarget, shortName, type Target, targetName } from '#protocol/service.ts'
 import type { RunningWorld } from '#world/running-world.ts'
@@ -13,7 +13,22 @@ function namesOf({ topology }: RunningWorld, targets: readonly Target[]): string
 }
 
 function describeDisks(world: RunningWorld, disks: readonly Disk[]): string {
-  return disks.map(({ path, users }) => `${path} of ${namesOf(world, users)}`).join('; ')
+  return disks.map(({ path, users }) => `${path} of ${namesOf(world, users)}`).join(' and ')
+}
+
+/** @param verb the fault's effect, such as `erased` */
+async function describeEffect(world: RunningWorld, target: string, verb: string): Promise<string> {
+  const targets = servicesOf(world.topology, target)
+  const disks = await world.disks.list(targets)
+  const spared = disks.filter((disk) => isSpared(disk, targets))
+  const affected = disks.filter((disk) => !spared.includes(disk))
+  const effect = `${verb} ${describeDisks(world, affected)}`
+  return spared.length === 0 ? effect : `${effect}; spared the shared ${describeDisks(world, spared)}`
+}
+
+async function readDisks(world: RunningWorld, target: string): Promise<readonly DiskState[]> {
+  const targets = servicesOf(world.topology, target)
+  return (await world.disks.state(targets)).filter((disk) => !isSpared(disk, targets))
 }
 
 /** Explains why a fault would miss a target's data, or damage another service's. Null if it would do neither. */
@@ -24,7 +39,8 @@ async function findUnsuitableVolume(world: RunningWorld, { target }: FaultSpec):
     const disks = await world.disks.list([service])
     if (disks.length === 0)
       return `${name} has no writable volume that only its region uses. Put its data in one, or target another service`
-    for (const { path, users } of disks) {
+    const affected = disks.filter((disk) => !isSpared(disk, targets))
+    for (const { path, users } of affected.length > 0 ? affected : disks) {
       const others = users.filter((user) => !includesTarget(targets, user))
       if (others.length > 0) return `${name} shares ${path} with ${namesOf(world, others)}. Target them together`
     }
@@ -57,15 +73,14 @@ function diskFault(kind: string) {
 /** The behavior of a fault that keeps disks in a condition while their services run. */
 function conditionFault(steps: {
   readonly condition: DiskState['condition']
-  /** Describes the condition, as the kernel reports it. */
+  /** Precedes the list of disks in the proof. */
   readonly evidence: string
   apply(world: RunningWorld, targets: readonly Target[]): Promise<void>
   undo(world: RunningWorld, targets: readonly Target[]): Promise<void>
 }) {
   const { condition } = steps
-  const readDisks = (world: RunningWorld, target: string) => world.disks.state(servicesOf(world.topology, target))
-  function findUnaffected(world: RunningWorld, disks: readonly DiskState[]): string | null {
-    const disk = disks.find((candidate) => candidate.condition !== condition)
+  async function findUnaffected(world: RunningWorld, target: string): Promise<string | null> {
+    const disk = (await readDisks(world, target)).find((candidate) => candidate.condition !== condition)
     return disk === undefined ? null : `${describeDisks(world, [disk])} is ${disk.condition}, not ${condition}`
   }
   return {
@@ -73,13 +88,12 @@ function conditionFault(steps: {
     inject: (world, { target }) => world.wan.time(() => steps.apply(world, servicesOf(world.topology, target))),
 
     async prove(world, { target }) {
-      const disks = await readDisks(world, target)
-      const problem = findUnaffected(world, disks)
+      const problem = await findUnaffected(world, target)
       if (problem !== null) throw new FaultUnproven(problem)
-      return `${describeDisks(world, disks)}: ${steps.evidence}`
+      return describeEffect(world, target, steps.evidence)
     },
 
-    probeEnded: async (world, { target }) => findUnaffected(world, await readDisks(world, target)),
+    probeEnded: (world, { target }) => findUnaffected(world, target),
 
     async heal(world, entry, claimOwners) {
       await steps.undo(world, servicesOf(world.topology, entry.target))
@@ -100,7 +114,7 @@ export const diskFull: Fault = {
   summary: "fill a service's disks; healing frees the space, and starts the service if it has exited",
   ...conditionFault({
     condition: 'full',
-    evidence: 'no space is left',
+    evidence: 'no space is left on',
     apply: (world, targets) => world.disks.fill(targets),
     undo: (world, targets) => world.disks.free(targets),
   }),
@@ -111,7 +125,7 @@ export const diskStall: Fault = {
   summary: "block all writes to a service's disks while it keeps running; healing lets them complete",
   ...conditionFault({
     condition: 'frozen',
-    evidence: 'the file system is frozen',
+    evidence: 'the kernel has frozen',
     apply: (world, targets) => world.disks.freeze(targets),
     undo: (world, targets) => world.disks.thaw(targets),
   }),
@@ -122,7 +136,7 @@ export const diskError: Fault = {
   summary: "fail all I/O on a service's disks; healing restarts the service with only the data that it had synced",
   ...conditionFault({
     condition: 'cut',
-    evidence: 'the device fails all I/O',
+    evidence: 'all I/O fails on',
     apply: (world, targets) => world.disks.cut(targets),
     async undo(world, targets) {
       // A heal is repeated, and must not kill a service that is recovering.
@@ -149,7 +163,6 @@ export const diskLoss: Fault = {
   },
 
   async prove(world, entry) {
-    const disks = await world.disks.list(servicesOf(world.topology, entry.target))
-    return `${await containerKill.prove(world, entry)}; erased ${describeDisks(world, disks)}`
+    return `${await containerKill.prove(world, entry)}; ${await describeEffect(world, entry.target, 'erased')}`
   },
 }

@@ -1,4 +1,4 @@
-// Fault variants for the tests in test/long/e2e/active-passive, which inject each one into a world.
+// Fault variants for the tests in test/long/e2e, which inject each one into a world.
 import type { FaultExample } from '#test/fixtures/fault-examples.ts'
 
 /** Network faults, each with a pattern that its proof must match. */
@@ -62,6 +62,7 @@ export const storeFaultVariants: readonly FaultExample[] = [
   { kind: 'kafka-loss', options: { target: 'kafka.a', data: 'lost' } },
   // One of the brokers that refill this one was itself refilled in the previous case.
   { kind: 'kafka-loss', options: { target: 'kafka.b', data: 'lost' } },
+  { kind: 'disk-error', options: { target: 'kafka.a, redis.a, etcd.a' } },
   { kind: 'disk-loss', options: { target: 'postgres.b, etcd.b' } },
 ]
 

@@ -85,7 +85,7 @@ function affectedRegions(topology: Topology, spec: GeneratedFault['spec']): read
   if (spec.target.includes('objects.')) return null
   // Controllers do not monitor client connectivity, so cutting only app or DNS traffic causes no failover.
   if (spec.kind === 'partition' && (spec.class === 'app' || spec.class === 'dns')) return null
-  // A stalled or failing disk may still pass the agent's probe, which does not write.
+  // A store with such a disk, including the etcd leader, keeps accepting requests that it cannot complete.
   if (spec.kind === 'disk-stall' || spec.kind === 'disk-error') return null
   if (spec.target.startsWith('region ')) return [regionOf(topology, spec.target)]
   const killed = servicesOf(topology, spec.target)

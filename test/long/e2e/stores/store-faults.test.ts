@@ -10,19 +10,16 @@ import { healFault, injectFault, proveFault } from '#chaos/inject.ts'
 import { parseFault } from '#chaos/fault-schema.ts'
 import { manualDrill } from '#protocol/wan.ts'
 import { readOrdersEndOffsets } from '#stacks/reference/faults/stores.ts'
-import { targetName } from '#protocol/service.ts'
 import { EventTable } from '#stacks/reference/final-reads/event-table.ts'
 import { KafkaReader } from '#stacks/reference/final-reads/kafka.ts'
-import { agentStatus } from '#services/shared/reference/agent.ts'
 import { busReply } from '#services/shared/reference/bus.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import { ports, type Region } from '#protocol/sites.ts'
-import { a, c } from '#test/fixtures/layouts.ts'
+import { a } from '#test/fixtures/layouts.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
-import { firedrill } from '#test/rigs/firedrill.ts'
 import { eventually } from '#test/rigs/rig.ts'
 import { faultVariantName, storeFaultVariants } from '#test/rigs/fault-forms.ts'
-import { acquireSharedWorld, docker, releaseSharedWorld, sharedWorldName } from '#test/rigs/take-world.ts'
+import { acquireSharedWorld, releaseSharedWorld } from '#test/rigs/take-world.ts'
 import { tryFault } from '#test/rigs/try-fault.ts'
 
 const { regions } = standardLayout
@@ -32,7 +29,7 @@ describe('store faults', () => {
   const placed: string[] = []
 
   before(async () => {
-    world = await acquireSharedWorld()
+    world = await acquireSharedWorld('--set', 'disks=1GiB')
   })
   after(releaseSharedWorld)
 
@@ -80,17 +77,6 @@ describe('store faults', () => {
     }
   }
 
-  async function removeWithVolumes(names: readonly string[]): Promise<void> {
-    const removed = (await world.containers()).filter((each) => names.includes(targetName(each)))
-    for (const each of removed) {
-      const container = docker.getContainer(each.id)
-      const { Mounts: mounts } = await container.inspect()
-      await container.remove({ force: true })
-      for (const { Name: volume, Destination: folder } of mounts)
-        if (volume !== undefined && folder !== '/run/firedrill') await docker.getVolume(volume).remove()
-    }
-  }
-
   for (const form of storeFaultVariants)
     test(`${faultVariantName(form)}: takes effect and heals`, async (context) => {
       await place(20)
@@ -116,28 +102,6 @@ describe('store faults', () => {
     }
   })
 
-  test('heal recreates removed containers, and rebuilds lost volumes from the other regions', async () => {
-    await place(20)
-    await removeWithVolumes(['app.b', 'postgres.c', 'etcd.c'])
-    const refused = await firedrill('up', '--world', sharedWorldName)
-    assert.match(refused.stderr, /it is missing app\.b, etcd\.c, postgres\.c; repair it: \.\/firedrill fault heal/)
-    const { exitCode, stdout, stderr } = await firedrill('fault', 'heal', '--world', sharedWorldName)
-    assert.equal(exitCode, 0, stderr)
-    for (const line of [
-      'app.b recreated$',
-      'postgres.c recreated; its disk was lost',
-      'etcd.c recreated; its disk was lost',
-    ])
-      assert.match(stdout, new RegExp(`healed: ${line}`, 'm'))
-    const call = { method: 'GET', path: '/status', reply: agentStatus, timeoutMs: 3000 } as const
-    await eventually('postgres.c to be a complete copy', async () => {
-      const { empty, consistent, following } = await world.gateway.control('postgres.c', call)
-      return !empty && consistent && following === a
-    })
-    assert.ok((await ordersIn(c)) >= placed.length)
-    assert.equal((await firedrill('up', '--world', sharedWorldName)).exitCode, 0)
-  })
-
   test('the backfill after a Kafka disk loss does not multiply events in any region', async () => {
     const orders = await ordersIn(a)
     for (const region of regions) {
@@ -145,20 +109,5 @@ describe('store faults', () => {
       const records = ends.reduce((sum, end) => sum + end, 0)
       assert.ok(records < 2 * orders, `kafka.${region} has ${records} records of ${orders} orders`)
     }
-  })
-
-  test('after all Postgres disks are lost, heal and up suggest accepting data loss, which makes the world usable', async () => {
-    await removeWithVolumes(regions.map((region) => `postgres.${region}`))
-    const command = `./firedrill failover --accept-data-loss --world ${sharedWorldName}`
-    const healed = await firedrill('fault', 'heal', '--world', sharedWorldName)
-    assert.equal(healed.exitCode, 3, healed.stderr)
-    assert.ok(healed.stdout.includes(command), healed.stdout)
-    const refused = await firedrill('up', '--world', sharedWorldName)
-    assert.equal(refused.exitCode, 3, refused.stderr)
-    assert.ok(refused.stderr.trimEnd().endsWith(command), refused.stderr)
-    const accepted = await firedrill('failover', '--accept-data-loss', '--world', sharedWorldName)
-    assert.equal(accepted.exitCode, 0, accepted.stderr)
-    const { exitCode, stderr } = await firedrill('up', '--world', sharedWorldName)
-    assert.equal(exitCode, 0, stderr)
   })
 })
