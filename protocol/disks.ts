@@ -45,13 +45,13 @@ export function isSpared({ isCopy, users }: Disk, targets: readonly Target[]): b
   return isCopy === true && users.some((user) => !includesTarget(targets, user))
 }
 
-/** `cut`: all I/O fails. `frozen`: writes block. `full`: less than 1 MiB is free. */
+/** `cut`: all I/O fails. `frozen`: writes block. `full`: a file has taken all free space. */
 export const diskCondition = z.enum(['healthy', 'cut', 'frozen', 'full'])
 export type DiskState = Disk & { readonly condition: z.infer<typeof diskCondition> }
 
 /**
  * Each method applies to all disks that any of the targets can write to, and so to none in a world without real disks.
- * All are idempotent, and throw an EnvironmentError on failure.
+ * Those that do damage skip a spared disk. All are idempotent, and throw an EnvironmentError on failure.
  */
 export interface Disks {
   list(targets: readonly Target[]): Promise<readonly Disk[]>

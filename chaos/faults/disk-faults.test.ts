@@ -26,7 +26,10 @@ for (const [kind, expected] of Object.entries({
     assert.equal(await faultOf(topology, kind).isHealed(world, entry), null)
     await healFault(world, entry)
     const actions = world.done.splice(0).filter((line) => line.endsWith(' redis.b'))
-    assert.deepEqual(actions.map((line) => line.split(' ')[0]), expected)
+    assert.deepEqual(
+      actions.map((line) => line.split(' ')[0]),
+      expected,
+    )
     await faultOf(topology, kind).heal(world, entry)
     assert.doesNotMatch(world.done.join(), /kill|wipe/)
   })
@@ -72,5 +75,8 @@ void test('a fault that would miss the data, or damage another service, changes 
 void test('the evidence names a shared folder that was spared', async () => {
   const world = worldWith(own, sharedCopy)
   const { entry } = await injectFault(world, 'drill', spec('disk-loss'))
-  assert.match(await proveFault(world, entry), /erased \/data of redis\.b; spared the shared \/conf of redis\.b, app\.b$/)
+  assert.match(
+    await proveFault(world, entry),
+    /erased \/data of redis\.b; spared the shared \/conf of redis\.b, app\.b$/,
+  )
 })

@@ -21,7 +21,7 @@ export class DrillRefused extends UserError {
   override readonly name = 'DrillRefused'
 }
 
-/** Initial state of one data set. */import { nominalTarget } from '../runbook/role-targets.ts'
+/** Initial state of one data set. */ import { nominalTarget } from '../runbook/role-targets.ts'
 
 export interface DataSetBaseline {
   readonly dataSet: DataSet
@@ -93,7 +93,8 @@ export async function runPreflight(
   const missing = await waitUntil(() => labelledConditions(dataSets, check), withinMs, signal, note)
   if (missing.length > 0) throw new DrillRefused(`world ${world.name} is not healthy: ${missing.join('; ')}`)
   for (const { fault, skipped } of methodLeaves(loaded.runbook).map(({ step }) => step))
-    if (fault && skipped === undefined) await faultOf(world.topology, fault.kind).checkPrerequisites?.(world, nominalTarget(world.topology, fault))
+    if (fault && skipped === undefined)
+      await faultOf(world.topology, fault.kind).checkPrerequisites?.(world, nominalTarget(world.topology, fault))
   const baselines = dataSets.map(async (dataSet): Promise<DataSetBaseline> => {
     const current = (await stack.epoch?.(world, dataSet)) ?? null
     const epoch = current && { epoch: current.epoch, region: current.region }

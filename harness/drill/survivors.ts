@@ -12,7 +12,14 @@ import type { DataSetLoad } from './data-set-load.ts'
 import { findWrites, keyReadersOf } from './final-keys.ts'
 
 /** Under other faults, such as a slow link, a missing write may still be on its way. */
-const severingKinds = new Set(['power-loss', 'region-freeze', 'partition', 'container-kill', 'container-pause', 'disk-loss'])
+const severingKinds = new Set([
+  'power-loss',
+  'region-freeze',
+  'partition',
+  'container-kill',
+  'container-pause',
+  'disk-loss',
+])
 const readMs = 4000
 /** Newer writes may still be replicating between the survivors. */
 const settleMs = 2000

@@ -1,6 +1,6 @@
 // Implements Disks with testbed/disks/firedrill-disks. Commands on a device run in the keeper. Commands on a file system
 // run in a temporary tool container, because a lasting mount would keep unsynced data in memory.
-import { diskKeeper, type Disks, type DiskState } from '#protocol/disks.ts'
+import { diskKeeper, type Disks, type DiskState, isSpared } from '#protocol/disks.ts'
 import { roleLabel, serviceLabel } from '#protocol/labels.ts'
 import { includesTarget, type Target } from '#protocol/service.ts'
 import { lastLines } from '#runtime/child-process.ts'
@@ -71,7 +71,7 @@ export class DockerDisks implements Disks {
 
   async cut(targets: readonly Target[]): Promise<void> {
     await this.thawIfFrozen(targets)
-    await this.#onDevices('cut', await this.#names(targets))
+    await this.#onDevices('cut', await this.#affected(targets))
   }
 
   async restore(targets: readonly Target[]): Promise<void> {
@@ -80,8 +80,9 @@ export class DockerDisks implements Disks {
 
   async wipe(targets: readonly Target[]): Promise<void> {
     await this.thawIfFrozen(targets)
-    await this.#whileUnmounted('wipe', await this.#names(targets))
-    for (const { name, path, writers } of await this.list(targets)) {
+    const names = await this.#affected(targets)
+    await this.#whileUnmounted('wipe', names)
+    for (const { name, path, writers } of (await this.list()).filter((disk) => names.includes(disk.name))) {
       const { id, image } = await findContainer(this.#docker, this.#world, writers[0]!)
       const { Mounts } = (await this.#docker.getContainer(id).inspect()).HostConfig
       if (Mounts?.some((mount) => mount.Target === path && mount.VolumeOptions?.NoCopy)) continue
@@ -93,7 +94,7 @@ export class DockerDisks implements Disks {
   }
 
   async fill(targets: readonly Target[]): Promise<void> {
-    await this.#onFileSystems('fill', await this.#names(targets))
+    await this.#onFileSystems('fill', await this.#affected(targets))
   }
 
   async free(targets: readonly Target[]): Promise<void> {
@@ -102,7 +103,8 @@ export class DockerDisks implements Disks {
   }
 
   async freeze(targets: readonly Target[]): Promise<void> {
-    for (const name of await this.#names(targets)) await run(await this.#startTool('freezer', [name]), 'freeze', [name])
+    for (const name of await this.#affected(targets))
+      await run(await this.#startTool('freezer', [name]), 'freeze', [name])
   }
 
   async thaw(targets?: readonly Target[]): Promise<void> {
@@ -145,6 +147,10 @@ export class DockerDisks implements Disks {
 
   async #names(targets?: readonly Target[]): Promise<Names> {
     return (await this.list(targets)).map(({ name }) => name)
+  }
+
+  async #affected(targets: readonly Target[]): Promise<Names> {
+    return (await this.list(targets)).filter((disk) => !isSpared(disk, targets)).map(({ name }) => name)
   }
 
   /** A disk that is cut cannot be mounted. */

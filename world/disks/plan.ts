@@ -47,7 +47,8 @@ function planDisks(topology: Topology, file: StackComposeFile): readonly Planned
     const [first] = writes
     if (first === undefined || 'driver_opts' in volume || name === file.seeds?.volume) return []
     if (uses.some(({ user }) => user.site === null || user.site !== first.user.site)) return []
-    return { name, path: first.target, users: uses.map(targetOf), writers: writes.map(targetOf) }
+    const isCopy = file.seeds?.paths[name] !== undefined
+    return { name, isCopy, path: first.target, users: uses.map(targetOf), writers: writes.map(targetOf) }
   })
 }
 

@@ -3,6 +3,7 @@ services:
   redis1: &redis
     build: .
     hostname: redis1
+    volumes: [/data]
     command: sh /start-redis.sh ${REDIS_OPTIONS:-}
     environment:
       ASK_PEERS_AT_START: ${ASK_PEERS_AT_START:-no}

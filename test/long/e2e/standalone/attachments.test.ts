@@ -17,7 +17,16 @@ const docker = dockerOf(loadHostConfig())
 let world: DockerWorld
 
 before(async () => {
-  const up = await firedrill('up', '--set', 'attachments=true', '--set', 'disks=1GiB', '--world', name, '--no-dashboard')
+  const up = await firedrill(
+    'up',
+    '--set',
+    'attachments=true',
+    '--set',
+    'disks=1GiB',
+    '--world',
+    name,
+    '--no-dashboard',
+  )
   assert.equal(up.exitCode, 0, up.stderr)
   world = await openWorldOn(docker, name)
 })
