@@ -37,13 +37,7 @@ x-origins: &origins
 
 x-nets: &nets { FIREDRILL_NETS: '198.18.0,198.18.1,198.18.2,198.18.3,198.18.4,198.18.5' }
 
-x-clock: &clock
-  LD_PRELOAD: '/usr/$$LIB/faketime/libfaketime.so.1'
-  FAKETIME_TIMESTAMP_FILE: /var/lib/firedrill-clock
-  FAKETIME_CACHE_DURATION: '1'
-  FAKETIME_DONT_FAKE_MONOTONIC: '1'
-  FAKETIME_DISABLE_SHM: '1'
-  NO_FAKE_STAT: '1'
+x-clock: &clock { LD_PRELOAD: /opt/firedrill-clock/skew.so }
 
 x-wal-sysctls: &wal-sysctls
   net.ipv4.tcp_slow_start_after_idle: '0'
@@ -257,7 +251,6 @@ services:
     environment:
       <<: [ *settings, *node-tuning, *nets, *clock ]
       FIREDRILL_SITE: a
-      LD_PRELOAD: /usr/local/lib/clock/late-faketime.so
       FIREDRILL_REGIONS: 'a,b,c'
       FIREDRILL_WITNESS: ''
       FIREDRILL_ETCD: '${FIREDRILL_WORLD_STATE:-new}'
@@ -302,7 +295,7 @@ services:
     <<: *container
     image: 'firedrill-redis:latest'
     cpu_shares: 2048
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: a, LD_PRELOAD: /usr/local/lib/clock/late-faketime.so }
+    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: a }
     extra_hosts: *hosts-a
     dns: [ '198.18.0.15' ]
     mac_address: '02:fd:00:00:00:03'
@@ -361,7 +354,7 @@ services:
     mem_limit: '1024m'
     image: 'firedrill-kafka:latest'
     cpu_shares: 512
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: a, LD_PRELOAD: /usr/local/lib/clock/late-faketime.so }
+    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: a }
     extra_hosts: *hosts-a
     dns: [ '198.18.0.15' ]
     mac_address: '02:fd:00:00:00:04'
@@ -376,7 +369,6 @@ services:
     environment:
       <<: [ *settings, *node-tuning, *nets, *clock ]
       FIREDRILL_SITE: b
-      LD_PRELOAD: /usr/local/lib/clock/late-faketime.so
       FIREDRILL_REGIONS: 'a,b,c'
       FIREDRILL_WITNESS: ''
       FIREDRILL_ETCD: '${FIREDRILL_WORLD_STATE:-new}'
@@ -421,7 +413,7 @@ services:
     <<: *container
     image: 'firedrill-redis:latest'
     cpu_shares: 2048
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: b, LD_PRELOAD: /usr/local/lib/clock/late-faketime.so }
+    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: b }
     extra_hosts: *hosts-b
     dns: [ '198.18.1.31' ]
     mac_address: '02:fd:00:00:00:13'
@@ -480,7 +472,7 @@ services:
     mem_limit: '1024m'
     image: 'firedrill-kafka:latest'
     cpu_shares: 512
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: b, LD_PRELOAD: /usr/local/lib/clock/late-faketime.so }
+    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: b }
     extra_hosts: *hosts-b
     dns: [ '198.18.1.31' ]
     mac_address: '02:fd:00:00:00:14'
@@ -495,7 +487,6 @@ services:
     environment:
       <<: [ *settings, *node-tuning, *nets, *clock ]
       FIREDRILL_SITE: c
-      LD_PRELOAD: /usr/local/lib/clock/late-faketime.so
       FIREDRILL_REGIONS: 'a,b,c'
       FIREDRILL_WITNESS: ''
       FIREDRILL_ETCD: '${FIREDRILL_WORLD_STATE:-new}'
@@ -540,7 +531,7 @@ services:
     <<: *container
     image: 'firedrill-redis:latest'
     cpu_shares: 2048
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: c, LD_PRELOAD: /usr/local/lib/clock/late-faketime.so }
+    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: c }
     extra_hosts: *hosts-c
     dns: [ '198.18.2.47' ]
     mac_address: '02:fd:00:00:00:23'
@@ -599,7 +590,7 @@ services:
     mem_limit: '1024m'
     image: 'firedrill-kafka:latest'
     cpu_shares: 512
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: c, LD_PRELOAD: /usr/local/lib/clock/late-faketime.so }
+    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: c }
     extra_hosts: *hosts-c
     dns: [ '198.18.2.47' ]
     mac_address: '02:fd:00:00:00:24'

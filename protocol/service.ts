@@ -26,12 +26,8 @@ export function includesTarget(targets: readonly Target[], { site, service }: Ta
   return targets.some((target) => target.site === site && target.service === service)
 }
 
-/** Describes the clock of a third-party program to `clock-skew`. */
-export interface ProgramClock {
-  /** Prints the program's time in ms. */
-  readonly command?: readonly string[]
-  /** A path on the service's port whose response has a Date header. */
-  readonly httpPath?: string
+/** Describes a container that preloads the library of `clock-skew`. */
+interface SkewableClock {
   /** Set if the program must not be starved of CPU when its clock jumps (docs/decisions/013). */
   readonly isSensitive?: true
 }
@@ -109,7 +105,7 @@ export interface Service extends Target {
   readonly isAuxiliary?: true
   /** Set if it answers GET /clock on the control port, which verifies a pause independently of Docker. */
   readonly hasControlApi?: true
-  readonly clock?: ProgramClock
+  readonly clock?: SkewableClock | undefined
 }
 
 /** The container that connects a remote host to the WAN (testbed/wan/uplink.ts). */

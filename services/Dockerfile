@@ -1,6 +1,10 @@
 # The shipped stacks' Node processes, and the modules that their WAN and load clients import.
 ARG NODE=firedrill-node
+ARG CLOCK=firedrill-clock
+FROM ${CLOCK} AS clock
+
 FROM ${NODE}
+COPY --from=clock /clock /opt/firedrill-clock
 USER root
 COPY services /firedrill/services
 COPY orchestrator /firedrill/orchestrator

@@ -139,7 +139,8 @@ async function removeOnce(
   // Docker miscounts a network's endpoints when several of its containers exit at once (moby/moby issue 42119). Remove
   // the WAN first, since it is on every network, and then each site's containers sequentially. Sites with pods share networks.
   const hasPods = containers.some(
-    ({ Image, HostConfig }) => Image.startsWith('firedrill-pod:') || HostConfig.NetworkMode.startsWith('container:'),
+    ({ Image, HostConfig }) =>
+      /^firedrill-(clock-)?pod:/.test(Image) || HostConfig.NetworkMode.startsWith('container:'),
   )
   const bySite = Map.groupBy(containers, ({ Labels }) => (hasPods ? null : (Labels[siteLabel] ?? null)))
   await removeInTurn(bySite.get(null) ?? [])

@@ -1,137 +1,117 @@
-// Shifts the wall clock of individual processes without changing their monotonic clock. The containers preload
-// libfaketime (docker-compose.yml), which reads the offset from a file once a second.
-import { setTimeout as sleep } from 'node:timers/promises'
+// Shifts the wall clock of services through a preloaded library (docs/decisions/013).
 import { z } from 'zod'
 import { pollFor } from '#runtime/wait.ts'
-import { clockReply } from '#protocol/wan.ts'
+import { clockReply, type LedgerEntry } from '#protocol/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { includesTarget, type Service, targetName } from '#protocol/service.ts'
-import { readClockOffset } from '#world/host-clocks.ts'
+import { listServices } from '#world/registry.ts'
+import { includesTarget, type Service, type Target, targetName } from '#protocol/service.ts'
 import { skewText } from '#protocol/values.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { claimOn } from '#protocol/claims.ts'
-import { containersInState } from '../proof/containers.ts'
-import { type Fault, FaultUnproven } from '../fault.ts'
+import { clockReceiptsFile, clockSettingFile } from '#protocol/clock-skew.ts'
+import { servicesInTarget } from '#protocol/fault-target.ts'
+import { checkContainersRunning, containersInState } from '../proof/containers.ts'
+import { type Fault, FaultUnproven, NothingToBreak } from '../fault.ts'
+import { ContainerProcesses, type Process } from '../proof/processes.ts'
 import { servicesOf } from '../proof/targets.ts'
 
-const skewFile = '/var/lib/firedrill-clock'
-const skewDetail = z.object({ target: z.string(), byMs: z.number() })
+const skewDetail = z.object({
+  by: z.number(),
+  /** The processes from before the fault, by container name. A later one, such as a health check, proves nothing. */
+  pids: z.record(z.string(), z.array(z.number())),
+})
 
-/** Allows for the one-second read interval plus scheduling delays on a busy machine. */
-const verifyTimeoutMs = 8000
-const timeoutMs = 2000
-/** libfaketime reads the file once a second. */
-const readWithinMs = 1500
+/** An idle server may read the clock only when a timer fires. */
+const verifyTimeoutMs = 12_000
+const sensitivePauseMs = 1500
+const clockCall = { method: 'GET', path: '/clock', reply: clockReply, timeoutMs: 2000 } as const
 
-/** Formats an offset for libfaketime: signed seconds. */
-function formatOffset(byMs: number): string {
-  return `${byMs < 0 ? '-' : '+'}${Math.abs(byMs) / 1000}\n`
-}
+/** Shells, supervisors and their helpers, whose clocks say nothing about the server's. */
+const wrapperName =
+  /^((ba|da|a)?sh|.*\.sh|.*entrypo.*|.*init|tini.*|s6-.*|runsv.*|supervisord|su|sudo|runuser|crond?|sleep|tail|tee|cat)$/
 
-/**
- * Writes the offset files sequentially, because Docker starts a process for each. Sensitive programs come last, and are
- * given time to read their files.
- */
-async function write(world: RunningWorld, target: string, byMs: number): Promise<void> {
-  const { sensitive = [], others = [] } = Object.groupBy(servicesOf(world.topology, target), ({ clock }) =>
-    clock?.isSensitive ? 'sensitive' : 'others',
-  )
-  for (const service of [...others, ...sensitive]) await world.writeFile(service, skewFile, formatOffset(byMs))
-  if (sensitive.length > 0) await sleep(readWithinMs)
-}
-
-const clockCall = { method: 'GET', path: '/clock', reply: clockReply, timeoutMs } as const
-
-/** The WAN's clock is the reference, because Docker may run in a VM whose clock differs from the harness's. */
-function clockOf(world: RunningWorld): Promise<z.output<typeof clockReply>> {
-  return world.gateway.wan(clockCall)
-}
-
-/**
- * Returns the offset of a process's wall clock from the WAN's, in ms. Request latency does not affect the result, because
- * both readings include the kernel's monotonic clock. Throws if the two disagree about that clock.
- */
-async function skewOf(world: RunningWorld, target: Service): Promise<number> {
-  const { offsetNs, errorNs } = await readClockOffset(world, targetName(target))
-  const before = await clockOf(world)
-  const observed = await world.gateway.control(targetName(target), clockCall)
-  const after = await clockOf(world)
-  const monotonicNs = BigInt(observed.monotonicNs) - offsetNs
-  if (monotonicNs + errorNs < BigInt(before.monotonicNs) || monotonicNs - errorNs > BigInt(after.monotonicNs))
-    throw new FaultUnproven(`the monotonic clock of ${targetName(target)} differs from the kernel's`)
-  const passedMs = Number(monotonicNs - BigInt(before.monotonicNs)) / 1e6
-  return observed.wallMs - (before.wallMs + passedMs)
-}
-
-/** Returns the offset in ms, accurate to half the command's duration, or null if the command fails. */
-async function skewOfProgram(world: RunningWorld, target: Service, command: readonly string[]): Promise<number | null> {
-  const before = await clockOf(world)
-  const { exitCode, stdout } = await world.exec(target, command)
-  const after = await clockOf(world)
-  return exitCode === 0 ? Number(stdout) - (before.wallMs + after.wallMs) / 2 : null
-}
-
-/** The HTTP Date header has a resolution of one second, so poll until it changes. */
-async function skewOfHttpServer(world: RunningWorld, target: Service, path: string): Promise<number> {
-  const name = targetName(target)
-  const call = { name, method: 'GET', authority: `${name}:${target.port}`, path, timeoutMs } as const
-  const dateMs = async (): Promise<number> => Date.parse(String((await world.gateway.request(call)).headers['date']))
-  const firstMs = await dateMs()
-  for (;;) {
-    await sleep(100)
-    const observedMs = await dateMs()
-    if (observedMs !== firstMs) return observedMs - (await clockOf(world)).wallMs
-  }
-}
-
-/** The tolerance allows for slow readings, but is at most half the skew so that a small skew is distinguishable from none. */
-function isNear(observedMs: number, wantedMs: number, byMs: number): boolean {
-  return Math.abs(observedMs - wantedMs) < Math.min(2000, Math.abs(byMs) / 2)
-}
-
-/** Relative to the wall clock of the target's host, which libfaketime shifts. */
-async function skewsOf(world: RunningWorld, target: Service): Promise<readonly number[]> {
-  const { wallOffsetMs } = await readClockOffset(world, targetName(target))
-  return (await skewsFromWan(world, target)).map((ms) => ms - wallOffsetMs)
-}
-
-async function skewsFromWan(world: RunningWorld, target: Service): Promise<readonly number[]> {
-  const { command, httpPath } = target.clock ?? {}
-  if (httpPath !== undefined) return [await skewOfHttpServer(world, target, httpPath)]
-  // A program and its agent are separate processes, so both clocks are read.
-  const own = target.hasControlApi ? [await skewOf(world, target)] : []
-  const programSkew = command === undefined ? null : await skewOfProgram(world, target, command)
-  return programSkew === null ? own : [...own, programSkew]
-}
-
-async function runningOf(world: RunningWorld, target: string): Promise<readonly Service[]> {
-  const services = servicesOf(world.topology, target)
-  const running = await containersInState(world, services, 'running')
-  return services.filter((service) => includesTarget(running, service))
-}
+/** Prints one line for each PID in the arguments. */
+const printReceipts = `for pid; do dd if=${clockReceiptsFile} bs=64 skip=$pid count=1 status=none | tr -d '\\0\\n'; echo; done`
 
 const seconds = (ms: number): string => `${ms < 0 ? '-' : '+'}${(Math.abs(ms) / 1000).toFixed(1)} s`
 
-async function proveSkew(world: RunningWorld, target: Service, byMs: number): Promise<string> {
-  const usesDate = target.clock?.command?.[0] === 'date'
-  const who = usesDate ? `date in ${targetName(target)}` : `${targetName(target)} itself`
-  let text = ''
-  const isSkewed = async (): Promise<boolean> => {
-    const observed = await skewsOf(world, target)
-    text = observed.map(seconds).join(' and ')
-    return observed.length > 0 && observed.every((skewMs) => isNear(skewMs, byMs, byMs))
-  }
-  if ((await pollFor(isSkewed, verifyTimeoutMs, 200)) !== null) return `${who} reports ${text}`
-  throw new FaultUnproven(
-    `the wall clock of ${targetName(target)} should be off by ${seconds(byMs)}, but the measured offset is ${text || 'unknown'}`,
+/** The tag keeps the receipts of an earlier fault from proving this one. */
+const settingOf = (entry: LedgerEntry): string => `${skewDetail.parse(entry.detail).by} ${entry.injectedNs}`
+
+/** The container that has both the library's files and a shell. */
+const fileOwnerOf = ({ site, service, pod }: Service): Target => ({ site, service: pod ?? service })
+
+/** Writes sequentially, because Docker starts a process for each file. Sensitive programs come last, before a pause. */
+async function writeSetting(world: RunningWorld, target: string, setting: string): Promise<void> {
+  const { sensitive = [], others = [] } = Object.groupBy(servicesOf(world.topology, target), ({ clock }) =>
+    clock?.isSensitive ? 'sensitive' : 'others',
   )
+  for (const service of [...others, ...sensitive])
+    await world.writeFile(fileOwnerOf(service), clockSettingFile, setting)
+  if (sensitive.length > 0) await world.sleep(sensitivePauseMs)
+}
+
+/** Omits the containers that are not running. They read the setting when they start. */
+async function readSettings(world: RunningWorld, target: string): Promise<readonly string[]> {
+  const owners = servicesOf(world.topology, target).map(fileOwnerOf)
+  const running = await containersInState(world, owners, 'running')
+  return Array.fromAsync(
+    owners.filter((owner) => includesTarget(running, owner)),
+    async (owner) => {
+      const { exitCode, stdout, stderr } = await world.exec(owner, ['cat', clockSettingFile])
+      if (exitCode !== 0) throw new Error(`cannot read the clock offset in ${targetName(owner)}: ${stderr}`)
+      return stdout
+    },
+  )
+}
+
+/** Returns the names of the programs that have read the shifted clock, and of those that have not loaded the library. */
+async function readReceipts(world: RunningWorld, service: Service, entry: LedgerEntry) {
+  const earlier = skewDetail.parse(entry.detail).pids[targetName(service)] ?? []
+  const all = await new ContainerProcesses(world, service).list()
+  const servers = all.filter(({ pid, name }) => earlier.includes(pid) && !wrapperName.test(name))
+  const argv = ['sh', '-c', printReceipts, 'sh', ...servers.map(({ pid }) => String(pid))]
+  const receipts = (await world.exec(fileOwnerOf(service), argv)).stdout.split('\n')
+  const namesOf = (processes: readonly Process[]) => new Set(processes.map(({ name }) => name))
+  const loaded = namesOf(servers.filter(({ name }, index) => receipts[index]?.endsWith(name)))
+  const skewed = namesOf(servers.filter(({ name }, index) => receipts[index] === settingOf(entry) + name))
+  return { skewed: [...skewed], unaffected: [...namesOf(servers).difference(loaded)] }
+}
+
+async function proveSkew(world: RunningWorld, service: Service, entry: LedgerEntry): Promise<string> {
+  const name = targetName(service)
+  let finding = ''
+  const isSkewed = async (): Promise<boolean> => {
+    // firedrill's own servers rarely read the wall clock.
+    if (service.hasControlApi) await world.gateway.control(name, clockCall)
+    const { skewed, unaffected } = await readReceipts(world, service, entry)
+    // In a user's image, any of the programs may be the server.
+    if (service.pod !== undefined && unaffected.length > 0) {
+      finding = `${unaffected.join(', ')} did not load the clock library. Use a dynamically linked build (for Go, with cgo), and keep LD_PRELOAD in its environment`
+      return false
+    }
+    finding = skewed.join(', ') || 'no server process read the shifted clock. Target a service that is under load'
+    return skewed.length > 0
+  }
+  if ((await pollFor(isSkewed, verifyTimeoutMs, 500)) !== null) return `${name} (${world.redact(finding)})`
+  throw new FaultUnproven(`the clock skew had no effect on ${name}: ${world.redact(finding)}`)
+}
+
+/** The first service in the target that does not preload the library. Ignores unknown names. */
+function findFixedClock(topology: Topology, target: string): Service | undefined {
+  const names = servicesInTarget(target).map(({ service }) => service)
+  return listServices(topology).find(({ service, clock }) => names.includes(service) && clock === undefined)
+}
+
+function describeFixedClock({ service, pod }: Service): string {
+  const fix = pod === undefined ? 'Choose another service' : `Add "clocks: [${service}]" to the topology`
+  return `${service}, whose clock cannot be changed. ${fix}`
 }
 
 const options = {
   by: skewText.meta({ description: 'Clock offset, such as `+90s` (ahead) or `-5m` (behind).' }),
 }
 
-/** Only a stack whose containers preload libfaketime may register this fault. */
 export const clockSkew: Fault<Topology, typeof options> = {
   kind: 'clock-skew',
   options,
@@ -146,46 +126,49 @@ export const clockSkew: Fault<Topology, typeof options> = {
     `${spec.target}: the wall clock is off by ${seconds(spec.by)}; the monotonic clock is unchanged`,
   claims: (topology, target) => servicesOf(topology, target).map(claimOn('clock')),
 
-  detail: (_, spec) => ({ target: spec.target, byMs: spec.by }),
-
-  inject(world, entry) {
-    const { target, byMs } = skewDetail.parse(entry.detail)
-    return world.wan.time(() => write(world, target, byMs))
+  validate(topology, { target }) {
+    const fixed = findFixedClock(topology, target)
+    if (fixed === undefined) return []
+    return [
+      { key: 'target', expected: 'expected a service with an adjustable clock', found: describeFixedClock(fixed) },
+    ]
   },
 
+  async impossible({ topology }, { target }) {
+    const fixed = findFixedClock(topology, target)
+    return fixed === undefined ? null : `it targets ${describeFixedClock(fixed)}`
+  },
+
+  async survey(world, { target }) {
+    const pids: Record<string, readonly number[]> = {}
+    for (const service of servicesOf(world.topology, target)) {
+      const name = targetName(service)
+      if ((await checkContainersRunning(world, [service])) !== null) throw new NothingToBreak(`${name} is not running`)
+      pids[name] = (await new ContainerProcesses(world, service).list()).map(({ pid }) => pid)
+    }
+    return { pids }
+  },
+
+  inject: (world, entry) => world.wan.time(() => writeSetting(world, entry.target, settingOf(entry))),
+
   async prove(world, entry) {
-    const { target, byMs } = skewDetail.parse(entry.detail)
-    const observed: string[] = []
-    for (const service of servicesOf(world.topology, target)) observed.push(await proveSkew(world, service, byMs))
-    return `${observed.join(', ')}; the monotonic clock is unchanged`
+    const services = servicesOf(world.topology, entry.target)
+    const readers = await Array.fromAsync(services, (service) => proveSkew(world, service, entry))
+    return `${readers.join(', ')} read a wall clock that is off by ${seconds(skewDetail.parse(entry.detail).by)}`
   },
 
   async probeEnded(world, entry) {
-    const { target, byMs } = skewDetail.parse(entry.detail)
-    // A stopped container cannot be checked. It reads the offset file when it starts.
-    const running = await runningOf(world, target)
-    for (const service of running) {
-      const observed = await skewsOf(world, service)
-      if (!observed.every((one) => isNear(one, byMs, byMs)))
-        return `the wall clock of ${targetName(service)} is at ${observed.map(seconds).join(' and ')}`
-    }
-    return null
+    const settings = await readSettings(world, entry.target)
+    return settings.every((setting) => setting === settingOf(entry)) ? null : 'the clock offset was changed'
   },
 
-  heal(world, entry) {
-    return write(world, skewDetail.parse(entry.detail).target, 0)
+  heal: (world, entry) => writeSetting(world, entry.target, '0'),
+
+  async isHealed(world, { target }) {
+    const settings = await readSettings(world, target).catch(() => null)
+    if (settings === null || settings.some((setting) => setting !== '0')) return null
+    return `${target}: the wall clock is correct${settings.length === 0 ? ' as soon as it runs' : ''}`
   },
 
-  async isHealed(world, entry) {
-    const { target, byMs } = skewDetail.parse(entry.detail)
-    // A stopped container reads the offset file when it starts.
-    const running = await runningOf(world, target)
-    for (const service of running) {
-      const observed = await skewsOf(world, service).catch(() => [])
-      if (observed.length === 0 || !observed.every((one) => isNear(one, 0, byMs))) return null
-    }
-    return `${target}: the wall clock is correct${running.length === 0 ? ' as soon as it runs' : ''}`
-  },
-
-  takesMs: { inject: 1500, heal: 1500 },
+  takesMs: { inject: 1500, heal: 500 },
 }

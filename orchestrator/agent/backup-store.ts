@@ -16,6 +16,7 @@ import {
   recoveryWindows,
   type RecoveryWindows,
 } from '#services/shared/reference/recovery.ts'
+import { clockLibrary } from '#protocol/clock-skew.ts'
 import { ports, type Region } from '#protocol/sites.ts'
 import type { Secrets } from '#runtime/config.ts'
 import { call } from '#runtime/http.ts'
@@ -34,15 +35,12 @@ export interface BackupStoreOptions {
 export type RunOptions = NonNullable<Parameters<typeof pgbackrest>[2]> & { readonly signal: AbortSignal }
 
 /**
- * libfaketime settings that start a process at a Unix time. S3 rejects signatures that are 15 minutes off its own clock,
+ * Variables that start a process at a Unix time. S3 rejects signatures that are 15 minutes off its own clock,
  * and unlike the AWS SDKs, pgBackRest does not correct for that.
  */
 const clockStartingAt = (ms: number): Record<string, string> => ({
-  LD_PRELOAD: '/usr/$LIB/faketime/libfaketime.so.1',
-  FAKETIME: `@${Math.floor(ms / 1000)}`,
-  FAKETIME_FMT: '%s',
-  FAKETIME_DISABLE_SHM: '1',
-  NO_FAKE_STAT: '1',
+  LD_PRELOAD: clockLibrary,
+  FIREDRILL_CLOCK_START_MS: String(Math.floor(ms)),
 })
 
 export class BackupStore {

@@ -7,6 +7,6 @@ FROM ${DEBIAN}
 # The entrypoint keeps a marker file next to the volume, so it owns the parent directory too.
 RUN unpack-packages etcd-server etcd-client && install -d -o nobody /var/lib/firedrill /var/lib/firedrill/etcd
 COPY services/etcd/entrypoint.sh /firedrill/etcd-entrypoint.sh
-COPY --from=clock /clock /usr/local/lib/clock
+COPY --from=clock /clock /opt/firedrill-clock
 USER nobody
 ENTRYPOINT ["sh", "/firedrill/etcd-entrypoint.sh"]

@@ -8,6 +8,6 @@ COPY .firedrill/artifacts/kafka /opt/kafka/libs
 COPY services/kafka/server.properties services/kafka/log4j2.properties services/kafka/jvm.sh services/kafka/start.sh services/kafka/make-archive.sh /opt/kafka/
 RUN /opt/kafka/make-archive.sh && chown nobody: /var/lib/firedrill/kafka
 VOLUME /var/lib/firedrill/kafka
-COPY --from=clock /clock /usr/local/lib/clock
+COPY --from=clock /clock /opt/firedrill-clock
 USER nobody
 CMD ["/opt/kafka/start.sh"]

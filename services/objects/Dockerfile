@@ -1,6 +1,8 @@
 # A region's object store: Versity S3 Gateway, and the process that replicates, repairs and catalogs its objects.
 ARG RUNTIME=firedrill-runtime
 ARG VERSITY=firedrill-versity
+ARG CLOCK=firedrill-clock
+FROM ${CLOCK} AS clock
 FROM ${VERSITY} AS versity
 
 FROM ${RUNTIME}
@@ -8,6 +10,7 @@ RUN unpack-packages openssl \
  && install -d -o nobody /var/lib/firedrill/objects
 COPY --from=versity /versitygw /usr/local/bin/
 COPY .firedrill/artifacts/objects /firedrill/services/objects
+COPY --from=clock /clock /opt/firedrill-clock
 COPY package.json /firedrill/
 COPY protocol /firedrill/protocol
 COPY runtime /firedrill/runtime

@@ -1,5 +1,8 @@
 # Postgres 17 under its agent, with the empty cluster from which every node of every world starts.
 ARG RUNTIME=firedrill-runtime
+ARG CLOCK=firedrill-clock
+FROM ${CLOCK} AS clock
+
 FROM ${RUNTIME}
 # The agent replaces Debian's cluster management (Perl), and the JIT compiler (LLVM) is turned off.
 RUN unpack-packages --without '.*perl.*|postgresql.*-common.*|libllvm.*|libz3.*|locales|libc-l10n|ucf' postgresql-17 pgbackrest \
@@ -10,6 +13,7 @@ RUN unpack-packages --without '.*perl.*|postgresql.*-common.*|libllvm.*|libz3.*|
 COPY services/postgres/postgresql.conf services/postgres/schema.sql services/postgres/make-template.sh /etc/firedrill/
 RUN setpriv --reuid=postgres --regid=postgres --init-groups sh /etc/firedrill/make-template.sh /var/lib/postgresql/template
 COPY services/postgres/standalone.sh /etc/firedrill/
+COPY --from=clock /clock /opt/firedrill-clock
 COPY package.json /firedrill/
 COPY protocol /firedrill/protocol
 COPY runtime /firedrill/runtime

@@ -7,6 +7,6 @@ FROM ${DEBIAN}
 RUN unpack-packages redis-server && install -d -o nobody /var/lib/firedrill/redis
 COPY services/redis/redis.conf /etc/firedrill/redis.conf
 VOLUME /var/lib/firedrill/redis
-COPY --from=clock /clock /usr/local/lib/clock
+COPY --from=clock /clock /opt/firedrill-clock
 USER nobody
 CMD ["redis-server", "/etc/firedrill/redis.conf"]

@@ -1,4 +1,5 @@
 // The compose file of a stack in which each site has its own network (protocol/site-networks.ts).
+import { clockLibrary } from '#protocol/clock-skew.ts'
 import { sitesOf } from '#protocol/layout.ts'
 import type { AddressPlan } from '#protocol/site-networks.ts'
 import type { Site } from '#protocol/sites.ts'
@@ -34,15 +35,8 @@ export interface SiteContainer extends SiteService {
 /** With the 1 MiB young generation of the other services, a busy server spends 10% of its time collecting garbage. */
 export const busyNode = ['node', '--max-semi-space-size=4']
 
-/** The clock-skew fault shifts the wall clock through libfaketime and this file. The monotonic clock is not affected. */
-export const clock = {
-  LD_PRELOAD: '/usr/$$LIB/faketime/libfaketime.so.1',
-  FAKETIME_TIMESTAMP_FILE: '/var/lib/firedrill-clock',
-  FAKETIME_CACHE_DURATION: '1',
-  FAKETIME_DONT_FAKE_MONOTONIC: '1',
-  FAKETIME_DISABLE_SHM: '1',
-  NO_FAKE_STAT: '1',
-}
+/** Lets the clock-skew fault shift the wall clock. */
+export const clock = { LD_PRELOAD: clockLibrary }
 
 /** Tuning for streaming over 80 ms links: large initial buffers and no slow start after idle. */
 export const walSysctls = {

@@ -13,6 +13,7 @@ import { findSecrets } from '#runtime/secrets.ts'
 import { mapStrings, stringsIn } from '#runtime/json-strings.ts'
 import { checkLayout, type Problem, readSourceFile, RunbookInvalid, type SourceFile } from '#harness/plugin.ts'
 import { bindGrantedFiles, type Mounts, planMounts } from './bind-mounts.ts'
+import { resolveClocks } from './clocks.ts'
 import { ExpansionBudget } from './expansion.ts'
 import { checkAllowed } from './external-hosts.ts'
 import { type Outline, readOutline, refuseUnsetVariables, serviceVariables } from './outline.ts'
@@ -114,6 +115,7 @@ export async function loadDefinition(
     defaults: mergeRunbookDefaults(defaults, settings),
     ...(typeof settings.workload === 'object' && 'verify' in settings.workload && { hasVerify: true }),
     ...(resolved.database && { apps: findApps(outline, resolved.instances, settings.workload) }),
+    ...(settings.clocks.length > 0 && { clocks: resolveClocks(file, settings.clocks, resolved.instances) }),
     allow: settings.allow,
     ...(settings.steering && { steering: settings.steering }),
     ...(settings.diagnosis && { diagnosis: settings.diagnosis }),

@@ -18,6 +18,8 @@ export interface Image {
   readonly reference: string
   /** The paths of its VOLUME instructions. */
   readonly volumes: readonly string[]
+  /** The value of its LD_PRELOAD variable. */
+  readonly preload?: string | undefined
   /** A hash of its layers and settings. The image ID may change even if a build is fully cached. */
   readonly contents: string
 }
@@ -45,6 +47,7 @@ async function inspectImage(docker: Dockerode, reference: string, locate: (messa
   return {
     reference,
     volumes: Object.keys(Config?.Volumes ?? {}),
+    preload: Config?.Env?.find((variable) => variable.startsWith('LD_PRELOAD='))?.replace('LD_PRELOAD=', ''),
     contents: hash('sha256', JSON.stringify([RootFS, Config])),
   }
 }

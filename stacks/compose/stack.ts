@@ -4,6 +4,7 @@ import { modeOf } from '#protocol/steering/settings.ts'
 import { singleDataSet } from '#protocol/data-set.ts'
 import { formatSettingValue, topologyDifferences } from '#protocol/topology-difference.ts'
 import { describeMounts } from './bind-mounts.ts'
+import { composeClockSkew } from './clocks.ts'
 import { databaseFailover } from './database/failover.ts'
 import { type Definition, loadDefinition } from './definition.ts'
 import { describeInternetAccess } from './external-hosts.ts'
@@ -81,7 +82,7 @@ export const composeStack: Stack<ComposeTopology> = {
     defaults: topology.defaults,
   }),
   dataSets: (topology) => singleDataSet(dataSetName, topology),
-  faults: [databaseFailover],
+  faults: [databaseFailover, composeClockSkew],
   commands: addCommands,
   problems: findProblems,
   roles: async (world) => ({ members: await readMembers(world) }),

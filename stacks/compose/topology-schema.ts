@@ -90,6 +90,7 @@ export function topologySchema(workload: unknown) {
         error: 'expected permissions by service, such as { app: [internet] }',
       })
       .default({}),
+    clocks: names.default([]),
     'external-hosts': names.default([]),
     mounts: z.record(z.string(), z.enum(['empty'])).default({}),
     'ready-within': positiveDurationText.prefault('3m'),

@@ -51,6 +51,8 @@ export type ComposeTopology = Topology &
     roleProbe: 'client' | 'exec' | 'none'
     defaults: RunbookDefaults
     allow?: Allowed
+    /** The instances that preload the library of `clock-skew`. */
+    clocks?: readonly string[]
     /** The host of an HTTP workload in each region that has one, if steering can stand in front of them. */
     entryPoints?: Readonly<{ hosts: Record<Region, string>; port: number }>
   }>
@@ -119,10 +121,12 @@ export function composeServices(topology: ComposeTopology): readonly Service[] {
     isBypassed: topology.bypassed?.includes(instance.service) === true,
     isApp: topology.apps?.includes(instance.service) === true,
     isEntryPoint: entryHosts.includes(instance.networkOwner),
+    clock: topology.clocks?.includes(instance.service) ? {} : undefined,
   }))
-  const services = [...instances, ...relaysOf(topology), ...clients, ...steering]
-  const pods = services.flatMap(({ pod, ...owner }): readonly Service[] =>
-    pod === podOf(owner.service) ? [{ ...owner, service: pod, kind: 'pod', image: 'pod', port: null }] : [],
-  )
+  const services: readonly Service[] = [...instances, ...relaysOf(topology), ...clients, ...steering]
+  const pods = services.flatMap(({ pod, ...owner }): readonly Service[] => {
+    const image = owner.clock === undefined ? 'pod' : 'clock-pod'
+    return pod === podOf(owner.service) ? [{ ...owner, service: pod, kind: 'pod', image, port: null }] : []
+  })
   return [...pods, ...services.map((service) => withClientFeatures(topology, service))]
 }

@@ -151,3 +151,10 @@ test("a driver has memory and process limits, and the stack's services keep thei
   assert.partialDeepStrictEqual(services['driver-south'], { mem_limit: '1024m', pids_limit: 4096 })
   assert.equal(services['db3-south']?.['mem_limit'], '4g')
 })
+
+test('only a service under clocks preloads the clock library, after its own', async (context) => {
+  const { services } = await derive(context, '    environment: { LD_PRELOAD: own.so }', `${threeRegions}clocks: [db3]`)
+  assert.match(JSON.stringify(services['db3-south']), /"LD_PRELOAD":"own.so \/opt\/firedrill-clock\/skew.so"/)
+  assert.doesNotMatch(JSON.stringify(services['db1-east']), /clock/)
+  await assert.rejects(derive(context, '', `${threeRegions}clocks: [db4]`), /"db4" is not a service.*db1, db2, db3/)
+})

@@ -1,6 +1,7 @@
 // Derives a world's compose file from the user's project. Each service in a region joins the network namespace of a
 // pod, which takes over its network settings and routes traffic for other sites through the WAN (docs/decisions/020).
 import { dirname } from 'node:path'
+import { clockFolder, clockLibrary } from '#protocol/clock-skew.ts'
 import { driverCommandPort } from '#protocol/driver.ts'
 import { areasOf, nearestRegion, valueForSite } from '#protocol/layout.ts'
 import type { SharedNetwork } from '#protocol/shared-network.ts'
@@ -242,7 +243,9 @@ class WorldFile {
       cap_add: ['NET_ADMIN'],
       sysctls: filterKeys(settings.sysctls, (key) => key.startsWith('net.')),
       environment: { FIREDRILL_ROUTES: routes.join(' ') },
-      volumes: providesTools ? [`${this.#volume(`tools-${owner.site}`, owner)}:${toolsFolder}`] : [],
+      volumes: providesTools
+        ? [`${this.#volume(`tools-${owner.site}`, owner)}:${toolsFolder}`]
+        : this.#clockMounts(owner),
     }
     const { database } = this.#input.definition.topology
     const reachable = interfaces.flatMap(({ network }) => this.#databaseInterfaces.get(network) ?? [])
@@ -250,6 +253,15 @@ class WorldFile {
     const start = host === this.#database ? 'start' : 'start-peer'
     if (reachable.length > 0) Object.assign(entry, { command: ['firedrill-database', start] })
     return [composeKey(pod), entry]
+  }
+
+  #hasClock({ service }: Service): boolean {
+    return this.#input.definition.topology.clocks?.includes(service) === true
+  }
+
+  /** Docker fills the volume from the image of the pod, which starts first. */
+  #clockMounts(service: Service): readonly string[] {
+    return this.#hasClock(service) ? [`${this.#volume(`clock-${service.service}`, service)}:${clockFolder}`] : []
   }
 
   #volume(key: string, { role }: Service, settings: ComposeEntry = {}): string {
@@ -309,6 +321,7 @@ class WorldFile {
     const { definition, images } = this.#input
     const [service, settings] = [serviceOf(instance), this.#settingsOf(instance)]
     const image = images.services[instance.source] as Image
+    const { LD_PRELOAD: preload = image.preload } = settings.environment
     const keysOf = (name = ''): readonly string[] =>
       definition.topology.instances.filter(({ source }) => source === name).map(composeKey)
     const linked = Object.fromEntries(
@@ -329,10 +342,11 @@ class WorldFile {
       environment: {
         ...(this.#usesInternet(service) ? {} : { NO_PROXY: '*', no_proxy: '*' }),
         ...settings.environment,
+        ...(this.#hasClock(service) && { LD_PRELOAD: `${preload ?? ''} ${clockLibrary}`.trim() }),
       },
       deploy: filterKeys(settings.deploy, (key) => ['resources', 'restart_policy'].includes(key)),
       depends_on: Object.fromEntries(dependencies),
-      volumes: this.#mounts(service, settings, image),
+      volumes: [...this.#mounts(service, settings, image), ...this.#clockMounts(service)],
       volumes_from: settings.volumes_from.map((each) =>
         each.replace(/^(?:service:)?([^:]+)/, (_match, name: string) => keysOf(name)[0] ?? name),
       ),

@@ -41,6 +41,7 @@ function regionHosts(topology: MultiWriterTopology, region: Region): Hosts {
       memoryGiB: 0.4,
       readsKeys: 'batched',
       hasControlApi: true,
+      clock: {},
       settings: { command: [...busyNode, 'services/multi-writer/main.ts'], environment: clock },
     },
     kafka: { ...store('kafka'), linkClass: 'replication', settings: { mem_limit: '1g', sysctls: walSysctls } },

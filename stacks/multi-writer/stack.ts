@@ -8,7 +8,6 @@ import { awaitedEvents, type RunbookDefaults } from '#protocol/runbook.ts'
 import type { Region, Site } from '#protocol/sites.ts'
 import { fullSizeResources, siteComposeFile } from '#services/shared/site-containers.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
-import { servicesInTarget } from '#protocol/fault-target.ts'
 import { composeKey } from '#protocol/compose-file.ts'
 import { formatSettingValue } from '#protocol/topology-difference.ts'
 import { cacheLifetimeMs } from '#services/shared/topology-settings.ts'
@@ -63,10 +62,6 @@ const appClockSkew: Fault = {
   ...clockSkew,
   // Logical clocks never go back, so they keep a jump.
   outlastsHeal: true,
-  impossible: async ({ topology }, { target }) =>
-    servicesInTarget(target).some(({ service }) => service !== 'app')
-      ? `only the app's clock orders writes in this stack. Use a target such as app.${topology.home}`
-      : null,
 }
 
 export const multiWriterStack: Stack<MultiWriterTopology> = {

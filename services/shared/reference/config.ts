@@ -22,16 +22,7 @@ const environment = z.object({
   FIREDRILL_TIMELINE_LOOK_MS: z.string().regex(/^\d+$/, 'expected a whole number').transform(Number).default(150),
 })
 
-/** The libfaketime settings that allow a process's wall clock to be skewed; see docker-compose.yml. */
-const clockVariables = [
-  'LD_PRELOAD',
-  'FAKETIME_TIMESTAMP_FILE',
-  'FAKETIME_CACHE_DURATION',
-  'FAKETIME_DONT_FAKE_MONOTONIC',
-  'FAKETIME_DISABLE_SHM',
-  'NO_FAKE_STAT',
-]
-const clockEnvironment = z.object(Object.fromEntries(clockVariables.map((name) => [name, z.string().exactOptional()])))
+const clockEnvironment = z.object({ LD_PRELOAD: z.string().exactOptional() })
 
 /** The configuration shared by all processes of the reference stack. */
 export type WorldConfig = AddressPlan &
@@ -48,7 +39,7 @@ export type WorldConfig = AddressPlan &
     streamAhead: boolean
     cacheLifetimeMs: number
     timelineWaitMs: number
-    /** The libfaketime variables, to pass to child processes that do not inherit the environment. */
+    /** The variables for `clock-skew`, to pass to child processes that do not inherit the environment. */
     clock: Readonly<Record<string, string>>
   }>
 

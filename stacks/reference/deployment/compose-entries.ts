@@ -31,9 +31,6 @@ function imageOf(host: Host): string {
   return withDisk.includes(host) ? host : 'services'
 }
 
-/** Redis, Kafka and etcd cannot have libfaketime preloaded (docs/decisions/013). */
-const lateClock = { ...clock, LD_PRELOAD: '/usr/local/lib/clock/late-faketime.so' }
-
 function appSettings(topology: ReferenceTopology, region: Region): Settings {
   const database = {
     PGHOST: `postgres.${region}`,
@@ -66,11 +63,11 @@ function hostSettings(topology: ReferenceTopology, { service, site }: ReferenceS
       sysctls: walSysctls,
       environment: clock,
     },
-    redis: { environment: lateClock },
+    redis: { environment: clock },
     objects: { command: [...busyNode, 'services/objects/main.ts'], sysctls: walSysctls, environment: clock },
-    kafka: { mem_limit: `${fullMemoryMiB('kafka')}m`, environment: lateClock },
+    kafka: { mem_limit: `${fullMemoryMiB('kafka')}m`, environment: clock },
     // Once the cluster has formed, a member without data must rejoin it rather than bootstrap a new one.
-    etcd: { environment: { ...lateClock, ...members, FIREDRILL_ETCD: '${FIREDRILL_WORLD_STATE:-new}' } },
+    etcd: { environment: { ...clock, ...members, FIREDRILL_ETCD: '${FIREDRILL_WORLD_STATE:-new}' } },
     controller: { command: ['node', 'orchestrator/controller/main.ts'], environment: clock },
     bridge: { command: ['node', 'services/bridge/main.ts'], environment: clock },
   }[service]

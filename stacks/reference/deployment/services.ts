@@ -24,33 +24,22 @@ const { serving } = cpuShares
 /** No client waits for these. */
 const background = 512
 
-/** For a program that cannot report its time. */
-const date = ['date', '+%s%3N']
-const redisTime = ['redis-cli', 'EVAL', "local now = redis.call('TIME') return now[1] * 1000 + now[2] / 1000", '0']
-const psql = 'psql -h /var/run/postgresql -U agent -d firedrill -Atc'.split(' ')
-const postgresTime = [...psql, 'SELECT extract(epoch FROM clock_timestamp()) * 1000']
-
-type HostFacts = Pick<Service, 'isAuxiliary' | 'hasControlApi' | 'clock'>
+type HostFacts = Pick<Service, 'isAuxiliary' | 'hasControlApi'>
 
 /** In start order; Kafka takes longest. A host without `role` has the role of its region. */
 export const hosts: Readonly<Record<Host, HostFacts & { port: number; cpuShares: number; role?: FailoverRole }>> = {
-  etcd: { port: servicePorts.etcd, cpuShares: critical, role: 'quorum-member', clock: { httpPath: '/version' } },
+  etcd: { port: servicePorts.etcd, cpuShares: critical, role: 'quorum-member' },
   // Critical for the agent, which runs Postgres and bulk copies at a lower priority inside the container.
-  postgres: { port: ports.control, cpuShares: critical, hasControlApi: true, clock: { command: postgresTime } },
+  postgres: { port: ports.control, cpuShares: critical, hasControlApi: true },
   controller: { port: ports.control, cpuShares: critical, role: 'arbiter', hasControlApi: true },
-  redis: { port: servicePorts.redis, cpuShares: serving, isAuxiliary: true, clock: { command: redisTime } },
-  app: { port: ports.app, cpuShares: serving, clock: { command: date } },
+  redis: { port: servicePorts.redis, cpuShares: serving, isAuxiliary: true },
+  app: { port: ports.app, cpuShares: serving },
   // Every write passes through one gate's single thread. With less, it cannot clear the backlog that a switchover leaves.
   gate: { port: ports.control, cpuShares: 2 * critical, hasControlApi: true },
   bridge: { port: ports.control, cpuShares: background, hasControlApi: true, isAuxiliary: true },
   objects: { port: ports.control, cpuShares: serving / 2, hasControlApi: true, isAuxiliary: true },
   client: { port: ports.control, cpuShares: critical, role: 'client' },
-  kafka: {
-    port: servicePorts.kafka,
-    cpuShares: background,
-    isAuxiliary: true,
-    clock: { command: date, isSensitive: true },
-  },
+  kafka: { port: servicePorts.kafka, cpuShares: background, isAuxiliary: true },
 }
 
 /** `postgres` is the agent. Bridges and object stores are not timed, because they run at low priority by design. */
@@ -82,11 +71,18 @@ export function referenceServices(topology: ReferenceTopology): readonly Referen
         ...drillFacts[service],
         metrics: metricsEndpoints(topology, site, service),
         isThrottled,
+        clock: clockOf(topology, service),
         connectCommand: connectCommands[service],
       }
       return [{ service, site, kind, linkClass, hostNumber, hostname: `${service}.${site}`, role, ...own, ...facts }]
     })
   })
+}
+
+/** In `objects`, a skew affects replication and the catalog, but not the S3 gateway, which is a static Go binary. */
+function clockOf(topology: ReferenceTopology, service: Host): Service['clock'] {
+  if (service === 'client' || (service === 'app' && topology.app !== null)) return undefined
+  return service === 'kafka' ? { isSensitive: true } : {}
 }
 
 function metricsEndpoints(topology: ReferenceTopology, site: Site, service: Host): readonly MetricsEndpoint[] {

@@ -1,9 +1,7 @@
 // The fault kinds that the reference stack adds or adapts.
 import { clockSkew, type Fault, processCrashWith } from '#harness/plugin.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
-import { servicesTarget } from '#protocol/faults.ts'
-import { regionOf, servicesInTarget } from '#protocol/fault-target.ts'
-import { regionHosts } from '#services/shared/reference/host-numbers.ts'
+import { regionOf } from '#protocol/fault-target.ts'
 import { backupsDeleted, badBackup } from './backup-faults.ts'
 import { badDelete, badDeploy } from './operator-errors.ts'
 import { referenceDiskLoss } from './disk-loss.ts'
@@ -17,16 +15,6 @@ import { redisHang } from './redis-hang.ts'
 import { replicationLag } from './replication-lag.ts'
 import { checkPostgresRecovered } from './stores.ts'
 
-const referenceClockSkew: Fault<ReferenceTopology> = {
-  ...clockSkew,
-  // In `objects`, this affects replication and the catalog, but not the S3 gateway, which is a static Go binary.
-  target: servicesTarget(Object.keys(regionHosts), '"controller.a" or "app.*"'),
-  impossible: async ({ topology }, { target }) =>
-    topology.app !== null && servicesInTarget(target).some(({ service }) => service === 'app')
-      ? `the clock of image ${topology.app} cannot be changed. Target gate, controller or postgres instead`
-      : null,
-}
-
 const processCrash = processCrashWith<ReferenceTopology>(async (world, { service, site }) => {
   if (service !== 'postgres') return null
   return (await checkPostgresRecovered(world, regionOf(world.topology, site ?? ''))) !== null
@@ -37,7 +25,7 @@ export const referenceFaults: readonly Fault<ReferenceTopology>[] = [
   replicationLag,
   postgresCrash,
   referenceDiskLoss,
-  referenceClockSkew,
+  clockSkew,
   redisEmpty,
   redisHang,
   kafkaLoss,

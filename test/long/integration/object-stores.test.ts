@@ -11,6 +11,7 @@ import { recoveryWindows } from '#services/shared/reference/recovery.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { ports } from '#protocol/sites.ts'
 import { eventsReply } from '#protocol/timeline.ts'
+import { clockSettingFile } from '#protocol/clock-skew.ts'
 import { clockReply } from '#protocol/wan.ts'
 import { call } from '#runtime/http.ts'
 import { storeCredentials, storeRegion } from '#services/shared/clients/pgbackrest.ts'
@@ -32,7 +33,7 @@ async function startStore(index: number) {
     .container('objects')
     .withAddress(network, addressOf(index))
     .withHosts(Object.fromEntries(topology.regions.map((region, each) => [`objects.${region}`, addressOf(each)])))
-    .withEnvironment({ ...clock, LD_PRELOAD: clock.LD_PRELOAD.replace('$$', '$') })
+    .withEnvironment(clock)
     .withEnvironment({ FIREDRILL_SITE: topology.regions[index] ?? '', FIREDRILL_TOPOLOGY: JSON.stringify(topology) })
     .withCopyContentToContainer([{ content: JSON.stringify(secrets), target: '/run/firedrill/secrets.json' }])
     .withExposedPorts(ports.control, servicePorts.objects)
@@ -158,7 +159,7 @@ void test('files that no store has do not block later ones, and replicate when t
 
 void test('the last write wins, and deletions are undone, although clocks step by hours', async () => {
   const stepClock = async ({ shell, request }: typeof first, seconds: string): Promise<void> => {
-    await shell(`echo ${seconds} > ${clock.FAKETIME_TIMESTAMP_FILE}`, 'root')
+    await shell(`echo ${seconds}000 > ${clockSettingFile}`, 'root')
     const offsetS = async (): Promise<number> => ((await request('/clock', clockReply)).wallMs - Date.now()) / 1000
     await eventually('the clock step', async () => Math.abs((await offsetS()) - Number(seconds)) < 600)
   }

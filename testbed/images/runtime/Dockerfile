@@ -5,6 +5,6 @@ WORKDIR /firedrill
 ENV NODE_ENV=production NODE_COMPILE_CACHE=/firedrill/compile-cache
 COPY .firedrill/artifacts/runtime /firedrill
 COPY testbed/images/runtime/fill-compile-cache.ts testbed/images/runtime/package.json /firedrill/build/
-RUN unpack-packages iproute2 libfaketime \
+RUN unpack-packages iproute2 \
  && ln -s /firedrill/node /usr/local/bin/ \
  && node build/fill-compile-cache.ts build/package.json
