@@ -75,6 +75,8 @@ export interface Fault<
   readonly kind: string
   /** One-line description for `list faults`, editors and the fault reference. */
   readonly summary: string
+  /** A way to the same effect in a stack that lacks this kind, such as `disk-loss of the broker`. */
+  readonly alternative?: string
   /** Default: any services, by name or by role. */
   readonly target?: z.ZodType<string>
   /** The schema of each option, with a description. */
@@ -143,8 +145,8 @@ export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec> {
    * @throws FaultUnproven
    */
   prove(world: RunningWorld<T>, entry: LedgerEntry): Promise<string>
-  /** Returns further evidence for a drill's record: after `prove`, and again just before the heal. */
-  observe?(world: RunningWorld<T>, entry: LedgerEntry, stage: 'proven' | 'ending'): Promise<Partial<FaultRecord>>
+  /** Returns further evidence for a drill's record: after `prove`, and again just before the heal, when it may have `ended`. */
+  observe?(world: RunningWorld<T>, entry: LedgerEntry, stage: 'proven' | 'ending' | 'ended'): Promise<Partial<FaultRecord>>
   /**
    * Decides from a snapshot of the world whether any part of the fault has ended. Pure. A fault with neither this method
    * nor `probeEnded` is instantaneous.

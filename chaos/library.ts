@@ -10,20 +10,22 @@ import { cpuStarvation } from './faults/cpu-starvation.ts'
 import { diskError, diskFull, diskLoss, diskStall } from './faults/disk-faults.ts'
 import { linkDegrade } from './faults/link-degrade.ts'
 import { memoryLimit } from './faults/memory-limit.ts'
+import { withNameRemoval } from './faults/name-removal.ts'
 import { partition } from './faults/partition.ts'
 import { powerLoss } from './faults/power-loss.ts'
 import { processCrash } from './faults/process-crash.ts'
+import { withServiceTraffic } from './faults/service-traffic.ts'
 import { dnsFail, healthCheckBlind } from './faults/steering-faults.ts'
 import type { Fault } from './fault.ts'
 import { servicesOf } from './proof/targets.ts'
 
 const genericFaults: readonly Fault[] = [
-  powerLoss,
-  partition,
-  linkDegrade,
+  withNameRemoval(powerLoss),
+  withServiceTraffic(partition),
+  withServiceTraffic(linkDegrade),
   regionFreeze,
   containerPause,
-  containerKill,
+  withNameRemoval(containerKill),
   processCrash,
   cpuStarvation,
   memoryLimit,

@@ -27,19 +27,21 @@ export interface NamedService {
   readonly site: string | null
 }
 
-const sites = `${siteNamePattern}(,${siteNamePattern})*`
+export const serviceNamePattern = '[A-Za-z0-9][\\w-]*'
+/** One end of a link: a site or a service. In a resolved target, a service always has its site, as in `db1.a`. */
+export const endpointPattern = `${serviceNamePattern}(\\.${siteNamePattern})?`
+export const siteOfEndpoint = (endpoint: string): string => endpoint.slice(endpoint.indexOf('.') + 1)
+const ends = `${endpointPattern}(,${endpointPattern})*`
 
 /** The grammar as regular expression sources, which the runbook JSON Schema also uses. */
 export const targetPatterns = {
   region: `region ${siteNamePattern}`,
   bridge: `bridge ${siteNamePattern}`,
-  'one-way': `${sites} -> ${sites}`,
-  'both-ways': `${sites} <-> ${sites}`,
-  groups: `${sites}(\\|${sites})+`,
+  'one-way': `${ends} -> ${ends}`,
+  'both-ways': `${ends} <-> ${ends}`,
+  groups: `${ends}(\\|${ends})+`,
   'all-links': 'all',
 } as const
-
-export const serviceNamePattern = '[A-Za-z0-9][\\w-]*'
 
 /** Targets that harness/runbook/role-targets.ts replaces with names before a fault is injected. */
 export const rolePatterns = {
@@ -88,7 +90,7 @@ export function regionInTarget(text: string): string | null {
   return target.form === 'region' ? target.region : null
 }
 
-/** The sites named in a link or group target, including duplicates. */
+/** The sites and services named in a link or group target, including duplicates. */
 export function linkEndpointsOf(target: FaultTarget): readonly string[] {
   if (target.form === 'groups') return target.groups.flat()
   return 'from' in target ? [...target.from, ...target.to] : []

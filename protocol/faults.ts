@@ -86,6 +86,9 @@ export const permanentOption = z
   .optional()
   .meta({ description: 'Keep the region down until the final reads are done.' })
 export const classOption = z.enum(linkClasses).optional().meta({ description: 'Affect only this class of traffic.' })
+export const portOption = z.int().min(1).max(65_535).optional().meta({
+  description: 'Affect only the traffic to and from this TCP or UDP port. Only for compose stacks.',
+})
 export const flapOption = z
   .strictObject({
     down: flapPhase.meta({ description: 'How long the links are down in each cycle, such as `2s`.' }),

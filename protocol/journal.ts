@@ -132,6 +132,10 @@ export const faultRecord = z.object({
   expired: z.boolean().optional(),
   /** The longest interval in which the fault could not be verified as active. */
   unmonitoredMs: z.number().default(0),
+  /** For a fault between services or on a port, the packets that it applied to, without its own probes. */
+  matchedPackets: z.number().optional(),
+  /** Set if the names of the killed services still resolved. */
+  keptNames: z.boolean().optional(),
   ...failoverEvidence.shape,
 })
 export type FaultRecord = z.infer<typeof faultRecord>

@@ -22,6 +22,20 @@ export type LinkSetting = z.infer<typeof linkSetting>
 /** A flapping schedule: the change is alternately active for `onMs` and inactive for `offMs`. */
 export const flapSchedule = z.strictObject({ onMs: flapPhaseMs, offMs: flapPhaseMs })
 
+/** Nothing listens on these ports. Probes of whole links use the first, and probes of filters the second. */
+export const discardPort = 9
+export const filterProbePort = 7
+export const maxFilterAddresses = 256
+const addresses = z.array(z.ipv4()).max(maxFilterAddresses)
+
+/** Selects packets on a shared network. `port` matches the TCP or UDP port at either end. */
+const packetFilter = z.strictObject({ from: addresses, to: addresses, port: z.int().optional() })
+export type PacketFilter = z.infer<typeof packetFilter>
+
+/** GET /counters/:id: the packets that a change's filters have matched, even if it has ended. `traffic` excludes probes. */
+export const filterCounters = z.object({ probes: z.number(), traffic: z.number(), dropped: z.number() })
+export type FilterCounters = z.infer<typeof filterCounters>
+
 /** Applies a setting to every link from a site in `from` to a different site in `to`. */
 export const linkChange = z.strictObject({
   /** Names the change: healing removes all changes with this id. The base settings have the id `base`. */
@@ -29,6 +43,8 @@ export const linkChange = z.strictObject({
   from: z.array(siteName).min(1),
   to: z.array(siteName).min(1),
   class: z.enum(linkClasses).optional(),
+  /** Applies the setting only to these packets, even within a site, and in addition to that of their link. */
+  filter: packetFilter.optional(),
   set: linkSetting,
   /** The schedule starts when the WAN receives the change. Without one, the change is always active. */
   turns: flapSchedule.optional(),

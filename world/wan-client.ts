@@ -5,6 +5,8 @@ import {
   clockReply,
   counters,
   type Counters,
+  filterCounters,
+  type FilterCounters,
   type LedgerEntry,
   ledgerHistory,
   type LedgerHistory,
@@ -16,6 +18,7 @@ import {
   renewReply,
 } from '#protocol/wan.ts'
 import { wanSnapshot, type WanSnapshot } from '#protocol/wan-snapshot.ts'
+import { sharedNetwork, type SharedNetwork } from '#protocol/shared-network.ts'
 import { healedReply } from '#protocol/locks.ts'
 import type { Gateway, GatewayCall } from './gateway.ts'
 
@@ -80,6 +83,14 @@ export class WanClient {
 
   async linkCounters(): Promise<Counters> {
     return this.#call('GET', '/counters', counters)
+  }
+
+  async filterCounters(id: string): Promise<FilterCounters> {
+    return this.#call('GET', `/counters/${encodeURIComponent(id)}`, filterCounters)
+  }
+
+  async readSharedNetwork(): Promise<SharedNetwork> {
+    return this.#call('GET', '/shared-network', sharedNetwork)
   }
 
   async writeLedgerEntry(entry: LedgerEntry): Promise<void> {

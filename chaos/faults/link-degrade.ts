@@ -13,7 +13,7 @@ import {
 } from '#protocol/wan.ts'
 import { delayMs, durationWithin, formatExactMs, fraction } from '#protocol/values.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { bitsPerSecond, classOption, maxTargetLength } from '#protocol/faults.ts'
+import { bitsPerSecond, classOption, maxTargetLength, portOption } from '#protocol/faults.ts'
 import { faultDurationMs } from '#protocol/fault-lease.ts'
 import { linkFaultStatus } from '#protocol/fault-status.ts'
 import {
@@ -25,7 +25,8 @@ import {
 } from '../proof/degrade-proof.ts'
 import { type Fault, type FaultOptionError, FaultUnproven, type SpecWith } from '../fault.ts'
 import { findEndpoints, runningContainerNames } from '../proof/network-probes.ts'
-import { expandLinks, linkName, linksOf, regionsOfLinks } from '../proof/targets.ts'
+import { expandLinks, linkName, linksOf, regionsOfLinks, targetableServices } from '../proof/targets.ts'
+import { selectsTraffic } from './service-traffic.ts'
 
 const degradeDetail = z.object({
   target: z.string(),
@@ -86,13 +87,23 @@ function describeDegradation(spec: SpecWith<typeof options>): string {
     ...(spec.loss === undefined ? [] : [`${percent(spec.loss)} of packets lost`]),
     ...(spec.reorder === undefined ? [] : [`${percent(spec.reorder)} of packets reordered`]),
     ...(spec.bandwidth === undefined ? [] : [`${spec.bandwidth / 1000} kbit/s at most`]),
+    ...(spec.reset === true ? ['open connections are reset'] : []),
+    ...(spec.port === undefined ? [] : [`on port ${spec.port} only`]),
   ].join(', ')
 }
 
 function validate(topology: Topology, fault: SpecWith<typeof options>): readonly FaultOptionError[] {
   const { target, delay, jitter, loss, reorder, bandwidth } = fault
   const flaws: FaultOptionError[] = []
-  if ([delay, jitter, loss, reorder, bandwidth].every((each) => each === undefined))
+  const isUnshaped = [delay, jitter, loss, reorder, bandwidth].every((each) => each === undefined)
+  if (fault.reset === true)
+    return isUnshaped ? [] : [{ key: 'reset', expected: 'expected a fault of its own', found: 'other settings' }]
+  // A filter has no delay of its own for jitter and reordering to act on.
+  if (selectsTraffic(fault))
+    return delay || ((loss || bandwidth) && !jitter && !reorder)
+      ? []
+      : [{ key: null, expected: 'expected a delay, or else only loss, bandwidth or reset', found: 'no delay' }]
+  if (isUnshaped)
     flaws.push({
       key: null,
       expected: 'expected at least one of delay, jitter, loss, reorder, bandwidth',
@@ -140,14 +151,16 @@ const linkTarget = z
   )
   .meta({
     description:
-      'The links: `all`, `a -> b,c` (one direction) or `a <-> b` (both directions). A site can be a role, as in `primary -> others`.',
+      'The links: `all`, `a -> b,c` (one direction) or `a <-> b` (both directions). A site can be a role, as in `primary -> others`. In a compose stack, it can be a service, as in `app <-> db`.',
   })
 
 const options = {
   class: classOption,
+  port: portOption,
+  reset: z.boolean().optional().meta({ description: 'Reset the open TCP connections once. Only for compose stacks.' }),
   delay: durationWithin(delayMs)
     .optional()
-    .meta({ description: 'One-way delay, such as `300ms`, which replaces the normal delay of the link.' }),
+    .meta({ description: 'One-way delay, such as `300ms`, which replaces the normal delay of the link. For a service or port, it is added.' }),
   jitter: fraction.optional().meta({ description: 'Random variation as a fraction of the delay, from 0 to 1.' }),
   loss: fraction.optional().meta({ description: 'Fraction of packets to drop, from 0 to 1.' }),
   reorder: fraction.optional().meta({ description: 'Fraction of packets to deliver out of order, from 0 to 1.' }),
@@ -218,6 +231,8 @@ export const linkDegrade: Fault<Topology, typeof options> = {
       const mild = { jitter: random.between(0, 0.1, 0.05), loss: random.pick([0.002, 0.005, 0.01]) }
       return { spec: { kind: 'link-degrade', target: 'all', ...mild, background: true }, lastsMs }
     }
+    if (targetableServices(topology).some(({ pod }) => pod !== undefined) && random.withProbability(0.25))
+      return { spec: { kind: 'link-degrade', target: 'all', reset: true }, lastsMs }
     const isBetweenRegions = random.withProbability(0.7) && topology.regions.length > 1
     const [from, to] = random.shuffle(isBetweenRegions ? topology.regions : sitesOf(topology))
     const target = `${from} ${random.pick(['->', '<->'])} ${to}`

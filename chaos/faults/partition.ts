@@ -9,14 +9,15 @@ import {
   rolePatterns,
   targetPatterns,
 } from '#protocol/fault-target.ts'
-import { isRemoteArea, remoteAreasOf } from '#protocol/layout.ts'
+import { isRemoteArea, otherRegions, remoteAreasOf } from '#protocol/layout.ts'
+import { targetName } from '#protocol/service.ts'
 import { formatExactMs } from '#protocol/values.ts'
-import { classOption, flapOption, maxTargetLength } from '#protocol/faults.ts'
+import { classOption, flapOption, maxTargetLength, portOption } from '#protocol/faults.ts'
 import { faultDurationMs } from '#protocol/fault-lease.ts'
 import { linkFaultStatus } from '#protocol/fault-status.ts'
 import type { Fault, FaultOptionError, SpecWith } from '../fault.ts'
 import { cutChanges, proveCut, verifyDelivery } from '../proof/cut.ts'
-import { expandLinks, type Link, linkName, parseCutTarget, regionsOfLinks } from '../proof/targets.ts'
+import { containersOf, expandLinks, type Link, linkName, parseCutTarget, regionsOfLinks } from '../proof/targets.ts'
 
 function cuts(topology: Topology, { target, clients = 'cut' }: SpecWith<typeof options>): readonly Link[] {
   return parseOrDefault(() => expandLinks(parseCutTarget(topology, target, clients).cut), [])
@@ -82,7 +83,7 @@ const cutTarget = z
   )
   .meta({
     description:
-      'The links to cut, such as `region a` (isolates a), `a -> b,c` (one direction), `a,na|b,c` (between groups) or `bridge b` (the other regions reach only b). Roles work too, as in `region of primary` or `primary|others`.',
+      'The links to cut, such as `region a` (isolates a), `a -> b,c` (one direction), `a,na|b,c` (between groups) or `bridge b` (the other regions reach only b). Roles work too, as in `region of primary` or `primary|others`. In a compose stack, so do services, as in `patroni1|etcd1`.',
   })
 
 const options = {
@@ -91,6 +92,7 @@ const options = {
       'Whether client areas also lose access to the region (`cut`, the default) or stay connected (`stay`). Applies only to a `region X` target.',
   }),
   class: classOption,
+  port: portOption,
   flap: flapOption,
 }
 
@@ -104,10 +106,11 @@ export const partition: Fault<Topology, typeof options> = {
 
   describe(topology, spec) {
     const packets = spec.class === undefined ? 'packets' : `packets of class ${spec.class}`
+    const port = spec.port === undefined ? '' : ` on port ${spec.port}`
     const when =
       spec.flap === undefined ? '' : `, alternating between ${spec.flap.down} ms down and ${spec.flap.up} ms up`
     const stay = spec.clients === 'stay' && remoteAreasOf(topology).length > 0 ? ' Client areas still reach it.' : ''
-    return `${packets} are dropped silently${when}: open connections hang, nothing is refused.${stay}`
+    return `${packets}${port} are dropped silently${when}: open connections hang, nothing is refused.${stay}`
   },
 
   touches: (topology, spec) => cuts(topology, spec).map(linkName),
@@ -139,9 +142,14 @@ export const partition: Fault<Topology, typeof options> = {
     return changes.some((change) => change.id === entry.id) ? null : await verifyDelivery(world, entry)
   },
 
-  generate: (random, topology) => ({
-    spec: { kind: 'partition', target: `region ${random.pickFavoring(topology.home, topology.regions)}` },
-    lastsMs: random.between(1000, 8000, 500),
-  }),
+  generate(random, topology) {
+    const region = random.pickFavoring(topology.home, topology.regions)
+    // Only a member is certain to have traffic with the other regions.
+    const members = containersOf(topology, region).filter(({ pod, role }) => pod !== undefined && role === 'replica')
+    const others = otherRegions(topology, region)
+    const cutsMember = members.length > 0 && others.length > 0 && random.withProbability(0.3)
+    const target = cutsMember ? `${targetName(random.pick(members))}|${others.join(',')}` : `region ${region}`
+    return { spec: { kind: 'partition', target }, lastsMs: random.between(1000, 8000, 500) }
+  },
   takesMs: { inject: 0, heal: 0 },
 }

@@ -5,13 +5,11 @@ import type { Topology } from '#protocol/topology.ts'
 import { listServices } from '#world/registry.ts'
 import { type Service, type Target, targetName } from '#protocol/service.ts'
 import { type LinkClass, packetClass, ports, type Site } from '#protocol/sites.ts'
+import { discardPort, filterProbePort } from '#protocol/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { type Link, namespaceOwner, servicesOf } from './targets.ts'
 
 const scriptLimitS = 3
-
-/** Nothing listens on this port. */
-export const discardPort = 9
 
 /** Two containers whose packets cross a given link in a given traffic class. */
 export interface LinkEndpoints {
@@ -60,14 +58,15 @@ export function findEndpoints(
   return null
 }
 
-/** Runs a bash script in a container for at most `scriptLimitS` seconds, and returns its output so far. */
+/** Runs a bash script in a container for at most `limitS` seconds, and returns its output so far. */
 export async function runInside(
   world: RunningWorld,
   target: Target,
   script: string,
   argv: readonly (string | number)[],
+  limitS = scriptLimitS,
 ): Promise<string> {
-  const command = ['timeout', String(scriptLimitS), 'bash', '-c', script, 'bash', ...argv.map(String)]
+  const command = ['timeout', String(limitS), 'bash', '-c', script, 'bash', ...argv.map(String)]
   return (await world.exec(target, command)).stdout
 }
 
@@ -112,7 +111,7 @@ for ((i = 0; i < count; i++)); do
       to=$EPOCHREALTIME
       echo $((\${to/./} - \${from/./}))
     )
-    [[ $output != *:* || ($port == ${discardPort} && $output == *refused*) ]] && echo "\${output##*[!0-9]}"
+    [[ $output != *:* || ($port == @(${discardPort}|${filterProbePort}) && $output == *refused*) ]] && echo "\${output##*[!0-9]}"
   ) &
   sleep "$pause"
 done
@@ -123,10 +122,10 @@ wait
 export async function handshakeTimes(
   world: RunningWorld,
   { source, host, port }: LinkEndpoints,
-  options: { readonly count: number; readonly pauseMs: number },
+  options: { readonly count: number; readonly pauseMs: number; readonly limitS?: number },
 ): Promise<readonly number[]> {
   const argv = [host, port, options.count, options.pauseMs / 1000]
-  const output = await runInside(world, source, handshakes, argv)
+  const output = await runInside(world, source, handshakes, argv, options.limitS)
   return output
     .split('\n')
     .filter((line) => /^\d+$/.test(line))

@@ -2,7 +2,7 @@
 import type { Topology } from '#protocol/topology.ts'
 import { listServices } from '#world/registry.ts'
 import type { Service, Target } from '#protocol/service.ts'
-import { parseFaultTarget, regionOf, regionsOf, regionsDependingOn, servicesInTarget } from '#protocol/fault-target.ts'
+import { parseFaultTarget, regionOf, regionsOf, regionsDependingOn, servicesInTarget, siteOfEndpoint } from '#protocol/fault-target.ts'
 import { isElector, isRegion, isSite, type Layout, otherElectors, remoteAreasOf, sitesOf } from '#protocol/layout.ts'
 import type { Region, Site } from '#protocol/sites.ts'
 
@@ -76,7 +76,7 @@ export function linkName({ from, to }: Link): string {
 }
 
 function sitesIn(layout: Layout, names: readonly string[]): Site[] {
-  return names.filter((name) => isSite(layout, name))
+  return names.map(siteOfEndpoint).filter((name) => isSite(layout, name))
 }
 
 /** Directed links of `a -> b,c`, `a <-> b` (both directions) or `all`. */
@@ -133,6 +133,19 @@ export function parseCutTarget(layout: Layout, target: string, clients: 'cut' | 
     cut: groups.map((group) => ({ from: group, to: groups.filter((other) => other !== group).flat() })),
     spared: groups.map((group) => ({ from: group, to: group })),
   }
+}
+
+/** The directions of any link target. Unlike `linksOf` and `parseCutTarget`, it does not replace services with their sites. */
+export function endpointSetsOf(
+  layout: Layout,
+  target: string,
+  clients: 'cut' | 'stay',
+): readonly Record<'from' | 'to', readonly string[]>[] {
+  const read = parseFaultTarget(target)
+  if (read.form === 'one-way') return [read]
+  if (read.form === 'both-ways') return [read, { from: read.to, to: read.from }]
+  if (read.form === 'groups') return read.groups.map((from, at) => ({ from, to: read.groups.toSpliced(at, 1).flat() }))
+  return read.form === 'all-links' ? linksOf(layout, target) : parseCutTarget(layout, target, clients).cut
 }
 
 /** Everything but one region: the other regions and the witness, and the areas if `withAreas`. */

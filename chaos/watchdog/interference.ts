@@ -9,6 +9,7 @@ import { targetName } from '#protocol/service.ts'
 import type { ContainerEvent, FaultSnapshot } from '#protocol/fault-status.ts'
 import type { PlannedActivity } from '#world/deployment.ts'
 import { isolatedAreas } from '../affected-regions.ts'
+import { removesNames } from '../faults/name-removal.ts'
 import { claimsOf } from '../conflicts.ts'
 import { containersIn, namespaceOwner, servicesOf } from '../proof/targets.ts'
 import { faultOf } from '../library.ts'
@@ -208,6 +209,7 @@ function activitiesOf(topology: Topology, { entry, goneNs }: KnownFault): readon
   const killed = kind === 'process-crash' ? services.filter(({ pod }) => pod !== undefined) : []
   const pods = kind === 'power-loss' ? services.map(namespaceOwner) : []
   const remounted = kind === 'disk-error' ? services : []
+  const removedPods = removesNames(entry) ? services.map(namespaceOwner) : []
   const healSpan = { ...span, fromNs: BigInt(healingNs) }
   const isSurvivable = sparesProcesses(topology, kind)
   // A container that exits after the heal has started it again has failed to start.
@@ -215,6 +217,7 @@ function activitiesOf(topology: Topology, { entry, goneNs }: KnownFault): readon
   const exitSpan = isRestarting ? { ...span, toNs: healSpan.fromNs } : span
   return [
     ...claimed,
+    { ...span, containers: removedPods.map(targetName), actions: ['kill', 'die'] },
     { ...exitSpan, containers: isSurvivable ? [] : services.map(targetName), actions: ['die'] },
     { ...span, containers: killed.map(targetName), actions: ['kill'] },
     ...(healing === true

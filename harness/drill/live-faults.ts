@@ -231,7 +231,7 @@ export class LiveFaults {
     }
   }
 
-  async #observe(fault: LiveFault, stage: 'proven' | 'ending'): Promise<void> {
+  async #observe(fault: LiveFault, stage: 'proven' | 'ending' | 'ended'): Promise<void> {
     const { world } = this.#context
     const evidence = await faultOf(world.topology, fault.entry.kind).observe?.(world, fault.entry, stage)
     fault.record = { ...fault.record, ...evidence }
@@ -292,8 +292,9 @@ export class LiveFaults {
       note(
         `the fault had already ended ${formatMs(Number(BigInt(endedNs) - BigInt(firstNs)) / 1e6)} after it began: ${endedBy}`,
       )
-    else if (fault.record.healBeganNs === null)
-      await this.#observe(fault, 'ending').catch((error: unknown) => note(`evidence is missing: ${messageOf(error)}`))
+    const stage = endedNs === null ? 'ending' : 'ended'
+    if (fault.record.healBeganNs === null)
+      await this.#observe(fault, stage).catch((error: unknown) => note(`evidence is missing: ${messageOf(error)}`))
     // If the heal is retried, keep the start time of the first attempt.
     const beganNs = fault.record.healBeganNs ?? (await world.wan.clockNs().catch(() => null))?.toString() ?? null
     fault.record = { ...fault.record, healBeganNs: beganNs }

@@ -35,6 +35,10 @@ patterns:
     when: no-failover
     unless: '\+elected-leader'
     cause: No Sentinel won the votes of a majority
+  - match: 'Failed to resolve hostname'
+    when: no-failover
+    cause: Sentinel could not resolve a host name, and it blocks during each lookup
+    setting: resolve-hostnames
   - match: '\+tilt'
     cause: Sentinel suspended failovers after its process stalled or its clock jumped
   - match: '\+switch-master'

@@ -1,5 +1,5 @@
 // Finds the parts of a runbook that its stack does not support.
-import { supportsFault } from '#chaos/library.ts'
+import { faultOf, supportsFault } from '#chaos/library.ts'
 import { appsOf, describeStack, supportedCommands } from '#harness/registry.ts'
 import { anomalyKindsOf } from '#protocol/consistency.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
@@ -36,11 +36,16 @@ export function unsupportedBySteering({ steering }: Topology, kind: string): str
 export function unsupportedInFault(topology: Topology, fault: FaultSpec): Unsupported | null {
   const message = unsupportedBySteering(topology, fault.kind)
   if (message !== null) return { path: ['kind'], message }
-  if (!supportsFault(topology, fault.kind))
-    return { path: ['kind'], message: `the ${topology.stack} stack does not support the fault ${fault.kind}` }
+  if (!supportsFault(topology, fault.kind)) {
+    const { alternative } = faultOf(topology, fault.kind)
+    const hint = alternative === undefined ? '' : `; use ${alternative}`
+    return { path: ['kind'], message: `the ${topology.stack} stack does not support the fault ${fault.kind}${hint}` }
+  }
   const wanted = 'class' in fault ? fault.class : undefined
   if (wanted === undefined || listServices(topology).some(({ linkClass }) => linkClass === wanted)) return null
-  return { path: ['class'], message: `this topology has no traffic of the class ${wanted}` }
+  const hasPods = listServices(topology).some(({ kind }) => kind === 'pod')
+  const hint = hasPods ? '; select traffic with "port", or with services in the target, as in "db1|etcd1"' : ''
+  return { path: ['class'], message: `this topology has no traffic of the class ${wanted}${hint}` }
 }
 
 export function unsupportedInStep(topology: Topology, step: SingleStep): Unsupported | null {

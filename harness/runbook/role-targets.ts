@@ -2,8 +2,8 @@
 import { type Target, targetName } from '#protocol/service.ts'
 import { describeStack } from '#harness/registry.ts'
 import type { Member, Roles } from '#protocol/data-set.ts'
-import { anyOf, linkEndpointsOf, parseFaultTarget, rolePatterns } from '#protocol/fault-target.ts'
-import { electorateOf, nearestRegion, otherRegions, remoteAreasOf } from '#protocol/layout.ts'
+import { anyOf, endpointPattern, linkEndpointsOf, parseFaultTarget, rolePatterns } from '#protocol/fault-target.ts'
+import { electorateOf, isSite, nearestRegion, otherRegions, remoteAreasOf } from '#protocol/layout.ts'
 import type { ActionSpec, Runbook } from '#protocol/runbook.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { TrafficCommand } from '#protocol/steering/commands.ts'
@@ -61,7 +61,7 @@ const siteRoles: readonly string[] = ['primary', 'standby', 'second-standby', 'o
 export function hasRole(spec: Targeted): boolean {
   if (targetsServices(spec))
     return spec.target.split(/, ?/).some((name) => wholeRole.test(name) || siteRoles.includes(name.split('.')[1] ?? ''))
-  return wholeRole.test(spec.target) || spec.target.split(/[ ,|]/).some((word) => siteRoles.includes(word))
+  return wholeRole.test(spec.target) || spec.target.split(/[ ,|.]/).some((word) => siteRoles.includes(word))
 }
 
 function unresolved({ roles }: Scope, problem: string): never {
@@ -177,6 +177,13 @@ function serviceNames(scope: Scope, name: string): readonly string[] {
   throw new TargetUnresolved(`${name} is outside all regions, so it cannot be a fault target. Place it in a region.`)
 }
 
+/** In a link, a site or role takes precedence over a service of the same name, which must then be given with its site. */
+function isService(topology: Topology, name: string): boolean {
+  if (name.includes('.')) return true
+  if (isSite(topology, name) || siteRoles.includes(name)) return false
+  return listServices(topology).some(({ service }) => service === name)
+}
+
 function concreteTarget(scope: Scope, spec: Targeted): string {
   const { topology } = scope
   const { target } = spec
@@ -189,7 +196,8 @@ function concreteTarget(scope: Scope, spec: Targeted): string {
   const others = (spec.class === 'replication' ? topology.regions : electorateOf(topology)).filter(
     (each) => !named.includes(each),
   )
-  return target.replaceAll(/[a-z][\w-]*/g, (name) => {
+  return target.replaceAll(new RegExp(endpointPattern, 'g'), (name) => {
+    if (named.includes(name) && isService(topology, name)) return serviceNames(scope, name).join(',')
     const sites: readonly string[] = name === 'others' ? others : [siteOf(scope, name)]
     if (sites.length === 0) throw new TargetUnresolved('no region is left for "others". Add a region to the topology.')
     const areas = read.form === 'groups' && sites[0] !== name ? remoteAreasOf(topology) : []

@@ -1,6 +1,6 @@
 // Checks that the sites and services named in a runbook or fault exist.
 import { supportsFault } from '#chaos/library.ts'
-import { servicesOf } from '#chaos/proof/targets.ts'
+import { servicesOf, targetableServices } from '#chaos/proof/targets.ts'
 import { targetName } from '#protocol/service.ts'
 import { linkEndpointsOf, parseFaultTarget, servicesInTarget } from '#protocol/fault-target.ts'
 import {
@@ -103,9 +103,13 @@ function unknownInTarget(topology: Topology, target: string): NameProblem | null
       ? null
       : { expected: `expected "${read.form} X" where X is ${oneOf(topology.regions)}`, found }
   if (read.form === 'services') return unknownService(topology, target)
-  const unknown = linkEndpointsOf(read).find((site) => !isSite(topology, site))
-  if (unknown === undefined) return null
-  return { expected: `expected sites among ${sitesOf(topology).join(', ')}`, found: `${unknown} in ${found}` }
+  const others = linkEndpointsOf(read).filter((name) => !isSite(topology, name))
+  if (others.length === 0) return null
+  const unknown = others.find((name) => !name.includes('.'))
+  if (unknown === undefined) return unknownService(topology, others.join(', '))
+  const services = targetableServices(topology).flatMap(({ service, pod }) => (pod === undefined ? [] : service))
+  const alternative = services.length === 0 ? '' : ` or services among ${services.join(', ')}`
+  return { expected: `expected sites among ${sitesOf(topology).join(', ')}${alternative}`, found: `${unknown} in ${found}` }
 }
 
 function unknownService(topology: Topology, target: string): NameProblem | null {

@@ -1,6 +1,6 @@
 // Finds the highest packet rate at which one WAN link keeps its delay.
 import { z } from 'zod'
-import { discardPort } from '#chaos/proof/network-probes.ts'
+import { discardPort } from '#protocol/wan.ts'
 import { percentile } from '#harness/measure/incidents/service.ts'
 import { areasOf } from '#protocol/layout.ts'
 import { ports } from '#protocol/sites.ts'

@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { layoutSchema, sitesOf } from '#protocol/layout.ts'
 import { sharedNetwork } from '#protocol/shared-network.ts'
 import { linkClasses } from '#protocol/sites.ts'
+import { discardPort, filterProbePort } from '#protocol/wan.ts'
 import { createLog } from '#runtime/log.ts'
 import { netNumber, sharedAddressing } from './addressing.ts'
 import { connectTarget } from './connect.ts'
@@ -52,7 +53,7 @@ void test('the table determines the link and class of a packet, which is not cha
     ['10.0.0.1', '10.0.0.2', table.flowIndex(0, 1, linkClasses.indexOf('replication'))],
     ['10.0.0.2', '10.0.0.3', table.flowIndex(1, 0, linkClasses.indexOf('app'))],
     ['192.168.0.4', '192.168.0.1', table.flowIndex(13, 0, linkClasses.indexOf('app'))],
-    ['10.0.0.1', '10.0.0.3', -1],
+    ['10.0.0.1', '10.0.0.3', table.flowIndex(0, 0, linkClasses.indexOf('app'))],
     ['10.0.0.1', '10.0.0.5', -1],
     ['10.0.0.9', '10.0.0.1', -1],
   ] as const) {
@@ -98,4 +99,35 @@ void test('the WAN answers ARP requests for no other host', () => {
     inBand.map(({ proxied }) => proxied),
     [[], []],
   )
+})
+
+void test('a filter shapes only its own packets, before their link does, and keeps its counts after the heal', () => {
+  const table = new SharedTable(createSharedMemory(sites))
+  const links = new Links(layout, table, createLog('test', 'silent'))
+  const forwarder = new Forwarder(table, network, 8192, () => 0)
+  let nowMs = 0
+  /** Null if the packet is dropped. */
+  function delayMs(source: number, destination: number, port: number): number | null {
+    const { queue } = forwarder
+    const slot = queue.claim()
+    new Uint8Array(queue.memory).set(packet(`10.0.0.${source}`, `10.0.0.${destination}`), slot * slotBytes)
+    queue.view.setUint16(slot * slotBytes + 2, 40)
+    queue.view.setUint8(slot * slotBytes + 9, 6)
+    queue.view.setUint32(slot * slotBytes + 20, port)
+    forwarder.admit(slot, 40, nowMs)
+    for (const sentMs = nowMs; queue.size > 0; nowMs += 1) if (forwarder.nextDelivery(nowMs) >= 0) return nowMs - sentMs
+    return null
+  }
+  const everywhere = { from: sites, to: sites }
+  const filter = { from: ['10.0.0.2', '10.0.0.3'], to: ['10.0.0.1'] }
+  links.change([{ id: 'cut', ...everywhere, filter: { ...filter, port: 80 }, set: { up: false } }])
+  links.change([{ id: 'slow', ...everywhere, filter, set: { delayMs: 30 } }])
+  assert.deepEqual([delayMs(3, 1, 80), delayMs(3, 1, 81), delayMs(2, 1, 81), delayMs(1, 3, 80)], [null, 30, 530, 0])
+  assert.deepEqual([delayMs(3, 1, filterProbePort), delayMs(3, 1, discardPort)], [null, 0])
+  links.heal('cut')
+  links.change([{ id: 'sites', ...everywhere, set: { up: false } }])
+  assert.deepEqual([delayMs(3, 1, 80), delayMs(2, 1, 80)], [30, null])
+  assert.deepEqual(links.filterCounters('cut'), { probes: 1, traffic: 1, dropped: 2 })
+  links.change([{ id: 'cut', ...everywhere, filter, set: { up: false } }])
+  assert.deepEqual(links.filterCounters('cut'), { probes: 0, traffic: 0, dropped: 0 })
 })

@@ -64,7 +64,7 @@ function lookupRouter(table: SharedTable, { hosts }: SharedNetwork): Router {
   return (view, at) => {
     const from = ends.get(view.getUint32(at + ipv4.source))
     const to = ends.get(view.getUint32(at + ipv4.destination))
-    if (from === undefined || to === undefined || from.site === to.site) return -1
+    if (from === undefined || to === undefined) return -1
     return table.flowIndex(from.site, to.site, classOfPair[from.linkClass]![to.linkClass]!)
   }
 }

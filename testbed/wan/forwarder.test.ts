@@ -245,7 +245,7 @@ void test('a slow link cannot use the slots of other links, and its overflow is 
 })
 
 void test('every link keeps its reserved slots and one slot stays free, even if all links are slow', () => {
-  const bench = new Bench([{ id: 'x', from: [...sites], to: [...sites], set: { delayMs: 60_000 } }], 720)
+  const bench = new Bench([{ id: 'x', from: [...sites], to: [...sites], set: { delayMs: 60_000 } }], 1040)
   const links = sites.flatMap((from) => sites.filter((to) => to !== from).map((to) => [from, to] as const))
   for (const [from, to] of links.slice(0, -1)) for (let each = 0; each < 400; each += 1) bench.send(from, to, 0)
   const [from, to] = links.at(-1)!
@@ -253,7 +253,7 @@ void test('every link keeps its reserved slots and one slot stays free, even if 
   assert.equal(bench.count(from, to, 'app', 'dropped'), 0)
   const { queue } = bench.forwarder
   const held = queue.size
-  assert.equal(queue.free, 720 - held)
+  assert.equal(queue.free, 1040 - held)
   assert.ok(queue.free > 0)
   assert.equal(bench.receive(60_000).length, held)
 })

@@ -39,6 +39,8 @@ export class Forwarder {
   readonly #sentAtMs: Float64Array
   // Per slot: when the packet leaves the transmit queue.
   readonly #slotSentMs: Float64Array
+  // Per slot: the flows that the packet has yet to cross after that of a filter.
+  readonly #onward = new Map<number, number[]>()
   // Per link: packets in flight. A quarter of the slots is reserved evenly among the links; the rest are shared.
   readonly #inFlight: Int32Array
   readonly #ownSlots: number
@@ -80,14 +82,26 @@ export class Forwarder {
       return
     }
     this.#followChanges(nowMs)
+    this.queue.lengths[slot] = length
+    let first = flow
+    for (let index = 0; index < this.#table.filters.length; index += 1) {
+      if (!this.#table.filters[index]!.select(view, at)) continue
+      this.#onward.set(slot, [...(this.#onward.get(slot) ?? []), first])
+      first = this.#table.filterFlow(index)
+    }
+    this.#enter(slot, first, nowMs, inboundMs)
+  }
+
+  #enter(slot: number, flow: number, nowMs: number, inboundMs: number): void {
+    const length = this.queue.lengths[slot]!
     const dueMs = this.#hasCapacity(linkOf(flow)) ? this.#dueMs(flow, slot, length, nowMs) : -1
     if (dueMs < 0) {
       this.drop(slot, flow)
       return
     }
-    this.queue.lengths[slot] = length
+    const realMs = this.#onward.has(slot) ? 0 : inboundMs + this.#realDelayMs(slot * slotBytes + ipv4.destination)
     this.queue.tags[slot] = flow
-    this.queue.push(slot, dueMs - inboundMs - this.#realDelayMs(at + ipv4.destination))
+    this.queue.push(slot, dueMs - realMs)
     this.#countInFlight(linkOf(flow), 1)
   }
 
@@ -102,8 +116,14 @@ export class Forwarder {
       if (slot < 0) return -1
       const flow = this.queue.tags[slot]!
       this.#countInFlight(linkOf(flow), -1)
-      if (this.#table.settings[this.#table.activeOffset() + flow * settingWidth + settingFields.up] === 1) return slot
-      this.drop(slot, flow)
+      if (this.#table.settings[this.#table.activeOffset() + flow * settingWidth + settingFields.up] !== 1) {
+        this.drop(slot, flow)
+        continue
+      }
+      const onward = this.#onward.get(slot)
+      if (onward === undefined) return slot
+      if (onward.length === 1) this.#onward.delete(slot)
+      this.#enter(slot, onward.pop()!, nowMs, this.#realDelayMs(slot * slotBytes + ipv4.source))
     }
   }
 
@@ -122,6 +142,7 @@ export class Forwarder {
 
   drop(slot: number, flow: number): void {
     this.#table.counters[flow * counterWidth + counterFields.dropped]! += 1
+    this.#onward.delete(slot)
     this.queue.release(slot)
   }
 

@@ -41,6 +41,7 @@ function expectSites(layout: Layout, changes: readonly LinkChange[]): void {
 
 function addLinkRoutes(server: FastifyInstance, { links, layout }: GatewayDependencies): void {
   server.get('/counters', () => links.counters())
+  server.get('/counters/:id', (request) => links.filterCounters(expectShape(byId, request.params).id))
   server.get('/links', () => links.state())
   server.post('/links', (request) => {
     const { changes } = expectShape(linkRequest, request.body)

@@ -11,6 +11,8 @@ export interface EffectiveSetting extends Required<{
   readonly ownBandwidth: boolean
 }
 
+export const unshaped = { up: true, delayMs: 0, jitter: 0, loss: 0, reorder: 0, bandwidthBps: 0, ownBandwidth: false }
+
 /** A change that has not been healed. */
 export interface Layer {
   readonly change: LinkChange
@@ -25,7 +27,7 @@ export const baseId = 'base'
 
 function sameTarget(left: LinkChange, right: LinkChange): boolean {
   const key = (change: LinkChange): string =>
-    JSON.stringify([change.id, [...change.from].sort(), [...change.to].sort(), change.class ?? null])
+    JSON.stringify([change.id, [...change.from].sort(), [...change.to].sort(), change.class, change.filter])
   return key(left) === key(right)
 }
 
@@ -103,21 +105,14 @@ export function effectiveSetting(
 ): EffectiveSetting {
   const matching = layers
     .map((layer) => layer.change)
-    .filter((change) => change.from.includes(from) && change.to.includes(to))
+    .filter((change) => change.filter === undefined && change.from.includes(from) && change.to.includes(to))
   const ordered = [
     ...matching.filter((change) => change.id === baseId),
     ...matching.filter((change) => change.id !== baseId),
   ]
   const forAll = ordered.filter((change) => change.class === undefined).map((change) => change.set)
   const forClass = ordered.filter((change) => change.class === linkClass).map((change) => change.set)
-  const setting = {
-    up: true,
-    delayMs: baseDelayMs(layout, from, to),
-    jitter: 0,
-    loss: 0,
-    reorder: 0,
-    bandwidthBps: 0,
-  }
+  const setting = { ...unshaped, delayMs: baseDelayMs(layout, from, to) }
   for (const set of [...forAll, ...forClass]) {
     Object.assign(setting, Object.fromEntries(Object.entries(set).filter(([, value]) => value !== undefined)))
   }

@@ -1,10 +1,11 @@
 // Current link state: stores the layers, handles flapping and expiry, and publishes the result to the shared table.
 import type { Layout } from '#protocol/layout.ts'
 import { linkClasses, type Site } from '#protocol/sites.ts'
-import type { Counters, LinkChange, LinksReply } from '#protocol/wan.ts'
+import type { Counters, FilterCounters, LinkChange, LinksReply } from '#protocol/wan.ts'
 import type { WanSnapshot } from '#protocol/wan-snapshot.ts'
 import { monotonicMs, monotonicNs } from '#runtime/clock.ts'
 import type { Log } from '#runtime/log.ts'
+import { MalformedRequest } from '#runtime/malformed.ts'
 import { EndedFaults } from './ended-faults.ts'
 import {
   addLayers,
@@ -27,6 +28,8 @@ export class Links {
   readonly #log: Log
   readonly #sinceNs = monotonicNs()
   readonly #ended = new EndedFaults()
+  /** The latest user of each filter, least recently assigned first, so that counters outlast their change. */
+  readonly #filterUsers = new Map<number, { readonly change: LinkChange; readonly droppedBefore: number } | null>()
   #layers: readonly Layer[] = []
   #fenced: ReadonlySet<Site> = new Set()
   #timer: NodeJS.Timeout | undefined
@@ -35,18 +38,50 @@ export class Links {
     this.#layout = layout
     this.#table = table
     this.#log = log
+    for (const index of table.filters.keys()) this.#filterUsers.set(index, null)
     this.#apply()
   }
 
   /** Applies the changes atomically. Returns the monotonic time (ns) at which they took effect. */
   change(changes: readonly LinkChange[]): bigint {
     const before = this.#layers
+    this.#assignFilters(changes.filter(({ filter }) => filter !== undefined))
     this.#layers = addLayers(before, changes, monotonicMs())
     const replaced = removedIds(before, this.#layers)
     const atNs = this.#apply()
     this.#ended.note(replaced, 'replaced', atNs)
     this.#log.info({ changes }, 'links changed')
     return atNs
+  }
+
+  #assignFilters(changes: readonly LinkChange[]): void {
+    const free = [...this.#filterUsers].filter(([index]) => this.#filterChange(index, this.#layers) === undefined)
+    if (changes.length > free.length) throw new MalformedRequest('too many faults between services; heal one first')
+    for (const [index, user] of free)
+      if (changes.some(({ id }) => id === user?.change.id)) this.#filterUsers.set(index, null)
+    for (const change of changes) {
+      const [index] = free.shift()!
+      const droppedBefore = this.#table.counter(this.#table.filterFlow(index), 'dropped')
+      this.#filterUsers.delete(index)
+      this.#filterUsers.set(index, { change, droppedBefore })
+      this.#table.filters[index]!.activate(change.filter!)
+    }
+  }
+
+  #filterChange(index: number, layers: readonly Layer[]): LinkChange | undefined {
+    return layers.find(({ change }) => change === this.#filterUsers.get(index)?.change)?.change
+  }
+
+  filterCounters(id: string): FilterCounters {
+    const sum = { probes: 0, traffic: 0, dropped: 0 }
+    for (const [index, user] of this.#filterUsers) {
+      if (user?.change.id !== id) continue
+      const { probes, traffic } = this.#table.filters[index]!.counts()
+      sum.probes += probes
+      sum.traffic += traffic
+      sum.dropped += this.#table.counter(this.#table.filterFlow(index), 'dropped') - user.droppedBefore
+    }
+    return sum
   }
 
   /** Removes all changes with this id; there may be none. */
@@ -140,7 +175,10 @@ export class Links {
     const layers = activeLayers(this.#layers, nowMs)
     this.#table.publish((from, to, linkClass) =>
       effectiveSetting(this.#layout, layers, this.#fenced, from, to, linkClass),
+      this.#table.filters.map((_, index) => this.#filterChange(index, layers)?.set),
     )
+    for (const [index, filter] of this.#table.filters.entries())
+      if (this.#filterChange(index, this.#layers) === undefined) filter.deactivate()
     const atNs = monotonicNs()
     this.#ended.note(removedIds(before, this.#layers), 'expired', atNs)
     this.#setTimer(nowMs)

@@ -77,6 +77,7 @@ async function start(): Promise<void> {
   const { hosts } = addressing
   const gateway = createGateway({ tokenFile, locksFile, token, layout, hosts, links, extension, ledger, log })
   gateway.get('/hosts', () => ({ atNs: monotonicNs().toString(), hosts: estimates?.() ?? {} }))
+  gateway.get('/shared-network', () => config.sharedNetwork)
   await gateway.listen({ host: interfaces.outOfBand.address, port: ports.gateway })
   log.info({ outOfBand: interfaces.outOfBand, gatewayPort: ports.gateway }, 'wan is up')
 }

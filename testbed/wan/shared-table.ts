@@ -2,7 +2,9 @@
 // New settings are written to a spare table and activated by one atomic store, so they all take effect together.
 import type { TransitNetwork } from '#protocol/hosts.ts'
 import { linkClasses, type LinkClass, type Site } from '#protocol/sites.ts'
-import type { EffectiveSetting } from './layers.ts'
+import type { LinkSetting } from '#protocol/wan.ts'
+import { Filter, filterBytes, filterCount } from './filters.ts'
+import { type EffectiveSetting, unshaped } from './layers.ts'
 
 export const classCount = linkClasses.length
 
@@ -27,17 +29,19 @@ export interface SharedMemory {
   readonly sites: readonly Site[]
   readonly settings: SharedArrayBuffer
   readonly counters: SharedArrayBuffer
+  readonly filters: SharedArrayBuffer
   readonly control: SharedArrayBuffer
   readonly uplinks: TransitNetwork['uplinks']
   readonly realDelays: SharedArrayBuffer
 }
 
 export function createSharedMemory(sites: readonly Site[], uplinks: TransitNetwork['uplinks'] = []): SharedMemory {
-  const flowCount = sites.length * sites.length * classCount
+  const flowCount = (sites.length ** 2 + filterCount) * classCount
   return {
     sites,
     settings: new SharedArrayBuffer(tableCount * flowCount * settingWidth * 8),
     counters: new SharedArrayBuffer(flowCount * counterWidth * 8),
+    filters: new SharedArrayBuffer(filterBytes),
     // Two int32 values: the index of the active table and a version counter.
     control: new SharedArrayBuffer(8),
     uplinks,
@@ -48,8 +52,9 @@ export function createSharedMemory(sites: readonly Site[], uplinks: TransitNetwo
 /** Typed view of the shared memory. A setting is at `activeOffset()` + flow * settingWidth + field. */
 export class SharedTable {
   readonly sites: readonly Site[]
-  /** Number of ordered pairs of sites, including each site paired with itself. */
+  /** Number of ordered pairs of sites, including each site paired with itself, plus the number of filters. */
   readonly linkCount: number
+  readonly filters: readonly Filter[]
   readonly flowCount: number
   readonly settings: Float64Array
   readonly counters: Float64Array
@@ -61,7 +66,8 @@ export class SharedTable {
 
   constructor(memory: SharedMemory) {
     this.sites = memory.sites
-    this.linkCount = memory.sites.length ** 2
+    this.linkCount = memory.sites.length ** 2 + filterCount
+    this.filters = Array.from({ length: filterCount }, (_, index) => new Filter(memory.filters, index))
     this.flowCount = this.linkCount * classCount
     this.#tableSize = this.flowCount * settingWidth
     this.settings = new Float64Array(memory.settings)
@@ -76,6 +82,10 @@ export class SharedTable {
     return (from * this.sites.length + to) * classCount + linkClass
   }
 
+  filterFlow(index: number): number {
+    return (this.sites.length ** 2 + index) * classCount
+  }
+
   activeOffset(): number {
     return Atomics.load(this.#control, 0) * this.#tableSize
   }
@@ -86,24 +96,20 @@ export class SharedTable {
   }
 
   /** Activates new settings for all links atomically. Main thread only. */
-  publish(effective: (from: Site, to: Site, linkClass: LinkClass) => EffectiveSetting): void {
+  publish(
+    effective: (from: Site, to: Site, linkClass: LinkClass) => EffectiveSetting,
+    ofFilters: readonly (LinkSetting | undefined)[] = [],
+  ): void {
     const next = (Atomics.load(this.#control, 0) + 1) % tableCount
-    for (const [from, fromSite] of this.sites.entries()) {
-      for (const [to, toSite] of this.sites.entries()) {
-        if (from === to) continue
-        for (const [index, linkClass] of linkClasses.entries()) {
-          const at = next * this.#tableSize + this.flowIndex(from, to, index) * settingWidth
-          const setting = effective(fromSite, toSite, linkClass)
-          this.settings[at + settingFields.up] = setting.up ? 1 : 0
-          this.settings[at + settingFields.delayMs] = setting.delayMs
-          this.settings[at + settingFields.jitter] = setting.jitter
-          this.settings[at + settingFields.loss] = setting.loss
-          this.settings[at + settingFields.reorder] = setting.reorder
-          this.settings[at + settingFields.bandwidthBps] = setting.bandwidthBps
-          this.settings[at + settingFields.ownBandwidth] = setting.ownBandwidth ? 1 : 0
-        }
-      }
+    const write = (flow: number, setting: LinkSetting): void => {
+      for (const [field, offset] of Object.entries(settingFields))
+        this.settings[next * this.#tableSize + flow * settingWidth + offset] = Number(Reflect.get(setting, field))
     }
+    for (const [from, fromSite] of this.sites.entries())
+      for (const [to, toSite] of this.sites.entries())
+        for (const [index, linkClass] of linkClasses.entries())
+          write(this.flowIndex(from, to, index), from === to ? unshaped : effective(fromSite, toSite, linkClass))
+    for (const index of this.filters.keys()) write(this.filterFlow(index), { ...unshaped, ...ofFilters[index] })
     Atomics.store(this.#control, 0, next)
     Atomics.add(this.#control, 1, 1)
   }

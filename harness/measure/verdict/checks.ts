@@ -174,6 +174,8 @@ export function checkFaultsStayedActive(record: DrillRecord, healed: ReadonlySet
   if (early.length > 0) return { ...check, status: 'fail', reason: early.join('; ') }
   const doubts = (reasons: readonly string[]): Check => ({ ...check, status: 'unknown', reason: reasons.join('; ') })
   if (unproven.length > 0) return doubts(unproven.map(({ id, endedBy }) => `${id}: ${endedBy}`))
+  const idle = own.filter(({ matchedPackets }) => matchedPackets === 0)
+  if (idle.length > 0) return doubts(idle.map(({ id }) => `${id} matched no traffic: check its target, port and duration`))
   if (unended.length > 0) return doubts([`no heal was recorded for ${unended.map(({ id }) => id).join(', ')}`])
   if (blind.length > 0)
     return doubts(blind.map(({ id, unmonitoredMs }) => `${id} could not be monitored for ${formatMs(unmonitoredMs)}`))

@@ -63,6 +63,11 @@ function emulatedFailover({ record, stack }: History): readonly string[] {
   return messages
 }
 
+function keptNames({ record }: History): readonly string[] {
+  if (!record.faults.some((fault) => fault.keptNames)) return []
+  return ['Dead services kept their DNS names, unlike under Compose. Give the fault remove-names: true to test that.']
+}
+
 function untriedStandbys({ record: { faults, runbook, targetChoice }, stack }: History): readonly string[] {
   if (targetChoice !== undefined) return []
   const targets = faults.flatMap(({ requestedTarget, target }) =>
@@ -130,6 +135,7 @@ export function findingsOf(metrics: DrillMetrics, objectives: readonly Objective
       ...skippedSteps(context),
       ...(context.stack.notCovered ?? []),
       ...untriedStandbys(context),
+      ...keptNames(context),
     ],
     'default-objective': defaultObjectives(context, objectives),
   }

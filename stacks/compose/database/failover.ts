@@ -107,7 +107,7 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
   async observe(world, entry, stage) {
     const { mode, mark, ports, used } = detail.parse(entry.detail)
     const downtime = downtimes.get(entry)
-    if (downtime === undefined) return {}
+    if (downtime === undefined || stage === 'ended') return {}
     const { downUntilNs, backNs, oldSockets } = downtime
     if (stage === 'proven') return { mode, databaseDownUntilNs: `${downUntilNs}`, databaseBackNs: `${backNs}` }
     const held = countHeld(mode, oldSockets, await readAppSockets(world), await elapsedMs(world, backNs))

@@ -68,6 +68,7 @@ const options = {
 export const kafkaLoss: Fault<ReferenceTopology, typeof options> = {
   ...brokerLoss,
   kind: 'kafka-loss',
+  alternative: 'disk-loss of the broker',
   target: servicesTarget(['kafka'], '"kafka.a"'),
   options,
   examples: [{ target: 'kafka.b' }],

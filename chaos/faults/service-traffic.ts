@@ -1,0 +1,222 @@
+// Extends the link faults to services, ports and open connections. The WAN selects the packets (testbed/wan/filters.ts).
+// Traffic within a site normally bypasses the WAN, so the pods route it there while the fault lasts.
+import { randomInt } from 'node:crypto'
+import { z } from 'zod'
+import { faultDurationMs } from '#protocol/fault-lease.ts'
+import { linkFaultStatus } from '#protocol/fault-status.ts'
+import { linkEndpointsOf, parseFaultTarget, siteOfEndpoint } from '#protocol/fault-target.ts'
+import type { FaultSpec } from '#protocol/faults.ts'
+import { isElector } from '#protocol/layout.ts'
+import { type Service, targetName } from '#protocol/service.ts'
+import { siteName } from '#protocol/sites.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { filterProbePort, type LedgerEntry, linkChange, type LinkChange } from '#protocol/wan.ts'
+import { parseNetwork } from '#runtime/parse-network.ts'
+import { pollFor } from '#runtime/wait.ts'
+import { listServices } from '#world/registry.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { type Fault, type FaultHandler, type FaultOptionError, FaultUnproven, NothingToBreak } from '../fault.ts'
+import { handshakeTimes, runningContainerNames } from '../proof/network-probes.ts'
+import { endpointSetsOf, namespaceOwner } from '../proof/targets.ts'
+
+/** From a pod to one address of a peer. `wan` is the WAN's address on that network. */
+const path = z.object({ pod: z.object({ site: siteName, service: z.string() }), address: z.ipv4(), wan: z.ipv4() })
+type Path = z.infer<typeof path>
+
+const trafficDetail = z.object({
+  changes: z.array(linkChange.omit({ id: true })),
+  paths: z.array(path),
+  /** The paths within a site, in both directions. */
+  detours: z.array(path),
+  /** Distinguishes the routes of this fault from those of others. */
+  metric: z.int(),
+  reset: z.boolean(),
+})
+
+const proofWithinMs = 5000
+/** Shorter than the first retransmission of a SYN. */
+const handshakeLimitS = 0.9
+const resetCounts = new WeakMap<LedgerEntry, number>()
+
+const endpointsOf = (target: string): readonly string[] => linkEndpointsOf(parseFaultTarget(target))
+const namesServices = (target: string): boolean => endpointsOf(target).some((name) => name.includes('.'))
+const podName = (service: Service): string => targetName(namespaceOwner(service))
+
+export function selectsTraffic(spec: FaultSpec): boolean {
+  return namesServices(spec.target) || spec['port'] !== undefined || spec['reset'] === true
+}
+
+/** The senders and receivers in each direction. A site stands for its containers that the target does not name. */
+function pairsOf(topology: Topology, spec: FaultSpec): readonly (readonly (readonly [Service, Service])[])[] {
+  const all = listServices(topology).filter(({ pod }) => pod !== undefined)
+  const named = all.filter((service) => endpointsOf(spec.target).includes(targetName(service)))
+  const endpointOf = (service: Service): string => {
+    const tenant = named.find((other) => podName(other) === podName(service))
+    return tenant === undefined ? String(service.site) : targetName(tenant)
+  }
+  const among = (names: readonly string[]) => all.filter((service) => names.includes(endpointOf(service)))
+  return endpointSetsOf(topology, spec.target, spec['clients'] === 'stay' ? 'stay' : 'cut').map(({ from, to }) =>
+    among(from)
+      .flatMap((sender) => among(to).map((receiver) => [sender, receiver] as const))
+      .filter(([sender, receiver]) => endpointOf(sender) !== endpointOf(receiver)),
+  )
+}
+
+function validate(topology: Topology, spec: FaultSpec): readonly FaultOptionError[] {
+  if (listServices(topology).every(({ kind }) => kind !== 'pod')) {
+    const expected = `expected sites and an optional class, which selects the services of the ${topology.stack} stack`
+    return [{ key: null, expected, found: 'a service, port or reset' }]
+  }
+  if (spec.class !== undefined)
+    return [{ key: 'class', expected: 'expected no class with a service, port or reset', found: spec.class }]
+  if (pairsOf(topology, spec).every((pairs) => pairs.length > 0)) return []
+  const expected = 'expected containers on each side that do not share a network namespace'
+  return [{ key: 'target', expected, found: JSON.stringify(spec.target) }]
+}
+
+async function survey(world: RunningWorld, spec: FaultSpec, effect: Pick<LinkChange, 'set' | 'turns'>) {
+  const { hosts, wanAddresses } = await world.wan.readSharedNetwork()
+  const addressesOf = (service: Service) => hosts.find(({ name }) => name === targetName(service))?.addresses ?? []
+  // Subnets do not overlap, so the WAN's address in the same one has the longest common prefix.
+  const distance = (one: string, other: string): number =>
+    (parseNetwork(`${one}/32`).first ^ parseNetwork(`${other}/32`).first) >>> 0
+  const wanOf = (address: string) => wanAddresses.toSorted((a, b) => distance(a, address) - distance(b, address))[0]
+  const pathsOf = ([sender, receiver]: readonly [Service, Service]) =>
+    addressesOf(receiver)
+      .map((address) => ({ pod: namespaceOwner(sender), address, wan: wanOf(address) }))
+      .filter(({ wan }) => addressesOf(sender).map(wanOf).includes(wan))
+  const directions = pairsOf(world.topology, spec)
+  const changes = directions.map((pairs) => {
+    const ends = (valuesOf: (service: Service) => unknown) => ({
+      from: [...new Set(pairs.flatMap(([sender]) => valuesOf(sender)))],
+      to: [...new Set(pairs.flatMap(([, receiver]) => valuesOf(receiver)))],
+    })
+    const filter = { ...ends(addressesOf), port: spec['port'] }
+    return { ...ends(({ site }) => site), ...effect, filter, expiresInMs: faultDurationMs(spec) }
+  })
+  const paths = directions.flat().flatMap(pathsOf)
+  if (paths.length === 0) throw new NothingToBreak(`the sides of ${spec.target} share no network. Name other services`)
+  const detours = directions
+    .flat()
+    .filter(([one, other]) => one.site === other.site)
+    .flatMap(([one, other]) => [...pathsOf([one, other]), ...pathsOf([other, one])])
+  return { changes, paths, detours, metric: randomInt(1, 2 ** 31), reset: spec['reset'] === true }
+}
+
+async function fromRunningPods(world: RunningWorld, paths: readonly Path[]): Promise<readonly Path[]> {
+  const running = await runningContainerNames(world)
+  return paths.filter(({ pod }) => running.has(targetName(pod)))
+}
+
+/** Runs one script in each running pod, and returns all lines of output. */
+async function runInPods(world: RunningWorld, paths: readonly Path[], scriptOf: (own: readonly Path[]) => string) {
+  const byPod = Map.groupBy(await fromRunningPods(world, paths), ({ pod }) => targetName(pod))
+  const outputs = [...byPod].map(async ([name, own]) => {
+    const { exitCode, stdout, stderr } = await world.exec(own[0]!.pod, ['sh', '-ec', scriptOf(own)])
+    if (exitCode !== 0) throw new FaultUnproven(`a network command failed in ${name}: ${stderr.trim()}`)
+    return stdout.split('\n').filter((line) => line !== '')
+  })
+  return (await Promise.all(outputs)).flat()
+}
+
+/** `ss` lists only the sockets that the kernel has closed. Their peers receive a reset. */
+async function resetConnections(world: RunningWorld, entry: LedgerEntry): Promise<void> {
+  const { paths, changes } = trafficDetail.parse(entry.detail)
+  const port = changes[0]?.filter?.port
+  const ports = port === undefined ? '' : `and ( sport = :${port} or dport = :${port} )`
+  const closed = await runInPods(world, paths, (own) => {
+    const peers = own.map(({ address }) => `dst ${address}`).join(' or ')
+    return `ss -HOtn --kill state established '( ${peers} ) ${ports}'`
+  })
+  if (closed.length === 0)
+    throw new FaultUnproven(
+      `no connection of ${entry.target} was reset. Check that one is open, and that the kernel has CONFIG_INET_DIAG_DESTROY`,
+    )
+  resetCounts.set(entry, closed.length)
+}
+
+/** A handshake must match the filter, and be no faster than the fault allows. */
+async function prove(world: RunningWorld, entry: LedgerEntry): Promise<string> {
+  if (resetCounts.has(entry)) return `the kernel closed ${resetCounts.get(entry)} sockets of ${entry.target}`
+  const { changes, detours, paths } = trafficDetail.parse(entry.detail)
+  const usable = await fromRunningPods(world, [...detours, ...paths])
+  const senders = [...Map.groupBy(usable, ({ pod }) => targetName(pod)).values()]
+  if (senders.length === 0) throw new FaultUnproven(`cannot verify ${entry.target}: no sender is running`)
+  const { set, turns } = changes[0]!
+  const isCut = (set.up === false && turns === undefined) || set.loss === 1
+  const delayMs = set.reorder ? 0 : (set.delayMs ?? 0) * (1 - (set.jitter ?? 0))
+  let attempts = 0
+  const evidence = await pollFor(async () => {
+    // A power loss may have disconnected some senders.
+    const { pod, address } = senders[attempts++ % senders.length]![0]!
+    const ends = { source: pod, host: address, port: filterProbePort, class: 'app' } as const
+    const [tookMs] = await handshakeTimes(world, ends, { count: 1, pauseMs: 0, limitS: handshakeLimitS })
+    const { probes, traffic, dropped } = await world.wan.filterCounters(entry.id)
+    if (probes === 0 || (tookMs !== undefined && (isCut || tookMs < delayMs - 1))) return null
+    const outcome = tookMs === undefined ? 'timed out' : `took ${tookMs.toFixed(0)} ms`
+    return `a handshake across ${entry.target} ${outcome}; ${probes + traffic} packets matched, ${dropped} dropped`
+  }, proofWithinMs)
+  if (evidence === null) throw new FaultUnproven(`the fault did not affect a handshake across ${entry.target}`)
+  return evidence
+}
+
+const traffic: FaultHandler = {
+  async inject(world, entry) {
+    const { changes, detours, metric, reset } = trafficDetail.parse(entry.detail)
+    await runInPods(world, detours, (own) =>
+      own.map(({ address, wan }) => `ip route replace ${address} via ${wan} metric ${metric}`).join('\n'),
+    )
+    const atNs = await world.wan.changeLinks(changes.map((change) => ({ id: entry.id, ...change })))
+    return reset ? world.wan.time(() => resetConnections(world, entry)) : { firstNs: atNs, lastNs: atNs }
+  },
+  prove,
+  observe: async (world, entry) => ({ matchedPackets: (await world.wan.filterCounters(entry.id)).traffic }),
+  endedIn(_, entry, snapshot) {
+    const { changes, detours } = trafficDetail.parse(entry.detail)
+    const pods = detours.map(({ pod }) => targetName(pod))
+    const restart = snapshot.events.find(({ name, action }) => action === 'start' && pods.includes(name))
+    if (restart === undefined) return linkFaultStatus(entry, changes.length, snapshot)
+    return { atNs: restart.atNs, why: `${restart.name} restarted without the fault's routes`, expired: false }
+  },
+  async heal(world, entry) {
+    const { detours, metric } = trafficDetail.parse(entry.detail)
+    const atNs = await world.wan.removeLinkChange(entry.id)
+    await runInPods(world, detours, () => `ip route flush metric ${metric}`)
+    return atNs
+  },
+  async isHealed(world, entry) {
+    const { detours, metric } = trafficDetail.parse(entry.detail)
+    if ((await world.wan.linkChanges()).some(({ id }) => id === entry.id)) return null
+    const routes = await runInPods(world, detours, () => `ip route show metric ${metric}`)
+    return routes.length === 0 ? `no filter or route of ${entry.target} is left` : null
+  },
+}
+
+/** @param fault handles whole links. Its `detail` supplies `set` (default: a cut) and `turns` */
+export function withServiceTraffic(fault: Fault): Fault {
+  const handlerOf = ({ detail }: LedgerEntry): FaultHandler => ('paths' in detail ? traffic : fault)
+  const effect = z.object({ set: linkChange.shape.set.default({ up: false }), turns: linkChange.shape.turns })
+  return {
+    ...fault,
+    validate: (topology, spec) => [
+      ...fault.validate!(topology, spec),
+      ...(selectsTraffic(spec) ? validate(topology, spec) : []),
+    ],
+    touches: (topology, spec) => (namesServices(spec.target) ? [spec.target] : fault.touches!(topology, spec)),
+    // The sites stay connected, so no client area is excused as isolated.
+    cuts: (topology, spec) => (selectsTraffic(spec) ? [] : fault.cuts!(topology, spec)),
+    affectedRegions(topology, target) {
+      if (!namesServices(target)) return fault.affectedRegions!(topology, target)
+      const sites = endpointsOf(target).map(siteOfEndpoint)
+      return sites.filter((site) => isElector(topology, site))
+    },
+    survey: async (world, spec) =>
+      selectsTraffic(spec) ? survey(world, spec, effect.parse(fault.detail!(world.topology, spec))) : {},
+    inject: (world, entry) => handlerOf(entry).inject(world, entry),
+    prove: (world, entry) => handlerOf(entry).prove(world, entry),
+    observe: async (world, entry, stage) => (await handlerOf(entry).observe?.(world, entry, stage)) ?? {},
+    endedIn: (topology, entry, snapshot) => handlerOf(entry).endedIn!(topology, entry, snapshot),
+    heal: (world, entry) => handlerOf(entry).heal(world, entry),
+    isHealed: (world, entry) => handlerOf(entry).isHealed(world, entry),
+  }
+}
