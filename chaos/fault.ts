@@ -146,7 +146,11 @@ export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec> {
    */
   prove(world: RunningWorld<T>, entry: LedgerEntry): Promise<string>
   /** Returns further evidence for a drill's record: after `prove`, and again just before the heal, when it may have `ended`. */
-  observe?(world: RunningWorld<T>, entry: LedgerEntry, stage: 'proven' | 'ending' | 'ended'): Promise<Partial<FaultRecord>>
+  observe?(
+    world: RunningWorld<T>,
+    entry: LedgerEntry,
+    stage: 'proven' | 'ending' | 'ended',
+  ): Promise<Partial<FaultRecord>>
   /**
    * Decides from a snapshot of the world whether any part of the fault has ended. Pure. A fault with neither this method
    * nor `probeEnded` is instantaneous.

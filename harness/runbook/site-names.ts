@@ -109,7 +109,10 @@ function unknownInTarget(topology: Topology, target: string): NameProblem | null
   if (unknown === undefined) return unknownService(topology, others.join(', '))
   const services = targetableServices(topology).flatMap(({ service, pod }) => (pod === undefined ? [] : service))
   const alternative = services.length === 0 ? '' : ` or services among ${services.join(', ')}`
-  return { expected: `expected sites among ${sitesOf(topology).join(', ')}${alternative}`, found: `${unknown} in ${found}` }
+  return {
+    expected: `expected sites among ${sitesOf(topology).join(', ')}${alternative}`,
+    found: `${unknown} in ${found}`,
+  }
 }
 
 function unknownService(topology: Topology, target: string): NameProblem | null {

@@ -173,8 +173,8 @@ export class Links {
     const before = this.#layers
     this.#layers = withoutExpired(before, nowMs)
     const layers = activeLayers(this.#layers, nowMs)
-    this.#table.publish((from, to, linkClass) =>
-      effectiveSetting(this.#layout, layers, this.#fenced, from, to, linkClass),
+    this.#table.publish(
+      (from, to, linkClass) => effectiveSetting(this.#layout, layers, this.#fenced, from, to, linkClass),
       this.#table.filters.map((_, index) => this.#filterChange(index, layers)?.set),
     )
     for (const [index, filter] of this.#table.filters.entries())

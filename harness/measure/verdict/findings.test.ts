@@ -38,3 +38,18 @@ void test('a fault on one of several standbys is a finding', () => {
   assert.match(messagesOf('not-covered', { ...clean, faults }), /Only one standby.*--vary target=each/)
   assert.equal(messagesOf('not-covered', { ...clean, faults, targetChoice: 0 }), '')
 })
+
+void test('names that outlived their services are a finding', () => {
+  const faults = clean.faults.map((fault) => ({ ...fault, keptNames: true }))
+  assert.match(messagesOf('not-covered', { ...clean, faults }), /remove-names: true/)
+})
+
+void test('a fault that matched no traffic is more than a finding', () => {
+  for (const [matchedPackets, status] of [
+    [0, 'unknown'],
+    [1, 'pass'],
+  ] as const) {
+    const { checks } = measure({ ...clean, faults: clean.faults.map((fault) => ({ ...fault, matchedPackets })) })
+    assert.partialDeepStrictEqual(checks, [{ name: 'faults active until healed', status }])
+  }
+})
