@@ -158,12 +158,10 @@ const options = {
   class: classOption,
   port: portOption,
   reset: z.boolean().optional().meta({ description: 'Reset the open TCP connections once. Only for compose stacks.' }),
-  delay: durationWithin(delayMs)
-    .optional()
-    .meta({
-      description:
-        'One-way delay, such as `300ms`, which replaces the normal delay of the link. For a service or port, it is added.',
-    }),
+  delay: durationWithin(delayMs).optional().meta({
+    description:
+      'One-way delay, such as `300ms`, which replaces the normal delay of the link. For a service or port, it is added.',
+  }),
   jitter: fraction.optional().meta({ description: 'Random variation as a fraction of the delay, from 0 to 1.' }),
   loss: fraction.optional().meta({ description: 'Fraction of packets to drop, from 0 to 1.' }),
   reorder: fraction.optional().meta({ description: 'Fraction of packets to deliver out of order, from 0 to 1.' }),

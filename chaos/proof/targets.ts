@@ -2,7 +2,14 @@
 import type { Topology } from '#protocol/topology.ts'
 import { listServices } from '#world/registry.ts'
 import type { Service, Target } from '#protocol/service.ts'
-import { parseFaultTarget, regionOf, regionsOf, regionsDependingOn, servicesInTarget, siteOfEndpoint } from '#protocol/fault-target.ts'
+import {
+  parseFaultTarget,
+  regionOf,
+  regionsOf,
+  regionsDependingOn,
+  servicesInTarget,
+  siteOfEndpoint,
+} from '#protocol/fault-target.ts'
 import { isElector, isRegion, isSite, type Layout, otherElectors, remoteAreasOf, sitesOf } from '#protocol/layout.ts'
 import type { Region, Site } from '#protocol/sites.ts'
 

@@ -34,6 +34,26 @@ after(async () => {
   assert.deepEqual(devices(), [])
 })
 
+void test('a port is cut within a region, connections are reset, and a dead name is removed', async (context) => {
+  const cut = { kind: 'partition', options: { target: 'a -> redis1.a', port: 6379 } }
+  await tryFault(world, cut, context, async () => {
+    const { exitCode } = await world.exec({ site: world.topology.home, service: 'pod-client' }, [
+      'timeout',
+      '1',
+      'bash',
+      '-c',
+      ': </dev/tcp/redis1/6379',
+    ])
+    assert.equal(exitCode, 124, 'the handshake times out')
+    assert.equal(await shell('redis2.b', 'redis-cli -h redis1 ping'), 'PONG')
+  })
+  await tryFault(world, { kind: 'link-degrade', options: { target: 'all', reset: true } }, context)
+  const kill = { kind: 'container-kill', options: { target: 'redis2.b', 'remove-names': true } }
+  const lookUp = () => shell('redis1.a', 'getent hosts redis2')
+  await tryFault(world, kill, context, async () => assert.equal(await lookUp(), ''))
+  assert.match(await lookUp(), /^\d.* redis2/)
+})
+
 void test('a blackout keeps only the synced data of a volume and of a copied folder', async (context) => {
   const folders = Object.entries({ 'redis1.a': '/var/lib/firedrill/redis', 'redis2.b': '/data' })
   for (const [service, folder] of folders)
