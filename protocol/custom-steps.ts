@@ -1,4 +1,4 @@
-// The parts of a runbook that call the user's own commands and endpoints: `exec` and `http` steps, and probes.
+// The parts of a runbook that call the user's own commands and endpoints: `exec`, `http` and `start` steps, and probes.
 import { z } from 'zod'
 import { anyOf, serviceNamePattern } from './fault-target.ts'
 import { anyText, nonEmptyText } from './names.ts'
@@ -23,6 +23,14 @@ export const execSpec = z.strictObject({
         'The container, by service name or role. By default the command runs on the host, which needs `--allow-exec`.',
     }),
   'loses-host': nonEmptyText.optional().describe('The remote host that the command takes down, until `heal: HOST`.'),
+  restore: z.boolean().optional().meta({
+    description:
+      'The command restores a backup. The outage lasts at least until it ends, and its failure fails the drill. If the service is not running, the command runs in a temporary copy of its container.',
+  }),
+  'backup-within': durationText.optional().meta({
+    description:
+      'With `restore`: the time until a backup contains a write. The drill waits this long before its first step. Default: the `rpo` objective.',
+  }),
   within,
   expect: z
     .strictObject({
@@ -33,6 +41,12 @@ export const execSpec = z.strictObject({
     .meta({ description: 'The result that the step requires.' }),
 })
 export type ExecSpec = z.infer<typeof execSpec>
+
+export const startSpec = z.strictObject({
+  service: nonEmptyText.meta({ description: 'A service that the topology lists under `dormant`.' }),
+  within: positiveDurationText.prefault('2m').meta({ description: 'Timeout for its health check, if it has one.' }),
+})
+export type StartSpec = z.infer<typeof startSpec>
 
 const urlMessage = 'expected a URL without credentials, such as http://app:8080/health'
 const url = z

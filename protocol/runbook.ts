@@ -4,7 +4,7 @@ import { z } from 'zod'
 import { anomalyKinds } from './consistency.ts'
 import { anyText, lineOfText, nonEmptyText, operatorCommands } from './names.ts'
 import { regionName, regionNameRule } from './sites.ts'
-import { execSpec, httpSpec, probeSpec } from './custom-steps.ts'
+import { execSpec, httpSpec, probeSpec, startSpec } from './custom-steps.ts'
 import { shiftSpec, trafficKinds, trafficRegion } from './steering/commands.ts'
 import type { Topology } from './topology.ts'
 import { areaList, load } from './runbook-load.ts'
@@ -137,7 +137,7 @@ const notesKey = nonEmptyText
 export const maxSteps = 1000
 
 export const commandKinds = ['action', 'exec', 'http', ...trafficKinds] as const
-const singleKinds = ['hold', 'fault', 'wait-for', 'approve', 'heal', 'restart', ...commandKinds] as const
+const singleKinds = ['hold', 'fault', 'wait-for', 'approve', 'heal', 'restart', 'start', ...commandKinds] as const
 export const stepKinds = [...singleKinds, 'parallel'] as const
 
 /** A rollback cannot inject faults or ask for approval. */
@@ -161,6 +161,7 @@ const singleKeys = {
     description:
       'Restart the services that use the managed database, and wait until service is steady. This period is not measured.',
   }),
+  start: startSpec.optional().meta({ description: 'Start a dormant service, and wait until it is healthy.' }),
   until: z.literal('recovered').optional().meta({
     description: 'End a `hold` early once service has recovered, but not before the time of `app-recovery` has passed.',
   }),

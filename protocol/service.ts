@@ -81,6 +81,8 @@ export interface Service extends Target {
   readonly receivesSecrets?: boolean
   /** What the stack does to it while its region is at standby size: stop it, or limit it. A new world begins at full size. */
   readonly atStandby?: readonly ('dead' | 'cpu' | 'memory')[]
+  /** True if it is created with the world, but runs only after a `start` step. */
+  readonly isDormant?: boolean | undefined
   /** Its resources in normal operation (docs/explanation/cost.md). Null if they count, but are not declared. */
   readonly reserved?: Resources | null | undefined
   /** True for a proxy or app that the workload does not pass through. */

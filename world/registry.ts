@@ -1,6 +1,6 @@
 // Finds the deployment that a topology names, and its containers.
 import { hostOfSite, remoteHostsOf } from '#protocol/hosts.ts'
-import { hostOfService, type Service, type Target, uplinkOf } from '#protocol/service.ts'
+import { hostOfService, includesTarget, type Service, type Target, uplinkOf } from '#protocol/service.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { otherRegions } from '#protocol/layout.ts'
 import { claimOn, type ClaimOwners } from '#protocol/claims.ts'
@@ -44,20 +44,33 @@ export function jobsOf(topology: Topology): readonly Target[] {
   return listServices(topology).filter(({ kind }) => kind === 'job')
 }
 
+export function dormantServicesOf(topology: Topology): readonly Service[] {
+  return listServices(topology).filter(({ isDormant }) => isDormant)
+}
+
 /** Whether standby regions run at a reduced size until a failover. */
 export function scalesStandbys(topology: Topology): boolean {
   return listServices(topology).some(({ atStandby = [] }) => atStandby.length > 0)
 }
 
-/** The stack's own claims in regions at standby size. A conflicting fault is refused, and heals leave these resources alone. */
+/** The claims on dormant services, and in regions at standby size. A conflicting fault is refused, and heals leave these resources alone. */
 export function standbyClaims(topology: Topology, standbys = otherRegions(topology, topology.home)): ClaimOwners {
   const services = listServices(topology).filter(({ site }) => standbys.some((region) => region === site))
   const claims = services.flatMap((service) => service.atStandby?.map((type) => claimOn(type)(service)) ?? [])
-  return new Map(claims.map((claim) => [claim, 'the stack']))
+  const owners = new Map(claims.map((claim) => [claim, 'the stack']))
+  for (const service of dormantServicesOf(topology)) owners.set(claimOn('dead')(service), 'a step')
+  return owners
 }
 
 export async function readStackClaims(world: RunningWorld): Promise<ClaimOwners> {
-  return standbyClaims(world.topology, (await deploymentOf(world.topology).standbyRegions?.(world)) ?? [])
+  const { topology } = world
+  const claims = new Map(standbyClaims(topology, (await deploymentOf(topology).standbyRegions?.(world)) ?? []))
+  const dormant = dormantServicesOf(topology)
+  if (dormant.length === 0) return claims
+  // Docker remembers which containers have never run.
+  for (const facts of await world.containers())
+    if (facts.state !== 'created' && includesTarget(dormant, facts)) claims.delete(claimOn('dead')(facts))
+  return claims
 }
 
 /** The containers that are not expected to run: jobs, and those that the stack has stopped on purpose. */

@@ -39,7 +39,7 @@ function cutOf(topology: Topology, target: string): CutTarget {
   return target === allRegions ? { cut: linksOf(topology, 'all'), spared: [] } : parseCutTarget(topology, target, 'cut')
 }
 
-const isDead = ({ state }: ContainerFacts): boolean => state === 'exited' || state === 'dead'
+const isDead = ({ state }: ContainerFacts): boolean => ['exited', 'dead', 'created'].includes(state)
 
 /** A pod keeps the sockets of its dead service. After the cut it would deliver their queued data, which hides data loss. */
 async function restartPods(world: RunningWorld, id: string, services: readonly Service[]): Promise<void> {

@@ -1,14 +1,15 @@
-// Executes `exec` and `http` steps.
+// Executes `exec`, `http` and `start` steps.
 import { spawn } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { constants } from 'node:os'
 import { stripVTControlCharacters } from 'node:util'
 import { crc32 } from 'node:zlib'
+import { checkContainersRunning, inspectContainers } from '#chaos/proof/containers.ts'
 import { formatMs } from '#protocol/values.ts'
 import { type Chooser, createChoosers, resolveService } from '#harness/runbook/role-targets.ts'
 import { readRoles } from '#harness/registry.ts'
-import type { ExecSpec, HttpSpec } from '#protocol/custom-steps.ts'
+import type { ExecSpec, HttpSpec, StartSpec } from '#protocol/custom-steps.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import type { HttpResponse } from '#runtime/http.ts'
 import { messageOf } from '#runtime/errors.ts'
@@ -20,6 +21,7 @@ import { type Target, targetName } from '#protocol/service.ts'
 import type { Redact } from '#runtime/secrets.ts'
 import { readPrimaries } from './primaries.ts'
 
+const healthPollMs = 250
 const maxCapturedLength = 1_000_000
 const maxRecordedLength = 2000
 /** Lower streams of the seed generate the load. */
@@ -58,16 +60,17 @@ async function findContainer({ world, choose }: TargetScope, name: string): Prom
   const { topology } = world
   // The host of a URL is always lower-case.
   const matches = (each: string): boolean => each.toLowerCase() === name.toLowerCase()
-  const named = listServices(topology).find(
-    (each) => each.kind === 'stack' && [targetName(each), each.hostname].some(matches),
-  )
+  // A sidecar has the host name of the service whose network it shares.
+  const named = listServices(topology)
+    .toSorted((left, right) => Number(matches(right.service)) - Number(matches(left.service)))
+    .find((each) => each.kind === 'stack' && [targetName(each), each.hostname].some(matches))
   return named ?? resolveService(topology, name, await readRoles(world), choose)
 }
 
 /** @throws TargetUnresolved */
 export async function prepareExec(
   scope: TargetScope,
-  { command, in: name, within, expect }: ExecSpec,
+  { command, in: name, within, expect, restore }: ExecSpec,
 ): Promise<CustomStep> {
   const argv = typeof command === 'string' ? ['sh', '-c', command] : command
   const container = name === undefined ? null : await findContainer(scope, name)
@@ -78,16 +81,19 @@ export async function prepareExec(
     FIREDRILL_PRIMARY: primary?.service ?? '',
     FIREDRILL_PRIMARY_REGION: primary?.site ?? '',
   }
+  const needsCopy = restore && container !== null && (await checkContainersRunning(scope.world, [container])) !== null
+  const runIn = (target: Target, signal: AbortSignal) =>
+    needsCopy ? scope.world.execInCopy(target, argv, within, signal) : scope.world.exec(target, argv, within, [marker])
   const marker = `FIREDRILL_STEP=${randomUUID()}`
   let hasExited = false
   const cancel = async (): Promise<void> => {
-    if (container !== null && !hasExited)
+    if (container !== null && !needsCopy && !hasExited)
       await scope.world.execWithTools(container, ['bash', '-c', killByVariable, 'bash', marker])
   }
   const run: CustomStep['run'] = async (setOutput, signal) => {
     let output = ''
     const capture = (text: string): void => setOutput((output = (output + text).slice(-maxCapturedLength)))
-    const result = container === null ? null : await scope.world.exec(container, argv, within, [marker])
+    const result = container === null ? null : await runIn(container, signal)
     hasExited = true
     if (result !== null) capture(result.stdout + result.stderr)
     const exitCode = result?.exitCode ?? (await runOnHost(argv, variables, capture, signal))
@@ -95,6 +101,25 @@ export async function prepareExec(
     return output.includes(expect.output ?? '') ? null : `the output does not contain "${expect.output}"`
   }
   return { target: container === null ? 'the host' : targetName(container), withinMs: within, run, cancel }
+}
+
+/** @throws TargetUnresolved */
+export async function prepareStart(scope: TargetScope, { service, within }: StartSpec): Promise<CustomStep> {
+  const { world } = scope
+  const target = await findContainer(scope, service)
+  const run: CustomStep['run'] = async (setOutput, signal) => {
+    await world.start([target], 'normal')
+    for (;;) {
+      const [facts] = await inspectContainers(world, [target])
+      if (facts?.state === 'running' && (facts.health ?? 'healthy') === 'healthy') return null
+      if (facts?.state === 'exited') {
+        setOutput(await world.logs(target, 20))
+        return `the container exited with status ${facts.exitCode}`
+      }
+      await pause(healthPollMs, signal)
+    }
+  }
+  return { target: targetName(target), withinMs: within, run }
 }
 
 /** Runs the command in its own process group, which is killed when the command, the step or this process ends. */

@@ -4,7 +4,7 @@ import { describeStack, stackOf, waitLimitMs } from '#harness/registry.ts'
 import type { FinalState, FinalStateContext, FinalStateReader } from '#harness/stack.ts'
 import type { Check } from '#protocol/journal.ts'
 import { waitUntil } from '#runtime/wait.ts'
-import { dormantTargets, listServices } from '#world/registry.ts'
+import { dormantTargets, findService, listServices } from '#world/registry.ts'
 import { listNonRunningContainers } from '#world/docker/world-containers.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import type { Collector } from './collector.ts'
@@ -78,7 +78,9 @@ async function readSharedKeys({ runbook, dataSet, operations }: DataSetLoad, con
   const keys = new Set(operations.flatMap(({ kind, key }) => (kind === 'write' ? key : [])))
   // A world that has not recovered has already used up the stack's time limit.
   const withinMs = fresh.status === 'pass' ? waitLimitMs(dataSet.topology, 'resynced', minAgreementMs) : minAgreementMs
-  const dormant: string[] = (await dormantTargets(context.world)).flatMap(({ site }) => site ?? [])
+  const dormant: string[] = (await dormantTargets(context.world)).flatMap((target) =>
+    findService(dataSet.topology, target)?.isDormant ? target.service : (target.site ?? []),
+  )
   dormant.push(...context.lostRegions, ...lostServices(context).map(({ service }) => service))
   const source = { ...context, workload, dormant, port: dataSet.controlPort }
   return context.progress.step('Read every replica', (note) => readFinalValues(source, [...keys], withinMs, note))

@@ -18,13 +18,13 @@ type StatusSource = Pick<
 
 /** Returns a function that reads the current status of a step that starts now. */
 export function trackStepStatus(
-  step: Pick<SingleStep, 'hold' | 'wait-for' | 'exec' | 'http'>,
+  step: Pick<SingleStep, 'hold' | 'wait-for' | 'exec' | 'http' | 'start'>,
   source: StatusSource,
   clock: Pick<WorldClock, 'estimate'>,
   latestSample: () => Sample | undefined,
 ): () => StepStatus {
   const startMs = performance.now()
-  const limitMs = step.hold ?? (step['wait-for'] ?? step.exec ?? step.http)?.within
+  const limitMs = step.hold ?? (step['wait-for'] ?? step.exec ?? step.http ?? step.start)?.within
   return () => {
     // For the next call. At the collector's pace, an outage would appear two seconds late.
     for (const reader of source.readers.values()) reader.read().catch(() => {})

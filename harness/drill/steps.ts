@@ -10,6 +10,7 @@ import {
   resolveTraffic,
   TargetUnresolved,
 } from '#harness/runbook/role-targets.ts'
+import { backupWaitMs } from '#harness/runbook/duration.ts'
 import { kindOf, titleOf } from '#harness/runbook/titles.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
 import { dataSetsOf, readRoles, stackOf, waitLimitMs } from '#harness/registry.ts'
@@ -28,7 +29,7 @@ import { commandKind } from '#harness/measure/incidents/causes.ts'
 import type { OperatorCommand } from '#harness/stack.ts'
 import { belongsTo } from '#protocol/data-set.ts'
 import { AwaitedEvents, type Baseline } from './awaited-events.ts'
-import { createTargetScopes, type CustomStep, prepareExec, prepareHttp, runCustomStep } from './custom-steps.ts'
+import { createTargetScopes, type CustomStep, prepareExec, prepareHttp, prepareStart, runCustomStep } from './custom-steps.ts'
 import type { HostWatch } from './host-watch.ts'
 import { type CountedAreas, trackIsolation } from './isolation.ts'
 import { LiveFaults } from './live-faults.ts'
@@ -159,6 +160,9 @@ export class StepRunner {
   async method(): Promise<void> {
     const { runbook, progress, signal, leadInMs } = this.#context
     if (leadInMs !== undefined) await pause(leadInMs, signal)
+    const backupMs = backupWaitMs(runbook)
+    if (backupMs > 0)
+      await progress.step(`Wait ${formatMs(backupMs)} for a backup of the marker keys`, () => pause(backupMs, signal))
     const main: Branch = { progress, signal, rollingBack: false, followsFault: false, ...this.#last }
     this.#last = main
     const leaves = methodLeaves(runbook)
@@ -354,11 +358,12 @@ export class StepRunner {
 
   async #do(leaf: LeafStep, branch: Branch, note: Note): Promise<void> {
     const { at, step } = leaf
-    const { exec, http } = step
+    const { exec, http, start } = step
     const traffic = trafficCommandOf(step)
     if (traffic !== undefined) await this.#moveTraffic(leaf, traffic, branch, note)
     if (exec !== undefined) await this.#runCustom(leaf, () => prepareExec(this.scopeOf(at), exec), branch, note)
     if (http !== undefined) await this.#runCustom(leaf, () => prepareHttp(this.scopeOf(at), http), branch, note)
+    if (start !== undefined) await this.#runCustom(leaf, () => prepareStart(this.scopeOf(at), start), branch, note)
     await this.survivors.beforeStep(leaf, this.#context)
     if (step.hold !== undefined) {
       if (step.until === undefined) await pause(step.hold, branch.signal)

@@ -99,9 +99,9 @@ export function describeFaults({ faults }: Journal): string {
 
 export function customStepsTable({ steps }: Journal): ReportTable {
   const rows = steps
-    .filter(({ kind, skipped }) => (kind === 'exec' || kind === 'http') && skipped === undefined)
+    .filter(({ kind, skipped }) => ['exec', 'http', 'start'].includes(kind) && skipped === undefined)
     .map(({ title, fromNs, toNs, failed }) => [title, formatMs(sinceMs(BigInt(fromNs), toNs)), failed ?? 'succeeded'])
-  return { title: 'Custom steps', note: "The runbook's exec and http steps", columns: ['step', 'took', 'result'], rows }
+  return { title: 'Custom steps', note: "The runbook's exec, http and start steps", columns: ['step', 'took', 'result'], rows }
 }
 
 function describeUnknownMetrics(journal: Journal): readonly string[] {

@@ -1,5 +1,6 @@
 // Lower and upper bounds on the duration of runbook steps.
 import type { Runbook, Step } from '#protocol/runbook.ts'
+import { methodLeaves } from '#protocol/runbook-steps.ts'
 
 /** The drill's timeouts for healing, operator commands, the initial steady state, a restart, injection and final checks. */
 const maxHealMs = 60_000
@@ -27,7 +28,7 @@ function longestMs(step: Step): number {
   if (step.restart !== undefined) return maxRestartMs
   if (step.heal !== undefined) return maxHealMs
   if (step.action?.wait === true) return maxCommandMs
-  return step.hold ?? (step['wait-for'] ?? step.exec ?? step.http)?.within ?? 0
+  return step.hold ?? (step['wait-for'] ?? step.exec ?? step.http ?? step.start)?.within ?? 0
 }
 
 /** The total of the hold durations and wait-for timeouts. */
@@ -35,9 +36,17 @@ export function watchedMs(steps: readonly Step[]): number {
   return totalMs(steps, (step) => step.hold ?? step['wait-for']?.within ?? 0)
 }
 
+/** The wait before the first step. A backup that still lacks the marker keys afterwards is too old. */
+export function backupWaitMs(runbook: Runbook): number {
+  const restores = methodLeaves(runbook).flatMap(({ step: { exec } }) => (exec?.restore ? exec : []))
+  if (restores.length === 0) return 0
+  const stated = restores.flatMap((exec) => exec['backup-within'] ?? [])
+  return stated.length > 0 ? Math.max(...stated) : (runbook.objectives.rpo ?? 0)
+}
+
 /** How long the whole drill takes, from the first operation to the verdict, without the time for approvals. */
-export function durationOf({ method, rollback }: Runbook): { readonly minMs: number; readonly maxMs: number } {
-  const steps = [...method, ...rollback]
+export function durationOf(runbook: Runbook): { readonly minMs: number; readonly maxMs: number } {
+  const steps = [{ hold: backupWaitMs(runbook) }, ...runbook.method, ...runbook.rollback]
   return {
     minMs: totalMs(steps, ({ hold = 0, until }) => (until === undefined ? hold : 0)),
     maxMs: maxSteadyMs + totalMs(steps, longestMs) + maxFinalChecksMs,

@@ -245,7 +245,7 @@ export function nominalRoles(topology: Topology): Roles {
   const all = topology.regions.flatMap((site) =>
     listServices(topology).flatMap((each) => (each.kind === 'stack' && each.site === site ? [{ ...each, site }] : [])),
   )
-  const replicas = all.filter(({ role }) => role === 'replica')
+  const replicas = all.filter(({ role, isDormant }) => role === 'replica' && !isDormant)
   const databases = all.filter(({ linkClass }) => linkClass === 'replication')
   const members = [replicas, databases].find((each) => each.length > 0) ?? all
   const primary = members.find(({ site }) => site === topology.home) ?? members[0]

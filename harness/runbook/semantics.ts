@@ -17,12 +17,14 @@ import {
   type Path,
   precedes,
 } from '#protocol/runbook-steps.ts'
-import { standbyClaims } from '#world/registry.ts'
+import { dormantServicesOf, standbyClaims } from '#world/registry.ts'
+import { claimOn } from '#protocol/claims.ts'
 import { loadFromAreas } from '#protocol/data-set.ts'
 import { conflictWithStack } from '#chaos/conflicts.ts'
 import { unsupportedInFault } from './capabilities.ts'
 import { measurabilityProblems } from './measurability.ts'
 import type { Problem } from './problems.ts'
+import { restoreProblems } from './restore-problems.ts'
 import { nominalTarget } from './role-targets.ts'
 import { unknownAmong } from './site-names.ts'
 
@@ -48,6 +50,7 @@ export function semanticProblems(loaded: Runbook, permissions: Permissions): rea
     ...allSkippedProblems(loaded),
     ...idProblems(leaves),
     ...restartProblems(leaves),
+    ...restoreProblems(runbook),
     ...misfitProblems(leaves, runbook.topology),
     ...uncausedStepProblems(leaves, runbook),
     ...loadProblems(runbook),
@@ -227,7 +230,7 @@ function isOutage(topology: Topology, fault: FaultSpec): boolean {
 
 /** Rejects the steps that do not fit the topology, so that `list` and `run --all` omit their runbooks. */
 function* misfitProblems(leaves: readonly LeafStep[], topology: Topology): Generator<Problem> {
-  const claims = standbyClaims(topology)
+  const claims = new Map(standbyClaims(topology))
   // A stack without epochs may fail over between the members of one region.
   const canFailOver = topology.regions.length > 1 || !describeStack(topology).hasEpochs
   // After a mere crash, the only region can start a new epoch itself.
@@ -236,6 +239,8 @@ function* misfitProblems(leaves: readonly LeafStep[], topology: Topology): Gener
   for (const { path, step } of leaves) {
     if (step.fault !== undefined && isOutage(topology, step.fault)) outages.add(step.fault.id)
     if (step.heal !== undefined) outages.delete(step.heal)
+    const started = step.start && dormantServicesOf(topology).find(({ service }) => service === step.start?.service)
+    if (started) claims.delete(claimOn('dead')(started))
     const event = step['wait-for']?.event
     if (!canFailOver && outages.size > 0 && (event === 'failover-complete' || event === 'suspected')) {
       const message = `a failover needs at least two regions, but ${topology.home} is the only one. Add a region, or see the region-restart runbook.`

@@ -14,11 +14,13 @@ export function titleOf(step: SingleStep): string {
   if (step.fault !== undefined) return `Fault: ${step.fault.kind} of ${step.fault.target}`
   if (step['wait-for'] !== undefined) return `Wait for ${step['wait-for'].event}`
   if (step.approve !== undefined) return `Approve: ${step.approve}`
+  if (step.start !== undefined) return `Start ${step.start.service}`
   if (step.heal !== undefined) return `Heal ${step.heal}`
   if (step.exec !== undefined) {
     const command = truncate([step.exec.command].flat().join(' ').trim().replaceAll(/\s+/g, ' '))
     if (step.exec['loses-host'] !== undefined) return `Lose host ${step.exec['loses-host']}: ${command}`
-    return `Run ${step.exec.in === undefined ? 'on the host' : `in ${step.exec.in}`}: ${command}`
+    const verb = step.exec.restore ? 'Restore' : 'Run'
+    return `${verb} ${step.exec.in === undefined ? 'on the host' : `in ${step.exec.in}`}: ${command}`
   }
   if (step.http !== undefined) return `${step.http.method} ${step.http.url}`
   if (step.drain !== undefined) return `Drain ${step.drain}`

@@ -2,7 +2,7 @@
 import type { Member } from '#protocol/data-set.ts'
 import { type Peers, rolesReply } from '#protocol/driver.ts'
 import { messageOf } from '#runtime/errors.ts'
-import { type ContainerFacts, type Target, targetName, wanTarget } from '#protocol/service.ts'
+import { type ContainerFacts, includesTarget, type Target, targetName, wanTarget } from '#protocol/service.ts'
 import type { RunningWorld } from '#harness/plugin.ts'
 import { composeServices, type ComposeTopology, membersOf } from './topology.ts'
 
@@ -87,7 +87,10 @@ function containerProblem(isJob: boolean, facts: ContainerFacts | undefined): st
 /** A healthy stack has finished its jobs, passes its health checks, and has one primary that all other members follow. */
 export async function findHealthProblems(world: ComposeWorld): Promise<readonly HealthProblem[]> {
   const containers = await world.containers()
-  const stopped = composeServices(world.topology)
+  const expected = composeServices(world.topology).filter(
+    (service) => !service.isDormant || findContainer(containers, service)?.state !== 'created',
+  )
+  const stopped = expected
     .map((target) => ({ target, facts: findContainer(containers, target) }))
     // A container that has not started is waiting for another one, whose problem is the cause.
     .toSorted((left, right) => Number(left.facts?.state === 'created') - Number(right.facts?.state === 'created'))
@@ -98,7 +101,7 @@ export async function findHealthProblems(world: ComposeWorld): Promise<readonly 
         : [{ target, message: `${targetName(target)} ${problem}`, isOfContainer: true as const }]
     })
   if (stopped.length > 0 || world.topology.roleProbe === 'none') return stopped
-  const members = await readMembers(world)
+  const members = (await readMembers(world)).filter((member) => includesTarget(expected, member))
   const problems = members
     .filter(({ role, problem }) => role === 'down' || problem !== null)
     .map((target) => ({ target, message: `${targetName(target)}: ${target.problem ?? 'not responding'}` }))

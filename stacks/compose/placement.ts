@@ -67,7 +67,8 @@ export function placeInstances(file: SourceFile, settings: TopologySettings, out
     for (const [index, name] of list.names.entries()) {
       const refuse = (message: string): never => reject(file, [...list.path, index], message)
       const named = instances.filter(({ source, service }) => name === source || name === service)
-      if (named.length === 0)
+      const isOutsideVolume = list.path[0] === 'outside' && Object.hasOwn(outline.project.volumes, name)
+      if (named.length === 0 && !isOutsideVolume)
         refuse(
           `the compose file has no active service "${name}"${didYouMean(name, known)}. Use one of ${known.join(', ')}.`,
         )
@@ -95,7 +96,7 @@ export function placeInstances(file: SourceFile, settings: TopologySettings, out
     const runsWith = readers.map(({ service }) => listOf.get(service)?.site).find(Boolean)
     return { ...job, role: 'job', ...(runsWith && { runsWith }) }
   }
-  return instances.map((instance) => {
+  const placed = instances.map((instance) => {
     const list = listOf.get(instance.service)
     if (list === undefined || instance.role === 'job' || list.path[0] === 'jobs') return asJob(instance)
     if (listOf.get(instance.networkOwner) !== list)
@@ -106,4 +107,20 @@ export function placeInstances(file: SourceFile, settings: TopologySettings, out
       )
     return { ...instance, site: list.site }
   })
+  return markDormant(file, settings.dormant, outline, placed)
+}
+
+function markDormant(file: SourceFile, names: readonly string[], outline: Outline, instances: readonly Instance[]) {
+  for (const [index, name] of names.entries()) {
+    const path = ['dormant', index]
+    const named = instances.filter(({ source }) => source === name)
+    if (named.length === 0 || named.some(({ site }) => site === null))
+      reject(file, path, `${name} is not a service in a region. Correct the name, or add it to "regions".`)
+    for (const [other, { depends_on: awaited, links, volumes_from: lenders, pid, ipc }] of outline.services) {
+      const references = [...Object.keys(awaited), ...links, ...lenders, pid, ipc]
+      if (!names.includes(other) && references.some((text) => String(text).split(':').includes(name)))
+        reject(file, path, `${other} depends on ${name}, so Compose would start it. Make ${other} dormant too.`)
+    }
+  }
+  return instances.map((instance) => (names.includes(instance.source) ? { ...instance, isDormant: true } : instance))
 }

@@ -76,7 +76,11 @@ export async function startStack(
       const socket = await retryUntilSuccess(() => world.gateway.connect(targetName(relay), relay.port!), relayStartMs)
       socket.destroy()
     }
-    await context.up({ signal: AbortSignal.any([signal, timeout]) })
+    const { dormant = [], active = [] } = Object.groupBy(composeServices(world.topology), ({ isDormant }) =>
+      isDormant ? 'dormant' : 'active',
+    )
+    await context.up({ services: active.map(composeKey), signal: AbortSignal.any([signal, timeout]) })
+    if (dormant.length > 0) await context.up({ services: dormant.map(composeKey), start: false })
   } catch (error) {
     signal.throwIfAborted()
     await refuseExited(world, definition)
@@ -113,7 +117,7 @@ async function findStarting(world: ComposeWorld): Promise<readonly HealthProblem
   for (const target of world.topology.instances) {
     const { source, site, networkOwner, role } = target
     if (problems.length > 0) break
-    if (role === 'job' || internetAccessOf(world.topology.allow, source) !== 'startup') continue
+    if (role === 'job' || target.isDormant || internetAccessOf(world.topology.allow, source) !== 'startup') continue
     if (findContainer(containers, target)?.health !== undefined) continue
     const owner = site === null ? target : { site, service: podOf(networkOwner) }
     const sockets = await world.exec(owner, ['cat', '/proc/net/tcp', '/proc/net/tcp6']).catch(() => null)

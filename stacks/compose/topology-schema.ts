@@ -58,6 +58,7 @@ export function topologySchema(workload: unknown) {
       .refine((regions) => [1, 2, 3, 4, 5, 6, 7].includes(Object.keys(regions).length), 'expected 1 to 7 regions'),
     outside: names.default([]),
     jobs: names.default([]),
+    dormant: names.default([]),
     areas: z
       .record(areaName, regionName)
       .refine((areas) => Object.keys(areas).length <= 7, 'expected at most 7 client areas')

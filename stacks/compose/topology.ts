@@ -10,7 +10,7 @@ import { steeringContainers } from '#protocol/steering/modes.ts'
 import type { Allowed } from './permissions.ts'
 
 /** One container of the user's compose file. */
-export interface Instance extends Pick<Service, 'reserved'> {
+export interface Instance extends Pick<Service, 'isDormant' | 'reserved'> {
   /** The service in the compose file. */
   readonly source: string
   /** Counts from 1. */
@@ -118,13 +118,14 @@ export function composeServices(topology: ComposeTopology): readonly Service[] {
   const instances = topology.instances.map((instance) => ({
     ...serviceOf(instance),
     reserved: instance.reserved,
+    isDormant: instance.isDormant,
     isBypassed: topology.bypassed?.includes(instance.service) === true,
-    isApp: topology.apps?.includes(instance.service) === true,
+    isApp: topology.apps?.includes(instance.service) === true && !instance.isDormant,
     isEntryPoint: entryHosts.includes(instance.networkOwner),
     clock: topology.clocks?.includes(instance.service) ? {} : undefined,
   }))
   const services: readonly Service[] = [...instances, ...relaysOf(topology), ...clients, ...steering]
-  const pods = services.flatMap(({ pod, ...owner }): readonly Service[] => {
+  const pods = services.flatMap(({ pod, isDormant: _, ...owner }): readonly Service[] => {
     const image = owner.clock === undefined ? 'pod' : 'clock-pod'
     return pod === podOf(owner.service) ? [{ ...owner, service: pod, kind: 'pod', image, port: null }] : []
   })

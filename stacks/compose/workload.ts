@@ -58,6 +58,8 @@ export function localWorkload(context: Context, region: Region): TopologySetting
         reject(context.file, path, `${match} is not a placeholder; write {local:${list}}.`)
       }
       const [local] = hosts.filter((host) => requireHost(context, host, path).some(({ site }) => site === region))
+      if (hosts.some((host) => requireHost(context, host, path).some(({ isDormant }) => isDormant)))
+        reject(context.file, path, `${match} has a dormant service, but every client must work from the start. Use a proxy.`)
       return local ?? hosts[0] ?? ''
     })
   return mapStrings(context.settings.workload, localize, ['workload'])
@@ -225,6 +227,8 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
       'this workload cannot identify the primary. For a single database, add "database: URL". Otherwise add "primary: { http: \':PORT/PATH\' }" or "primary: { exec: [COMMAND] }", or "primary: none" if every member accepts writes.',
     )
   const members = managed === undefined ? findMembers(context, urls) : [managed]
+  if (members.every(({ instance }) => instance.isDormant))
+    reject(file, ['dormant'], 'every database member is dormant, so the workload cannot start. Remove the primary.')
   const roleProbe: ComposeTopology['roleProbe'] =
     primary === 'none' ? 'none' : primary !== undefined && 'exec' in primary ? 'exec' : 'client'
   const probeUrl = ({ instance: { networkOwner: host }, port }: Member): string =>

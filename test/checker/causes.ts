@@ -1,5 +1,5 @@
 // Finds the start of each incident (a fault group, command or script) and the ends of its observation periods.
-import { nanoseconds, type DrillFiles, type Op, type RecordedFault, type RecordFile } from './files.ts'
+import { nanoseconds, type DrillFiles, type Op, type RecordedFault, type RecordFile, stepsByPath } from './files.ts'
 import { isFailedOrSlow, outcomeTime, thresholdsOf } from './restored.ts'
 
 export const trafficSteps = ['shift-traffic', 'drain', 'undrain'] as const
@@ -92,6 +92,11 @@ function stepCause(
   return { cause, t0Ns: fromNs, t0, lastFault: t0, applied: t0, end: nanoseconds(toNs, origin), isolatedAreas: [] }
 }
 
+export function restoresOf(record: RecordFile): RecordFile['steps'] {
+  const planned = stepsByPath(record)
+  return record.steps.filter(({ at = '' }) => planned.get(at)?.exec?.restore === true)
+}
+
 /** Returns causes in chronological order, excluding those after the load ended. */
 export function causesOf({ record }: DrillFiles, loadEnd: number, operations: readonly Op[]): readonly Cause[] {
   const origin = BigInt(record.originNs)
@@ -106,7 +111,9 @@ export function causesOf({ record }: DrillFiles, loadEnd: number, operations: re
     ...faultGroups(record).map((group) => groupCause(group, origin)),
     ...steps.flatMap((step) => (step.action === null ? [] : [stepCause(step.action, step, origin)])),
   ]
+  const restores = restoresOf(record)
   const scripts = steps
+    .filter((step) => !restores.includes(step))
     .flatMap((step) => (step.kind === 'exec' || step.kind === 'http' ? [stepCause(step.kind, step, origin)] : []))
     .concat(trafficIn('rollback'))
     .sort((left, right) => left.t0 - right.t0)

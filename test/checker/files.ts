@@ -43,6 +43,7 @@ const singleStep = z.object({
   'shift-traffic': z.unknown().optional(),
   drain: text.optional(),
   undrain: text.optional(),
+  exec: z.object({ restore: z.boolean().optional() }).optional(),
   fault: faultSpec.optional(),
   'wait-for': z.object({ event: text, within: z.number() }).optional(),
   expect: z.object({ from: z.array(text).optional() }).optional(),

@@ -1,6 +1,6 @@
 // Finds lost writes by store and incident, split-brain writes, and IDs returned for more than one write.
-import { inEffectNs, type Cause } from './causes.ts'
-import type { Ack, FinalReadsFile, RecordFile } from './files.ts'
+import { inEffectNs, type Cause, restoresOf } from './causes.ts'
+import { type Ack, type FinalReadsFile, nanoseconds, type RecordFile } from './files.ts'
 
 type StorePlacement = RecordFile['runbook']['topology']
 
@@ -103,6 +103,17 @@ export function voidWrites(attribution: Attribution, causes: readonly Cause[]): 
     const { t0 } = isFault(cause) ? cause : (active ?? cause)
     return (attribution.get(cause) ?? []).filter(({ sent }) => sent > t0)
   })
+}
+
+export function acksInRestorePeriods(record: RecordFile, acks: readonly Ack[], causes: readonly Cause[]): readonly Ack[] {
+  const time = (ns?: string): number => (ns === undefined ? -Infinity : nanoseconds(ns, BigInt(record.originNs)))
+  const periods = restoresOf(record).map(({ fromNs, toNs }, index, all) => {
+    const previous = time(all[index - 1]?.fromNs)
+    const between = causes.filter(({ t0 }) => previous < t0 && t0 < time(fromNs))
+    const [first] = [...between.filter(({ cause }) => cause === 'fault'), ...between]
+    return { from: first?.t0 ?? previous, to: time(toNs) }
+  })
+  return acks.filter(({ sent, done }) => periods.some(({ from, to }) => sent > from && done < to))
 }
 
 /** The times of acks that alternate between the group and its rivals, each sent after the previous one. */

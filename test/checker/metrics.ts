@@ -23,6 +23,7 @@ import {
   identityOf,
   incidentWithoutEpochs,
   provenSplitBrain,
+  acksInRestorePeriods,
   voidWrites,
   lostWrites,
   countDuplicateIds,
@@ -115,6 +116,7 @@ export function indexDrill(files: DrillFiles): Drill {
     all.filter(({ isStale, key }) => !isStale || !lostIds.has(key))
   const causes = causesOf(files, load.to, relevant(operations))
   const voided = new Set<Op>(voidWrites(attribute(files, lost, acks, causes), causes))
+  for (const ack of acksInRestorePeriods(record, acks, causes)) voided.add(ack)
   const asService = (op: Op): Op => (voided.has(op) ? { ...op, outcome: 'unknown', isVoid: true } : op)
   const restarts = restartPeriods(record, operations)
   const isMeasured = (op: Op): boolean => restarts.every((period) => !isIntendedIn(period, op))

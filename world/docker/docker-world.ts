@@ -56,7 +56,7 @@ import { dockerAt, readHost } from '../swarm/host-client.ts'
 import { followHostEvents } from '../swarm/host-events.ts'
 import { redactorOf, storeSecrets, withIssuedSecrets } from '../redact.ts'
 import { buildImages } from '../images/build-images.ts'
-import { createJob, runInToolbox } from './toolbox.ts'
+import { createJob, runInCopy, runInToolbox } from './toolbox.ts'
 import { WanClient } from '../wan-client.ts'
 import { hasStatus, ignoreStatus } from './docker-client.ts'
 import { DockerDisks } from '../disks/docker-disks.ts'
@@ -284,6 +284,11 @@ export class DockerWorld implements RunningWorld {
     const what = `${argv[0] ?? ''} in ${targetName(target)} did not finish`
     const labels = { [worldLabel]: this.name, [creationIdLabel]: Config.Labels[creationIdLabel] ?? '' }
     return this.on(target, ({ id }, docker) => runInToolbox(docker, { labels, image, id, argv, what, limitMs }))
+  }
+
+  async execInCopy(target: Target, argv: readonly string[], limitMs: number, signal: AbortSignal) {
+    const what = `${argv[0] ?? ''} in ${targetName(target)} did not finish`
+    return this.on(target, ({ id }, docker) => runInCopy(docker, { id, argv, what, limitMs }, signal))
   }
 
   async prepareJob(image: string, signal: AbortSignal): Promise<Job> {

@@ -6,7 +6,7 @@ import type { Job, RunningWorld } from '../running-world.ts'
 import { setStreamTimeout } from './docker-client.ts'
 import { writeContainerFile } from './docker-files.ts'
 import { demultiplex } from './docker-output.ts'
-import { worldLabel } from './world-containers.ts'
+import { creationIdLabel, worldLabel } from './world-containers.ts'
 import type Dockerode from 'dockerode'
 
 interface ToolboxRun {
@@ -40,6 +40,29 @@ export async function runInToolbox(docker: Dockerode, run: ToolboxRun): ReturnTy
     return await runToEnd(toolbox, run.what, run.limitMs)
   } finally {
     await toolbox.remove({ force: true })
+  }
+}
+
+/** Runs the command in place of the entrypoint. The copy has no service label, so faults do not mistake it for the original. */
+export async function runInCopy(docker: Dockerode, run: Omit<ToolboxRun, 'labels' | 'image'>, signal: AbortSignal) {
+  const { Image, Config, HostConfig } = await docker.getContainer(run.id).inspect()
+  const { Env, User, WorkingDir, Labels } = Config
+  const copy = await docker.createContainer({
+    Image,
+    Env,
+    User,
+    WorkingDir,
+    Entrypoint: [...run.argv],
+    Healthcheck: { Test: ['NONE'] },
+    Labels: { [worldLabel]: Labels[worldLabel]!, [creationIdLabel]: Labels[creationIdLabel]!, [roleLabel]: 'job' },
+    HostConfig: { ...HostConfig, RestartPolicy: { Name: 'no' }, LogConfig: { Type: 'json-file', Config: {} } },
+  })
+  const remove = () => copy.remove({ force: true })
+  using _listener = addAbortListener(signal, () => void remove().catch(() => {}))
+  try {
+    return await runToEnd(copy, run.what, run.limitMs)
+  } finally {
+    if (!signal.aborted) await remove()
   }
 }
 

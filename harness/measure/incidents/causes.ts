@@ -113,10 +113,17 @@ function stepCauses(record: DrillRecord, isIncluded: (step: ExecutedStep) => boo
   })
 }
 
+/** The executed steps with `restore: true`. They end an incident instead of starting one. */
+export function restoreSteps({ runbook, steps }: DrillRecord): readonly ExecutedStep[] {
+  const paths = methodLeaves(runbook).flatMap(({ at, step }) => (step.exec?.restore ? at : []))
+  return steps.filter(({ at }) => paths.includes(at))
+}
+
 /** An `exec` or `http` step may only inspect the world, so it is a cause only if clients noticed it or there is no other. */
 function scriptCauses({ record, operations }: History, others: readonly Cause[]): readonly Cause[] {
   const { p99 } = record.runbook['steady-state-hypothesis']
-  const scripts = stepCauses(record, isScript)
+  const restores = restoreSteps(record)
+  const scripts = stepCauses(record, (step) => isScript(step) && !restores.includes(step))
   const changes = [...[...others, ...scripts].map(({ t0Ms }) => t0Ms), ...faultEnds(record).map(({ fromMs }) => fromMs)]
   const bad = operations.filter((each) => !each.shed && isBadOperation(each, p99))
   const noticed = scripts.filter(({ t0Ms, endMs }) => {

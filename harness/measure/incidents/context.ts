@@ -8,7 +8,7 @@ import { type AreaService, observeService } from './area-service.ts'
 import { type Cause, causesOf, specOf } from './causes.ts'
 import { faultEnds, faultSpans } from '../history/fault-spans.ts'
 import { isExcluded, type Isolation, isolationsOf } from './isolation.ts'
-import { attributeLoss, type LossByCause, voidWrites } from './lost-writes.ts'
+import { attributeLoss, type LossByCause, voidWrites, writesBeforeRestore } from './lost-writes.ts'
 import { type Thresholds, thresholdsOf } from './service.ts'
 import { isWithin, type Restart, restartsOf } from '../history/restarts.ts'
 
@@ -117,7 +117,7 @@ export function createMeasurementContext(history: History): MeasurementContext {
   const { record, account, operations } = history
   const causes = causesOf(history)
   const lostByCause = attributeLoss(history, causes, history.lost ?? [])
-  const voided = voidWrites(lostByCause, causes)
+  const voided = new Set([...voidWrites(lostByCause, causes), ...writesBeforeRestore(history, causes)])
   const asServed = serviceOutcomes(history, causes, voided)
   const restarts = restartsOf(record, [...account.operations, ...account.probes])
   const isMeasured = ({ intendedMs }: ClientOperation): boolean => !restarts.some((span) => isWithin(intendedMs, span))

@@ -1,8 +1,9 @@
 // Attributes each lost write to the cause of an incident.
+import { spanSince } from '#protocol/nanoseconds.ts'
 import type { History } from '../history/history.ts'
 import type { AckedWrite, ClientOperation } from '../history/operations.ts'
 import { firstAfter, increasing } from '../sorted.ts'
-import { healAftermathMs, type Cause } from './causes.ts'
+import { healAftermathMs, type Cause, restoreSteps } from './causes.ts'
 
 /**
  * Returns a function that gives the time by which a lost write's primary had been replaced: the first ack in a later
@@ -71,4 +72,16 @@ export function voidWrites(lost: LossByCause, causes: readonly Cause[]): Readonl
       return writes.filter(({ sentMs }) => sentMs > start.t0Ms)
     }),
   )
+}
+
+/** A database that awaits its restore is no service, even if it accepts writes and keeps them. */
+export function writesBeforeRestore({ record, acks }: History, causes: readonly Cause[]): readonly AckedWrite[] {
+  let previousMs = -Infinity
+  return restoreSteps(record).flatMap((step) => {
+    const { fromMs, toMs } = spanSince(record.originNs, step)
+    const earlier = causes.filter(({ t0Ms }) => t0Ms > previousMs && t0Ms < fromMs)
+    const startMs = (earlier.find(({ kind }) => kind === 'fault') ?? earlier[0])?.t0Ms ?? previousMs
+    previousMs = fromMs
+    return acks.filter(({ sentMs, doneMs }) => sentMs > startMs && doneMs < toMs)
+  })
 }

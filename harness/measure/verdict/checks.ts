@@ -10,7 +10,7 @@ import { formatTiming } from './evaluate-objective.ts'
 import { worstOf } from '../timing.ts'
 import { maxLoadDeviationRatio, type OperationAudit } from '../history/collection.ts'
 import { endsInOutage, isOutageCausedByStarvation, type NoisyArea } from '../incidents/breakdowns.ts'
-import { type Cause, failoverOf } from '../incidents/causes.ts'
+import { type Cause, failoverOf, restoreSteps } from '../incidents/causes.ts'
 import { type Thresholds, windowMs } from '../incidents/service.ts'
 import type { LossReport } from '../metrics/loss.ts'
 import type { DrillRecord } from '../record.ts'
@@ -304,6 +304,29 @@ export function checkServiceRecovered(metrics: DrillMetrics): readonly Check[] {
   ]
 }
 
+/** Appears if a restore step ran. `earlier data survives` and the RPO judge the contents of the backup. */
+export function checkBackupRestored({ record, lost, acks }: History): readonly Check[] {
+  const result = (status: Check['status'], reason: string): readonly Check[] => [
+    { name: 'backup restored', kind: 'safety', status, reason },
+  ]
+  const restores = restoreSteps(record)
+  const last = restores.at(-1)
+  if (last === undefined) return []
+  // A step that was interrupted has the same error as the drill.
+  const failures = record.steps.filter(({ failed }) => failed !== null && failed !== record.interruption)
+  const restore = restores.find((step) => failures.includes(step))
+  if (restore !== undefined) return result('fail', `the restore failed: ${restore.failed}`)
+  const endMs = sinceMs(record.originNs, last.toNs)
+  if (acks.every(({ sentMs }) => sentMs < endMs)) {
+    const hasGivenUp = failures.some(({ at }) => at.startsWith('method'))
+    return result(hasGivenUp ? 'fail' : 'unknown', 'no write succeeded after the restore; the backup may be empty or damaged')
+  }
+  if (lost?.length === 0)
+    return result('unknown', 'not even the last write was lost, so the data may have survived without the backup')
+  const tookMs = restores.reduce((sum, { fromNs, toNs }) => sum + sinceMs(BigInt(fromNs), toNs), 0)
+  return result('pass', `the restore took ${formatMs(tookMs)}`)
+}
+
 export function checkEarlierData({ record, lostMarkers, lost, acks }: History): readonly Check[] {
   const result = (status: Check['status'], reason: string): readonly Check[] => [
     { name: 'earlier data survives', kind: 'safety', status, reason },
@@ -320,6 +343,7 @@ export function checkEarlierData({ record, lostMarkers, lost, acks }: History): 
   )
   if (record.steps.some(({ at, action, failed }) => accepting.includes(at) && action !== null && failed === null))
     return result('pass', `${reason}, which an operator accepted`)
+  if (restoreSteps(record).length > 0) return result('fail', `${reason}. The restored backup was empty or too old`)
   // Lag cannot explain why the last primary lost its own writes.
   if (lost?.some(({ node }) => node !== null && node === acks.at(-1)?.node)) return result('fail', reason)
   return result('fail', `${reason}. If replication lags by design, make the first hold longer than the lag`)

@@ -9,7 +9,7 @@ import { describeRivalPrimaries } from '../metrics/roles.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
 import { countsTowardsRto, formatTiming } from './evaluate-objective.ts'
 import { areasAbove, errorRateOf, formatErrorRate } from '../metrics/error-rate.ts'
-import { failoverOf } from '../incidents/causes.ts'
+import { failoverOf, restoreSteps } from '../incidents/causes.ts'
 
 const reusedWorld = 'An earlier drill changed this world, which may have affected the verdict. Repeat with --recreate.'
 
@@ -119,6 +119,8 @@ function smallSamples({ context: { record, thresholds, causes, restarts }, sampl
       messages.push(`In ${own.area}, ${formatErrorRate(own.rate)}, which may exceed the limit.`)
   if (record.runbook.objectives.rpo === 0 && causes.length > 0 && !sendsProbes(record.runbook))
     messages.push('No probe writes were sent, so a short replication lag may have lost nothing by chance.')
+  if (restoreSteps(record).length > 0)
+    messages.push("The RPO depends on the backup's age at this fault. At worst, that is a whole backup interval.")
   return messages
 }
 

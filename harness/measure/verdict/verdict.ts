@@ -8,6 +8,7 @@ import { acksBySide } from '../metrics/split-brain.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
 import {
   checkCredentials,
+  checkBackupRestored,
   checkEarlierData,
   checkFaultsStayedActive,
   checkLoadAsPlanned,
@@ -52,6 +53,7 @@ function checksOf(metrics: AnalyzedMetrics): Check[] {
     checkLoadAsPlanned(account),
     checkNoDuplicateOperations(account),
     ...checkNoSplitBrain(metrics),
+    ...checkBackupRestored(context),
     ...checkEarlierData(context),
     ...(context.stack.isAvailabilityOnly ? [] : workloadChecks(context)),
     ...(metrics.analysis.checks ?? []),

@@ -1,0 +1,8 @@
+compose: ../../backups/pg-dump/compose.yaml
+regions:
+  local: [db, backup]
+outside: [backups] # the volume stands in for an object store
+workload: postgres://postgres:${PGPASSWORD}@db/postgres
+members: [db]
+environment:
+  DUMP_USER: retired_user
