@@ -39,6 +39,14 @@ const refusals: readonly (readonly [string, Record<string, string>, RegExp])[] =
     ),
     /topology.yaml:6:.*would not be checked/,
   ],
+  ['an unknown dormant service', topology(/$/, 'dormant: [db4]'), /topology.yaml:7:.*not a service in a region/],
+  ['only dormant members', topology(/$/, 'dormant: [db1, db2, db3]'), /topology.yaml:7:.*every database member/],
+  ['a dormant local host', steered(local, 'dormant: [db2]'), /topology.yaml:6:.*has a dormant service/],
+  [
+    'a dependency on a dormant service',
+    { ...compose('    depends_on: [db2]'), ...topology(/$/, 'dormant: [db2]') },
+    /topology.yaml:7:.*db3 depends on db2/,
+  ],
   ['a managed cluster', topology(/$/, 'database: postgres://db1,db2/app'), /topology.yaml:7:.*one container/],
   [
     'a managed proxy',
