@@ -99,7 +99,12 @@ export interface RunningWorld<T extends Topology = Topology> extends AsyncDispos
    */
   execWithTools(target: Target, argv: readonly string[], limitMs?: number): ReturnType<RunningWorld['exec']>
   /** Like `docker compose run`: uses a temporary container with the image, variables, volumes and pod of a stopped target. */
-  execInCopy(target: Target, argv: readonly string[], limitMs: number, signal: AbortSignal): ReturnType<RunningWorld['exec']>
+  execInCopy(
+    target: Target,
+    argv: readonly string[],
+    limitMs: number,
+    signal: AbortSignal,
+  ): ReturnType<RunningWorld['exec']>
   /** Builds one of firedrill's images if it is missing. `signal` interrupts the build and the job. */
   prepareJob(image: string, signal: AbortSignal): Promise<Job>
   /** Replaces the stack's passwords with asterisks. `exec` output must pass through it before being stored. */

@@ -4,6 +4,7 @@ import type { Diagnosis } from '#protocol/diagnosis.ts'
 import { formatCount, formatMs } from '#protocol/values.ts'
 import { evidenceOf, findMatches, type Line } from './logs.ts'
 import { linesFor, type Outage, pollLagMs, relevantLines, termsAt } from './outage.ts'
+import { restoreSteps } from '#harness/measure/incidents/causes.ts'
 import { exitsDuring } from '#harness/measure/history/exits.ts'
 import type { FaultRecord } from '#protocol/journal.ts'
 import { sinceMs } from '#protocol/nanoseconds.ts'
@@ -17,6 +18,11 @@ const errorWords = /error|exception|fatal|fail(?!-?over)|abort|refus|cannot|can'
 
 const isError = ({ isNew, raw }: Line): boolean => isNew && errorWords.test(raw) && !/^\s/.test(raw)
 const observed = (summary: string): Causes => [{ summary, evidence: null, setting: null }]
+
+function hasRestore({ context, incident, durationMs }: Outage): boolean {
+  const startsMs = restoreSteps(context.record).map(({ fromNs }) => sinceMs(incident.cause.t0Ns, fromNs))
+  return startsMs.some((atMs) => atMs > 0 && atMs < durationMs)
+}
 
 function patternCauses(outage: Outage, failures: readonly Line[]): Causes {
   const lines = [...outage.lines, ...failures]
@@ -100,6 +106,7 @@ function lostWrites(outage: Outage, lost: readonly AckedWrite[]): Causes {
   const former = termsAt(terms, 0).at(-1)?.service
   const servers = [...new Set(lost.map(({ node }) => node ?? 'The service'))].join(' and ')
   const acknowledged = `${servers} acknowledged ${formatCount(lost.length, 'write')}`
+  if (hasRestore(outage)) return observed(`${acknowledged} that the database lacked after the restore`)
   const successor = newPrimary?.service ?? former
   const isRestart = successor === former
   const own = lines.filter(({ service }) => service === successor)
@@ -164,7 +171,8 @@ export function causesOf(outage: Outage, failures: readonly Line[], split: reado
     const specific = [...exits, ...hungConnections(outage.failover), ...known, ...lostWrites(outage, lost)]
     return specific.length > 0 ? specific : failingApp(outage)
   }
-  const generic = known.length > 0 ? [] : [...missingFailover(outage), ...failingClients(outage, failures)]
+  const generic =
+    known.length > 0 || hasRestore(outage) ? [] : [...missingFailover(outage), ...failingClients(outage, failures)]
   return [
     ...rivalries.flatMap(({ summary }) => observed(summary)),
     ...known,

@@ -1,6 +1,7 @@
 // Divides an outage into contiguous phases. Each ends at a log line, a role change or an event of the drill.
 import type { Evidence, Phase, PhaseEnd } from '#protocol/diagnosis.ts'
-import type { Span } from '#protocol/nanoseconds.ts'
+import { restoreSteps } from '#harness/measure/incidents/causes.ts'
+import { type Span, spanSince } from '#protocol/nanoseconds.ts'
 import { evidenceOf, findMatches, type Line } from './logs.ts'
 import { linesFor, type Outage, pollLagMs, relevantLines } from './outage.ts'
 
@@ -40,11 +41,18 @@ function patternBoundaries(outage: Outage): readonly Boundary[] {
 }
 
 /** The stack's timers are not to blame for the time until a heal or a command that the recovery needed. */
-function interventions({ context, t0Ms, stuckUntilMs, hasEnded, newPrimary }: Outage): readonly Boundary[] {
+function interventions(outage: Outage): readonly Boundary[] {
+  const { context, incident, t0Ms, durationMs, stuckUntilMs, hasEnded, newPrimary } = outage
   const ends = context.causes
     .filter(({ kind, refused }) => kind !== 'fault' && kind !== 'outside' && !refused)
     .map((command) => ({ name: 'wait for command', atMs: command.t0Ms - t0Ms, text: command.title }))
     .filter(({ atMs }) => atMs > 0 && atMs < (newPrimary?.atMs ?? 0))
+  for (const step of restoreSteps(context.record)) {
+    const { fromMs, toMs } = spanSince(incident.cause.t0Ns, step)
+    if (fromMs > durationMs) break
+    ends.push({ name: 'wait for command', atMs: fromMs, text: 'the restore began' })
+    ends.push({ name: 'restore', atMs: toMs, text: 'the restore ended' })
+  }
   if (stuckUntilMs !== null && hasEnded)
     ends.push({ name: 'wait for heal', atMs: stuckUntilMs, text: 'the heal began' })
   return ends.map((end) => boundaryAt({ ...end, service: 'runbook' }))

@@ -29,7 +29,14 @@ import { commandKind } from '#harness/measure/incidents/causes.ts'
 import type { OperatorCommand } from '#harness/stack.ts'
 import { belongsTo } from '#protocol/data-set.ts'
 import { AwaitedEvents, type Baseline } from './awaited-events.ts'
-import { createTargetScopes, type CustomStep, prepareExec, prepareHttp, prepareStart, runCustomStep } from './custom-steps.ts'
+import {
+  createTargetScopes,
+  type CustomStep,
+  prepareExec,
+  prepareHttp,
+  prepareStart,
+  runCustomStep,
+} from './custom-steps.ts'
 import type { HostWatch } from './host-watch.ts'
 import { type CountedAreas, trackIsolation } from './isolation.ts'
 import { LiveFaults } from './live-faults.ts'

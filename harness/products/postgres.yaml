@@ -22,6 +22,9 @@ patterns:
     when: primary-available
     cause: Postgres had no free connections
     setting: max_connections
+  - match: 'relation "[^"]+" does not exist'
+    when: primary-available
+    cause: A table was missing, as in an empty database
 # Sources: the documentation of the official, Bitnami, Patroni and Spilo images.
 init:
   user: [PATRONI_SUPERUSER_USERNAME, PGUSER_SUPERUSER, POSTGRES_USER, POSTGRESQL_USERNAME, POSTGRESQL_USER, PGUSER]

@@ -101,7 +101,12 @@ export function customStepsTable({ steps }: Journal): ReportTable {
   const rows = steps
     .filter(({ kind, skipped }) => ['exec', 'http', 'start'].includes(kind) && skipped === undefined)
     .map(({ title, fromNs, toNs, failed }) => [title, formatMs(sinceMs(BigInt(fromNs), toNs)), failed ?? 'succeeded'])
-  return { title: 'Custom steps', note: "The runbook's exec, http and start steps", columns: ['step', 'took', 'result'], rows }
+  return {
+    title: 'Custom steps',
+    note: "The runbook's exec, http and start steps",
+    columns: ['step', 'took', 'result'],
+    rows,
+  }
 }
 
 function describeUnknownMetrics(journal: Journal): readonly string[] {

@@ -21,7 +21,10 @@ async function load(context: TestContext, steps: readonly object[], objectives: 
 }
 
 void test('a restore drill first waits for the rpo objective, or for backup-within', async (context) => {
-  for (const [more, expectedMs] of [[{}, 20_000], [{ 'backup-within': '0s' }, 0]] as const) {
+  for (const [more, expectedMs] of [
+    [{}, 20_000],
+    [{ 'backup-within': '0s' }, 0],
+  ] as const) {
     const { valid, problems } = await load(context, [lose, exec({ restore: true, ...more }), start, kill])
     assert.deepEqual(problems, [])
     assert.equal(backupWaitMs(valid[0]!.runbook), expectedMs)

@@ -59,7 +59,11 @@ export function localWorkload(context: Context, region: Region): TopologySetting
       }
       const [local] = hosts.filter((host) => requireHost(context, host, path).some(({ site }) => site === region))
       if (hosts.some((host) => requireHost(context, host, path).some(({ isDormant }) => isDormant)))
-        reject(context.file, path, `${match} has a dormant service, but every client must work from the start. Use a proxy.`)
+        reject(
+          context.file,
+          path,
+          `${match} has a dormant service, but every client must work from the start. Use a proxy.`,
+        )
       return local ?? hosts[0] ?? ''
     })
   return mapStrings(context.settings.workload, localize, ['workload'])

@@ -298,7 +298,7 @@ class WorldFile {
     { volumes, volumes_from: inherited, tmpfs }: ComposeService,
     image: Image,
   ): readonly unknown[] {
-    const { project } = this.#input
+    const { definition, project } = this.#input
     const normalize = (path: unknown): string => String(path).replace(/\/?(:.*)?$/, '')
     const covered = new Set([...volumes.map(({ target }) => target), ...[tmpfs].flat()].map(normalize))
     const declared = inherited.length > 0 ? [] : image.volumes.filter((path) => !covered.has(normalize(path)))
@@ -307,6 +307,9 @@ class WorldFile {
       if (type === 'volume') {
         const options = project.volumes[source ?? '']?.driver_opts
         const key = source === undefined ? `${composeKey(service)}-${index}` : stackKey(source)
+        // A volume that states its driver options gets no real disk, so no fault reaches it.
+        if (source !== undefined && definition.settings.outside.includes(source) && !(source in project.services))
+          return { ...mount, source: this.#volume(key, service, { driver_opts: {} }) }
         // Other driver options could point to the user's own data.
         return {
           ...mount,

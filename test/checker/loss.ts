@@ -105,7 +105,11 @@ export function voidWrites(attribution: Attribution, causes: readonly Cause[]): 
   })
 }
 
-export function acksInRestorePeriods(record: RecordFile, acks: readonly Ack[], causes: readonly Cause[]): readonly Ack[] {
+export function acksInRestorePeriods(
+  record: RecordFile,
+  acks: readonly Ack[],
+  causes: readonly Cause[],
+): readonly Ack[] {
   const time = (ns?: string): number => (ns === undefined ? -Infinity : nanoseconds(ns, BigInt(record.originNs)))
   const periods = restoresOf(record).map(({ fromNs, toNs }, index, all) => {
     const previous = time(all[index - 1]?.fromNs)

@@ -319,7 +319,10 @@ export function checkBackupRestored({ record, lost, acks }: History): readonly C
   const endMs = sinceMs(record.originNs, last.toNs)
   if (acks.every(({ sentMs }) => sentMs < endMs)) {
     const hasGivenUp = failures.some(({ at }) => at.startsWith('method'))
-    return result(hasGivenUp ? 'fail' : 'unknown', 'no write succeeded after the restore; the backup may be empty or damaged')
+    return result(
+      hasGivenUp ? 'fail' : 'unknown',
+      'no write succeeded after the restore; the backup may be empty or damaged',
+    )
   }
   if (lost?.length === 0)
     return result('unknown', 'not even the last write was lost, so the data may have survived without the backup')

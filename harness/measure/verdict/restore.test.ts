@@ -43,6 +43,12 @@ void test("the RPO is the backup's age, and extends to the writes that the resto
   assert.deepEqual([restoreDrill('timeout'), restoreDrill('db1 lost')].map(secondsOf), [6, 31])
 })
 
+void test('the diagnosis attributes time and loss to the restore', () => {
+  const diagnosis = JSON.stringify(measure(restoreDrill('timeout')).incidents[0]?.diagnosis)
+  assert.match(diagnosis, /the restore ended/)
+  assert.match(diagnosis, /lacked after the restore/)
+})
+
 void test('a restore is untested if nothing was lost', () => {
   assert.deepEqual([restoreDrill('timeout'), restoreDrill('timeout', 'db1', 10_000)].map(statusOf), ['pass', 'unknown'])
 })
