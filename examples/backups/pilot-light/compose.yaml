@@ -5,6 +5,7 @@ x-postgres: &postgres
 x-app: &app
   build: { context: ../../apps/sqlalchemy, args: { POOL: fixed/pool.py } }
   init: true
+  restart: on-failure
   healthcheck: { test: [CMD, wget, -qO-, 'http://127.0.0.1:8080/health'], interval: 2s, start_period: 1m }
 
 services:
