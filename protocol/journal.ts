@@ -106,6 +106,8 @@ export const faultRecord = z.object({
   affectedRegions: z.array(regionName).readonly().optional(),
   /** Set if the fault deleted data, so that a read which found nothing counts as failed until the heal. */
   deletesData: z.boolean().optional(),
+  /** For a `power-loss` with real disks, a phrase for each member that had data outside them. */
+  offDisks: z.array(z.string()).optional(),
   /** The local client areas that the fault took down or cut off together with their region. */
   isolatedAreas: z.array(areaName).default([]),
   background: z.boolean(),
@@ -390,7 +392,7 @@ const dataSetJournal = z.object({
   containerExits: z
     .array(containerExit.extend({ atNs: z.string().regex(/^\d+$/), count: z.number().int() }))
     .optional(),
-  /** True after a `power-loss` fault: the host's page cache survives it, so a real power loss could lose more. */
+  /** True if unsynced data survived a `power-loss` fault and could matter, so that a real power loss could lose more. */
   rpoIsLowerBound: z.boolean().default(false),
   /** Of the acked writes `checked` before these faults ended, those missing then and in the final read. */
   beforeHeal: z

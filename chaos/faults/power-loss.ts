@@ -1,7 +1,7 @@
 // A region loses power: its links are cut at one instant, its containers are frozen, its real disks are cut, and then
 // the containers are killed.
 // Its clients keep running, and so do its pods, so that the names of the dead services still resolve.
-import { type ContainerFacts, type Service, type Target, targetName } from '#protocol/service.ts'
+import { type ContainerFacts, includesTarget, type Service, type Target, targetName } from '#protocol/service.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { isElector } from '#protocol/layout.ts'
@@ -25,6 +25,8 @@ import {
   namespaceOwner,
   parseCutTarget,
 } from '../proof/targets.ts'
+import { findDataOffDisks } from '../proof/unsynced.ts'
+import { faultRecord } from '#protocol/journal.ts'
 
 /** Tearing containers down costs about a second of CPU time, which must not compete with the failover being measured. */
 const killDelayMs = 2000
@@ -116,6 +118,19 @@ export const powerLoss: Fault<Topology, typeof options> = {
     expiresInMs: faultDurationMs(spec) + (podsOf(listServices(topology)).length > 0 ? podRestartGraceMs : 0),
   }),
 
+  async survey(world, { target }) {
+    if (world.topology.disks === undefined) return {}
+    const services = containersIn(world.topology, target)
+    const running = await containersInState(world, services, 'running')
+    return {
+      offDisks: await findDataOffDisks(
+        world,
+        services.filter((service) => includesTarget(running, service)),
+      ),
+    }
+  },
+  observe: async (_, { detail }) => faultRecord.pick({ offDisks: true }).parse(detail),
+
   async inject(world, entry) {
     const targets = containersIn(world.topology, entry.target)
     const running = await containersInState(world, targets, 'running')
@@ -128,7 +143,11 @@ export const powerLoss: Fault<Topology, typeof options> = {
     const isInForce = async (): Promise<boolean> =>
       (await world.wan.readLedger()).some(({ id, healing }) => id === entry.id && healing !== true)
     // Before the kill, because Docker unmounts the volumes of a dead container, which syncs them.
-    if (world.topology.disks !== undefined && (await isInForce())) await world.disks.cut(targets)
+    if (world.topology.disks !== undefined && (await isInForce())) {
+      await world.disks.cut(targets)
+      // A heal that began meanwhile may have missed the cut.
+      if (!(await isInForce())) await restoreDisks(world, targets).then(() => world.start(running))
+    }
     // Docker thaws a container to kill it, and child processes would answer the local client until PID 1 has exited.
     await switchPods(world, targets, 'disconnect')
     // A short fault must be complete before it expires, and a blackout has no failover to protect.

@@ -11,6 +11,11 @@ patterns:
     members-only: true
     after: 'automatic recovery in progress'
     phase: crash recovery
+  - match: 'automatic recovery in progress'
+    members-only: true
+    when: lost-in-restart
+    cause: Crash recovery did not find commits that Postgres had acknowledged
+    setting: fsync or synchronous_commit
   - match: 'cannot execute [A-Z ]+ in a read-only transaction'
     when: primary-available
     cause: Writes were sent to a read-only server although there was a primary

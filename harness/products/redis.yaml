@@ -67,6 +67,11 @@ patterns:
     unless: 'append only file|AOF'
     cause: Redis loaded no append-only file
     setting: appendonly
+  - match: 'DB loaded from append only file'
+    members-only: true
+    when: lost-in-restart
+    cause: The append-only file lacked writes that Redis had acknowledged
+    setting: appendfsync
 init:
   password: [REDIS_PASSWORD, VALKEY_PASSWORD]
   password-option: 'requirepass[ "'']*([^\s"'']*)'

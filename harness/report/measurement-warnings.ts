@@ -144,7 +144,9 @@ export function describeNotes({ faults, steps, rpoIsLowerBound }: Journal): read
           `The clients in ${isolated} were isolated with their region. They count towards the RPO, but not towards the RTO while other clients are connected.`,
         ]),
     ...(rpoIsLowerBound
-      ? ["The RPO after power-loss is a lower bound, because the host's page cache survives the fault."]
+      ? [
+          "The RPO after power-loss is a lower bound, because the host's page cache survives the fault, except on real disks (topology.disks).",
+        ]
       : []),
     ...steps.flatMap(({ title, skipped }) =>
       skipped === undefined ? [] : `Skipped the optional step "${title}": ${skipped}.`,

@@ -105,7 +105,9 @@ function stepProblems({ path, step }: LeafStep, topology: Topology, permissions:
   }
   if (step.fault !== undefined) {
     problems.push(...faultProblems(topology, [...path, 'fault'], nominalTarget(topology, step.fault)))
-    const setting = faultOf(topology, step.fault.kind).missingSetting?.(topology) ?? null
+    const fault = faultOf(topology, step.fault.kind)
+    // validate.ts adds the disks that a fault needs.
+    const setting = fault.missingSetting?.({ disks: Infinity, ...topology }) ?? null
     if (setting !== null)
       problems.push({
         path: [...path, 'fault', 'kind'],

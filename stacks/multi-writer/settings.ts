@@ -113,6 +113,7 @@ export function changedSettings(topology: Topology): readonly (readonly [string,
     'batch-interval': `${topology['batch-interval']}ms`,
     'cache-ttl': `${topology['cache-ttl']}ms`,
     capacity: `${topology.capacity}/s`,
+    disks: `${Number(topology.disks) / 1024}KiB`,
     rules: Object.fromEntries(rules.map(([key, to]) => [key, typeof to === 'string' ? to : { module: to.module }])),
   }
   return topologyDifferences(topology, defaults).map(({ name }) => [name, written[name]])

@@ -1,5 +1,5 @@
 // Decides whether measured run-queue delay can explain a miss. The rules are in docs/reference/measuring.md, "CPU starvation".
-import { regionInTarget, servicesInTarget } from '#protocol/fault-target.ts'
+import { allRegions, regionInTarget, servicesInTarget } from '#protocol/fault-target.ts'
 import type { CpuWait } from '#protocol/journal.ts'
 import { formatMs } from '#protocol/values.ts'
 import { sinceMs, type Span, spanSince } from '#protocol/nanoseconds.ts'
@@ -27,6 +27,7 @@ function excludedSpans(record: DrillRecord, host: string): readonly Span[] {
   return record.faults
     .filter(
       ({ target, regions = [] }) =>
+        (target === allRegions && record.runbook.topology.regions.some((region) => region === site)) ||
         [regionInTarget(target), ...regions].some((each) => each === site) ||
         servicesInTarget(target).some(({ name }) => name === host || name === `${service}.*`),
     )

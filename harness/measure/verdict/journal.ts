@@ -23,6 +23,7 @@ import type { Analysis, InternalMetrics } from '../analysis.ts'
 import { exitsOf } from '../history/exits.ts'
 import { isWithin } from '../history/restarts.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
+import { faultsKeepingUnsyncedData } from './unsynced-data.ts'
 
 export interface AnalyzedMetrics extends DrillMetrics {
   readonly analysis: Analysis
@@ -259,7 +260,7 @@ export function journalMetrics(metrics: AnalyzedMetrics, reasons: Reasons) {
     failback: failbackOf(metrics, reasons),
     rpo: Object.fromEntries(Object.entries(stores).map(([name, loss]) => [name, reasons.store(`rpo.${name}`, loss)])),
     beforeHeal: compareSurvivorReads(context),
-    rpoIsLowerBound: record.faults.some(({ kind }) => kind === 'power-loss'),
+    rpoIsLowerBound: faultsKeepingUnsyncedData(context).length > 0,
     splitBrain: splitBrainOf(context, split ?? [], 'splitBrain', reasons),
     ackedWrites: context.acks.length,
     clients: clientMetrics(context),

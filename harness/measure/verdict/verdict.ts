@@ -28,6 +28,7 @@ import { objectiveResults } from './objectives.ts'
 import { Reasons } from './reasons.ts'
 import { sampleChecks } from './sample-checks.ts'
 import { appRecovery } from './app-recovery.ts'
+import { checkDataOnDisks } from './unsynced-data.ts'
 
 function checkNoSplitBrain({ context, split }: DrillMetrics): readonly Check[] {
   if (split === null) return []
@@ -55,6 +56,7 @@ function checksOf(metrics: AnalyzedMetrics): Check[] {
     ...checkNoSplitBrain(metrics),
     ...checkBackupRestored(context),
     ...checkEarlierData(context),
+    ...checkDataOnDisks(context),
     ...(context.stack.isAvailabilityOnly ? [] : workloadChecks(context)),
     ...(metrics.analysis.checks ?? []),
     checkFaultsStayedActive(record, healed),

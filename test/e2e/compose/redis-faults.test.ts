@@ -57,8 +57,8 @@ void test('a port is cut within a region, connections are reset, and a dead name
 void test('a blackout keeps only the synced data of a volume and of a copied folder', async (context) => {
   const folders = Object.entries({ 'redis1.a': '/var/lib/firedrill/redis', 'redis2.b': '/data' })
   for (const [service, folder] of folders)
-    await shell(service, `cd ${folder} && echo kept >probe && sync -f . && echo lost >>probe`)
+    await shell(service, `cd ${folder} && echo kept >probe1 && sync -f . && echo lost >probe2`)
   await tryFault(world, { kind: 'power-loss', options: { target: 'all regions' } }, context)
-  for (const [service, folder] of folders) assert.equal(await shell(service, `cat ${folder}/probe`), 'kept')
+  for (const [service, folder] of folders) assert.equal(await shell(service, `cat ${folder}/probe*`), 'kept')
   assert.match(await shell('redis2.b', 'cat /data/seed.txt'), /copied/)
 })
