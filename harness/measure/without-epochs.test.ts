@@ -235,6 +235,15 @@ void test('only the RPO after a power loss is a lower bound', () => {
   assert.deepEqual([measure(goodRecord()).rpoIsLowerBound, measure(plainRecord()).rpoIsLowerBound], [true, false])
 })
 
+void test('real disks make the RPO exact, unless a member has data outside them', () => {
+  const record = goodRecord()
+  const withData = (offDisks: string[]) =>
+    measure({ ...record, faults: record.faults.map((fault) => ({ ...fault, offDisks })) })
+  assert.partialDeepStrictEqual(withData([]), { rpoIsLowerBound: false, verdict: 'pass' })
+  const journal = withData(['db writes to /wal'])
+  assert.deepEqual([journal.rpoIsLowerBound, problems(journal)], [true, ['data on real disks']])
+})
+
 void test('an area that two faults isolate recovers from the later heal', () => {
   const record = plainRecord()
   const earlier = record.faults.map((each) => ({ ...each, id: 'other', background: true, healBeganNs: ns(20_000) }))
