@@ -2,11 +2,11 @@
 services:
   redis1:
     build: ../redis
-    command: redis-server --protected-mode no --repl-diskless-sync-delay 0
+    command: redis-server --protected-mode no --appendonly yes --repl-diskless-sync-delay 0
     networks: { default: { ipv4_address: 10.213.51.11 } }
   redis2: &replica
     build: ../redis
-    command: redis-server --protected-mode no --repl-diskless-sync-delay 0 --replicaof 10.213.51.11 6379
+    command: redis-server --protected-mode no --appendonly yes --repl-diskless-sync-delay 0 --replicaof 10.213.51.11 6379
   redis3: *replica
 
   sentinel1: &sentinel
