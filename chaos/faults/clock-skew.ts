@@ -19,10 +19,12 @@ const skewDetail = z.object({
   by: z.number(),
   /** The processes from before the fault, by container name. A later one, such as a health check, proves nothing. */
   pids: z.record(z.string(), z.array(z.number())),
+  containerIds: z.array(z.string()),
 })
 
 /** An idle server may read the clock only when a timer fires. */
 const verifyTimeoutMs = 12_000
+const refreshMs = 100
 const sensitivePauseMs = 1500
 const clockCall = { method: 'GET', path: '/clock', reply: clockReply, timeoutMs: 2000 } as const
 
@@ -48,21 +50,7 @@ async function writeSetting(world: RunningWorld, target: string, setting: string
   )
   for (const service of [...others, ...sensitive])
     await world.writeFile(fileOwnerOf(service), clockSettingFile, setting)
-  if (sensitive.length > 0) await world.sleep(sensitivePauseMs)
-}
-
-/** Omits the containers that are not running. They read the setting when they start. */
-async function readSettings(world: RunningWorld, target: string): Promise<readonly string[]> {
-  const owners = servicesOf(world.topology, target).map(fileOwnerOf)
-  const running = await containersInState(world, owners, 'running')
-  return Array.fromAsync(
-    owners.filter((owner) => includesTarget(running, owner)),
-    async (owner) => {
-      const { exitCode, stdout, stderr } = await world.exec(owner, ['cat', clockSettingFile])
-      if (exitCode !== 0) throw new Error(`cannot read the clock offset in ${targetName(owner)}: ${stderr}`)
-      return stdout
-    },
-  )
+  await world.sleep(sensitive.length > 0 ? sensitivePauseMs : refreshMs)
 }
 
 /** Returns the names of the programs that have read the shifted clock, and of those that have not loaded the library. */
@@ -141,12 +129,14 @@ export const clockSkew: Fault<Topology, typeof options> = {
 
   async survey(world, { target }) {
     const pids: Record<string, readonly number[]> = {}
-    for (const service of servicesOf(world.topology, target)) {
+    const services = servicesOf(world.topology, target)
+    for (const service of services) {
       const name = targetName(service)
       if ((await checkContainersRunning(world, [service])) !== null) throw new NothingToBreak(`${name} is not running`)
       pids[name] = (await new ContainerProcesses(world, service).list()).map(({ pid }) => pid)
     }
-    return { pids }
+    const containers = (await world.containers()).filter((container) => includesTarget(services, container))
+    return { pids, containerIds: containers.map(({ id }) => id) }
   },
 
   inject: (world, entry) => world.wan.time(() => writeSetting(world, entry.target, settingOf(entry))),
@@ -157,17 +147,24 @@ export const clockSkew: Fault<Topology, typeof options> = {
     return `${readers.join(', ')} read a wall clock that is off by ${seconds(skewDetail.parse(entry.detail).by)}`
   },
 
+  // The setting survives a restart. Reading it would start a process in every target, and so disturb the measurement.
   async probeEnded(world, entry) {
-    const settings = await readSettings(world, entry.target)
-    return settings.every((setting) => setting === settingOf(entry)) ? null : 'the clock offset was changed'
+    const containers = await world.containers()
+    if (skewDetail.parse(entry.detail).containerIds.every((id) => containers.some((own) => own.id === id))) return null
+    if (containers.some(({ state }) => state === 'unreachable')) throw new Error('a Docker host does not respond')
+    return `a container of ${entry.target} was removed`
   },
 
   heal: (world, entry) => writeSetting(world, entry.target, '0'),
 
   async isHealed(world, { target }) {
-    const settings = await readSettings(world, target).catch(() => null)
-    if (settings === null || settings.some((setting) => setting !== '0')) return null
-    return `${target}: the wall clock is correct${settings.length === 0 ? ' as soon as it runs' : ''}`
+    const owners = servicesOf(world.topology, target).map(fileOwnerOf)
+    const running = await containersInState(world, owners, 'running')
+    for (const owner of running) {
+      const setting = await world.exec(owner, ['cat', clockSettingFile]).catch(() => null)
+      if (setting?.stdout !== '0') return null
+    }
+    return `${target}: the wall clock is correct${running.length === 0 ? ' as soon as it runs' : ''}`
   },
 
   takesMs: { inject: 1500, heal: 500 },

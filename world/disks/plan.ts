@@ -1,4 +1,5 @@
 // Moves the volumes of a compose file to real disks, and adds the container that keeps their devices.
+import { clockFolder } from '#protocol/clock-skew.ts'
 import { type ComposeEntry, composeKey, type StackComposeFile, type WorldAllocation } from '#protocol/compose-file.ts'
 import { type Disk, diskKeeper } from '#protocol/disks.ts'
 import type { Service, Target } from '#protocol/service.ts'
@@ -41,6 +42,7 @@ function planDisks(topology: Topology, file: StackComposeFile): readonly Planned
   const mounts = listServices(topology)
     .filter(({ kind }) => kind === 'stack')
     .flatMap((user) => mountsOf(file, composeKey(user)).map((mount) => ({ ...mount, user })))
+    .filter(({ target }) => target !== clockFolder)
   return Object.entries(file.volumes).flatMap(([name, volume]) => {
     const uses = mounts.filter(({ source }) => source === name)
     const writes = uses.filter((mount) => mount.read_only !== true)

@@ -54,6 +54,14 @@ void test('a port is cut within a region, connections are reset, and a dead name
   assert.match(await lookUp(), /^\d.* redis2/)
 })
 
+void test('a server reports the skewed time until the heal', async (context) => {
+  const hoursAhead = async () => (Number.parseInt(await shell('redis1.a', 'redis-cli time')) - Date.now() / 1000) / 3600
+  const skew = { kind: 'clock-skew', options: { target: 'redis1.a', by: '-2h' } }
+  const proof = await tryFault(world, skew, context, async () => assert.equal(Math.round(await hoursAhead()), -2))
+  assert.match(proof, /redis1\.a \(redis-server\)/)
+  assert.ok(Math.abs(await hoursAhead()) < 0.5)
+})
+
 void test('a blackout keeps only the synced data of a volume and of a copied folder', async (context) => {
   const folders = Object.entries({ 'redis1.a': '/var/lib/firedrill/redis', 'redis2.b': '/data' })
   for (const [service, folder] of folders)
