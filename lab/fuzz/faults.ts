@@ -21,6 +21,8 @@ const roles = ['primary', 'a standby', 'region of primary', 'region of a standby
 
 /** Replaces a target with the role that it has while the primary is in the home region, if it has one. */
 export function withRoleTarget(topology: Topology, spec: GeneratedFault['spec']): GeneratedFault['spec'] {
+  // The role could move to a member that does not allow a skew.
+  if (spec.kind === 'clock-skew') return spec
   const role = roles.find((target) => {
     try {
       return nominalTarget(topology, { kind: spec.kind, target }).target === spec.target

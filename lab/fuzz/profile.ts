@@ -2,10 +2,11 @@
 import { describeStack, stackOf, supportedCommands } from '#harness/registry.ts'
 import { sitesOf } from '#protocol/layout.ts'
 import type { Topology } from '#protocol/topology.ts'
-import type { SeededRandom } from '#runtime/random.ts'
+import { SeededRandom } from '#runtime/random.ts'
 import type { Fault } from '#chaos/fault.ts'
 import type { GeneratedFault, RunbookInput } from '#protocol/fuzz.ts'
 import { supportedFaults } from '#chaos/library.ts'
+import { servicesOf, targetableServices } from '#chaos/proof/targets.ts'
 import { parseFault } from '#chaos/fault-schema.ts'
 import type { ActionSpec } from '#protocol/runbook.ts'
 import { scalesStandbys, standbyClaims } from '#world/registry.ts'
@@ -13,6 +14,8 @@ import { conflictWithStack } from '#chaos/conflicts.ts'
 
 /** Every fault of a schedule ends by this time, multiplied by the profile's `timeScale`. */
 export const scheduleEndMs = 14_000
+
+export const triesPerFault = 100
 
 export interface CompleteProfile {
   /** The kinds to generate. Changing their order changes what a seed produces. */
@@ -38,7 +41,7 @@ export function fuzzProfileOf(topology: Topology): CompleteProfile {
   const commands = commandsOf(topology)
   const hasLinks = sitesOf(topology).length > 1
   const generators = supportedFaults(topology).filter(
-    (fault) => fault.generate !== undefined && (hasLinks || fault.cuts === undefined),
+    (fault) => (hasLinks || fault.cuts === undefined) && canGenerate(fault, topology),
   )
   const usesRoles = commands.length === 0
   if (stackOf(topology).fuzzScenarios !== undefined)
@@ -47,6 +50,23 @@ export function fuzzProfileOf(topology: Topology): CompleteProfile {
   const timeScale = Math.max(1, Math.floor(failoverMs / scheduleEndMs))
   const within = { steady, resynced, run: timeScale * scheduleEndMs + steady + resynced }
   return { generators, usesRoles, commands, timeScale, within }
+}
+
+function canGenerate(fault: Fault, topology: Topology): boolean {
+  if (fault.generate === undefined || fault.missingSetting?.(topology)) return false
+  const random = new SeededRandom(0, 0)
+  return Array.from({ length: triesPerFault }).some(() => generateFault(fault, random, topology) !== null)
+}
+
+/** No system survives this, so the resulting loss would be no finding. */
+function erasesOnlyCopy(topology: Topology, { kind, target }: GeneratedFault['spec']): boolean {
+  if (kind !== 'disk-loss') return false
+  return servicesOf(topology, target).some((lost) => {
+    const copies = targetableServices(topology).filter(
+      ({ service, role }) => service === lost.service || (role === 'replica' && lost.role === 'replica'),
+    )
+    return copies.filter(({ isDormant }) => !isDormant).length < 2
+  })
 }
 
 /** A stack that has its own scenarios fails over within an unscaled schedule, so its limits can be tight. */
@@ -76,7 +96,7 @@ export function generateFault(kind: Fault, random: SeededRandom, topology: Topol
   const fault = stack.refineFault === undefined ? generated : stack.refineFault(topology, generated, random)
   if (fault === null || conflictWithStack(topology, standbyClaims(topology), fault.spec) !== null) return null
   const errors = kind.validate?.(topology, parseFault({ id: 'generated', ...fault.spec })) ?? []
-  return errors.length === 0 ? fault : null
+  return errors.length === 0 && !erasesOnlyCopy(topology, fault.spec) ? fault : null
 }
 
 /** A steady-state hypothesis in runbook syntax that tolerates the noise of a long run. Never stricter than the stack's own. */

@@ -110,6 +110,7 @@ describe('a session', () => {
     assert.ok(!existsSync(join(root, 'drills')))
     assert.deepEqual(made, [])
     assert.equal(lines.filter((line) => line.startsWith('run ')).length, 2)
+    assert.match(lines.join('\n'), /^longest measured outages:\n +[\d.]+ m?s +run 1, /m)
   })
 
   test('keeps the folder of a failed run with a runbook that replays it, and recreates the world', async () => {

@@ -23,6 +23,7 @@ import { coverageOf, renderCoverage } from './coverage.ts'
 import { type FuzzSchedule, generateSchedule } from './schedule.ts'
 import { evaluateRun, type FuzzRun, highestEpochOf } from './evaluate.ts'
 import { describeChecks, describeRun, formatFuzzSummary, formatInvariantCounts } from './format.ts'
+import { formatLongestOutages, longestOutages } from './longest-outages.ts'
 import { fuzzProfileOf } from './profile.ts'
 
 export interface FuzzOptions {
@@ -102,10 +103,13 @@ export async function runFuzz(options: FuzzOptions, ports: FuzzPorts = realPorts
   const checks = done.flatMap((each) => each.checks)
   const coverage = renderCoverage(coverageOf(kinds, schedules))
   const wallMs = performance.now() - beganMs
+  const outages = longestOutages(done.flatMap(({ run, journal }) => (journal ? [[`run ${run}, `, journal]] : [])))
   const summary = [
+    ...formatLongestOutages(outages),
     ...formatInvariantCounts(invariants.names, checks),
     ...formatFuzzSummary(done, runs.length, wallMs, within.run),
   ]
+  if (topology.disks === undefined) summary.unshift('To include disk faults, add --set topology.disks=1GiB.', '')
   for (const line of ['', coverage, '', ...summary]) print(line)
   const verdict = worstVerdict(done.map((run) => run.verdict))
   return { runs: done, verdict: verdict === 'pass' && done.length < runs.length ? 'unknown' : verdict }

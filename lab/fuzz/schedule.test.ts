@@ -11,7 +11,7 @@ import { faultOf } from '#chaos/library.ts'
 import { regionInTarget } from '#protocol/fault-target.ts'
 import { claimedContainers } from './faults.ts'
 import { type FuzzSchedule, generateSchedule, type ScheduleOptions } from './schedule.ts'
-import { scheduleEndMs } from './profile.ts'
+import { fuzzProfileOf, scheduleEndMs } from './profile.ts'
 import '#cli/stacks.ts'
 
 const anyOptions: Arbitrary<ScheduleOptions> = record({
@@ -161,4 +161,20 @@ void test('a stack without a profile gets generic faults, its own wait limits, a
   const all = schedules.flatMap(({ faults }) => faults)
   assert.equal(new Set(all.map(({ spec }) => spec.kind)).size, 5)
   assert.ok(all.some(({ spec, toMs }) => spec.target === 'region of primary' && toMs > 40_000))
+})
+
+void test('disk faults need real disks, and never erase the last copy of the data', () => {
+  const topology = { ...plainTopology, disks: 2 ** 30 }
+  const diskKinds = (own: typeof plainTopology) =>
+    fuzzProfileOf(own)
+      .generators.flatMap(({ kind }) => /^disk-(.*)/.exec(kind)?.[1] ?? [])
+      .toSorted()
+      .join()
+  assert.equal(diskKinds(plainTopology), '')
+  assert.equal(diskKinds(topology), 'error,full,loss,stall')
+  assert.equal(diskKinds({ ...topology, regions: [topology.home], areas: {} }), 'error,full,stall')
+  assert.equal(diskKinds({ ...async, disks: topology.disks }), 'error,full,stall')
+  const schedules = Array.from({ length: 40 }, (_, run) => generateSchedule({ seed: 1, run, topology }))
+  const losses = schedules.map(({ faults }) => faults.filter(({ spec }) => spec.kind === 'disk-loss').length)
+  assert.equal(Math.max(...losses), 1)
 })

@@ -14,7 +14,14 @@ import type { FaultOpening, FuzzScript, GeneratedFault, RunbookInput, StepInput 
 import { stackOf } from '#harness/registry.ts'
 import type { FuzzScenario } from '#harness/fuzz-profile.ts'
 import { claimedContainers, withRoleTarget } from './faults.ts'
-import { type CompleteProfile, fuzzCriteria, fuzzProfileOf, generateFault, scheduleEndMs } from './profile.ts'
+import {
+  type CompleteProfile,
+  fuzzCriteria,
+  fuzzProfileOf,
+  generateFault,
+  scheduleEndMs,
+  triesPerFault,
+} from './profile.ts'
 
 export interface ScheduleOptions {
   readonly seed: number
@@ -55,9 +62,8 @@ export interface FuzzSchedule {
   readonly runbook: Runbook
 }
 
-const triesPerFault = 100
-/** Limited because a region is slow to restart, especially on a busy machine. */
-const maxPowerLosses = 2
+/** A region is slow to restart, and a second lost disk could hold the last copy of a write. */
+const maxPerRun: Readonly<Record<string, number>> = { 'power-loss': 2, 'disk-loss': 1 }
 
 /** The time to run one command in a container. */
 const defaultTakesMs = { inject: 500, heal: 0 }
@@ -151,9 +157,10 @@ function generateFaults(
   })
   for (const each of opening.faults) planned.push(place(each, each.fromMs))
   for (let index = 0; index < count; index += 1) {
-    const powerLosses = planned.filter((each) => each.spec.kind === 'power-loss').length
-    const allowed = generators.filter(({ kind }) => powerLosses < maxPowerLosses || kind !== 'power-loss')
-    const generator = index === 0 && lead !== undefined ? lead : random.pick(allowed)
+    const allowed = generators.filter(
+      ({ kind }) => planned.filter(({ spec }) => spec.kind === kind).length < (maxPerRun[kind] ?? Infinity),
+    )
+    const generator = index === 0 && lead !== undefined && allowed.includes(lead) ? lead : random.pick(allowed)
     for (let attempt = 0; attempt < triesPerFault; attempt += 1) {
       const generated = generateFault(generator, random, topology)
       if (generated === null) continue

@@ -4,6 +4,7 @@ import { formatExactPercent } from '#harness/report/format-metrics.ts'
 import { formatCount, formatMs } from '#protocol/values.ts'
 import { formatPercent } from '#harness/report/format.ts'
 import { alignColumns } from '#runtime/text-table.ts'
+import { formatLongestOutages } from '../fuzz/longest-outages.ts'
 import type { Estimate, NextNine } from './estimates.ts'
 import { isUnknown, type SoakMetrics, type UnknownSoakMetric } from './metrics.ts'
 import type { Outage } from './outages.ts'
@@ -79,6 +80,7 @@ export function renderSoak(soak: SoakResult): string {
       ...metricLines(metrics, soak.slo),
       '',
     ]),
+    ...formatLongestOutages(soak.longestOutages),
     `Service is down while any client area misses success >= ${formatExactPercent(successRate)}, p99 <= ${formatMs(p99Ms)}.`,
     'The intervals assume independent, exponential up and down times (docs/how-to/soak.md).',
     '',

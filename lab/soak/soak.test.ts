@@ -40,6 +40,7 @@ void test('failures count client-visible outages, not injected faults', () => {
   assert.deepEqual(metrics.availabilityByTime, availabilityOf(2, 95_000, 5000))
   assert.deepEqual(metrics.availabilityByRequests, { value: 0.95, ok: 950, all: 1000 })
   assert.deepEqual([metrics.budgetSpentByTime, metrics.budgetSpentByRequests, metrics.resolutionMs], [0.2, 0.2, 100])
+  assert.match(screenOf(journal), /^longest measured outages:\n +3\.00 s +unexplained-1: .*\n +2\.00 s +f1: .*\n\n/m)
   assert.match(screenOf(journal), /^MTBF +47\.50 s \(95 % interval: 13\.15 s to 6\.5 min\)$/m)
 })
 

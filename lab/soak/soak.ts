@@ -1,5 +1,6 @@
 // Builds the contents of soak.json: the metrics of each data set and the safety verdict.
 import { type Check, dataSetJournals, type Journal, type Verdict } from '#protocol/journal.ts'
+import { longestOutages, type RankedOutage } from '../fuzz/longest-outages.ts'
 import { computeSoakMetrics, isUnknown, type SoakMetrics, type UnknownSoakMetric } from './metrics.ts'
 
 export interface SoakResult {
@@ -11,6 +12,7 @@ export interface SoakResult {
   /** Service counts as down while it misses these thresholds. */
   readonly thresholds: Journal['thresholds']
   readonly dataSets: Readonly<Record<string, SoakMetrics | UnknownSoakMetric>>
+  readonly longestOutages: readonly RankedOutage[]
   /** One message per failed safety check. */
   readonly violations: readonly string[]
   /** Reasons why the result is inconclusive. */
@@ -44,6 +46,7 @@ export function evaluateSoak(journal: Journal, slo: number): SoakResult {
     slo,
     thresholds: journal.thresholds,
     dataSets: Object.fromEntries(parts.map(({ name, metrics }) => [name, metrics])),
+    longestOutages: longestOutages([['', journal]]),
     violations,
     unknown,
     notes: describeChecks(

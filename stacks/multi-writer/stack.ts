@@ -89,5 +89,7 @@ export const multiWriterStack: Stack<MultiWriterTopology> = {
   schema,
   draft: draftTopology,
   inherit,
+  // A region acknowledges a write while it has the only copy.
+  refineFault: (_, fault) => (fault.spec.kind === 'disk-loss' ? null : fault),
   faults: [appClockSkew],
 }

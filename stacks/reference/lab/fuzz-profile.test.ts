@@ -1,4 +1,4 @@
-// Generated runbooks are valid for every pattern, and eight runs cover every scenario and fault kind.
+// Generated runbooks are valid for every pattern, and eight runs (16 with disks) cover every scenario and fault kind.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { generateSchedule } from '#lab/fuzz/schedule.ts'
@@ -22,18 +22,19 @@ void test('a link between client areas is not degraded for a class that only reg
 })
 
 for (const [index, pattern] of patternNames.entries())
-  void test(`eight runs of ${pattern} are valid and cover all kinds`, () => {
-    for (let seed = 100 * index; seed < 100 * index + 12; seed += 1) {
-      const stated = { pattern, backups: true, attachments: seed % 2 === 0 }
+  void test(`the runs of ${pattern} are valid and cover all kinds`, () => {
+    for (let seed = 100 * index; seed < 100 * index + 9; seed += 1) {
+      const hasDisks = seed % 3 === 0
+      const stated = { pattern, backups: true, attachments: seed % 2 === 0, ...(hasDisks && { disks: '1GiB' }) }
       const { topology } = checkTopology(stated)
       assert.ok(topology)
       // The generator throws if a runbook is invalid.
-      const runs = Array.from({ length: 8 }, (_, run) =>
+      const runs = Array.from({ length: hasDisks ? 16 : 8 }, (_, run) =>
         generateSchedule({ seed, run: run + 1, topology, stated, rate: 20 }),
       )
       const faults = runs.flatMap((run) => run.faults.map(({ spec }) => spec))
-      assert.equal(new Set(runs.map(({ scenario }) => scenario)).size, 7)
-      assert.equal(new Set(faults.map(({ kind }) => kind)).size, 8, `seed ${seed}`)
+      assert.equal(new Set(runs.map(({ scenario }) => scenario)).size, hasDisks ? 7 : 5)
+      assert.equal(new Set(faults.map(({ kind }) => kind)).size, hasDisks ? 11 : 7, `seed ${seed}`)
       assert.deepEqual(
         new Set(
           faults.flatMap((each) =>

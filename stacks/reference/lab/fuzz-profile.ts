@@ -120,6 +120,9 @@ function withOwnTargets(fault: GeneratedFault, random: SeededRandom, topology: T
 export const referenceFuzzProfile = {
   refineFault(topology, generated, random) {
     const fault = withOwnTargets(generated, random, topology)
+    // Object stores and asynchronous primaries have the only copy of recent writes. The scenarios cover the former.
+    const hasOnlyCopy = fault.spec.target.startsWith('objects.') || topology.commit !== 'quorum'
+    if (fault.spec.kind === 'disk-loss' && hasOnlyCopy) return null
     return needsDormant(topology, fault.spec) ? null : fault
   },
   mustSurvive: (topology, faults) => topology.commit === 'quorum' && isSurvivable(topology, faults),

@@ -120,6 +120,6 @@ export function referenceScenarios(topology: ReferenceTopology): readonly FuzzSc
     { name: 'blocked and back-to-back moves', script: (random) => blockedDrain(random, topology) },
     { name: 'clock step forward', opening: (random) => clockStep(random, topology, '+') },
     { name: 'clock step back', opening: (random) => clockStep(random, topology, '-') },
-    ...(hasObjectStores(topology) ? withStores : []),
+    ...(hasObjectStores(topology) && topology.disks !== undefined ? withStores : []),
   ]
 }
