@@ -22,20 +22,21 @@ void test('exactly the runbooks tagged any-stack run on another stack, with or w
   const tagged = (await loadRunbooks(names, base)).valid
     .filter(({ runbook }) => runbook.tags.includes('any-stack'))
     .map(({ name }) => name)
-  assert.equal(tagged.length, 16)
+  assert.equal(tagged.length, 21)
+  const world = { ...plainTopology, disks: 2 ** 30 }
   for (const hasPrimary of [true, false]) {
     const description = { ...plainStack.describe(plainTopology), hasPrimary }
     const { mock } = context.mock.method(plainStack, 'describe', () => description)
-    const loaded = await loadRunbooks(names, { ...base, world: plainTopology })
+    const loaded = await loadRunbooks(names, { ...base, world })
     const valid = loaded.valid.filter(({ runbook }) => runbook.topology.stack !== 'multi-writer')
     mock.restore()
     assert.deepEqual(
       valid.map(({ name }) => name),
       tagged,
     )
-    for (const { runbook } of valid) {
-      assert.deepEqual(runbook.objectives, { rto: 120_000 })
-      assert.deepEqual(runbook.topology, plainTopology)
+    for (const { name, runbook } of valid) {
+      assert.deepEqual(runbook.objectives, name === 'blackout' ? { rto: 120_000, rpo: 0 } : { rto: 120_000 })
+      assert.deepEqual(runbook.topology, world)
       assert.deepEqual(runbook.method.at(-1), { 'wait-for': { event: 'steady', within: 120_000 } })
     }
   }

@@ -37,7 +37,7 @@ void test('a field shows the hint from the schema and suggests only valid values
   assert.deepEqual(target?.suggestions, ['region a', 'region b', 'region c'])
   assert.equal(
     target.hint,
-    'A region, such as "region a", "region of primary", "region of a standby" or "random region" (regions: a, b, c)',
+    'A region, such as "region a", "region of primary", "region of a standby" or "random region". "all regions" selects all at once (regions: a, b, c)',
   )
   assert.equal(target.required, true)
   const skewed = forms.get('clock-skew')?.fields[0]?.suggestions ?? []
