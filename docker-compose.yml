@@ -16,7 +16,7 @@ x-container: &container
 
 x-settings: &settings
   FIREDRILL_WORLD: default
-  FIREDRILL_TOPOLOGY: '{"stack":"reference","pattern":"active-passive","steering":"glb","commit":"quorum","regions":["a","b","c"],"areas":{"na":"a","eu":"b","ap":"c"},"witness":null,"home":"a","more-data-sets":{},"backups":false,"attachments":false,"failover-region":"most-wal","app":null,"max-loss":5000,"accept-data-loss":false,"fence-path":"in-band","stream-ahead":true,"disk":null}'
+  FIREDRILL_TOPOLOGY: '{"stack":"reference","pattern":"active-passive","steering":"glb","commit":"quorum","regions":["a","b","c"],"areas":{"na":"a","eu":"b","ap":"c"},"witness":null,"home":"a","more-data-sets":{},"backups":false,"attachments":false,"failover-region":"most-wal","app":null,"max-loss":5000,"accept-data-loss":false,"fence-path":"in-band","stream-ahead":true}'
   FIREDRILL_LOG_LEVEL: '${FIREDRILL_LOG_LEVEL:-info}'
   NO_PROXY: '*'
   no_proxy: '*'
@@ -702,7 +702,6 @@ services:
       FIREDRILL_ADDRESSING: services/wan/site-addressing.ts
       FIREDRILL_HOSTS: '{"a":{"app":[1,"app"],"postgres":[2,"replication"],"redis":[3,"kafka"],"kafka":[4,"kafka"],"etcd":[5,"control"],"controller":[6,"control"],"bridge":[7,"kafka"],"gate":[9,"app"]},"b":{"app":[1,"app"],"postgres":[2,"replication"],"redis":[3,"kafka"],"kafka":[4,"kafka"],"etcd":[5,"control"],"controller":[6,"control"],"bridge":[7,"kafka"],"gate":[9,"app"]},"c":{"app":[1,"app"],"postgres":[2,"replication"],"redis":[3,"kafka"],"kafka":[4,"kafka"],"etcd":[5,"control"],"controller":[6,"control"],"bridge":[7,"kafka"],"gate":[9,"app"]},"na":{"client":[1,"app"],"glb":[13,"app"]},"eu":{"client":[1,"app"],"glb":[13,"app"]},"ap":{"client":[1,"app"],"glb":[13,"app"]}}'
       FIREDRILL_MODULE: services/wan/module.ts
-    volumes: [ 'secrets:/run/firedrill', 'wan:/var/lib/firedrill/wan' ]
     networks:
       oob: { priority: 1000 }
       site-a: { ipv4_address: '198.18.0.15' }
@@ -712,6 +711,7 @@ services:
       site-eu: { ipv4_address: '198.18.4.79' }
       site-ap: { ipv4_address: '198.18.5.95' }
     labels: { <<: *labels, firedrill.service: wan, failover_role: wan }
+    volumes: [ 'secrets:/run/firedrill', 'wan:/var/lib/firedrill/wan' ]
 
 networks:
   site-a:
