@@ -2,14 +2,14 @@ import { globSync, readFileSync } from 'node:fs'
 
 /** The real disks that are attached on this machine, from the names that testbed/disks/firedrill-disks gives their images. */
 export function listLoopDevices(): readonly Readonly<{ device: string; world: string; isDeleted: boolean }>[] {
-  return globSync('/sys/block/loop*/loop/backing_file').flatMap((path) => {
+  return globSync('/sys/block/loop*').flatMap((path) => {
     try {
-      const image = readFileSync(path, 'utf8')
+      const image = readFileSync(`${path}/loop/backing_file`, 'utf8')
       const world = /\/firedrill-disks\.([\w-]+)\./.exec(image)?.[1]
       if (world === undefined) return []
       return { device: `/dev/${path.split('/')[3]}`, world, isDeleted: image.includes('(deleted)') }
     } catch {
-      // The device was released after the listing.
+      // The device is not attached.
       return []
     }
   })

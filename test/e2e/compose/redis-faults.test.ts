@@ -63,6 +63,7 @@ void test('a server reports the skewed time until the heal', async (context) => 
 })
 
 void test('a blackout keeps only the synced data of a volume and of a copied folder', async (context) => {
+  assert.notDeepEqual(devices(), [])
   const folders = Object.entries({ 'redis1.a': '/var/lib/firedrill/redis', 'redis2.b': '/data' })
   for (const [service, folder] of folders)
     await shell(service, `cd ${folder} && echo kept >probe1 && sync -f . && echo lost >probe2`)
