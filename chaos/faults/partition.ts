@@ -145,7 +145,9 @@ export const partition: Fault<Topology, typeof options> = {
   generate(random, topology) {
     const region = random.pickFavoring(topology.home, topology.regions)
     // Only a member is certain to have traffic with the other regions.
-    const members = containersOf(topology, region).filter(({ pod, role }) => pod !== undefined && role === 'replica')
+    const members = containersOf(topology, region).filter(
+      ({ pod, role, isDormant }) => pod !== undefined && role === 'replica' && !isDormant,
+    )
     const others = otherRegions(topology, region)
     const cutsMember = members.length > 0 && others.length > 0 && random.withProbability(0.3)
     const target = cutsMember ? `${targetName(random.pick(members))}|${others.join(',')}` : `region ${region}`
