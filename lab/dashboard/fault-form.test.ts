@@ -49,6 +49,8 @@ void test('a field shows the hint from the schema and suggests only valid values
       ['target', 'text'],
       ['for', 'text'],
       ['class', 'choice'],
+      ['port', 'number'],
+      ['reset', 'yes-no'],
       ['delay', 'text'],
       ['jitter', 'number'],
       ['loss', 'number'],

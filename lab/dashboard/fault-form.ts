@@ -5,7 +5,7 @@ import { faultDurationParameter, readFault } from '#harness/runbook/manual-fault
 import type { Topology } from '#protocol/topology.ts'
 import { listServices } from '#world/registry.ts'
 import { describeFaults, type FaultParameter } from '#chaos/fault-schema.ts'
-import { supportedFaults } from '#chaos/library.ts'
+import { faultOf, supportedFaults } from '#chaos/library.ts'
 import { parseFaultTarget } from '#protocol/fault-target.ts'
 import type { FaultForm, FormField } from './model/catalogue.ts'
 
@@ -32,7 +32,13 @@ export function faultForms(topology: Topology): readonly FaultForm[] {
   const time: FormField = { ...fieldOf(faultDurationParameter), initial: durationExample }
   const faults = describeFaults(topology).filter(({ kind }) => unsupportedBySteering(topology, kind) === null)
   return faults.map(({ kind, summary, target, parameters }) => {
-    const suggestions = targets.filter((each) => takesTarget(topology, kind, each))
+    // A fault validates its target only if the required options are present.
+    const [example] = faultOf(topology, kind).examples
+    const needed = parameters
+      .filter(({ required }) => required)
+      .map(({ name }) => [name, String(example[name])] as const)
+    const values = { ...Object.fromEntries(needed), kind }
+    const suggestions = targets.filter((candidate) => takesTarget(topology, { ...values, target: candidate }))
     const aim: FormField = {
       name: 'target',
       type: 'text',
@@ -51,9 +57,11 @@ function fieldOf({ name, type, required, description, choices, default: initial 
   return { name, type, required, hint, choices, suggestions: [], initial: initial ?? '' }
 }
 
-function takesTarget(topology: Topology, kind: string, target: string): boolean {
-  const read = readForm(topology, { kind, target })
-  return 'spec' in read || !read.problems.some((each) => each.field === 'target')
+function takesTarget(topology: Topology, values: Readonly<Record<string, string>>): boolean {
+  const read = readForm(topology, values)
+  if ('problems' in read) return !read.problems.some((each) => each.field === 'target')
+  const errors = faultOf(topology, read.spec.kind).validate?.(topology, read.spec) ?? []
+  return !errors.some(({ key }) => key === 'target')
 }
 
 /** Validates form values as a fault. Empty values are omitted, so that the schema's defaults apply. */
