@@ -71,3 +71,18 @@ void test('a blackout keeps only the synced data of a volume and of a copied fol
   for (const [service, folder] of folders) assert.equal(await shell(service, `cat ${folder}/probe*`), 'kept')
   assert.match(await shell('redis2.b', 'cat /data/seed.txt'), /copied/)
 })
+
+void test('a service sees each disk fault, and can write again after it', async (context) => {
+  const inVolume = (script: string) => shell('redis2.b', `cd /data; ${script}`)
+  const write = 'dd if=/dev/zero of=probe bs=2M count=1 conv=fsync status=none && echo written'
+  const expectDuring = (kind: string, script: string, output: RegExp) =>
+    tryFault(world, { kind, options: { target: 'redis2.b' } }, context, async () => assert.match(await inVolume(script), output))
+  await expectDuring('disk-full', write, /No space left/)
+  // The writer cannot be killed, so wait until the kernel shows that it is blocked.
+  const blocked = 'touch late >/dev/null 2>&1 & while grep -q "^State:.[RS]" /proc/$!/status; do :; done; ls late'
+  await expectDuring('disk-stall', blocked, /No such file/)
+  await expectDuring('disk-error', write, /Input\/output error|Read-only file system/)
+  assert.equal(await inVolume(write), 'written')
+  await tryFault(world, { kind: 'disk-loss', options: { target: 'redis2.b' } }, context)
+  assert.match(await inVolume('ls seed.txt probe'), /^seed\.txt\n.*probe.*No such file/)
+})
