@@ -198,7 +198,7 @@ function createStatusReader(
       streaming,
       epochCommitted,
       followers,
-      responsive: sample !== null && !diskSpace.isFull,
+      responsive: sample !== null && !diskSpace.isFull && !diskSpace.isStalled,
       systemIdentifier,
     }
   }

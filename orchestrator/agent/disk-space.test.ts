@@ -9,7 +9,7 @@ void test('a disk is reported as full while it has no space for a WAL segment', 
   const free = [100 * mebibyte, 3 * mebibyte, mebibyte, null, 0, 100 * mebibyte]
   const changes: boolean[] = []
   const monitor = new DiskSpaceMonitor(
-    '/data',
+    '/no/such/volume',
     1,
     (isFull) => changes.push(isFull),
     () => free.shift() ?? null,
@@ -23,4 +23,18 @@ void test('a disk is reported as full while it has no space for a WAL segment', 
   monitor.stop()
   assert.deepEqual(changes, [true, false])
   assert.equal(monitor.isFull, false)
+})
+
+void test('a disk is reported as stalled while a write has been pending for over five seconds', async (context) => {
+  context.mock.timers.enable({ apis: ['setTimeout'] })
+  const monitor = new DiskSpaceMonitor('/no/such/volume', 1, () => {})
+  monitor.start()
+  // The write cannot complete while this runs synchronously.
+  const states = Array.from({ length: 70 }, () => {
+    context.mock.timers.runAll()
+    return monitor.isStalled
+  })
+  monitor.stop()
+  assert.deepEqual([states[0], states[10], states.at(-1)], [false, false, true])
+  while (monitor.isStalled) await new Promise(setImmediate)
 })
