@@ -51,7 +51,7 @@ async function withImages(
   const signal = AbortSignal.any([interrupted, unbuilt.signal])
   const build = (backups: boolean): Promise<unknown> =>
     connecting
-      .then((engine) => buildImages(engine, config, [...shippedImages(backups), 'porcupine'], signal))
+      .then((engine) => buildImages(engine, config, [...shippedImages(backups), 'disks', 'porcupine'], signal))
       .catch((error: unknown) => unbuilt.abort(error))
   const removeWorlds = async (): Promise<void> => {
     // A failure to connect is reported through `unbuilt`.

@@ -76,7 +76,9 @@ void test('a service sees each disk fault, and can write again after it', async 
   const inVolume = (script: string) => shell('redis2.b', `cd /data; ${script}`)
   const write = 'dd if=/dev/zero of=probe bs=2M count=1 conv=fsync status=none && echo written'
   const expectDuring = (kind: string, script: string, output: RegExp) =>
-    tryFault(world, { kind, options: { target: 'redis2.b' } }, context, async () => assert.match(await inVolume(script), output))
+    tryFault(world, { kind, options: { target: 'redis2.b' } }, context, async () =>
+      assert.match(await inVolume(script), output),
+    )
   await expectDuring('disk-full', write, /No space left/)
   // The writer cannot be killed, so wait until the kernel shows that it is blocked.
   const blocked = 'touch late >/dev/null 2>&1 & while grep -q "^State:.[RS]" /proc/$!/status; do :; done; ls late'
