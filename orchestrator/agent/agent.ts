@@ -39,7 +39,7 @@ export type AgentOptions = {
   /** Identifies this run of the process. */
   incarnation: string
   /** Free space on the disk that all data sets share. */
-  diskSpace: Pick<DiskSpaceMonitor, 'isFull'>
+  diskSpace: Pick<DiskSpaceMonitor, 'isFull' | 'isStalled'>
   sender: HeartbeatSender
   log: Log
 }
