@@ -72,6 +72,10 @@ patterns:
     when: lost-in-restart
     cause: The append-only file lacked writes that Redis had acknowledged
     setting: appendfsync
+  - match: 'Bad file format reading the append only file'
+    members-only: true
+    cause: Redis did not start, because its append-only file is damaged
+    setting: appendfsync
 init:
   password: [REDIS_PASSWORD, VALKEY_PASSWORD]
   password-option: 'requirepass[ "'']*([^\s"'']*)'

@@ -3,5 +3,6 @@ regions:
   local: [db]
 workload: postgres://postgres:${PGPASSWORD}@db/postgres
 disks: 256MiB
+within: { steady: 70s, resynced: 30s }
 environment:
   FSYNC: 'on'

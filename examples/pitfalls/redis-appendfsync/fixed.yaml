@@ -3,5 +3,6 @@ regions:
   local: [db]
 workload: redis://db
 disks: 256MiB
+within: { steady: 70s, resynced: 30s }
 environment:
   APPENDFSYNC: always
