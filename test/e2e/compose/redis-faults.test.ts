@@ -3,6 +3,9 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import '#cli/stacks.ts'
 import { servicesOf } from '#chaos/proof/targets.ts'
+import { prepareExec, prepareStart, runCustomStep } from '#harness/drill/custom-steps.ts'
+import { chooseFirst } from '#harness/runbook/role-targets.ts'
+import { execSpec } from '#protocol/custom-steps.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { countLeftoverResources, countStuckNetworks } from '#test/rigs/left-on-machine.ts'
 import { docker } from '#test/rigs/take-world.ts'
@@ -87,4 +90,20 @@ void test('a service sees each disk fault, and can write again after it', async 
   assert.equal(await inVolume(write), 'written')
   await tryFault(world, { kind: 'disk-loss', options: { target: 'redis2.b' } }, context)
   assert.match(await inVolume('ls seed.txt probe'), /^seed\.txt\n.*probe.*No such file/)
+})
+
+void test('a service stays dormant, and then starts with the data that a restore step wrote', async ({ signal }) => {
+  assert.equal((await world.containers()).find(({ service }) => service === 'spare')?.state, 'created')
+  await shell('redis1.a', 'redis-cli set restored yes')
+  const scope = { world, choose: chooseFirst }
+  const command = 'redis-cli -h redis1 --rdb /var/lib/firedrill/redis/dump.rdb'
+  const steps = [
+    await prepareExec(scope, execSpec.parse({ in: 'spare', restore: true, command })),
+    await prepareStart(scope, { service: 'spare', within: 60_000 }),
+  ]
+  for (const step of steps) {
+    const { failed, output } = await runCustomStep(step, String, signal)
+    assert.equal(failed, null, output)
+  }
+  assert.equal(await shell('spare.b', 'redis-cli get restored'), 'yes')
 })
