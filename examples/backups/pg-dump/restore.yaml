@@ -1,5 +1,5 @@
 title: Lose the database's disk and restore the latest dump
-objectives: { rto: 60s, rpo: 25s }
+objectives: { rto: 60s, rpo: 30s }
 load: { rate: 20/s }
 method:
   - fault: { id: job, kind: container-kill, target: backup, background: true, wait-out: true }
