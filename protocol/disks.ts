@@ -8,7 +8,12 @@ export const defaultDiskSize = '1GiB'
 /** The part of every stack's topology that selects real disks. */
 export const diskSettings = z.object({
   disks: memorySize
-    .pipe(z.number().min(32 * 2 ** 20, 'expected a disk of at least 32MiB'))
+    .pipe(
+      z
+        .number()
+        .min(32 * 2 ** 20, 'expected a disk of at least 32MiB')
+        .max(2 ** 40, 'expected a disk of at most 1024GiB'),
+    )
     .optional()
     .meta({
       description:
