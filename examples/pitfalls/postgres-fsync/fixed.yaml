@@ -2,6 +2,7 @@ compose: docker-compose.yml
 regions:
   local: [db]
 workload: postgres://postgres:${PGPASSWORD}@db/postgres
+members: [db]
 disks: 256MiB
 within: { steady: 70s, resynced: 30s }
 environment:
