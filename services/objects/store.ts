@@ -184,7 +184,7 @@ export class ObjectStore {
     // A replica that a crash kept out of the log carries its original stamp in its metadata.
     const head = new HeadObjectCommand({ Bucket: this.#bucket, Key: key, VersionId: versionId })
     const original = etag === null ? undefined : (await this.#s3.send(head)).Metadata?.['stamp']
-    await this.#files.sync(key)
+    if (etag !== null) await this.#files.sync(key)
     this.#add({ key, versionId, stamp: original ?? this.changes.nextStamp(versionId), md5, bytes, fingerprint })
   }
 

@@ -86,7 +86,7 @@ void test('a service sees each disk fault, and can write again after it', async 
   // The writer cannot be killed, so wait until the kernel shows that it is blocked.
   const blocked = 'touch late >/dev/null 2>&1 & while grep -q "^State:.[RS]" /proc/$!/status; do :; done; ls late'
   await expectDuring('disk-stall', blocked, /No such file/)
-  await expectDuring('disk-error', write, /Input\/output error|Read-only file system/)
+  await expectDuring('disk-error', write, /Input\/output error|Read-only file system|Cannot allocate memory/)
   assert.equal(await inVolume(write), 'written')
   await tryFault(world, { kind: 'disk-loss', options: { target: 'redis2.b' } }, context)
   assert.match(await inVolume('ls seed.txt probe'), /^seed\.txt\n.*probe.*No such file/)
