@@ -106,7 +106,7 @@ export const faultRecord = z.object({
   affectedRegions: z.array(regionName).readonly().optional(),
   /** Set if the fault deleted data, so that a read which found nothing counts as failed until the heal. */
   deletesData: z.boolean().optional(),
-  /** For a `power-loss` with real disks, a phrase for each member that had data outside them. */
+  /** For a disk fault, or a `power-loss` with real disks, a phrase for each member that had data outside them. */
   offDisks: z.array(z.string()).optional(),
   /** The local client areas that the fault took down or cut off together with their region. */
   isolatedAreas: z.array(areaName).default([]),

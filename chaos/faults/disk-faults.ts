@@ -6,6 +6,7 @@ import { includesTarget, shortName, type Target, targetName } from '#protocol/se
 import type { RunningWorld } from '#world/running-world.ts'
 import { type Fault, FaultImpossible, FaultUnproven } from '../fault.ts'
 import { regionsOfServices, servicesOf, targetableServices } from '../proof/targets.ts'
+import { offDisksEvidence } from '../proof/unsynced.ts'
 import { containerKill } from './container-kill.ts'
 
 function namesOf({ topology }: RunningWorld, targets: readonly Target[]): string {
@@ -53,6 +54,7 @@ function diskFault(kind: string) {
     kind,
     examples: [{ target: 'postgres.b' }],
     needsDisks: true,
+    ...offDisksEvidence(servicesOf),
     missingSetting: ({ disks }) => (disks === undefined ? 'real disks, such as disks: 1GiB' : null),
     impossible: findUnsuitableVolume,
     async checkPrerequisites(world, spec) {

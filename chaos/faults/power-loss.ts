@@ -1,7 +1,7 @@
 // A region loses power: its links are cut at one instant, its containers are frozen, its real disks are cut, and then
 // the containers are killed.
 // Its clients keep running, and so do its pods, so that the names of the dead services still resolve.
-import { type ContainerFacts, includesTarget, type Service, type Target, targetName } from '#protocol/service.ts'
+import { type ContainerFacts, type Service, type Target, targetName } from '#protocol/service.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { isElector } from '#protocol/layout.ts'
@@ -25,8 +25,7 @@ import {
   namespaceOwner,
   parseCutTarget,
 } from '../proof/targets.ts'
-import { findDataOffDisks } from '../proof/unsynced.ts'
-import { faultRecord } from '#protocol/journal.ts'
+import { offDisksEvidence } from '../proof/unsynced.ts'
 
 /** Tearing containers down costs about a second of CPU time, which must not compete with the failover being measured. */
 const killDelayMs = 2000
@@ -118,18 +117,7 @@ export const powerLoss: Fault<Topology, typeof options> = {
     expiresInMs: faultDurationMs(spec) + (podsOf(listServices(topology)).length > 0 ? podRestartGraceMs : 0),
   }),
 
-  async survey(world, { target }) {
-    if (world.topology.disks === undefined) return {}
-    const services = containersIn(world.topology, target)
-    const running = await containersInState(world, services, 'running')
-    return {
-      offDisks: await findDataOffDisks(
-        world,
-        services.filter((service) => includesTarget(running, service)),
-      ),
-    }
-  },
-  observe: async (_, { detail }) => faultRecord.pick({ offDisks: true }).parse(detail),
+  ...offDisksEvidence(containersIn),
 
   async inject(world, entry) {
     const targets = containersIn(world.topology, entry.target)

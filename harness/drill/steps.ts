@@ -12,18 +12,15 @@ import {
 } from '#harness/runbook/role-targets.ts'
 import { backupWaitMs } from '#harness/runbook/duration.ts'
 import { kindOf, titleOf } from '#harness/runbook/titles.ts'
-import type { LoadedRunbook } from '#harness/runbook/validate.ts'
 import { dataSetsOf, readRoles, stackOf, waitLimitMs } from '#harness/registry.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import type { Check, FaultRecord } from '#protocol/journal.ts'
-import type { ActionSpec, AwaitedEvent, Runbook, SingleStep } from '#protocol/runbook.ts'
+import type { ActionSpec, AwaitedEvent, SingleStep } from '#protocol/runbook.ts'
 import type { Overrides, TrafficCommand } from '#protocol/steering/commands.ts'
 import { isRegion } from '#protocol/layout.ts'
 import type { Failure } from '#runtime/failure.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { Interrupted, pause, throwIfInterrupted, toInterruptedError, waitUntil } from '#runtime/wait.ts'
-import type { Redact } from '#runtime/secrets.ts'
-import type { RunningWorld } from '#world/running-world.ts'
 import { convergeOverrides } from '#world/steering/traffic.ts'
 import { commandKind } from '#harness/measure/incidents/causes.ts'
 import type { OperatorCommand } from '#harness/stack.ts'
@@ -37,18 +34,17 @@ import {
   prepareStart,
   runCustomStep,
 } from './custom-steps.ts'
-import type { HostWatch } from './host-watch.ts'
 import { type CountedAreas, trackIsolation } from './isolation.ts'
 import { LiveFaults } from './live-faults.ts'
 import { moveTraffic } from './move-traffic.ts'
-import { type Note, type Progress, runBranches, type StepsWatcher } from './progress.ts'
+import { type Note, type Progress, runBranches } from './progress.ts'
 import { waitForResync } from './recovery-wait.ts'
 import { redactStep } from './redaction.ts'
 import { trackStepStatus } from './step-status.ts'
+import type { StepsContext } from './steps-context.ts'
 import { SurvivorReader } from './survivors.ts'
 import { startBurst } from './load.ts'
 import { explainRedundancy } from './primaries.ts'
-import type { Collector } from './collector.ts'
 
 /** An operator command that the method did not wait for. `at` is the step's path in the runbook. */
 interface PendingCommand {
@@ -87,30 +83,6 @@ interface Branch {
   followsFault: boolean
   /** True from a disturbance until a heal or an awaited recovery. A custom step in that period keeps `before`. */
   isUnsettled: boolean
-}
-
-export interface StepsContext {
-  readonly world: RunningWorld
-  /** Includes the passwords that the steps need. */
-  readonly runbook: Runbook
-  readonly locations?: LoadedRunbook['locations']
-  readonly redact: Redact
-  readonly collector: Collector
-  /** The epoch of each data set at the start of the drill, or 0 if it has none. */
-  readonly epochsBefore: readonly number[]
-  readonly hosts: HostWatch
-  readonly seed: number
-  readonly targetChoice?: number | undefined
-  readonly leadInMs?: number | undefined
-  readonly drill: string
-  readonly progress: Progress
-  /** `from` describes the source of the answer, e.g. "from the dashboard". */
-  readonly approve: (
-    question: string,
-    signal: AbortSignal,
-  ) => Promise<{ readonly approved: boolean; readonly from: string }>
-  readonly signal: AbortSignal
-  readonly watcher: StepsWatcher
 }
 
 export class StepRunner {

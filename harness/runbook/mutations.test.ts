@@ -65,7 +65,7 @@ function checkRejection({ book, what, text, line }: MalformedRunbook): string {
     const odd = lines.find(
       (each) =>
         !new RegExp(
-          `^${file}:\\d+:\\d+: (.*expected .*found|\\S+: .+\\. [A-Z].+\\.$|invalid YAML: |duplicate key |the alias |the file |.* conflict: both |.*the default client areas |a value that contains )`,
+          `^${file}:\\d+:\\d+: (.*expected .*found|\\S+: .+\\. [A-Z].+\\.( \\(from .+\\))?$|invalid YAML: |duplicate key |the alias |the file |.* conflict: both |.*the default client areas |a value that contains )`,
         ).test(each),
     )
     if (odd !== undefined) return `${where}: unexpected message format: ${odd}`

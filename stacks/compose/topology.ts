@@ -125,9 +125,11 @@ export function composeServices(topology: ComposeTopology): readonly Service[] {
     clock: topology.clocks?.includes(instance.service) ? {} : undefined,
   }))
   const services: readonly Service[] = [...instances, ...relaysOf(topology), ...clients, ...steering]
-  const pods = services.flatMap(({ pod, isDormant: _, ...owner }): readonly Service[] => {
+  const pods = services.flatMap(({ pod, ...owner }): readonly Service[] => {
     const image = owner.clock === undefined ? 'pod' : 'clock-pod'
-    return pod === podOf(owner.service) ? [{ ...owner, service: pod, kind: 'pod', image, port: null }] : []
+    return pod === podOf(owner.service)
+      ? [{ ...owner, service: pod, kind: 'pod', image, port: null, isDormant: false }]
+      : []
   })
   return [...pods, ...services.map((service) => withClientFeatures(topology, service))]
 }

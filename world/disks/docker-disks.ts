@@ -184,7 +184,11 @@ export class DockerDisks implements Disks {
   async #onFileSystems(command: string, names: Names): Promise<Names> {
     if (names.length === 0) return []
     const tool = await this.#startTool(command === 'thaw' ? 'freezer' : 'files', names)
-    return run(tool, command, names).finally(() => remove(tool))
+    try {
+      return await run(tool, command, names)
+    } finally {
+      await remove(tool)
+    }
   }
 
   async #findTools(kind: ToolKind, names: Names): Promise<readonly Dockerode.Container[]> {

@@ -97,7 +97,7 @@ async function statesOfWorlds(folder: string): Promise<ReadonlySet<string>> {
   const files = await Promise.all(
     worlds.map((world) => readFile(join(folder, world, 'docker-compose.yml'), 'utf8').catch(() => '')),
   )
-  return new Set(files.flatMap((text) => /firedrill-[a-z]+:([\da-f]{12})/.exec(text)?.[1] ?? []))
+  return new Set(files.flatMap((text) => /firedrill-[a-z-]+:([\da-f]{12})/.exec(text)?.[1] ?? []))
 }
 
 async function lastUsedMs(docker: Dockerode, id: string): Promise<number> {
@@ -117,10 +117,10 @@ async function oldStages(docker: Dockerode): Promise<readonly string[]> {
 /** Returns the tags of source versions whose node image, which every world needs, is missing. */
 async function brokenStates(docker: Dockerode): Promise<readonly string[]> {
   const tags = (await docker.listImages()).flatMap(({ RepoTags }) => RepoTags ?? [])
-  const states = new Set(tags.flatMap((tag) => /^firedrill-[a-z]+:([0-9a-f]{12})$/.exec(tag)?.[1] ?? []))
+  const states = new Set(tags.flatMap((tag) => /^firedrill-[a-z-]+:([0-9a-f]{12})$/.exec(tag)?.[1] ?? []))
   return [...states]
     .filter((state) => !tags.includes(`firedrill-node:${state}`))
-    .flatMap((state) => tags.filter((tag) => /^firedrill-[a-z]+:/.test(tag) && tag.endsWith(`:${state}`)))
+    .flatMap((state) => tags.filter((tag) => /^firedrill-[a-z-]+:/.test(tag) && tag.endsWith(`:${state}`)))
 }
 
 /** Returns false if a container has started using the image. */

@@ -304,8 +304,21 @@ export function checkServiceRecovered(metrics: DrillMetrics): readonly Check[] {
   ]
 }
 
+/** A backup of several shards is not taken at one instant. */
+const backupSkewMs = 2000
+
+/** Counts the lost writes that are older than a surviving write from before the first fault. A backup's age explains none. */
+function countBackupGaps({ record, lost, acks }: History): number {
+  const faultMs = Math.min(...record.faults.map(({ firstNs }) => sinceMs(record.originNs, firstNs)))
+  const missing = new Set(lost)
+  const newest = acks.findLast((ack) => ack.doneMs < faultMs && !missing.has(ack))
+  if (newest === undefined || record.faults.length === 0) return 0
+  return [...missing].filter(({ doneMs }) => doneMs < newest.sentMs - backupSkewMs).length
+}
+
 /** Appears if a restore step ran. `earlier data survives` and the RPO judge the contents of the backup. */
-export function checkBackupRestored({ record, lost, acks }: History): readonly Check[] {
+export function checkBackupRestored(history: History): readonly Check[] {
+  const { record, lost, acks } = history
   const result = (status: Check['status'], reason: string): readonly Check[] => [
     { name: 'backup restored', kind: 'safety', status, reason },
   ]
@@ -324,6 +337,8 @@ export function checkBackupRestored({ record, lost, acks }: History): readonly C
       'no write succeeded after the restore; the backup may be empty or damaged',
     )
   }
+  const gaps = countBackupGaps(history)
+  if (gaps > 0) return result('fail', `the backup lacks ${gaps} acked writes although it has later ones`)
   if (lost?.length === 0)
     return result('unknown', 'not even the last write was lost, so the data may have survived without the backup')
   const tookMs = restores.reduce((sum, { fromNs, toNs }) => sum + sinceMs(BigInt(fromNs), toNs), 0)

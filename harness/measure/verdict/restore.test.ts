@@ -57,3 +57,11 @@ void test('a failed restore and a service that never returns fail the drill, unl
   for (const index of [3, 4])
     assert.deepEqual([endedAt(index, 'Step: error'), endedAt(index, 'error')].map(statusOf), ['fail', 'unknown'])
 })
+
+void test('a backup with a gap fails, however recent it is', () => {
+  const record = plainRecord((ms) => {
+    if (ms < 9950) return ms > 2000 && ms < 3000 ? 'db1 lost' : 'db1'
+    return ms < 35_000 ? 'timeout' : 'db1'
+  }, plan)
+  assert.equal(statusOf(record), 'fail')
+})

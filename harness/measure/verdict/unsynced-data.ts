@@ -23,8 +23,9 @@ export function faultsKeepingUnsyncedData(context: MeasurementContext): readonly
 
 /** Appears only if a drill has real disks, and a member's data was elsewhere. */
 export function checkDataOnDisks(context: MeasurementContext): readonly Check[] {
-  const places = new Set(faultsKeepingUnsyncedData(context).flatMap(({ offDisks = [] }) => offDisks))
+  const others = context.record.faults.filter(({ kind }) => kind !== 'power-loss')
+  const places = new Set([...faultsKeepingUnsyncedData(context), ...others].flatMap(({ offDisks = [] }) => offDisks))
   if (places.size === 0) return []
-  const reason = `unsynced data outside the real disks survived the power loss: ${[...places].join('; ')}. Put the data in a volume that only its region uses`
+  const reason = `the fault missed data outside the real disks: ${[...places].join('; ')}. Put the data in a volume that only its region uses, and temporary files in a tmpfs`
   return [{ name: 'data on real disks', kind: 'validity', status: 'unknown', reason }]
 }

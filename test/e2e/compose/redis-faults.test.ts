@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import '#cli/stacks.ts'
 import { servicesOf } from '#chaos/proof/targets.ts'
+import { offDisksEvidence } from '#chaos/proof/unsynced.ts'
 import { prepareExec, prepareStart, runCustomStep } from '#harness/drill/custom-steps.ts'
 import { chooseFirst } from '#harness/runbook/role-targets.ts'
 import { execSpec } from '#protocol/custom-steps.ts'
@@ -63,6 +64,15 @@ void test('a server reports the skewed time until the heal', async (context) => 
   const proof = await tryFault(world, skew, context, async () => assert.equal(Math.round(await hoursAhead()), -2))
   assert.match(proof, /redis1\.a \(redis-server\)/)
   assert.ok(Math.abs(await hoursAhead()) < 0.5)
+})
+
+void test("a snapshot in a member's own file system is reported, but a log is not", async () => {
+  await shell(
+    'redis2.b',
+    'echo data | tee /var/log/dump.rdb /var/log/redis.log; touch -d "1 minute" /var/log/dump.rdb /var/log/redis.log',
+  )
+  const evidence = await offDisksEvidence(servicesOf).survey(world, { target: 'redis1.a, redis2.b' })
+  assert.deepEqual(evidence, { offDisks: ['redis2 writes to /var/log/dump.rdb'] })
 })
 
 void test('a blackout keeps only the synced data of a volume and of a copied folder', async (context) => {

@@ -1,0 +1,31 @@
+import type { Runbook } from '#protocol/runbook.ts'
+import type { LoadedRunbook } from '#harness/runbook/validate.ts'
+import type { Redact } from '#runtime/secrets.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import type { HostWatch } from './host-watch.ts'
+import type { Collector } from './collector.ts'
+import type { Progress, StepsWatcher } from './progress.ts'
+
+export interface StepsContext {
+  readonly world: RunningWorld
+  /** Includes the passwords that the steps need. */
+  readonly runbook: Runbook
+  readonly locations?: LoadedRunbook['locations']
+  readonly redact: Redact
+  readonly collector: Collector
+  /** The epoch of each data set at the start of the drill, or 0 if it has none. */
+  readonly epochsBefore: readonly number[]
+  readonly hosts: HostWatch
+  readonly seed: number
+  readonly targetChoice?: number | undefined
+  readonly leadInMs?: number | undefined
+  readonly drill: string
+  readonly progress: Progress
+  /** `from` describes the source of the answer, e.g. "from the dashboard". */
+  readonly approve: (
+    question: string,
+    signal: AbortSignal,
+  ) => Promise<{ readonly approved: boolean; readonly from: string }>
+  readonly signal: AbortSignal
+  readonly watcher: StepsWatcher
+}
