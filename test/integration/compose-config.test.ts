@@ -11,6 +11,7 @@ import { loadHostConfig } from '#runtime/config.ts'
 import { runProcess } from '#runtime/child-process.ts'
 import { ensureCompose } from '#world/docker/compose.ts'
 import { composeYaml } from '#world/docker/compose-yaml.ts'
+import { diskKeeper } from '#protocol/disks.ts'
 import { roleLabel } from '#protocol/labels.ts'
 import { configuredRole } from '#stacks/reference/deployment/services.ts'
 import { readTopology } from '#world/topology-environment.ts'
@@ -46,6 +47,8 @@ for (const settings of [
       assert.equal(ended.exitCode, 0, ended.stderr)
       const { services, volumes } = parse(ended.stdout) as Effective
       for (const [name, { environment }] of Object.entries(services)) {
+        // The keeper is a shell script, which needs no topology.
+        if (name === diskKeeper.service) continue
         const given = Object.fromEntries(Object.entries(environment).map(([key, value]) => [key, String(value)]))
         if (name === 'wan') loadWorldConfig(given)
         else loadSiteConfig(given)
