@@ -13,7 +13,5 @@ method:
   - heal: blackout
   - wait-for: { event: steady, within: 150s }
   - wait-for: { event: resynced }
-  - action: failback
-    optional: true
   - hold: 10s
   - wait-for: { event: steady }

@@ -12,8 +12,6 @@ method:
   - heal: outage
   - wait-for: { event: resynced }
   - wait-for: { event: steady }
-  - action: failback
-    optional: true
   - hold: 10s
   - wait-for: { event: steady }
     except: reference
