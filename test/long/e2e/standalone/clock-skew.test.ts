@@ -51,3 +51,7 @@ void test('a static server is reported as unaffected, although its helper is ske
     /no effect on static\.east: static did not load/,
   )
 })
+
+void test('a master process does not prove the skew of its worker in a chroot', async (context) => {
+  await assert.rejects(tryFault(world, skew('jailed', '+2h'), context), /on jailed\.east: glibc runs in a chroot/)
+})

@@ -42,9 +42,15 @@ void test('refuses a command on another file system', async () => {
   assert.match((await world.exec(diskKeeper, ['sh', '-c', script])).stderr, /is not the disk other of this world/)
 })
 
-void test('Docker cannot mount a disk without the keeper, which attaches it again', async () => {
+void test('Docker cannot mount a disk without the keeper, which attaches it again', async (context) => {
   const [writer, attached] = [services('loss.a')[0]!, countDevices()]
   await world.exec(writer, ['touch', '/var/lib/firedrill/redis/kept'])
+  // After a crash, Docker leaves the keeper's volumes mounted. This container has the same effect.
+  const keeper = await docker.getContainer(await world.id(diskKeeper)).inspect()
+  const settings = { Image: keeper.Image, Cmd: ['sleep', '300'], HostConfig: { VolumesFrom: [keeper.Id] } }
+  const holder = await docker.createContainer(settings)
+  context.after(() => holder.remove({ force: true }))
+  await holder.start()
   await world.kill([writer, diskKeeper])
   await eventually("the release of its disk and the self-test's", async () => countDevices() === attached - 2, 30_000)
   await assert.rejects(docker.getContainer(await world.id(writer)).start(), /no such file/)
