@@ -20,6 +20,7 @@ async function inject(context: TestContext, receipts: Readonly<Record<string, st
   world.onExec = (container, argv) => {
     const setting = world.files.get(file) ?? ''
     if (argv[0] === 'cat') return setting
+    if (argv[2]?.includes('mountinfo')) return ''
     if (container === 'pod-db1.east')
       return argv
         .slice(4)

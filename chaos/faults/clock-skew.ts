@@ -8,7 +8,7 @@ import { includesTarget, type Service, type Target, targetName } from '#protocol
 import { skewText } from '#protocol/values.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { claimOn } from '#protocol/claims.ts'
-import { clockReceiptsFile, clockSettingFile } from '#protocol/clock-skew.ts'
+import { clockFolder, clockReceiptsFile, clockSettingFile } from '#protocol/clock-skew.ts'
 import { servicesInTarget } from '#protocol/fault-target.ts'
 import { checkContainersRunning, containersInState } from '../proof/containers.ts'
 import { type Fault, FaultUnproven, NothingToBreak } from '../fault.ts'
@@ -66,8 +66,19 @@ async function readReceipts(world: RunningWorld, service: Service, entry: Ledger
   return { skewed: [...skewed], unaffected: [...namesOf(servers).difference(loaded)] }
 }
 
+/** A worker in a chroot inherits the library, but cannot read the setting. Its master's receipt would hide that. */
+async function rejectChroot(world: RunningWorld, service: Service, entry: LedgerEntry): Promise<void> {
+  const pids = (skewDetail.parse(entry.detail).pids[targetName(service)] ?? []).map(String)
+  const script = `for pid; do grep -q ${clockFolder} /proc/$pid/mountinfo; [ $? != 1 ] || cat /proc/$pid/comm; done`
+  const [program] = (await world.execWithTools(service, ['bash', '-c', script, 'bash', ...pids])).stdout.split('\n')
+  if (!program) return
+  const finding = `${world.redact(program)} runs in a chroot. Disable the chroot for this drill`
+  throw new FaultUnproven(`the clock skew had no effect on ${targetName(service)}: ${finding}`)
+}
+
 async function proveSkew(world: RunningWorld, service: Service, entry: LedgerEntry): Promise<string> {
   const name = targetName(service)
+  if (service.pod !== undefined) await rejectChroot(world, service, entry)
   let finding = ''
   const isSkewed = async (): Promise<boolean> => {
     // firedrill's own servers rarely read the wall clock.

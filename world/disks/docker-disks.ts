@@ -39,6 +39,7 @@ export class DockerDisks implements Disks {
   readonly #docker: Dockerode
   readonly #world: string
   #plan: readonly PlannedDisk[] | undefined
+  #publishedPid: number | undefined
 
   constructor(docker: Dockerode, world: string, hasDisks: boolean) {
     this.#docker = docker
@@ -124,19 +125,22 @@ export class DockerDisks implements Disks {
     await this.#onFileSystems('sync', await this.#connected(targets))
   }
 
-  /** Starts the keeper if it is stopped. Without it, no disk can be mounted. */
-  async attach(): Promise<void> {
+  /** Returns the keeper, and starts it if it is stopped. Without it, no disk can be mounted. */
+  async attach(): Promise<Dockerode.Container> {
     const keeper = this.#docker.getContainer((await this.#findKeeper()).Id)
     await keeper.start().catch(ignoreStatus(304))
-    await run(keeper, 'wait', []).catch(async (cause: unknown) => {
+    const { Pid } = (await keeper.inspect()).State
+    if (Pid === this.#publishedPid) return keeper
+    await run(keeper, 'publish', [String(Pid)]).catch(async (cause: unknown) => {
       throw new EnvironmentError(lastLines(await readContainerOutput(keeper), 1) || messageOf(cause), { cause })
     })
+    this.#publishedPid = Pid
+    return keeper
   }
 
   /** @throws Error unless a cut discards later writes and keeps synced ones */
   async selfTest(): Promise<void> {
     const names = [selfTestDisk]
-    await this.attach()
     const tool = await this.#startTool('files', names)
     await run(tool, 'test-before-cut', names)
     await this.#onDevices('cut', names)
@@ -170,9 +174,7 @@ export class DockerDisks implements Disks {
 
   async #onDevices(command: string, names: Names): Promise<Names> {
     if (names.length === 0) return []
-    const { Id, State } = await this.#findKeeper()
-    if (State !== 'running') await this.attach()
-    return run(this.#docker.getContainer(Id), command, names)
+    return run(await this.attach(), command, names)
   }
 
   /** First removes the tool containers that a killed process has left. */
@@ -198,6 +200,7 @@ export class DockerDisks implements Disks {
   }
 
   async #startTool(kind: ToolKind, names: Names): Promise<Dockerode.Container> {
+    await this.attach()
     const keeper = await this.#findKeeper()
     const { DockerRootDir } = (await this.#docker.info()) as { DockerRootDir: string }
     const creationId = keeper.Labels[creationIdLabel]!

@@ -21,9 +21,9 @@ type MountSettings = Readonly<{ volumes?: readonly (Mount | string)[]; volumes_f
 
 export const volumeName = (world: string, key: string): string => `firedrill-${world}_${key}`
 
-/** The device node is on the keeper's tmpfs. Unlike /dev/loopN, it ceases to exist when the device may be reused. */
+/** The device node is reached through the keeper's process. Unlike /dev/loopN, it ceases to exist when the device may be reused. */
 export function volumeOptions(dockerRoot: string, world: string, disk: string): Record<string, string> {
-  return { type: 'ext4', device: `${dockerRoot}/volumes/${volumeName(world, 'disk-devices')}/_data/${disk}` }
+  return { type: 'ext4', device: `${dockerRoot}/volumes/${volumeName(world, 'disk-images')}/_data/devices/${disk}` }
 }
 
 function mountsOf(file: StackComposeFile, key: string): readonly Mount[] {
@@ -61,11 +61,9 @@ export function withDisks(topology: Topology, allocation: WorldAllocation, state
   const { world, creationId } = allocation
   const disks = planDisks(topology, stated)
   const labels = { failover_role: diskKeeper.role }
-  const tmpfs = { type: 'tmpfs', device: 'tmpfs', o: 'mode=0700' }
   const volumes: Record<string, ComposeEntry> = {
     ...file.volumes,
-    'disk-images': { labels },
-    'disk-devices': { labels, name: volumeName(world, 'disk-devices'), driver_opts: tmpfs },
+    'disk-images': { labels, name: volumeName(world, 'disk-images') },
   }
   for (const { name } of disks) {
     const options = volumeOptions('${FIREDRILL_DOCKER_ROOT}', world, name)
@@ -81,7 +79,7 @@ export function withDisks(topology: Topology, allocation: WorldAllocation, state
     cap_add: ['MKNOD', 'DAC_OVERRIDE'],
     devices: ['/dev/loop-control:/dev/loop-control'],
     device_cgroup_rules: ['b 7:* rwm'],
-    volumes: ['disk-images:/images', 'disk-devices:/devices'],
+    volumes: ['disk-images:/images'],
   }
   if (seeds !== undefined) keeper.volumes.push(`${seeds.volume}:/seeds:ro`)
   return { ...file, volumes, services: { ...file.services, [composeKey(diskKeeper)]: keeper } }
