@@ -1,4 +1,4 @@
-// The core without the shipped stacks. test/long/e2e/standalone/core-alone.test.ts also drills with it.
+// The core without the shipped stacks. test/long/e2e/standalone/core-alone.test.ts also type-checks it and drills with it.
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -11,14 +11,6 @@ after(() => copy[Symbol.dispose]())
 
 const node = (...argv: string[]) => runProcess([process.execPath, ...argv], { cwd: copy.path })
 const firedrill = (...argv: string[]) => node('--import', fakeCompose, 'cli/main.ts', ...argv)
-
-test('the core type-checks without the shipped stacks, apart from a planted import of one', async () => {
-  writeFileSync(join(copy.path, 'cli', 'planted.ts'), "export { referenceStack } from '#stacks/reference/stack.ts'\n")
-  const config = { categories: { correctness: 'off' }, ignorePatterns: ['node_modules', '.firedrill'] }
-  writeFileSync(join(copy.path, '.oxlintrc.json'), JSON.stringify(config))
-  const { stdout } = await node('node_modules/.bin/oxlint', '--type-aware', '--type-check', '--format=unix')
-  assert.deepEqual(stdout.match(/^[^:\s]+(?=:\d)/gm), ['cli/planted.ts'], stdout)
-})
 
 test('the core validates a runbook for a compose stack, and asks for a topology if there is none', async () => {
   const valid = await firedrill('validate', 'region-loss', '--topology', 'examples/etcd/topology.yaml')

@@ -18,8 +18,8 @@ const generatesCases = (file: string): boolean =>
     file,
   )
 
-/** Two small compose stacks fit on two cores. Two larger worlds would distort each other's drills. */
-const concurrencyOf = (files: readonly string[]): number => (files[0]?.startsWith('test/e2e/compose/') ? 2 : 1)
+/** Three small compose stacks fit on two cores. Two larger worlds would distort each other's drills. */
+const concurrencyOf = (files: readonly string[]): number => (files[0]?.startsWith('test/e2e/compose/') ? 3 : 1)
 
 /** Runs test files, folders or suites. Returns whether every test passed. */
 export function runTests(names: readonly string[], shard?: string): Promise<boolean> {
