@@ -13,6 +13,7 @@ void test('parses a host list with optional ports', () => {
     password: 'p@ss',
     path: 'shop',
     parameters: { sslmode: 'require' },
+    tls: { mode: 'require' },
   })
 })
 
@@ -28,13 +29,13 @@ void test('the member URL for Sentinel addresses Redis, even on the host of a Se
 
 void test('rejects invalid URLs without quoting the password', () => {
   for (const url of [
-    'mysql://:hunter2@one',
+    'oracle://:hunter2@one',
     'postgres://me:hunter2',
     'etcd://:hunter2@one,',
     'etcd://one:70000',
     'redis+sentinel://:hunter2@one',
     'redis://one/hunter2',
-    'postgres://one?sslmode=verify-full',
+    'postgres://one?sslmode=hunter2',
   ])
     assert.throws(
       () => parseDatabaseUrl(url),

@@ -1,7 +1,23 @@
 // Database URLs with a list of hosts, which the WHATWG URL parser rejects.
+import { parseTlsSettings, requiresTls, type TlsSettings } from './tls-settings.ts'
 
-const defaultPorts = { postgres: 5432, redis: 6379, 'redis+sentinel': 26_379, etcd: 2379 } as const
-const sslModes = ['disable', 'allow', 'prefer', 'require']
+const defaultPorts = {
+  postgres: 5432,
+  mysql: 3306,
+  mongodb: 27_017,
+  'mongodb+srv': 27_017,
+  redis: 6379,
+  'redis+sentinel': 26_379,
+  etcd: 2379,
+  kafka: 9092,
+} as const
+const aliases: Readonly<Record<string, DatabaseUrl['scheme']>> = {
+  postgresql: 'postgres',
+  mariadb: 'mysql',
+  rediss: 'redis',
+  'rediss+sentinel': 'redis+sentinel',
+}
+const tlsSchemes = ['rediss', 'rediss+sentinel', 'mongodb+srv']
 /** The password ends at the last `@`, because a substituted variable is not percent-encoded. */
 const syntax = /^([a-z+]+):\/\/(?:([^:]*)(?::(.*))?@)?([^/?@]*)(?:\/([^?@]*))?(?:\?([^@]*))?$/s
 
@@ -16,18 +32,19 @@ export interface DatabaseUrl {
   /** `user`, `password` and `path` are percent-decoded, and empty if absent. */
   readonly user: string
   readonly password: string
-  /** The Postgres database, the Redis database number, or Sentinel's master name. */
+  /** The database, the Redis database number, or Sentinel's master name. */
   readonly path: string
   readonly parameters: Readonly<Record<string, string>>
+  readonly tls: TlsSettings
 }
 
-/** @throws RangeError whose message quotes no part of the URL, since any part of a malformed URL may be a password */
+/** @throws RangeError whose message quotes no value of the URL, since any part of a malformed URL may be a password */
 export function parseDatabaseUrl(text: string): DatabaseUrl {
   const [, name = '', user = '', password = '', hostList = '', path = '', query] = syntax.exec(text) ?? []
-  const scheme = (name === 'postgresql' ? 'postgres' : name) as DatabaseUrl['scheme']
+  const scheme = aliases[name] ?? (name as DatabaseUrl['scheme'])
   if (!Object.hasOwn(defaultPorts, scheme))
     throw new RangeError(
-      'the URL must start with postgres://, redis://, redis+sentinel:// or etcd://; other databases need a driver command',
+      `the URL must start with one of ${Object.keys(defaultPorts).join('://, ')}://; other databases need a driver command`,
     )
   const hosts = hostList.split(',').map((authority) => {
     const [, host, port = defaultPorts[scheme]] = /^([\w.-]+)(?::([1-9]\d*))?$/.exec(authority) ?? []
@@ -39,8 +56,9 @@ export function parseDatabaseUrl(text: string): DatabaseUrl {
   if (scheme === 'redis+sentinel' && path === '')
     throw new RangeError('the URL has no master name; write redis+sentinel://HOSTS/MASTER_NAME')
   if (scheme === 'redis' && !/^\d*$/.test(path)) throw new RangeError('the path of a redis: URL must be a number')
-  if (!sslModes.includes(parameters['sslmode'] ?? 'prefer'))
-    throw new RangeError(`the load client cannot verify certificates; set sslmode to one of ${sslModes.join(', ')}`)
+  const tls = parseTlsSettings(parameters, tlsSchemes.includes(name))
+  if (!requiresTls(tls) && (tls.mode ?? 'disable') !== 'disable' && scheme !== 'postgres' && scheme !== 'mysql')
+    throw new RangeError(`${scheme} cannot negotiate TLS; set sslmode to verify-full or disable`)
   return {
     scheme,
     hosts,
@@ -48,6 +66,7 @@ export function parseDatabaseUrl(text: string): DatabaseUrl {
     password: parameters['password'] ?? decode(password),
     path: decode(path),
     parameters,
+    tls,
   }
 }
 
@@ -66,5 +85,6 @@ export function memberUrl(text: string, host: string, port?: number): string {
     parsed.scheme === 'redis+sentinel' ? { ...parsed, scheme: 'redis', hosts: [], path: '' } : parsed
   const [user, password, path] = [url.user, url.password, url.path].map(encodeURIComponent)
   const ownPort = port ?? url.hosts.find((each) => each.host === host)?.port ?? defaultPorts[url.scheme]
-  return `${url.scheme}://${user}:${password}@${host}:${ownPort}/${path}?${new URLSearchParams(url.parameters).toString()}`
+  const scheme = text.startsWith('rediss') ? 'rediss' : url.scheme
+  return `${scheme}://${user}:${password}@${host}:${ownPort}/${path}?${new URLSearchParams(url.parameters).toString()}`
 }

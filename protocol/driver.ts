@@ -8,8 +8,21 @@ export const verifySettings = z.strictObject({ url: z.string(), query: z.string(
 const requests = z.array(httpTemplate).min(1)
 
 export const driverSettings = z.discriminatedUnion('kind', [
-  /** `postgres:`, `redis:`, `redis+sentinel:` or `etcd:`, with one or more hosts. */
-  z.object({ kind: z.literal('url'), url: z.string() }),
+  z.object({
+    kind: z.literal('url'),
+    /** See `parseDatabaseUrl`. */
+    url: z.string(),
+    /**
+     * Set on an external system, and unique to the run. Every stored key starts with `RUN:`, tables must have an
+     * ownership mark, and the driver opens few connections.
+     */
+    run: z
+      .string()
+      .regex(/^[A-Za-z\d-]+$/)
+      .optional(),
+    /** Measures availability only, with a read that needs no table. */
+    isReadOnly: z.boolean().optional(),
+  }),
   httpAccess.extend({ kind: z.literal('http'), write: requests, read: requests, verify: verifySettings.optional() }),
   /** Measures availability only: every operation sends these requests, and counts as a read. */
   httpAccess.extend({ kind: z.literal('check'), check: requests }),

@@ -42,7 +42,7 @@ export interface AttemptRequest {
 export function createConnectionPool(
   connectTimeoutMs = 1000,
   idleMs = 10_000,
-  tls: Pick<ConnectionOptions, 'ca' | 'rejectUnauthorized'> = {},
+  tls: Omit<ConnectionOptions, 'port'> = {},
 ): Agent {
   return new Agent({
     connect: { ...tls, timeout: connectTimeoutMs },

@@ -8,17 +8,18 @@ import {
   type ProbeReply,
   probeRequest,
 } from '#protocol/database-failover.ts'
-import { type DatabaseHost, parseDatabaseUrl } from '#protocol/database-url.ts'
+import type { DatabaseHost } from '#protocol/database-url.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { expectShape } from '#runtime/malformed.ts'
 import { Attempt, connectTimeoutMs } from './drivers/attempt.ts'
+import { loadUrl } from './drivers/drivers.ts'
 import { openSession, type Session } from './drivers/failover.ts'
 
 /** A timer can fire this much before its deadline. */
 const timerSlackMs = 20
 
 export function addFailoverRoutes(control: FastifyInstance, text: string, redact: (text: string) => string): void {
-  const url = parseDatabaseUrl(text)
+  const url = loadUrl(text)
   const { host, port } = url.hosts[0]!
   let canary: { readonly session: Session; readonly address: DatabaseHost } | undefined
 

@@ -64,11 +64,11 @@ export function createVerifier(
         result,
       )
     }
+    if (withSetup) await driver.setup?.(deadline.remainingMs)
     if (driver.isAvailabilityOnly) return void (await invoke(availabilityCheck))
     // Once the workload has passed, a missing key indicates replication lag or a failover.
     const missing = { cause: hasPassed ? 'unavailable' : 'contract' } as const
     const [written, unwritten] = [`verify-${randomUUID()}`, `verify-${randomUUID()}`]
-    if (withSetup) await driver.setup?.(deadline.remainingMs)
     const { id = null } = await invoke({ kind: 'write', type: 'add', key: written, value: testValue, seq: 0 })
     const has = async (key: string): Promise<boolean> =>
       !(await invoke({ kind: 'read', type: 'contains', key, id })).stale

@@ -2,7 +2,7 @@
 import type { Peers } from '#protocol/driver.ts'
 import type { DatabaseHost } from '#protocol/database-url.ts'
 import { monotonicMs } from '#runtime/clock.ts'
-import { Attempt, invokeWith } from './attempt.ts'
+import { Attempt, type Handlers, invokeWith } from './attempt.ts'
 import { type ConfiguredDriver, DriverError, type Invocation, readResult, type Result, type Row } from './driver.ts'
 import { byPreference, type Connection, Endpoint, type ServerStatus } from './endpoint.ts'
 import { invokeOnItems, type Items } from './items.ts'
@@ -11,8 +11,17 @@ import { repeat } from '#runtime/repeat.ts'
 export interface DatabaseConnection extends Connection<ServerStatus> {
   /** Only role probes call this, so that it does not delay a client's search for the primary. */
   peers?(attempt: Attempt): Promise<Peers>
-  setup?(attempt: Attempt): Promise<void>
+  /**
+   * @param prefix of the run's keys on an external system. The connection must then check the ownership mark and the
+   * grants, and store the key `prefix` itself, so that another run's teardown does not find the table empty.
+   */
+  setup?(attempt: Attempt, prefix?: string): Promise<void>
+  /** Deletes the keys with the prefix, and drops the temporary tables if they are then empty. Skips foreign tables. */
+  teardown(attempt: Attempt, prefix: string): Promise<void>
+  /** A read that needs no table. */
+  ping(attempt: Attempt): Promise<Result>
   add(key: string, value: number, attempt: Attempt): Promise<Result>
+  /** Returns no rows if the table does not exist. */
   find(keys: readonly string[], attempt: Attempt, isLocal?: boolean): Promise<readonly Row[]>
   items(key: string): Items
   /** Runs a user's `verify.query`, which lists the stored keys. */
@@ -44,12 +53,19 @@ export function createServer(database: Database, address: DatabaseHost): Server 
   return new Endpoint(`${address.host}:${address.port}`, () => database.connect(address), database.poolSize)
 }
 
-function isLocalRead({ kind, consistency }: Invocation): boolean {
-  return kind === 'read' && consistency === 'serializable'
+export interface DatabaseOptions {
+  /** Replaces the driver's own table in final reads. */
+  readonly query?: string
+  /** See `driverSettings` for these. */
+  readonly run?: string | undefined
+  readonly isReadOnly?: boolean | undefined
 }
 
-/** @param query replaces the driver's own table in final reads */
-export function createDatabaseDriver(discovery: Discovery, query?: string): ConfiguredDriver {
+export function createDatabaseDriver(discovery: Discovery, options: DatabaseOptions): ConfiguredDriver {
+  const { query, run, isReadOnly = false } = options
+  const prefix = run === undefined ? '' : `${run}:`
+  const isLocalRead = ({ kind, consistency }: Invocation): boolean =>
+    isReadOnly || (kind === 'read' && consistency === 'serializable')
   const endpoints = (): Endpoint<unknown>[] => [...(discovery.monitors ?? []), ...discovery.servers()]
   let invokedMs = -Infinity
   let localReadMs = -Infinity
@@ -62,12 +78,12 @@ export function createDatabaseDriver(discovery: Discovery, query?: string): Conf
     const activity = nowMs - unacknowledgedSinceMs > pollMs.loaded ? 'searching' : 'loaded'
     const servers = discovery.servers()
     for (const server of servers.filter(({ status }) => status?.acceptsWrites === false)) {
-      if (servers.length > 1 || nowMs - localReadMs < idleAfterMs) server.shrink(1)
+      if (servers.length > 1 || isReadOnly || nowMs - localReadMs < idleAfterMs) server.shrink(1)
       else {
         // A single host may be a proxy, which routes only new connections to the new primary.
         server.disconnect()
         server.status = null
-        server.error = new Error('does not accept writes')
+        server.error = new Error('read-only')
       }
     }
     // The margin keeps timer jitter from postponing a check to the next tick.
@@ -79,9 +95,13 @@ export function createDatabaseDriver(discovery: Discovery, query?: string): Conf
     const [first, ...others] = candidates.sort(byPreference)
     if (first !== undefined) return [first, ...others.filter(({ isSilent }) => !isSilent)]
     const all = endpoints()
-    const states = all.map(({ name, status, error }) => `${name}: ${error?.message ?? (status ? 'up' : 'no response')}`)
-    const isRejected = all.some(({ error }) => error instanceof DriverError && error.details.cause === 'credentials')
-    throw new DriverError(`no server accepts writes (${states.join('; ')})`, isRejected ? { cause: 'credentials' } : {})
+    const rejected = all.find(({ error }) => error instanceof DriverError && error.details.cause === 'credentials')
+    if (rejected) throw new DriverError(`${rejected.name}: ${rejected.error?.message}`, { cause: 'credentials' })
+    const states = all.map((endpoint) => {
+      const answer = discovery.monitors?.includes(endpoint) ? 'up' : 'read-only'
+      return `${endpoint.name}: ${endpoint.error?.message ?? (endpoint.status ? answer : 'no response')}`
+    })
+    throw new Error(`no server ${isReadOnly ? 'responds' : 'accepts writes'} (${states.join('; ')})`)
   }
 
   /**
@@ -96,7 +116,7 @@ export function createDatabaseDriver(discovery: Discovery, query?: string): Conf
       isProbing = true
       const attempt = new Attempt(probeTimeoutMs)
       void nearest
-        .use(attempt, (link) => link.find(['probe'], attempt))
+        .use(attempt, (link) => link.ping(attempt))
         .then(() => (current = nearest))
         .catch(() => {})
         .finally(() => (isProbing = false))
@@ -129,25 +149,38 @@ export function createDatabaseDriver(discovery: Discovery, query?: string): Conf
     keys: readonly string[],
     attempt: Attempt,
   ): Promise<readonly Row[]> {
-    const rows = await (query === undefined ? link.find(keys, attempt) : link.query(query, attempt))
+    const stored = keys.map((key) => prefix + key)
+    const rows = await (query === undefined ? link.find(stored, attempt) : link.query(query, attempt))
     if (!(await link.status(attempt)).acceptsWrites) throw new Error('the primary was demoted during the final read')
-    return rows
+    return rows.map(([key, ...value]) => [key.slice(prefix.length), ...value])
+  }
+
+  const handlers: Handlers = {
+    add: routed(({ key, value }, link, attempt) => link.add(prefix + key, value, attempt)),
+    contains: routed(async (read, link, attempt) =>
+      readResult((await link.find([prefix + read.key], attempt, isLocalRead(read))).length > 0),
+    ),
+    shared: routed((each, link, attempt) =>
+      invokeOnItems(link.items(prefix + each.key), each, attempt, isLocalRead(each)),
+    ),
   }
 
   return {
-    invoke: invokeWith({
-      add: routed(({ key, value }, link, attempt) => link.add(key, value, attempt)),
-      contains: routed(async (read, link, attempt) =>
-        readResult((await link.find([read.key], attempt, isLocalRead(read))).length > 0),
-      ),
-      shared: routed((each, link, attempt) => invokeOnItems(link.items(each.key), each, attempt, isLocalRead(each))),
-    }),
+    isAvailabilityOnly: isReadOnly,
+    invoke: invokeWith(isReadOnly ? { contains: routed((_read, link, attempt) => link.ping(attempt)) } : handlers),
     async setup(timeoutMs) {
       const attempt = new Attempt(timeoutMs)
       await refresh()
+      if (isReadOnly) return
       invokedMs = monotonicMs()
-      await selectServer().use(attempt, async (link) => link.setup?.(attempt))
+      await selectServer().use(attempt, async (link) => link.setup?.(attempt, prefix || undefined))
       discovery.checkReady?.()
+    },
+    async teardown(timeoutMs) {
+      if (prefix === '' || isReadOnly) return
+      const attempt = new Attempt(timeoutMs)
+      await refresh()
+      for (const server of writable()) await server.use(attempt, (link) => link.teardown(attempt, prefix))
     },
     async finalRead(writes, timeoutMs) {
       const attempt = new Attempt(timeoutMs)

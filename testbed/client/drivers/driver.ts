@@ -62,6 +62,8 @@ export interface ConfiguredDriver extends Driver {
   readonly declaredWorkloads?: readonly WorkloadName[]
   /** Idempotent, and safe to run in several clients at once. @throws if the system is not ready */
   setup?(timeoutMs: number): Promise<void>
+  /** Removes the data of the settings' `run`. Idempotent, and needs no earlier setup. @throws if data may remain */
+  teardown?(timeoutMs: number): Promise<void>
   /** Returns the rows of these keys, or all rows of a `verify.query`. @throws if any key cannot be read */
   finalRead(writes: readonly WrittenKey[], timeoutMs: number): Promise<readonly Row[]>
   close(): void

@@ -2,31 +2,58 @@
 import { type DatabaseUrl, parseDatabaseUrl } from '#protocol/database-url.ts'
 import { type ClientSettings, driverCommandPort, type DriverSettings } from '#protocol/driver.ts'
 import { Attempt, invokeWith } from './attempt.ts'
-import { createDatabaseDriver, createServer, type Database, type DatabaseConnection } from './database.ts'
+import {
+  createDatabaseDriver,
+  createServer,
+  type Database,
+  type DatabaseConnection,
+  type DatabaseOptions,
+} from './database.ts'
 import { type ConfiguredDriver, type Driver, finalReadTimeoutMs, type Observer } from './driver.ts'
 import type { Connection, ServerStatus } from './endpoint.ts'
 import { invokeOnItems } from './items.ts'
+import { readTlsFiles } from './tls.ts'
 
 /** Shared by all load clients. The rest of Postgres's default 100 is left for status checks and the stack itself. */
 const postgresConnections = 60
 /** A member is read from its own region, so a longer wait would only delay the report. */
 const memberConnectMs = 2000
 
-async function loadDatabase(url: DatabaseUrl, clients: number): Promise<Database> {
-  if (url.scheme === 'etcd') return { connect: (await import('./etcd.ts')).connectEtcd.bind(null, url), poolSize: 1 }
-  if (url.scheme !== 'postgres')
-    return { connect: (await import('./redis.ts')).connectRedis.bind(null, url), poolSize: 2 }
-  const poolSize = Math.floor(postgresConnections / clients)
-  return { connect: (await import('./postgres.ts')).connectPostgres.bind(null, url), poolSize }
+/** The largest pool for one server of an external system. */
+const externalPoolSize = 4
+
+/** Parses a URL and reads its TLS files. */
+export function loadUrl(text: string): DatabaseUrl {
+  const url = parseDatabaseUrl(text)
+  return { ...url, tls: readTlsFiles(url.tls) }
 }
 
-async function createUrlDriver(text: string, clients: number, query?: string): Promise<ConfiguredDriver> {
-  const url = parseDatabaseUrl(text)
-  const database = await loadDatabase(url, clients)
+async function loadDatabase(url: DatabaseUrl, clients: number): Promise<Database> {
+  const poolSize = Math.floor(postgresConnections / clients)
+  switch (url.scheme) {
+    case 'postgres':
+      return { connect: (await import('./postgres.ts')).connectPostgres.bind(null, url), poolSize }
+    case 'redis':
+    case 'redis+sentinel':
+      return { connect: (await import('./redis.ts')).connectRedis.bind(null, url), poolSize: 2 }
+    case 'etcd':
+      return { connect: (await import('./etcd.ts')).connectEtcd.bind(null, url), poolSize: 1 }
+    default:
+      throw new Error(`${url.scheme} has no driver`)
+  }
+}
+
+async function createUrlDriver(options: DatabaseOptions & { url: string }, clients: number): Promise<ConfiguredDriver> {
+  const url = loadUrl(options.url)
+  const isExternal = options.run !== undefined
+  // In a world, the default is `allow`, which saves a round trip.
+  if (isExternal) url.tls.mode ??= 'prefer'
+  let database = await loadDatabase(url, clients)
+  if (isExternal) database = { ...database, poolSize: Math.min(database.poolSize, externalPoolSize) }
   if (url.scheme === 'redis+sentinel')
-    return createDatabaseDriver((await import('./sentinel.ts')).discoverThroughSentinels(url, database), query)
+    return createDatabaseDriver((await import('./sentinel.ts')).discoverThroughSentinels(url, database), options)
   const servers = url.hosts.map((host) => createServer(database, host))
-  return createDatabaseDriver({ servers: () => servers }, query)
+  return createDatabaseDriver({ servers: () => servers }, options)
 }
 
 /** @param clients the number of load clients in the world */
@@ -35,14 +62,14 @@ export async function createDriver(
   clients: number,
   observer: Observer = {},
 ): Promise<ConfiguredDriver> {
-  if (settings.kind === 'url') return createUrlDriver(settings.url, clients)
+  if (settings.kind === 'url') return createUrlDriver(settings, clients)
   if (settings.kind === 'check') return (await import('./http.ts')).createCheckDriver(settings, observer)
   const driver =
     settings.kind === 'command'
       ? (await import('./command.ts')).createCommandDriver(driverCommandPort, settings.workloads, observer)
       : (await import('./http.ts')).createHttpDriver(settings, observer)
   if (settings.verify === undefined) return driver
-  const database = await createUrlDriver(settings.verify.url, clients, settings.verify.query)
+  const database = await createUrlDriver(settings.verify, clients)
   return {
     ...driver,
     finalRead: database.finalRead.bind(database),
@@ -88,7 +115,7 @@ export async function loadRoleProbe(text: string): Promise<() => Connection<Serv
 }
 
 async function loadMember(text: string): Promise<() => DatabaseConnection> {
-  const url = parseDatabaseUrl(text)
+  const url = loadUrl(text)
   const database = await loadDatabase(url, 1)
   return () => database.connect(url.hosts[0]!)
 }

@@ -4,6 +4,7 @@ import type { Peers } from '#protocol/driver.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { ConditionVariable } from '#runtime/condition-variable.ts'
 import { Attempt, connectTimeoutMs } from './attempt.ts'
+import { explainTlsError } from './tls.ts'
 
 export interface ServerStatus {
   readonly role: 'primary' | 'standby'
@@ -103,7 +104,7 @@ export class Endpoint<Status, Link extends Connection<Status> = Connection<Statu
       // A running server may close connections, as Redis does whenever Sentinel reconfigures it.
       if (!isNew && !this.isSilent) return this.poll(0)
       this.status = null
-      this.error = error as Error
+      this.error = explainTlsError(error as Error)
     }
     this.#changed.wake()
   }

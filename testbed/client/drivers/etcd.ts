@@ -1,10 +1,13 @@
 // Connections for `etcd:` URLs, through the JSON gateway. Keys have the prefix `firedrill/`. An item is `KEY/ID`.
 import type { DatabaseHost, DatabaseUrl } from '#protocol/database-url.ts'
+import { requiresTls } from '#protocol/tls-settings.ts'
 import { createConnectionPool } from '#runtime/attempt.ts'
 import { Attempt, connectTimeoutMs } from './attempt.ts'
 import type { DatabaseConnection } from './database.ts'
 import { DriverError, type Row } from './driver.ts'
 import type { Items } from './items.ts'
+import { missingGrant, rejectedLogin } from './ownership.ts'
+import { tlsOptions } from './tls.ts'
 
 /** The default of etcd's --max-txn-ops. */
 const keysPerTransaction = 128
@@ -63,10 +66,14 @@ function itemsOf(post: (attempt: Attempt, path: string, request: object) => Prom
   }
 }
 
-export function connectEtcd({ user, password }: DatabaseUrl, { host, port }: DatabaseHost): DatabaseConnection {
-  const pool = createConnectionPool(connectTimeoutMs)
+export function connectEtcd({ user, password, tls }: DatabaseUrl, { host, port }: DatabaseHost): DatabaseConnection {
+  const pool = createConnectionPool(connectTimeoutMs, undefined, tlsOptions(tls, host))
   const headers: Record<string, string> = {}
-  const common = { origin: `http://${host}:${port}`, method: 'POST', headers } as const
+  const common = {
+    origin: `${requiresTls(tls) ? 'https' : 'http'}://${host}:${port}`,
+    method: 'POST',
+    headers,
+  } as const
   let isTokenExpired = false
 
   async function post(attempt: Attempt, path: string, request: object): Promise<Reply> {
@@ -74,8 +81,8 @@ export function connectEtcd({ user, password }: DatabaseUrl, { host, port }: Dat
     if (status === 200) return JSON.parse(body) as Reply
     isTokenExpired ||= status === 401
     const message = /"message":\s*"([^"]*)/.exec(body)?.[1] ?? `status ${status}`
-    const isRejected = /authentication failed|permission denied|user name is empty/.test(message)
-    throw new DriverError(message, isRejected ? { outcome: 'failed', cause: 'credentials' } : {})
+    if (message.includes('permission denied')) throw missingGrant(message, 'readwrite on the prefix firedrill/')
+    throw /authentication failed|user name is empty/.test(message) ? rejectedLogin(message) : new Error(message)
   }
 
   async function find(keys: readonly string[], attempt: Attempt, serializable = false): Promise<Row[]> {
@@ -104,6 +111,11 @@ export function connectEtcd({ user, password }: DatabaseUrl, { host, port }: Dat
       // Any member forwards writes to the leader, so naming the member would suggest several primaries.
       return { outcome: 'ok' }
     },
+    async teardown(attempt, prefix) {
+      // `~` follows the first character of every key.
+      await post(attempt, 'kv/deleterange', { key: encodeKey(prefix), range_end: encodeKey(`${prefix}~`) })
+    },
+    ping: (attempt) => find(['probe'], attempt).then(() => ({ outcome: 'ok' })),
     find,
     items: (key) => itemsOf(post, key),
     query: () => Promise.reject(new DriverError('verify.url must be a Postgres or Redis URL', { cause: 'contract' })),

@@ -4,8 +4,10 @@ import type { DatabaseHost, DatabaseUrl } from '#protocol/database-url.ts'
 import type { Peers } from '#protocol/driver.ts'
 import type { Attempt } from './attempt.ts'
 import type { DatabaseConnection } from './database.ts'
-import { DriverError, type Row } from './driver.ts'
+import { DriverError, type Result, type Row } from './driver.ts'
 import type { Item, Items } from './items.ts'
+import { missingGrant, ownershipMarks, rejectedLogin, requireOwnership } from './ownership.ts'
+import { tlsOptions } from './tls.ts'
 
 /** The receiver's status is null for a user without pg_read_all_stats. */
 const statusQuery = `SELECT pg_is_in_recovery(), current_setting('transaction_read_only') = 'off',
@@ -16,11 +18,42 @@ const peersQuery = `SELECT host(inet_server_addr()), json_object_agg(host(client
   FROM pg_stat_replication WHERE client_addr IS NOT NULL AND state = 'streaming'`
 const nodeName = `host(inet_server_addr()) || ':' || inet_server_port()`
 const insert = `INSERT INTO firedrill_set VALUES ($1, $2) RETURNING ${nodeName}`
-/** Concurrent CREATE TABLE IF NOT EXISTS statements can conflict. The block is one transaction, which holds the lock. */
-const createTables = `DO $$ BEGIN PERFORM pg_advisory_xact_lock(hashtext('firedrill_set'));
-  CREATE TABLE IF NOT EXISTS firedrill_set (key text PRIMARY KEY, value integer);
-  CREATE TABLE IF NOT EXISTS firedrill_items (key text, id bigint, value bigint, previous bigint, PRIMARY KEY (key, id));
-  END $$`
+const tables = {
+  firedrill_set: { columns: 'key text PRIMARY KEY, value integer', grants: 'SELECT, INSERT, DELETE' },
+  firedrill_items: {
+    columns: 'key text, id bigint, value bigint, previous bigint, PRIMARY KEY (key, id)',
+    grants: 'SELECT, INSERT, UPDATE, DELETE',
+  },
+}
+const markOf = (table: string): string => `obj_description(to_regclass('${table}'), 'pg_class')`
+/** One transaction, which excludes the setup and teardown of other clients and also works through PgBouncer. */
+const exclusively = (statements: readonly string[]): string =>
+  `DO $$ BEGIN PERFORM pg_advisory_xact_lock(hashtext('firedrill_set')); ${statements.join(' ')} END $$`
+
+/** CREATE TABLE IF NOT EXISTS would need the CREATE privilege even if the table exists. */
+const createTables = Object.entries(tables).map(
+  ([table, { columns }]) => `IF to_regclass('${table}') IS NULL THEN
+    CREATE TABLE ${table} (${columns}); COMMENT ON TABLE ${table} IS '${ownershipMarks.temporary}'; END IF;`,
+)
+
+/** The DELETE tests the grants for the teardown. */
+const claimTable = (table: string, prefix: string): string => `DELETE FROM ${table} WHERE key = '${prefix}';
+  INSERT INTO ${table} VALUES ('${prefix}', 0);`
+
+const releaseTable = (table: string, prefix: string): string => `
+  IF ${markOf(table)} IN ('${ownershipMarks.temporary}', '${ownershipMarks.permanent}') THEN
+    DELETE FROM ${table} WHERE key LIKE '${prefix}%';
+    IF ${markOf(table)} = '${ownershipMarks.temporary}' AND NOT EXISTS (SELECT FROM ${table}) THEN
+      DROP TABLE ${table};
+    END IF;
+  END IF;`
+
+function grantFor(message: string): string {
+  const [table, settings] = Object.entries(tables).find(([name]) => message.includes(name)) ?? []
+  if (settings !== undefined) return `${settings.grants} ON ${table}`
+  if (message.includes('database')) return 'CONNECT on the database'
+  return message.includes('schema') ? 'USAGE and CREATE on the schema' : 'access to it'
+}
 
 /** Each is one statement, so it needs one round trip. `increase` locks rows in a fixed order to avoid deadlocks. */
 const itemStatements = {
@@ -53,13 +86,17 @@ function rethrow(error: unknown): never {
     throw new DriverError('the URL has no password', { cause: 'credentials' })
   if (!(error instanceof DatabaseError)) throw error
   const { code = '', message } = error
-  if (/^(28|42501)/.test(code)) throw new DriverError(message, { outcome: 'failed', cause: 'credentials' })
+  // PgBouncer reports every error as 08P01.
+  if (code === '28P01' || /authentication failed|no such user/.test(message)) throw rejectedLogin(message)
+  if (code === '42501' || code === '3F000') throw missingGrant(message, grantFor(message))
+  if (code.startsWith('28')) throw new DriverError(message, { outcome: 'failed', cause: 'credentials' })
   if (/^(42601|42703)/.test(code)) throw new DriverError(message, { outcome: 'failed', cause: 'contract' })
   throw /^(42|25006|40001)/.test(code) ? new DriverError(message, { outcome: 'failed' }) : error
 }
 
 export function connectPostgres(url: DatabaseUrl, address: DatabaseHost): DatabaseConnection {
-  const { sslmode = 'prefer', options } = url.parameters
+  const { options } = url.parameters
+  const { mode = 'allow' } = url.tls
   const user = url.user || 'postgres'
   const login = { ...address, user, password: () => url.password, database: url.path || user, options }
   let client: Client
@@ -72,16 +109,19 @@ export function connectPostgres(url: DatabaseUrl, address: DatabaseHost): Databa
   }
   async function open(usesTls: boolean): Promise<void> {
     // Pipelining lets operations share a connection while the pool grows, instead of waiting for a handshake.
-    client = new Client({ ...login, pipeline: true, ssl: usesTls && { rejectUnauthorized: false } })
+    client = new Client({ ...login, pipeline: true, ssl: usesTls && tlsOptions(url.tls, address.host) })
     client.on('error', () => {})
     try {
       await client.connect()
       client.on('error', close)
     } catch (error) {
       client.connection.stream.destroy()
-      // Trying TLS second saves a round trip. 28000 means that pg_hba.conf has no entry for this kind of connection.
-      if (usesTls || isClosed || sslmode === 'disable' || (error as DatabaseError).code !== '28000') rethrow(error)
-      await open(true).catch((second: unknown) => rethrow(second instanceof DriverError ? second : error))
+      // 28000 means that pg_hba.conf has no entry for this kind of connection.
+      const isWrongKind = (error as DatabaseError).code === '28000' || /support SSL|SSL required/.test(String(error))
+      if (isClosed || !isWrongKind || mode !== (usesTls ? 'prefer' : 'allow')) rethrow(error)
+      await open(!usesTls).catch((second: unknown) =>
+        rethrow(usesTls || second instanceof DriverError ? second : error),
+      )
     }
   }
   const execute = (attempt: Attempt, text: string, values: unknown[] = []) =>
@@ -91,9 +131,13 @@ export function connectPostgres(url: DatabaseUrl, address: DatabaseHost): Databa
     const { rows, fields } = await execute(...statement)
     return rows.map(([key, value]) => (fields[1]?.name === 'value' ? [String(key), String(value)] : [String(key)]))
   }
+  async function acknowledge(...statement: Parameters<typeof execute>): Promise<Result> {
+    const [[node] = []] = await run(...statement)
+    return { outcome: 'ok', node: node as string | null }
+  }
 
   return {
-    open: () => open(sslmode === 'require'),
+    open: () => open(mode !== 'disable' && mode !== 'allow'),
     async status(attempt) {
       const [[isStandby, isWritable, isStreaming] = []] = await run(attempt, statusQuery)
       const problem = isStandby && !isStreaming ? 'not streaming from the primary' : null
@@ -103,12 +147,29 @@ export function connectPostgres(url: DatabaseUrl, address: DatabaseHost): Databa
       const [[address, standbys] = []] = await run(attempt, peersQuery)
       return { address, standbys } as Peers
     },
-    setup: async (attempt) => void (await run(attempt, createTables)),
-    async add(key, value, attempt) {
-      const [[node] = []] = await run(attempt, insert, [key, value])
-      return { outcome: 'ok', node: node as string | null }
+    async setup(attempt, prefix) {
+      if (prefix === undefined) return void (await run(attempt, exclusively(createTables)))
+      for (const table of Object.keys(tables))
+        for (const [mark] of await run(attempt, `SELECT ${markOf(table)} WHERE to_regclass('${table}') IS NOT NULL`))
+          requireOwnership(`table ${table}`, mark)
+      const claims = Object.keys(tables).map((table) => claimTable(table, prefix))
+      await run(attempt, exclusively([...createTables, ...claims]))
     },
-    find: (keys, attempt) => select(attempt, 'SELECT key, value FROM firedrill_set WHERE key = ANY($1)', [keys]),
+    async teardown(attempt, prefix) {
+      await run(attempt, exclusively(Object.keys(tables).map((table) => releaseTable(table, prefix))))
+    },
+    ping: (attempt) => acknowledge(attempt, `SELECT ${nodeName}`),
+    add: (key, value, attempt) => acknowledge(attempt, insert, [key, value]),
+    async find(keys, attempt) {
+      try {
+        return await select(attempt, 'SELECT key, value FROM firedrill_set WHERE key = ANY($1)', [keys])
+      } catch (error) {
+        if (!(error instanceof DriverError)) throw error
+        // A table that this account can no longer see is unreadable, not lost.
+        if ((await run(attempt, `SELECT FROM pg_class WHERE relname = 'firedrill_set'`)).length > 0) throw error
+        return []
+      }
+    },
     items: (key) => itemsOf(run, key),
     query: (text, attempt) => select(attempt, text),
     isClosed: () => isClosed,

@@ -1,19 +1,23 @@
 // Connections for `redis:` and `redis+sentinel:` URLs. Keys have the prefix `firedrill:`. Items are fields of a hash.
 import { Redis } from 'ioredis'
 import type { DatabaseHost, DatabaseUrl } from '#protocol/database-url.ts'
+import { requiresTls } from '#protocol/tls-settings.ts'
 import type { Attempt } from './attempt.ts'
 import type { DatabaseConnection } from './database.ts'
 import { DriverError, type Row } from './driver.ts'
 import type { Items } from './items.ts'
+import { missingGrant, rejectedLogin } from './ownership.ts'
+import { tlsOptions } from './tls.ts'
 
 interface RedisConnection extends DatabaseConnection {
   call<Reply>(attempt: Attempt, ...command: string[]): Promise<Reply>
 }
 
 /** Redis sends these errors instead of executing a command. */
-function rethrow(error: Error): never {
-  const { message } = error
-  if (/^(NOAUTH|NOPERM) /.test(message)) throw new DriverError(message, { outcome: 'failed', cause: 'credentials' })
+function rethrow(error: Error & { command?: { name: string } }): never {
+  const { message, command } = error
+  if (message.startsWith('NOAUTH ')) throw rejectedLogin('the server rejected the login (NOAUTH)')
+  if (message.startsWith('NOPERM ')) throw missingGrant(message, `+${command?.name.toLowerCase()} ~firedrill:*`)
   const isRefused = /^(READONLY|NOREPLICAS|MASTERDOWN|LOADING|BUSY|OOM|MISCONF|MOVED) /.test(message)
   throw isRefused ? new DriverError(message, { outcome: 'failed' }) : error
 }
@@ -49,6 +53,7 @@ function itemsOf(redis: Redis, key: string, nodeOf: () => string | null): Items 
 export function connectRedis(url: DatabaseUrl, address: DatabaseHost): RedisConnection {
   const redis = new Redis({
     ...address,
+    tls: requiresTls(url.tls) ? tlsOptions(url.tls, address.host) : undefined,
     protocol: 2,
     lazyConnect: true,
     enableOfflineQueue: false,
@@ -61,7 +66,7 @@ export function connectRedis(url: DatabaseUrl, address: DatabaseHost): RedisConn
   let socketError: Error | undefined
   redis.on('error', (error: Error) => (socketError = error))
   const call = <Reply>(attempt: Attempt, name = '', ...rest: string[]): Promise<Reply> =>
-    attempt.send(() => redis.call(name, rest) as Promise<Reply>).catch(rethrow)
+    attempt.send(() => redis.call(name, rest) as Promise<Reply>).catch((error: Error) => rethrow(socketError ?? error))
   // A host of a redis: URL may be a proxy, so the server is asked for its address.
   let node = url.scheme === 'redis' ? null : `${address.host}:${address.port}`
   /** Requires Redis 6.2. Servers behind local proxies would all report the loopback address. */
@@ -69,6 +74,8 @@ export function connectRedis(url: DatabaseUrl, address: DatabaseHost): RedisConn
     const info = await redis.call('CLIENT', 'INFO').catch(() => '')
     node = / laddr=(?!127\.)([\d.]+:\d+) /.exec(String(info))?.[1] ?? null
   }
+  const scan = (attempt: Attempt, cursor: string, prefix: string) =>
+    call<[cursor: string, keys: string[]]>(attempt, 'SCAN', cursor, 'MATCH', `firedrill:${prefix}*`, 'COUNT', '1000')
 
   return {
     call,
@@ -87,6 +94,21 @@ export function connectRedis(url: DatabaseUrl, address: DatabaseHost): RedisConn
       const replicas = Number(/connected_slaves:(\d+)/.exec(info)?.[1] ?? 0)
       return { role: isPrimary ? 'primary' : 'standby', problem, replicas, acceptsWrites: isPrimary }
     },
+    async setup(attempt, prefix) {
+      if (prefix === undefined) return
+      // Tests the grants for the teardown before anything is written.
+      await scan(attempt, '0', prefix)
+      await call(attempt, 'DEL', `firedrill:${prefix}`)
+    },
+    async teardown(attempt, prefix) {
+      let cursor = '0'
+      do {
+        const [next, keys] = await scan(attempt, cursor, prefix)
+        if (keys.length > 0) await call(attempt, 'DEL', ...keys)
+        cursor = next
+      } while (cursor !== '0')
+    },
+    ping: (attempt) => call(attempt, 'MGET', 'firedrill:probe').then(() => ({ outcome: 'ok', node })),
     async add(key, value, attempt) {
       await call(attempt, 'SET', `firedrill:${key}`, String(value))
       return { outcome: 'ok', node }
