@@ -228,6 +228,7 @@ export const incidentCauses = [
   'http',
   ...trafficKinds,
   'heal',
+  'outage',
   'during',
   'outside',
   'unexplained',
@@ -294,7 +295,7 @@ export type AreaCollection = z.infer<typeof areaCollection>
  */
 export const stall = z.object({
   part: z.enum(['harness', 'wan', 'machine']),
-  kind: z.enum(['stall', 'suspend', 'clock-step']),
+  kind: z.enum(['stall', 'suspend', 'clock-step', 'offline']),
   fromNs: z.string(),
   toNs: z.string(),
   ms: z.number(),

@@ -28,6 +28,8 @@ export const loadPlan = z.strictObject({
   rate: areaRate,
   /** The rate starts at `from` and changes linearly for `over` ms. */
   ramp: z.strictObject({ from: areaRate, over: z.number().positive() }).optional(),
+  /** Space the arrivals evenly, which bounds the time until an outage is noticed. */
+  isEven: z.boolean().optional(),
   /** Fraction of operations that are reads, 0..1. */
   reads: fraction,
   /** Monotonic time. A start more than 2 s in the past is rejected with 400. */

@@ -491,6 +491,8 @@ export type RunbookFile = Omit<z.infer<typeof runbookFile>, 'topology'>
 /** A runbook that leaves nothing for the loader to fill in or unroll. */
 export const runbook = runbookFile.omit({ stacks: true }).extend({
   objectives: objectives.default({}),
+  /** Set by `watch`: operations are evenly spaced, and outages are expected without a step that causes them. */
+  isWatch: z.literal(true).optional(),
   genericObjectives: z.array(z.string()).readonly().optional(),
   'steady-state-hypothesis': hypothesis,
   method: stepList(step),

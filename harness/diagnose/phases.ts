@@ -44,7 +44,7 @@ function patternBoundaries(outage: Outage): readonly Boundary[] {
 function interventions(outage: Outage): readonly Boundary[] {
   const { context, incident, t0Ms, durationMs, stuckUntilMs, hasEnded, newPrimary } = outage
   const ends = context.causes
-    .filter(({ kind, refused }) => kind !== 'fault' && kind !== 'outside' && !refused)
+    .filter(({ kind, refused }) => !['fault', 'outside', 'outage'].includes(kind) && !refused)
     .map((command) => ({ name: 'wait for command', atMs: command.t0Ms - t0Ms, text: command.title }))
     .filter(({ atMs }) => atMs > 0 && atMs < (newPrimary?.atMs ?? 0))
   for (const step of restoreSteps(context.record)) {

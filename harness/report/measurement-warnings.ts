@@ -118,6 +118,7 @@ export function describeContainerExits(journal: Journal): readonly { text: strin
 function describeStall({ part, kind }: Stall): string {
   const name = part === 'wan' ? 'WAN' : part
   if (kind === 'stall') return part === 'wan' ? `${name} did not respond for` : `${name} stalled for`
+  if (kind === 'offline') return `${name} lost its network for`
   return kind === 'suspend' ? `${name} was suspended for` : `${name} had its wall clock moved by`
 }
 

@@ -8,6 +8,7 @@ export interface Cause {
   readonly cause:
     | 'fault'
     | 'outside'
+    | 'outage'
     | 'switchover'
     | 'failover'
     | 'failback'

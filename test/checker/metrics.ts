@@ -33,6 +33,7 @@ import {
 } from './loss.ts'
 import { upperBoundOf, windowsOf } from './loss-windows.ts'
 import { isExcluded, isolationsOf } from './isolation.ts'
+import { watchCauses } from './outages.ts'
 import { thresholdsOf } from './restored.ts'
 import { isIntendedIn, restartPeriods } from './restarts.ts'
 
@@ -114,7 +115,9 @@ export function indexDrill(files: DrillFiles): Drill {
   const lostIds = new Set(lost.map((ack) => nameOf(ack, files)))
   const relevant = (all: readonly Op[]): readonly Op[] =>
     all.filter(({ isStale, key }) => !isStale || !lostIds.has(key))
-  const causes = causesOf(files, load.to, relevant(operations))
+  const causes = record.runbook.isWatch
+    ? watchCauses(files, load.to, relevant(operations), lost)
+    : causesOf(files, load.to, relevant(operations))
   const voided = new Set<Op>(voidWrites(attribute(files, lost, acks, causes), causes))
   for (const ack of acksInRestorePeriods(record, acks, causes)) voided.add(ack)
   const asService = (op: Op): Op => (voided.has(op) ? { ...op, outcome: 'unknown', isVoid: true } : op)

@@ -5,7 +5,7 @@ import type { Span } from '#protocol/nanoseconds.ts'
 import { type ClientOperation, outcomeTimeMs } from '../history/operations.ts'
 import { firstAbove } from '../sorted.ts'
 import type { Starvation } from '../uncertainty/starvation.ts'
-import { type Cause, healAftermathMs } from './causes.ts'
+import { type Cause, healAftermathMs, observedCause } from './causes.ts'
 import { type FaultEnd, faultEnds, type FaultSpan, faultSpans } from '../history/fault-spans.ts'
 import type { MeasurementContext } from './context.ts'
 import { type ObservedIncident, observeIncident } from './recovery.ts'
@@ -246,20 +246,8 @@ function causeOf(fromMs: number, areas: ReadonlySet<Area>, isFromStart: boolean,
             `while ${during.fault.id} was active`,
           ] as const)
         : (['unexplained', 'unexplained', 'without a fault or an operator command'] as const)
-  return {
-    id,
-    kind,
-    title: isFromStart
-      ? `service was down from the start of the load (${where})`
-      : `service went down ${why} (${where})`,
-    t0Ns: originNs + BigInt(Math.round(fromMs * 1e6)),
-    t0Ms: fromMs,
-    lastMs: fromMs,
-    widthMs: 0,
-    refused: false,
-    endMs: fromMs,
-    isolatedAreas: [],
-  }
+  const problem = isFromStart ? 'service was down from the start of the load' : `service went down ${why}`
+  return observedCause(originNs, fromMs, { id, kind, title: `${problem} (${where})` })
 }
 
 /** Turns breakdowns into incidents, merging those that overlap or that start before recovery from the previous one. */

@@ -10,6 +10,7 @@ import type { History } from '../history/history.ts'
 import { isBadOperation, outcomeTimeMs } from '../history/operations.ts'
 import type { DrillRecord, ExecutedStep } from '../record.ts'
 import { faultEnds, faultSpans } from '../history/fault-spans.ts'
+import { findOutages } from './found-outages.ts'
 
 /** Recovery work continues for this long after a heal: containers start and replicas catch up. */
 export const healAftermathMs = 30_000
@@ -135,6 +136,12 @@ function scriptCauses({ record, operations }: History, others: readonly Cause[])
   return noticed.length + others.length === 0 ? scripts.slice(0, 1) : noticed
 }
 
+/** The cause of an incident that only the clients' operations show. */
+export function observedCause(originNs: bigint, t0Ms: number, names: Pick<Cause, 'id' | 'kind' | 'title'>): Cause {
+  const t0Ns = originNs + BigInt(Math.round(t0Ms * 1e6))
+  return { ...names, t0Ns, t0Ms, lastMs: t0Ms, widthMs: 0, refused: false, endMs: t0Ms, isolatedAreas: [] }
+}
+
 /** Makes duplicate IDs unique by appending a number, as in `failback-2`. */
 export function withUniqueIds<Named extends { readonly id: string }>(all: readonly Named[]): readonly Named[] {
   const taken = new Set<string>()
@@ -150,6 +157,9 @@ export function withUniqueIds<Named extends { readonly id: string }>(all: readon
 export function causesOf(history: History): readonly Cause[] {
   const { record, load } = history
   const certain = [...faultCauses(record), ...stepCauses(record, (step) => !isScript(step))]
+  if (record.runbook.isWatch)
+    for (const { fromMs, toMs, title } of findOutages(history))
+      certain.push({ ...observedCause(record.originNs, fromMs, { id: 'outage', kind: 'outage', title }), endMs: toMs })
   // Clients cannot observe a cause that starts after the load ends.
   const all = [...certain, ...scriptCauses(history, certain)].filter(({ t0Ms }) => t0Ms < load.toMs)
   return withUniqueIds(all.toSorted((left, right) => left.t0Ms - right.t0Ms))

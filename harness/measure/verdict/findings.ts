@@ -10,6 +10,7 @@ import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
 import { countsTowardsRto, formatTiming } from './evaluate-objective.ts'
 import { areasAbove, errorRateOf, formatErrorRate } from '../metrics/error-rate.ts'
 import { failoverOf, restoreSteps } from '../incidents/causes.ts'
+import { describeOutages } from './watch.ts'
 
 const reusedWorld = 'An earlier drill changed this world, which may have affected the verdict. Repeat with --recreate.'
 
@@ -129,7 +130,7 @@ export function findingsOf(metrics: DrillMetrics, objectives: readonly Objective
   const messages: Record<Finding['kind'], readonly string[]> = {
     'lost-writes': [...toleratedLosses(metrics, objectives), ...changesByHeal(metrics)],
     'two-primaries': describeRivalPrimaries(context),
-    availability: availabilityFindings(metrics),
+    availability: [...availabilityFindings(metrics), ...describeOutages(context)],
     'small-sample': smallSamples(metrics),
     'reused-world': context.record.hadLeftoverState === true ? [reusedWorld] : [],
     'not-covered': [

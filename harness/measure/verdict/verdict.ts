@@ -29,6 +29,7 @@ import { Reasons } from './reasons.ts'
 import { sampleChecks } from './sample-checks.ts'
 import { appRecovery } from './app-recovery.ts'
 import { checkDataOnDisks } from './unsynced-data.ts'
+import { checkObservedThroughout, checkOutageObserved } from './watch.ts'
 
 function checkNoSplitBrain({ context, split }: DrillMetrics): readonly Check[] {
   if (split === null) return []
@@ -51,6 +52,8 @@ function checksOf(metrics: AnalyzedMetrics): Check[] {
       reason: `${account.operations.length} operations, ${acks.length} acked writes`,
     },
     ...checkCredentials(record),
+    ...checkOutageObserved(context),
+    ...checkObservedThroughout(context),
     checkLoadAsPlanned(account),
     checkNoDuplicateOperations(account),
     ...checkNoSplitBrain(metrics),

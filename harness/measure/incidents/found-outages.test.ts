@@ -1,0 +1,120 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { Journal, Stall } from '#protocol/journal.ts'
+import { areaName } from '#protocol/sites.ts'
+import { createRandom } from '#runtime/random.ts'
+import { toDrillFiles } from '#test/checker/as-files.ts'
+import { differences, type JournalFile } from '#test/checker/journal-metrics.ts'
+import { computeCheckerMetrics } from '#test/checker/metrics.ts'
+import { ns, recordOf } from '#test/fixtures/histories.ts'
+import { measure } from '#test/fixtures/measure.ts'
+import { plainTopology } from '#test/fixtures/plain-stack.ts'
+import type { ClientOperation } from '../history/operations.ts'
+
+type Period = readonly [state: 'down' | 'hung' | 'lost', fromS: number, toS: number]
+const area = areaName.parse(plainTopology.regions[0])
+
+/** Measures 80 s of 20 writes per second, and compares the journal with the independent checker's results. */
+function watch(periods: readonly Period[], stalls: readonly Stall[] = []): Journal {
+  const keys = new Set<string>()
+  const operations = Array.from({ length: 1600 }, (_, seq): ClientOperation => {
+    const [sentMs, key] = [seq * 50, `key-${seq}`]
+    const [state, , toS = 0] = periods.find(([, from, to]) => sentMs >= from * 1000 && sentMs < to * 1000) ?? []
+    if (state !== 'down' && state !== 'lost') keys.add(key)
+    const times = { intendedMs: sentMs, sentMs, doneMs: (state === 'hung' ? toS * 1000 : sentMs) + 5 }
+    return {
+      area,
+      kind: 'write',
+      key,
+      ...times,
+      outcome: state === 'down' ? 'failed' : 'ok',
+      id: null,
+      epoch: null,
+      node: 'db',
+    }
+  })
+  const load = { from: [area], rate: '20/s', reads: 0 }
+  const base = recordOf([[0, { hold: '80s' }]], operations, { objectives: { rto: '10s', rpo: '0s' }, load })
+  const record = {
+    ...base,
+    runbook: { ...base.runbook, topology: plainTopology, isWatch: true as const },
+    epochBefore: null,
+    samples: [],
+    stalls,
+    finalReads: { primary: { keys }, derived: {} },
+  }
+  const journal = measure(record)
+  const file = JSON.parse(JSON.stringify(journal)) as JournalFile
+  assert.deepEqual(differences(computeCheckerMetrics(toDrillFiles(record)), file), [], JSON.stringify(periods))
+  return journal
+}
+
+const incidentsOf = ({ incidents }: Journal) =>
+  incidents.map(({ t0, restoredMs, rpo }) => [Number(t0.ns) / 1e9, restoredMs, rpo['database']?.lostCount])
+
+test('each outage of a watch is measured from its first failed operation, with its own loss', () => {
+  const journal = watch([
+    ['down', 1, 4],
+    ['lost', 12, 14],
+    ['down', 14, 19],
+  ])
+  assert.deepEqual(incidentsOf(journal), [
+    [1, 3005, 0],
+    [14, 5005, 40],
+  ])
+  assert.equal(journal.verdict, 'fail')
+  assert.match(journal.findings.map(({ message }) => message).join(), /Only db acknowledged.*less than 30 s apart/)
+})
+
+test('a hang without an error is an outage until the first ack', () => {
+  const journal = watch([['hung', 10, 12]])
+  assert.deepEqual([journal.verdict, incidentsOf(journal)], ['pass', [[10, 2005, 0]]])
+})
+
+test('a brief return of service does not divide an outage, nor do acks that are lost', () => {
+  for (const second of [
+    ['down', 20, 26],
+    ['lost', 16, 26],
+  ] as const)
+    assert.equal(watch([['down', 10, 16], second]).objectives[0]?.status, 'missed')
+})
+
+test('an outage that has not ended fails', () => {
+  const { verdict, rto } = watch([['down', 75, 80]])
+  assert.deepEqual([verdict, rto.ongoingOutageMs], ['fail', 4950])
+})
+
+test('a loss without an outage is an incident of its own', () => {
+  const journal = watch([
+    ['down', 5, 6],
+    ['lost', 50, 52],
+  ])
+  assert.deepEqual([journal.verdict, incidentsOf(journal)[1]], ['fail', [51.955, 0, 40]])
+})
+
+test('a watch without an outage earns no pass, even after a single error', () => {
+  const { verdict, incidents, checks } = watch([['down', 10, 10.05]])
+  assert.deepEqual([verdict, incidents], ['unknown', []])
+  assert.ok(checks.some(({ name }) => name === 'outage observed'))
+})
+
+test('a watch is unknown if its machine slept or was offline', () => {
+  const sleep: Stall = { part: 'machine', kind: 'suspend', fromNs: ns(60_000), toNs: ns(60_100), ms: 600_000 }
+  assert.equal(watch([['down', 10, 12]], [sleep]).verdict, 'unknown')
+  for (const toS of [40, 80]) {
+    const offline: Stall = { part: 'machine', kind: 'offline', fromNs: ns(10_000), toNs: ns(toS * 1000), ms: 30_000 }
+    const { verdict, rto } = watch([['down', 10, toS]], [offline])
+    assert.deepEqual([verdict, rto.restoredMs], ['unknown', null])
+  }
+})
+
+test('the independent checker agrees on random watches', () => {
+  const random = createRandom(1, 0)
+  for (let run = 0; run < 10; run += 1)
+    watch(
+      (['down', 'hung', 'lost', 'down'] as const).map((state) => {
+        const fromS = Math.floor(random() * 78)
+        return [state, fromS, fromS + Math.ceil(random() ** 2 * 64) / 8]
+      }),
+    )
+})

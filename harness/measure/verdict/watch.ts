@@ -1,0 +1,35 @@
+// The checks and findings of a measurement from the user's machine, which neither controls the system nor its own network.
+import type { Check } from '#protocol/journal.ts'
+import { formatMs } from '#protocol/values.ts'
+import type { MeasurementContext } from '../incidents/context.ts'
+import { stableRecoveryMs } from '../incidents/service.ts'
+
+/** A shorter pause of the load client only widens the bounds of a time. */
+const maxPauseMs = 1000
+
+export function checkOutageObserved({ record, causes }: MeasurementContext): readonly Check[] {
+  if (!record.runbook.isWatch || causes.length > 0) return []
+  const reason = 'clients noticed no outage, so there is no recovery to judge; fail over while the watch runs'
+  return [{ name: 'outage observed', kind: 'validity', status: 'unknown', reason }]
+}
+
+/** An external system keeps running while this machine does not, so a whole outage can go unnoticed. */
+export function checkObservedThroughout({ record, stalled, account, load }: MeasurementContext): readonly Check[] {
+  if (!record.runbook.isWatch) return []
+  const pauses = [...account.areas.values()].flatMap(({ holes }) => holes)
+  const blind = [...stalled, ...pauses].find(({ fromMs, toMs }) => toMs - fromMs > maxPauseMs)
+  if (blind === undefined) return []
+  const reason = `this machine was asleep, stalled or offline for ${formatMs(blind.toMs - blind.fromMs)}, from ${formatMs(blind.fromMs - load.fromMs)} into the load`
+  return [{ name: 'observed throughout', kind: 'validity', status: 'unknown', reason }]
+}
+
+export function describeOutages({ record, causes, acks }: MeasurementContext): readonly string[] {
+  if (!record.runbook.isWatch || causes.length === 0) return []
+  const messages: string[] = []
+  const [server, ...others] = new Set(acks.map(({ node }) => node))
+  if (server && others.length === 0)
+    messages.push(`Only ${server} acknowledged writes, so no change of the primary was observed.`)
+  if (causes.some(({ t0Ms }, index) => t0Ms - (causes[index - 1]?.endMs ?? -Infinity) < stableRecoveryMs))
+    messages.push('Some outages were less than 30 s apart. If one failover caused them, its RTO spans them all.')
+  return messages
+}
