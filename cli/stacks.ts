@@ -1,6 +1,7 @@
 // Registers the stacks. Every entry point imports this module first, and so does a test that needs a stack.
 import { registerStack } from '#harness/registry.ts'
 import { composeStack } from '#stacks/compose/stack.ts'
+import { externalStack } from '#stacks/external/stack.ts'
 import { plugins } from './plugins.ts'
 
-for (const stack of [...plugins, composeStack]) registerStack(stack)
+for (const stack of [...plugins, composeStack, externalStack]) registerStack(stack)

@@ -1,6 +1,7 @@
 // Everything that the harness knows about a system under test. `cli/stacks.ts` registers the implementations.
 import type { Command, Option } from 'commander'
 import type { z } from 'zod'
+import type { DriverSettings } from '#protocol/driver.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { ActionSpec, RunbookDefaults } from '#protocol/runbook.ts'
 import type { Region, Site } from '#protocol/sites.ts'
@@ -31,6 +32,8 @@ export interface TopologyDraft {
 interface LoadedTopology<T> {
   readonly topology: T
   readonly secrets: readonly string[]
+  /** For a topology with `external`. Contains passwords. */
+  readonly driver?: DriverSettings
   /** Lines for a dry run about the stack's access to this machine's files and the internet. */
   describeAccess(): readonly string[]
 }

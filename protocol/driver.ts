@@ -35,6 +35,11 @@ export const driverSettings = z.discriminatedUnion('kind', [
 ])
 export type DriverSettings = z.infer<typeof driverSettings>
 
+export function databaseUrlOf(driver: DriverSettings): string | undefined {
+  if (driver.kind === 'url') return driver.url
+  return 'verify' in driver ? driver.verify?.url : undefined
+}
+
 /** Each connection to this loopback port starts the driver command, with the socket as its standard input and output. */
 export const driverCommandPort = 9100
 
@@ -104,6 +109,10 @@ export const verifyReply = z.object({
   written: writtenKey.optional(),
 })
 export type VerifyProblem = NonNullable<z.infer<typeof verifyReply>['problem']>
+
+/** POST /teardown removes the data of the driver's `run`. `problem` explains why some may remain. */
+export const teardownReply = z.object({ problem: z.string().nullable() })
+export const teardownTimeoutMs = 120_000
 
 /** POST /trial runs the test of POST /verify with other settings. Each exchange is a request and its response. */
 export const trialRequest = clientSettings.pick({ driver: true, secrets: true })

@@ -1,5 +1,6 @@
 // The part of a topology that every stack has. A stack extends it with its own settings.
 import { z } from 'zod'
+import { type ExternalSystem, externalSystem } from './external.ts'
 import { type hostSettings, type SwarmPlacement, swarmPlacement } from './hosts.ts'
 import { type Layout, layoutSchema } from './layout.ts'
 import { type DiagnosisSettings, diagnosisSettings } from './log-patterns.ts'
@@ -23,6 +24,8 @@ export type Topology = Layout &
     file?: string | undefined
     /** The `--set` options applied to that file, as `KEY[.path]=value`. */
     overrides?: readonly string[] | undefined
+    /** Set for a system that firedrill does not run. Its world has no containers and needs no Docker. */
+    external?: ExternalSystem | undefined
     /** Only in the topology of an existing world that has remote hosts. It is not a setting. */
     swarm?: SwarmPlacement | undefined
   }>
@@ -36,6 +39,7 @@ export const storedTopology = z.looseObject({
   stack: z.string(),
   home: regionName,
   diagnosis: diagnosisSettings.optional(),
+  external: externalSystem.optional(),
   swarm: swarmPlacement.optional(),
 })
 

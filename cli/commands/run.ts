@@ -21,6 +21,7 @@ import { RunbookInvalid } from '#harness/runbook/problems.ts'
 import { projectRunbooks } from '../project.ts'
 import { canPrompt, promptYesNo } from '../prompt.ts'
 import { readExistingTopology } from '../existing-topology.ts'
+import { drillExternal, type ExternalOptions } from '../external-run.ts'
 import { writeJunitError } from '../output-file.ts'
 import { outOption, requireWritableOut } from '../out-option.ts'
 import {
@@ -99,17 +100,19 @@ async function run(stated: readonly string[], options: RunOptions): Promise<void
   const interrupted = createInterruptSignal('rolling back and healing the injected faults')
   const doing = runbooks.length === 1 ? runbooks[0]?.name : `${runbooks.length} runbooks`
   requireWritableOut(options)
-  await using manager = await WorldManager.open({ ...options, interrupted, doing: `run ${doing}`, purpose: 'drill' })
+  const isExternal = runbooks.some(({ runbook }) => runbook.topology.external)
+  const opening = { ...options, interrupted, doing: `run ${doing}`, purpose: 'drill' } as const
+  await using manager = isExternal ? null : await WorldManager.open(opening)
   // If Docker had to be started, an existing world only becomes visible now.
   const started = present === null ? await findInheritedTopology(options) : null
   if (started !== null) runbooks = await loadAll(names, options, started)
   if (options.all !== true && names.length === 1 && runbooks[0] !== undefined)
-    return printResult(await drillIn(manager, runbooks[0], options), options)
+    return printResult(await drillIn(manager, runbooks[0], opening), options)
   const outcomes = await runGameDay({
     runbooks: groupByTopology(runbooks),
-    signal: manager.signal,
+    signal: manager?.signal ?? interrupted,
     drill: async (loaded) => {
-      const result = await drillIn(manager, loaded, options)
+      const result = await drillIn(manager, loaded, opening)
       if (options.verbose === true && options.json !== true)
         print((await reportDrill(options.out, result.folder)).screen)
       return result
@@ -121,7 +124,7 @@ async function run(stated: readonly string[], options: RunOptions): Promise<void
   if (options.junit !== undefined) await writeFile(options.junit, renderGameDayJunit(outcomes))
   const journals = outcomes.flatMap(({ result }) => (result === null ? [] : [result.journal]))
   print(options.json === true ? JSON.stringify(journals, null, 2) : renderSummary(outcomes))
-  printNotice(stillRunningHint(options.world))
+  if (!isExternal) printNotice(stillRunningHint(options.world))
   process.exitCode = worstExitCode(outcomes)
 }
 
@@ -182,10 +185,17 @@ async function listCompatibleRunbooks(selection: TopologySelection): Promise<rea
   return names
 }
 
-async function drillIn(manager: WorldManager, loaded: LoadedRunbook, options: RunOptions): Promise<DrillResult> {
+/** @param manager null for an external system */
+async function drillIn(
+  manager: WorldManager | null,
+  loaded: LoadedRunbook,
+  options: RunOptions & ExternalOptions,
+): Promise<DrillResult> {
   const seed = options.seed ?? Math.floor(Math.random() * 2 ** 31)
   const command = commandOf(loaded, options, seed)
-  const result = await manager.drill({ loaded, seed, command, drillsFolder: options.out, approve: approver(options) })
+  const drill = { loaded, seed, command, drillsFolder: options.out, approve: approver(options) }
+  if (manager === null) return drillExternal(drill, options)
+  const result = await manager.drill(drill)
   if (await manager.isDueForRecreation())
     printNotice(`the next drill will recreate world ${options.world} and delete its data, to start from the same state`)
   return result
@@ -222,7 +232,7 @@ function cleanupHints(journal: Journal): readonly string[] {
     ...(away.length === 0
       ? []
       : [`${away.join(', ')}; once all replicas are streaming, run ./firedrill failback${where}`]),
-    stillRunningHint(world),
+    ...(journal.topology.external ? [] : [stillRunningHint(world)]),
   ]
 }
 

@@ -29,6 +29,7 @@ function leavesState(runbook: Runbook): boolean {
 
 /** Call before the first step, in case the drill is killed. @returns whether an earlier drill has left state */
 export async function recordLeftoverState(world: RunningWorld, runbook: Runbook): Promise<boolean> {
+  if (world.topology.external) return false
   const hadState = await hasFile(world, leftoverFile)
   if (leavesState(runbook)) await world.writeFile(wan, leftoverFile, '')
   return hadState

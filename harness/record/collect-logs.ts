@@ -40,6 +40,7 @@ export async function collectLogs(
   scope: LogScope,
   signal = AbortSignal.timeout(timeoutMs),
 ): Promise<Pick<SharedRecord, 'logs' | 'logSources'>> {
+  if (scope.world.topology.external) return { logs: [], logSources: [] }
   const services = listServices(scope.world.topology).filter(({ kind }) => kind !== 'pod' && kind !== 'disks')
   const results = await Promise.all(
     [{ ...wanTarget, kind: 'wan' }, ...services].map(async (target) => {

@@ -7,7 +7,7 @@ const kinds = [
   { name: 'runbook', keys: ['method', 'title'], usage: 'To run it, type: ./firedrill run' },
   {
     name: 'topology',
-    keys: ['compose', 'regions', 'stack', 'pattern'],
+    keys: ['compose', 'external', 'regions', 'stack', 'pattern'],
     usage: 'To use it, type: ./firedrill run RUNBOOK --topology',
   },
   {

@@ -1,6 +1,7 @@
 // Loads and validates a topology file together with the compose files that it names. Needs no Docker daemon.
 import { existsSync } from 'node:fs'
 import { basename, dirname, parse, resolve } from 'node:path'
+import type { z } from 'zod'
 import type { ClientSettings } from '#protocol/driver.ts'
 import { hostSettings } from '#protocol/hosts.ts'
 import { type Layout, regionAt, siteEntries, siteKeys } from '#protocol/layout.ts'
@@ -43,7 +44,7 @@ export interface Definition {
 }
 
 /** Generous enough for Patroni's default timers, with which a failover takes up to 45 s. Milliseconds. */
-const defaults: RunbookDefaults = {
+export const defaults: RunbookDefaults = {
   objectives: { rto: 120_000 },
   genericObjectives: ['rto'],
   'steady-state-hypothesis': { 'success-rate': 0.99, p99: 2500 },
@@ -66,7 +67,7 @@ export async function loadDefinition(
 ): Promise<Definition> {
   const file = await readSourceFile(displayPath(resolve(path)), overrides)
   refuseOpenValues(file)
-  const stated = parseSettings(file)
+  const stated = parseSettings(file, topologySchema((file.data as { readonly workload?: unknown } | null)?.workload))
   const compose = stated.compose.map((each) => resolve(dirname(file.path), each))
   for (const each of compose)
     if (!existsSync(each))
@@ -139,7 +140,7 @@ function withResources(instance: Instance, outline: Outline): Instance {
   return { ...instance, reserved: cpus === undefined || memoryBytes === undefined ? null : { cpus, memoryBytes } }
 }
 
-function checkOverrides(file: SourceFile, variables: readonly string[], secrets: readonly string[]): void {
+export function checkOverrides(file: SourceFile, variables: readonly string[], secrets: readonly string[]): void {
   for (const { path, text, settings } of file.overrides) {
     const [key, name = ''] = path
     if (findSecrets(settings).length > 0 || secrets.some((secret) => text.includes(secret)))
@@ -148,7 +149,7 @@ function checkOverrides(file: SourceFile, variables: readonly string[], secrets:
         path,
         'the value contains a password or a value from an env file, which would be stored in the journal. Export it as a variable, or put it in the topology file.',
       )
-    if (key === 'environment' && !variables.includes(name))
+    if (key === 'environment' && typeof settings[key] === 'object' && !variables.includes(name))
       reject(
         file,
         path,
@@ -175,34 +176,30 @@ function refuseOpenValues(file: SourceFile): void {
   if (problems.length > 0) throw new RunbookInvalid(problems)
 }
 
-function parseSettings(file: SourceFile): TopologySettings {
-  const schema = topologySchema((file.data as { readonly workload?: unknown } | null)?.workload)
+export function parseSettings<Settings>(file: SourceFile, schema: z.ZodType<Settings>): Settings {
   const parsed = schema.safeParse(file.data)
   if (parsed.success) return parsed.data
   const problems = file.schemaProblems(schema).map((problem): Problem => {
     const mayQuotePassword =
-      problem.atKey !== true && ['workload', 'primary', 'database', 'environment'].includes(String(problem.path[0]))
+      problem.atKey !== true &&
+      ['external', 'workload', 'primary', 'database', 'environment'].includes(String(problem.path[0]))
     return mayQuotePassword ? { path: problem.path, message: problem.expected } : problem
   })
   throw new RunbookInvalid(problems.map((problem) => file.describe(problem)))
 }
 
 /** @param used receives each variable that was replaced */
-function expandVariables<Value>(
+export function expandVariables<Value>(
   file: SourceFile,
   settings: Value,
   variables: Variables,
   used: Record<string, string>,
+  remedy = `Export it, or set it under "environment" or in the compose file's .env file.`,
 ): Value {
   const budget = new ExpansionBudget()
   return mapStrings(settings, (text, path) =>
     interpolate(text, variables, (value, name, offset) => {
-      if (value === undefined)
-        reject(
-          file,
-          path,
-          `the variable ${name} is not set. Export it, or set it under "environment" or in the compose file's .env file.`,
-        )
+      if (value === undefined) reject(file, path, `the variable ${name} is not set. ${remedy}`)
       budget.add(file.path, value.length)
       used[name] = value
       const isInUserInfo = /^[a-z+]+:\/\/[^/]*$/.test(text.slice(0, offset)) && text.includes('@', offset)

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { memberUrl, parseDatabaseUrl } from '#protocol/database-url.ts'
-import { type DriverSettings, etcdLevels } from '#protocol/driver.ts'
+import { databaseUrlOf, type DriverSettings, etcdLevels } from '#protocol/driver.ts'
 import { splitUrl } from '#protocol/http-template.ts'
 import { areasOf, type Layout, mapSites, nearestRegion } from '#protocol/layout.ts'
 import type { Area, Region } from '#protocol/sites.ts'
@@ -104,11 +104,6 @@ function driverFor(context: Context, region: Region): DriverSettings {
     return { kind: 'command', workloads: workload.workloads, verify: workload.verify }
   }
   return httpDriverOf({ file, workload, requireHost: (host, path) => requireHost(context, host, path) })
-}
-
-function databaseUrlOf(driver: DriverSettings): string | undefined {
-  if (driver.kind === 'url') return driver.url
-  return 'verify' in driver ? driver.verify?.url : undefined
 }
 
 function kindOf({ services }: Outline, { source }: Instance): string | undefined {

@@ -4,6 +4,7 @@ import type { FastifyInstance } from 'fastify'
 import {
   type ClientSettings,
   finalReadRequest,
+  teardownTimeoutMs,
   trialRequest,
   verifyRequest,
   type WrittenKey,
@@ -69,11 +70,11 @@ export async function configuredClient(
   area: Area,
   clients: number,
   log: Log,
+  observer = createSecretRecorder(),
 ): Promise<ClientSetup> {
   const removeSecrets = redactor(settings.secrets)
   // Truncating first could leave part of a password.
   const redact = (text: string): string => removeSecrets(text).slice(0, maxMessageLength)
-  const observer = createSecretRecorder()
   const driver = await createDriver(settings.driver, clients, observer)
   const events = new EventLog('client', area, undefined, log)
   const roles = await createRoleMonitor(settings.members, redact)
@@ -108,6 +109,10 @@ export async function configuredClient(
       control.post('/verify', async ({ body }) => {
         const problem = await verify(expectShape(verifyRequest, body))
         return { problem: problem && { ...problem, message: redact(problem.message) }, written: testKey }
+      })
+      control.post('/teardown', async () => {
+        const problem = await driver.teardown?.(teardownTimeoutMs).catch((error: unknown) => redact(messageOf(error)))
+        return { problem: problem ?? null }
       })
       control.post('/trial', ({ body }) => {
         const request = expectShape(trialRequest, body)

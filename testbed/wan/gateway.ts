@@ -1,23 +1,19 @@
 // The gateway is the harness's out-of-band API: links, counters, ledger, locks and tunnels.
 import type { FastifyInstance } from 'fastify'
-import { z } from 'zod'
 import { type Layout, sitesOf } from '#protocol/layout.ts'
-import { ledgerEntry, type LinkChange, linkRequest, renewRequest } from '#protocol/wan.ts'
+import { type LinkChange, linkRequest } from '#protocol/wan.ts'
 import type { WanSnapshot } from '#protocol/wan-snapshot.ts'
-import { monotonicNs } from '#runtime/clock.ts'
 import { createControlListener, sameText } from '#runtime/control-listener.ts'
 import type { Log } from '#runtime/log.ts'
 import { expectShape, expectSite, MalformedRequest } from '#runtime/malformed.ts'
 import { addMetricsRoute } from '#runtime/metrics.ts'
 import { handleConnect } from './connect.ts'
-import type { Ledger } from './ledger.ts'
+import { addLedgerRoutes, byId, type Ledger } from './ledger.ts'
 import type { Links } from './links.ts'
 import { addLockRoutes } from './locks.ts'
 import { createWanMetrics } from './metrics.ts'
 import { readCpuTimes } from './cpu-times.ts'
 import type { WanExtension } from './extension.ts'
-
-const byId = z.object({ id: z.string().min(1) })
 
 export interface GatewayDependencies {
   readonly token: string
@@ -53,34 +49,6 @@ function addLinkRoutes(server: FastifyInstance, { links, layout }: GatewayDepend
   }))
 }
 
-function addLedgerRoutes(server: FastifyInstance, { ledger, links, extension }: GatewayDependencies): void {
-  server.get('/ledger', () => ledger.history())
-  server.put('/ledger/:id', (request) => {
-    const { id } = expectShape(byId, request.params)
-    const entry = expectShape(ledgerEntry, request.body)
-    if (entry.id !== id) throw new MalformedRequest(`field id: expected ${id} as in the path, found ${entry.id}`)
-    ledger.put(entry)
-    return entry
-  })
-  server.post('/ledger/:id/healing', (request) => {
-    ledger.markHealing(expectShape(byId, request.params).id)
-    return { entries: ledger.entries() }
-  })
-  server.post('/ledger/:id/renew', (request) => {
-    const { id } = expectShape(byId, request.params)
-    const { expiresInMs } = expectShape(renewRequest, request.body)
-    const renewed = ledger.renew(id, monotonicNs() + BigInt(Math.round(expiresInMs * 1e6)))
-    if (!renewed) return { renewed }
-    links.renew(id, expiresInMs)
-    extension?.renewFault(id, expiresInMs)
-    return { renewed }
-  })
-  server.delete('/ledger/:id', (request) => {
-    ledger.delete(expectShape(byId, request.params).id)
-    return { entries: ledger.entries() }
-  })
-}
-
 function snapshotOf({ links, ledger, extension }: GatewayDependencies): WanSnapshot {
   return {
     ...extension?.snapshot(),
@@ -104,10 +72,13 @@ export function createGateway(parts: GatewayDependencies): FastifyInstance {
   })
   addLinkRoutes(server, parts)
   server.get('/cpu-times', () => readCpuTimes())
-  addLedgerRoutes(server, parts)
+  const { links, ledger, extension } = parts
+  addLedgerRoutes(server, ledger, (id, expiresInMs) => {
+    links.renew(id, expiresInMs)
+    extension?.renewFault(id, expiresInMs)
+  })
   addLockRoutes(server, parts.locksFile)
   server.get('/snapshot', () => snapshotOf(parts))
-  const { links, ledger, extension } = parts
   const metrics = createWanMetrics({
     counters: () => links.counters(),
     links: () => links.state(),

@@ -1,11 +1,14 @@
 // The ledger of injected faults. The WAN stores it because a world outlives a drill. Changes are persisted synchronously.
+import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
 import { monotonicNs } from '#runtime/clock.ts'
-import { ledgerEntry, type LedgerEntry, type LedgerHistory } from '#protocol/wan.ts'
+import { ledgerEntry, type LedgerEntry, type LedgerHistory, renewRequest } from '#protocol/wan.ts'
+import { expectShape, MalformedRequest } from '#runtime/malformed.ts'
 import { readJson, writeDurably } from './durable.ts'
 
 /** Number of removed entries to remember, ample for a drill that polls once a second. */
 const maxPastEntries = 200
+export const byId = z.object({ id: z.string().min(1) })
 
 export class Ledger {
   readonly #file: string
@@ -56,4 +59,34 @@ export class Ledger {
     writeDurably(this.#file, JSON.stringify(entries))
     this.#entries = entries
   }
+}
+
+export function addLedgerRoutes(
+  server: FastifyInstance,
+  ledger: Ledger,
+  onRenewed?: (id: string, expiresInMs: number) => void,
+): void {
+  server.get('/ledger', () => ledger.history())
+  server.put('/ledger/:id', (request) => {
+    const { id } = expectShape(byId, request.params)
+    const entry = expectShape(ledgerEntry, request.body)
+    if (entry.id !== id) throw new MalformedRequest(`field id: expected ${id} as in the path, found ${entry.id}`)
+    ledger.put(entry)
+    return entry
+  })
+  server.post('/ledger/:id/healing', (request) => {
+    ledger.markHealing(expectShape(byId, request.params).id)
+    return { entries: ledger.entries() }
+  })
+  server.post('/ledger/:id/renew', (request) => {
+    const { id } = expectShape(byId, request.params)
+    const { expiresInMs } = expectShape(renewRequest, request.body)
+    const renewed = ledger.renew(id, monotonicNs() + BigInt(Math.round(expiresInMs * 1e6)))
+    if (renewed) onRenewed?.(id, expiresInMs)
+    return { renewed }
+  })
+  server.delete('/ledger/:id', (request) => {
+    ledger.delete(expectShape(byId, request.params).id)
+    return { entries: ledger.entries() }
+  })
 }

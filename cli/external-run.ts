@@ -1,0 +1,144 @@
+// Connects a command to an external system: asks for confirmation, starts the agent, and removes the test data.
+import type { ChildProcess } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { join } from 'node:path'
+import type { DrillOptions, DrillResult } from '#harness/drill/run-drill.ts'
+import { reloadTopology } from '#harness/runbook/topology-file.ts'
+import { teardownReply, teardownTimeoutMs, verifyReply } from '#protocol/driver.ts'
+import { type ExternalSystem, localClient } from '#protocol/external.ts'
+import { allLeaves } from '#protocol/runbook-steps.ts'
+import { EnvironmentError, messageOf } from '#runtime/errors.ts'
+import { openHostWorld } from '#world/host-world.ts'
+import { worldFolder } from '#world/host/checkout.ts'
+import { startDetached } from '#world/host/detached.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { drillProgress } from './drill-progress.ts'
+import type { AgentReply, AgentSettings } from './host-agent.ts'
+import { canPrompt, promptYesNo } from './prompt.ts'
+import { hostConfig, printNotice } from './shared.ts'
+
+export interface ExternalOptions {
+  readonly yes?: true
+  readonly dashboard?: boolean
+  readonly interrupted: AbortSignal
+}
+
+type Definition = Pick<AgentSettings, 'topology' | 'driver' | 'secrets'>
+
+function describeData({ driver }: ExternalSystem, name: string): string {
+  if (driver === 'kafka') return `the topic firedrill-${name}`
+  if (/^(redis|etcd)/.test(driver)) return `keys with the prefix ${name}:`
+  return `keys with the prefix ${name}: in firedrill_set and firedrill_items`
+}
+
+/** @throws EnvironmentError unless the user agrees to the writes */
+async function confirm(system: ExternalSystem, name: string, rate: number, options: ExternalOptions): Promise<void> {
+  const load = `${rate} operations per second to ${system.hosts.join(', ')} (at most ${system.maxRate} requests per second)`
+  if (system.isReadOnly) return printNotice(`sending ${load}, all of them reads`)
+  const data =
+    system.driver === 'http'
+      ? "It writes with the topology's requests, and cannot remove that data."
+      : `It writes only ${describeData(system, name)}, and removes that data at the end.`
+  printNotice(`this sends ${load}. ${data}`)
+  if (options.yes === true || (canPrompt() && (await promptYesNo('Continue?', options.interrupted)))) return
+  throw new EnvironmentError('nothing was sent; confirm on a terminal, or pass --yes')
+}
+
+export class ExternalRun implements AsyncDisposable {
+  readonly world: RunningWorld
+  readonly #agent: ChildProcess
+  #removesData = false
+
+  private constructor(world: RunningWorld, agent: ChildProcess) {
+    this.world = world
+    this.#agent = agent
+  }
+
+  /**
+   * Starts the agent without writing anything, for example to read the keys of an earlier run.
+   * @param name the run's `world.name`
+   * @throws EnvironmentError if the agent cannot start
+   */
+  static async connect({ topology, driver, secrets }: Definition, name: string, hasFaults = false) {
+    const folder = worldFolder(name)
+    const logFile = join(folder, 'agent.log')
+    const { environment } = hostConfig()
+    const flags = ['--max-semi-space-size=2']
+    const { child, ended } = startDetached({
+      program: ['cli/host-agent.ts'],
+      cwd: '.',
+      flags,
+      logFile,
+      environment,
+      ipc: true,
+    })
+    const own = driver.kind === 'url' ? { ...driver, run: name } : driver
+    const token = randomBytes(32).toString('hex')
+    const settings: AgentSettings = { name, topology, secrets, driver: own, token, folder, hasFaults }
+    child.on('error', () => {}).ref()
+    child.send(settings)
+    const crashed = ended.then(() => [{ problem: `the load client did not start; see ${logFile}` }])
+    const [reply] = (await Promise.race([once(child, 'message'), crashed])) as [AgentReply]
+    if ('problem' in reply) throw new EnvironmentError(reply.problem)
+    return new ExternalRun(openHostWorld(settings, reply.port), child)
+  }
+
+  /**
+   * Asks for confirmation, creates the table and tests one write.
+   * @param rate planned operations per second
+   * @throws EnvironmentError if the user declines or the test fails
+   */
+  static async start(definition: Definition, rate: number, options: ExternalOptions & { hasFaults?: boolean }) {
+    const name = `external-${randomBytes(4).toString('hex')}`
+    await confirm(definition.topology.external!, name, rate, options)
+    const run = await ExternalRun.connect(definition, name, options.hasFaults)
+    run.removeDataAtEnd(true)
+    const call = { method: 'POST', path: '/verify', body: { withSetup: true }, reply: verifyReply } as const
+    const { problem } = await run.world.gateway.control(localClient, { ...call, timeoutMs: 30_000 })
+    if (problem === null) return run
+    await run.#close()
+    const hint =
+      problem.cause === 'unavailable' ? '. Check that the URL leads to the primary, or use the read-only mode' : ''
+    throw new EnvironmentError(`cannot start: ${problem.message}${hint}`)
+  }
+
+  /** Applies to disposal and to the death of this process. It is on after `start`, and off after `connect`. */
+  removeDataAtEnd(isWanted: boolean): void {
+    this.#removesData = isWanted
+    this.#agent.send(isWanted)
+  }
+
+  /** Returns the reason why data may remain, or null. */
+  async #close(): Promise<string | null> {
+    await using world = this.world
+    const call = { method: 'POST', path: '/teardown', reply: teardownReply, timeoutMs: 2 * teardownTimeoutMs } as const
+    const removal = this.#removesData ? world.gateway.control(localClient, call) : null
+    const problem = await removal?.then((reply) => reply.problem, messageOf)
+    await new Promise((resolve) => this.#agent.send(false, resolve))
+    if (this.#agent.connected) this.#agent.disconnect()
+    return problem ?? null
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    const { topology, name } = this.world
+    const problem = await this.#close()
+    if (problem !== null)
+      printNotice(`could not remove the test data (${problem}); delete ${describeData(topology.external!, name)}`)
+  }
+}
+
+export async function drillExternal(
+  drill: Omit<DrillOptions, 'world' | 'progress' | 'signal'>,
+  options: ExternalOptions,
+): Promise<DrillResult> {
+  const { runbook } = drill.loaded
+  const { topology, driver, secrets } = (await reloadTopology(runbook.topology))!
+  const hasFaults = allLeaves(runbook).some(({ step }) => step.fault)
+  await using run = await ExternalRun.start({ topology, driver: driver!, secrets }, runbook.load.rate, {
+    ...options,
+    hasFaults,
+  })
+  const { runDrill } = await import('#harness/drill/run-drill.ts')
+  return await runDrill({ ...drill, world: run.world, progress: drillProgress, signal: options.interrupted })
+}

@@ -1,0 +1,48 @@
+// The external stack: one load client on this machine, and no services. See docs/how-to/real-environment.md.
+import type { Stack } from '#harness/plugin.ts'
+import { singleDataSet } from '#protocol/data-set.ts'
+import { etcdLevels, verifyReply } from '#protocol/driver.ts'
+import { type ExternalSystem, localArea, localClient } from '#protocol/external.ts'
+import { ports } from '#protocol/sites.ts'
+import type { WorkloadName } from '#protocol/workload.ts'
+import { UserError } from '#runtime/errors.ts'
+import { displayPath } from '../compose/source-file.ts'
+import { type ExternalTopology, loadExternal } from './definition.ts'
+
+const client = { service: 'client', site: localArea, kind: 'client', role: 'client', linkClass: 'app' } as const
+const testWrite = { method: 'POST', path: '/verify', body: { withSetup: false }, reply: verifyReply } as const
+
+/** `register` is missing, because its checker runs in a container. */
+function workloadsOf({ driver, isReadOnly }: ExternalSystem): readonly WorkloadName[] {
+  if (isReadOnly) return []
+  return driver === 'http' || driver === 'kafka' ? ['set'] : ['set', 'counter', 'or-set', 'bank']
+}
+
+function refuseWorld(): never {
+  throw new UserError('an external system has no containers; measure it with ./firedrill run or ./firedrill watch')
+}
+
+export const externalStack: Stack<ExternalTopology> = {
+  name: 'external',
+  load: async (file, overrides) => ({ ...(await loadExternal(file, overrides)), describeAccess: () => [] }),
+  services: () => [{ ...client, hostname: 'localhost', port: ports.control, events: 'optional', readsKeys: 'batched' }],
+  prepare: refuseWorld,
+  waitUntilReady: refuseWorld,
+  commandOptions: ({ file }) => (file === undefined ? [] : ['--topology', displayPath(file)]),
+  describe: ({ external, defaults }) => ({
+    label: external.environment ?? 'external',
+    summary: `external ${external.driver} at ${external.hosts.join(', ')}, at most ${external.maxRate} requests/s`,
+    stores: [{ name: 'database', label: 'Database' }],
+    workloads: workloadsOf(external),
+    consistencyLevels: external.driver === 'etcd' ? etcdLevels : [],
+    // The servers behind an endpoint are not known.
+    hasPrimary: false,
+    defaults,
+  }),
+  dataSets: (topology) => singleDataSet('main', topology),
+  async problems({ gateway }) {
+    const { problem } = await gateway.control(localClient, { ...testWrite, timeoutMs: 30_000 })
+    return problem === null ? [] : [problem.message]
+  },
+  roles: async () => ({ members: [] }),
+}

@@ -1,0 +1,71 @@
+// A world without Docker, for an external system. One agent process on this machine (cli/host-agent.ts) serves the
+// routes of both the load client and the WAN.
+import { once } from 'node:events'
+import { connect, type Socket } from 'node:net'
+import type { Topology } from '#protocol/topology.ts'
+import { UserError } from '#runtime/errors.ts'
+import { redactor } from '#runtime/secrets.ts'
+import { DockerGateway } from './docker/docker-gateway.ts'
+import type { RunningWorld } from './running-world.ts'
+import { WanClient } from './wan-client.ts'
+import { pause } from '#runtime/wait.ts'
+
+export interface HostWorldSettings {
+  /** Unique to the run. It is also the prefix of the run's keys. */
+  readonly name: string
+  readonly topology: Topology
+  readonly secrets: readonly string[]
+  readonly token: string
+}
+
+class AgentGateway extends DockerGateway {
+  override async connect(): Promise<Socket> {
+    const socket = connect({ host: this.address.host, port: this.address.port, noDelay: true })
+    await once(socket, 'connect')
+    return socket
+  }
+}
+
+function refuse(): never {
+  throw new UserError('an external system has no containers; use a command on this machine instead')
+}
+
+/** @param port the agent's port on the loopback address */
+export function openHostWorld({ name, topology, secrets, token }: HostWorldSettings, port: number): RunningWorld {
+  const gateway = new AgentGateway({ host: '127.0.0.1', port, token, controlToken: token })
+  const needsDocker = async (): Promise<never> => refuse()
+  return {
+    name,
+    topology,
+    gateway,
+    secrets: { control: token },
+    wan: new WanClient(gateway),
+    redact: redactor(secrets),
+    sleep: pause,
+    containers: async () => [],
+    unsupportedFaults: async () => [],
+    storeSecrets: async () => {},
+    events: async () => ({ closed: new Promise(() => {}), close() {} }),
+    [Symbol.asyncDispose]: async () => gateway.close(),
+    get disks() {
+      return refuse()
+    },
+    engine: needsDocker,
+    kill: needsDocker,
+    stop: needsDocker,
+    start: needsDocker,
+    pause: needsDocker,
+    unpause: needsDocker,
+    exec: needsDocker,
+    execWithTools: needsDocker,
+    execInCopy: needsDocker,
+    prepareJob: needsDocker,
+    writeFile: needsDocker,
+    setInternetAccess: needsDocker,
+    limitsOf: needsDocker,
+    limit: needsDocker,
+    statistics: needsDocker,
+    logs: needsDocker,
+    streamLog: needsDocker,
+  }
+}
