@@ -1,6 +1,9 @@
 // The emulated failover of a managed database (docs/decisions/029).
 import { z } from 'zod'
 
+export const managedProducts = ['postgres', 'mysql', 'redis'] as const
+export type ManagedProduct = (typeof managedProducts)[number]
+
 export const failoverModes = ['reset', 'silent', 'read-only', 'new-address'] as const
 export type FailoverMode = (typeof failoverModes)[number]
 

@@ -30,7 +30,7 @@ function configurationOf({ entrypoint, command, environment, volumes }: ComposeS
   )
   const mounted = volumes
     .flatMap(({ type, source = '' }) => (type === 'bind' ? source : []))
-    .flatMap((path) => (/\.(conf|cfg)$/.test(path) ? path : globSync(`${path}/*.{conf,cfg}`)))
+    .flatMap((path) => (/\.(conf|cfg|cnf)$/.test(path) ? path : globSync(`${path}/*.{conf,cfg,cnf}`)))
   // A folder may also contain the files of other services.
   const named = mounted.filter((path) => line.includes(`/${basename(path)}`))
   const texts = (named.length > 0 ? named : mounted).map((path) =>

@@ -57,6 +57,12 @@ const cases: readonly (readonly [string, string, RegExp])[] = [
   ['a client of etcd', `${pair('etcd', '')}, test: { image: etcd-client }`, /members: \[etcd1, etcd2\]/],
   ['a common prefix', `${pair('pg-node', trusting)}, pg-etcd: {}`, /members: \[pg-node1, pg-node2\]/],
   ['an app with a cache', `${web}, db: { ${postgres} }, cache: { image: redis }`, /^database: postgres:.*web:81\/up/ms],
+  [
+    'an app with MariaDB',
+    `${web}, db: { image: mariadb, environment: [MYSQL_ROOT_PASSWORD=hunter2, MARIADB_DATABASE=shop] }`,
+    /^database: mysql:.*root:hunter2@db:3306.shop/ms,
+  ],
+  ['Galera', pair('db', 'image: mariadb-galera, environment: [MARIADB_ROOT_PASSWORD=$PW]'), /^primary: none/m],
   ['an app with Redis', `${web}, db: { image: redis }`, /^database: redis:\/\/db$/m],
   [
     'a password file',
@@ -88,10 +94,10 @@ const driver = ['workload.command', 'primary']
 const url = ['workload.check.get']
 const openCases: readonly (readonly [string, string, readonly string[], RegExp])[] = [
   [
-    'a MySQL replica',
+    'a MySQL replica without a password',
     'source: { image: mysql }, replica: { image: mysql, command: --read-only }',
-    driver,
-    /@@read_only/,
+    ['workload'],
+    /mysql:..root:..DB_PASSWORD.@replica,source/,
   ],
   [
     'keepers',
@@ -120,7 +126,7 @@ const openCases: readonly (readonly [string, string, readonly string[], RegExp])
   ['a health check of an unrelated service', `${app('curl localhost', '')}, db: { ${postgres} }`, url, /Which URL/],
   ['a literal password', `${web}, db: { command: redis-server --requirepass hunter22 }`, ['database'], /DB_PASSWORD/],
   ['two databases', `${web}, db: { ${postgres} }, test: { ${postgres} }`, ['database'], /db or test/],
-  ["MySQL's cache", `${web}, db: { image: redis }, mysql: {}`, ['database'], /mysql or db/],
+  ["MongoDB's cache", `${web}, db: { image: redis }, mongo: {}`, ['database'], /mongo or db/],
   [
     'an app in front of a cluster',
     `${app('curl localhost', 'db1')}, ${pair('db', postgres)}`,
@@ -139,14 +145,15 @@ for (const [name, services, keys, expected] of openCases)
   })
 
 test('the suggested answers are valid, and name the driver that init wrote', async (context) => {
-  const { topology } = await init(context, pair('mysql', ''))
-  writeFileSync(topology, readFileSync(topology, 'utf8').replaceAll(/# For example: (.*)(\n.*)TODO/g, '$2$1'))
+  const { topology } = await init(context, pair('cassandra', ''))
+  const answered = readFileSync(topology, 'utf8').replaceAll(/# For example: (.*)(\n.*)TODO/g, '$2$1')
+  writeFileSync(topology, answered.replace(':PORT', ':80'))
   assert.equal((await loadDefinition(topology, {})).topology.driver, 'command')
 })
 
 for (const [services, options, expected] of [
   ['web: { image: postgrest/postgrest }', [], /found no database.*Add a Postgres/],
-  [`${web}, db: { image: mysql }`, [], /only for Postgres and Redis/],
+  [`${web}, db: { image: mongo }`, [], /only for Postgres, MySQL and Redis/],
   ['redis: {}', ['--url', 'http://app/?token=hunter2'], /contains a secret/],
 ] as const)
   test(`init writes nothing and reports ${expected.source}`, async (context) => {

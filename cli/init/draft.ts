@@ -1,6 +1,7 @@
 // Drafts a topology for a compose file. A value without evidence is left open, under its question.
 import { stringify } from 'yaml'
 import { draftHints } from '#harness/products/products.ts'
+import { managedProducts } from '#protocol/database-failover.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
 import { findSecrets, redactor } from '#runtime/secrets.ts'
 import { openValue } from '#stacks/compose/definition.ts'
@@ -32,7 +33,7 @@ type Kinds = readonly Candidate['kind'][]
 const regionNames = ['us-east-1', 'eu-central-1', 'ap-southeast-2']
 /** In order of preference: next to another database, Redis is a cache and etcd is a coordinator. */
 const storeKinds: Kinds = ['postgres', 'mysql', 'mongodb', 'database', 'redis', 'broker', 'etcd']
-const managedKinds: Kinds = ['postgres', 'redis']
+const managedKinds: Kinds = managedProducts
 const quorumKinds: Kinds = ['etcd', 'coordinator', 'sentinel']
 const replication = /repl(ica|set)|slave|standby|secondary|primary|master|cluster|patroni|repmgr|autoctl|shard/i
 
@@ -89,7 +90,7 @@ function planApp(context: Context, stores: Group, url: string | undefined): Plan
   if (answer === undefined || database !== stores[0] || ofKind(stores, database?.kind).length > 1)
     answer = {
       value: answer?.value ?? `postgres://USER:\${DB_PASSWORD}@${stores[0]!.service}/DATABASE`,
-      question: `Which database should fail over (${namesOf(stores).join(' or ')})? It must be Postgres or Redis.`,
+      question: `Which database should fail over (${namesOf(stores).join(' or ')})? It must be Postgres, MySQL or Redis.`,
     }
   const target = database === undefined ? stores : [database]
   const proxies = ofKind(all, 'balancer').filter((proxy) => uses(proxy, target))
@@ -136,9 +137,9 @@ function clusterWorkload(
     value: draftHints(kind).primary ?? "{ http: ':PORT/PATH' }",
   })
   if (url !== undefined || apps.length > 0) return { sections: [checkWorkload(context, apps, url), primary] }
-  const isSharded = /(redis|valkey)-cluster|cluster-enabled yes/.test(
-    `${members[0]!.settings.image} ${textOf(members)}`,
-  )
+  const description = `${members[0]!.settings.image} ${textOf(members)}`
+  const isSharded = /(redis|valkey)-cluster|cluster-enabled yes/.test(description)
+  const isGalera = /galera|wsrep|xtradb-cluster/i.test(description)
   if ([...managedKinds, 'etcd'].includes(kind) && !(isSharded && ofKind(others, 'sentinel').length === 0))
     return {
       sections: [
@@ -147,6 +148,7 @@ function clusterWorkload(
           clusterUrl(context, members, proxies),
           "No app was found, so firedrill's own client uses this URL.",
         ),
+        isGalera ? entry('primary', { value: 'none' }, 'Every member of a Galera cluster accepts writes.') : '',
       ],
     }
   const command = entry('  command', {
@@ -246,8 +248,8 @@ function choosePlan(context: Context, file: string, url: string | undefined): Pl
   if (possible.length > 0) return planApp(context, possible, url)
   throw new EnvironmentError(
     stores.length === 0
-      ? `found no database among the services of ${file} (${namesOf(all).join(', ')}). Add a Postgres or Redis service, set COMPOSE_PROFILES if it has a profile, or name the file that has it with --from.`
-      : `${file} has no replica of ${stores[0]!.service}, and a failover can be emulated only for Postgres and Redis. Add a replica, then run ./firedrill init again.`,
+      ? `found no database among the services of ${file} (${namesOf(all).join(', ')}). Add a Postgres, MySQL or Redis service, set COMPOSE_PROFILES if it has a profile, or name the file that has it with --from.`
+      : `${file} has no replica of ${stores[0]!.service}, and a failover can be emulated only for Postgres, MySQL and Redis. Add a replica, then run ./firedrill init again.`,
   )
 }
 

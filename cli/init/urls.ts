@@ -50,7 +50,7 @@ function passwordReference(context: Context, members: Group): string | null {
   return name === undefined ? null : `:\${${name}}`
 }
 
-/** @param members Postgres, Redis or etcd servers @param hosts replaces their addresses */
+/** @param members servers with a built-in driver @param hosts replaces their addresses */
 export function databaseUrl(context: Context, members: Group, hosts = members.map(addressOf).join(',')): Answer {
   const { kind, service } = members[0]!
   const hints = draftHints(kind)
@@ -60,8 +60,8 @@ export function databaseUrl(context: Context, members: Group, hosts = members.ma
     return /^[\w-]+$/.test(value) && context.redact(value) === value ? value : `\${${name}}`
   }
   const password = passwordReference(context, members)
-  const login = (nameFrom(hints.user) ?? hints['default-name'] ?? '') + (password ?? ':${DB_PASSWORD}')
-  const database = nameFrom(hints.database) ?? hints['default-name']
+  const login = (nameFrom(hints.user) ?? hints['default-user'] ?? '') + (password ?? ':${DB_PASSWORD}')
+  const database = nameFrom(hints.database) ?? hints['default-database']
   return {
     value: `${kind}://${login && `${login}@`}${hosts}${database === undefined ? '' : `/${database}`}`,
     question:

@@ -35,7 +35,8 @@ init:
   user: [PATRONI_SUPERUSER_USERNAME, PGUSER_SUPERUSER, POSTGRES_USER, POSTGRESQL_USERNAME, POSTGRESQL_USER, PGUSER]
   password: [PATRONI_SUPERUSER_PASSWORD, PGPASSWORD_SUPERUSER, POSTGRES_PASSWORD, POSTGRESQL_PASSWORD]
   database: [POSTGRES_DB, POSTGRESQL_DATABASE, PGDATABASE, POSTGRES_USER]
-  default-name: postgres
+  default-user: postgres
+  default-database: postgres
   no-password: '\btrust\b|ALLOW_EMPTY_PASSWORD=yes'
   port: '(?:^PGPORT=|^POSTGRESQL_PORT_NUMBER=|^(?:postgres )?-p |-c port=)(\d+)'
   proxy-ports: [5432, 6432, 5000, 9999]

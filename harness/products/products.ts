@@ -17,8 +17,8 @@ const hints = z
     user: variables,
     password: variables,
     database: variables,
-    /** Of both the user and the database. */
-    'default-name': z.string(),
+    'default-user': z.string(),
+    'default-database': z.string(),
     'password-option': pattern,
     /** If absent, the server needs no password by default. */
     'no-password': pattern,

@@ -53,7 +53,7 @@ const refusals: readonly (readonly [string, Record<string, string>, RegExp])[] =
     { ...compose('    image: pgbouncer'), ...topology(/$/, 'database: postgres://db3/app') },
     /topology.yaml:7:.*db3 is a proxy/,
   ],
-  ['a managed etcd', topology(/$/, 'database: etcd://db1'), /topology.yaml:7:.*only for Postgres and Redis/],
+  ['a managed etcd', topology(/$/, 'database: etcd://db1'), /topology.yaml:7:.*only for a postgres:/],
   ['a real database', topology(/$/, 'database: redis://:hunter2@example.com'), /topology.yaml:7:.*not a service/],
   ['an unplaced service', compose('  cache: { image: redis }'), /topology.yaml:3:.*not placed: cache/],
   ['a service placed twice', topology('[db3]', '[db3, db1]'), /topology.yaml:5:16: .*already placed in regions.east/],
@@ -82,7 +82,7 @@ const refusals: readonly (readonly [string, Record<string, string>, RegExp])[] =
   ['a missing compose file', topology('docker-compose', 'absent'), /topology.yaml:1:10: .*does not exist/],
   ['a missing variable', topology('hunter2', '${ABSENT}'), /topology.yaml:6:11: .*ABSENT is not set/],
   ['a host outside the stack', topology('db3/', 'db.example.com/'), /topology.yaml:6:11: .*not a service/],
-  ['an unsupported URL', topology('postgres:', 'mysql:'), /topology.yaml:6:11: .*driver command/],
+  ['an unsupported URL', topology('postgres:', 'oracle:'), /topology.yaml:6:11: .*driver command/],
   [
     'a missing driver',
     topology(url, '{ image: x, command: [python3, /workload/absent.py] }'),

@@ -1,4 +1,5 @@
 // The topology of a compose stack, and the containers that follow from it.
+import type { ManagedProduct } from '#protocol/database-failover.ts'
 import { failoverPorts } from '#protocol/database-failover.ts'
 import { areasOf } from '#protocol/layout.ts'
 import type { RunbookDefaults } from '#protocol/runbook.ts'
@@ -27,7 +28,7 @@ export interface Instance extends Pick<Service, 'isDormant' | 'reserved'> {
 }
 
 /** `unobserved` lists the services whose connections a failover cannot break or count. */
-export type ManagedDatabase = Readonly<{ product: 'postgres' | 'redis'; port: number; unobserved: readonly string[] }>
+export type ManagedDatabase = Readonly<{ product: ManagedProduct; port: number; unobserved: readonly string[] }>
 
 export type ComposeTopology = Topology &
   Readonly<{

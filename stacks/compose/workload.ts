@@ -1,6 +1,7 @@
 // Derives each load client's driver settings, and the database members, from a topology's `workload`.
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import type { ManagedProduct } from '#protocol/database-failover.ts'
 import { memberUrl, parseDatabaseUrl } from '#protocol/database-url.ts'
 import { databaseUrlOf, type DriverSettings, etcdLevels } from '#protocol/driver.ts'
 import { splitUrl } from '#protocol/http-template.ts'
@@ -146,8 +147,8 @@ function findManagedDatabase(context: Context, url: string) {
   const path = ['database']
   for (const key of ['members', 'primary'] as const)
     if (settings[key] !== undefined) reject(file, [key], `"database" already names the only member. Remove "${key}".`)
-  if (!/^(postgres|postgresql|redis):/.test(url))
-    reject(file, path, 'a failover can be emulated only for Postgres and Redis. Use a postgres:// or redis:// URL.')
+  if (!/^(postgres|postgresql|mysql|mariadb|redis):/.test(url))
+    reject(file, path, 'a failover can be emulated only for a postgres://, mysql://, mariadb:// or redis:// URL.')
   checkDatabaseUrl(context, url, path)
   const { scheme, hosts } = parseDatabaseUrl(url)
   const [instance, ...others] = hosts.flatMap(({ host }) => requireHost(context, host, path))
@@ -160,7 +161,7 @@ function findManagedDatabase(context: Context, url: string) {
     .filter((other) => other !== instance && other.role !== 'job' && kindOf(outline, other) !== 'tool')
     .filter(({ site, networkOwner }) => site === null || networkOwner === instance.networkOwner)
     .map(({ service }) => service)
-  return { instance, port: hosts[0]!.port, product: scheme as 'postgres' | 'redis', unobserved }
+  return { instance, port: hosts[0]!.port, product: scheme as ManagedProduct, unobserved }
 }
 
 /** The words of a workload that may name its hosts: all but credentials, schemes and paths. */

@@ -67,8 +67,11 @@ export async function administer(world: ComposeWorld, action: AdminAction): Prom
   const call = { ...post, path: '/database/admin', body: { action }, reply: adminReply }
   const { problem } = await world.gateway.control(`client.${databasePod(world).site}`, call)
   if (problem === null) return
+  const advice = problem.includes('Lock wait timeout')
+    ? 'An open transaction blocks the mode read-only in MySQL; end it, or use another mode'
+    : `Name a superuser in the topology's "database"; the app can keep its own user`
   throw new EnvironmentError(
-    `the database did not execute a statement of the emulated failover (${problem}). Name a superuser in the topology's "database"; the app can keep its own user`,
+    `the database did not execute a statement of the emulated failover (${problem}). ${advice}`,
   )
 }
 

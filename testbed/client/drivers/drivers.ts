@@ -33,6 +33,8 @@ async function loadDatabase(url: DatabaseUrl, clients: number): Promise<Database
   switch (url.scheme) {
     case 'postgres':
       return { connect: (await import('./postgres.ts')).connectPostgres.bind(null, url), poolSize }
+    case 'mysql':
+      return { connect: (await import('./mysql.ts')).connectMysql.bind(null, url), poolSize }
     case 'redis':
     case 'redis+sentinel':
       return { connect: (await import('./redis.ts')).connectRedis.bind(null, url), poolSize: 2 }
