@@ -28,8 +28,10 @@ type Definition = Pick<AgentSettings, 'topology' | 'driver' | 'secrets'>
 
 function describeData({ driver }: ExternalSystem, name: string): string {
   if (driver === 'kafka') return `the topic firedrill-${name}`
-  if (/^(redis|etcd)/.test(driver)) return `keys with the prefix ${name}:`
-  return `keys with the prefix ${name}: in firedrill_set and firedrill_items`
+  if (driver === 'etcd') return `the keys firedrill/${name}:*`
+  if (driver.startsWith('redis')) return `the keys firedrill:${name}:*`
+  const kind = driver.startsWith('mongodb') ? 'collections' : 'tables'
+  return `the keys ${name}:* in the ${kind} firedrill_set and firedrill_items`
 }
 
 /** @throws EnvironmentError unless the user agrees to the writes */
@@ -48,6 +50,8 @@ async function confirm(system: ExternalSystem, name: string, rate: number, optio
 export class ExternalRun implements AsyncDisposable {
   readonly world: RunningWorld
   readonly #agent: ChildProcess
+  readonly #closing = new AbortController()
+  #dashboard: Promise<void> | undefined
   #removesData = false
 
   private constructor(world: RunningWorld, agent: ChildProcess) {
@@ -96,11 +100,24 @@ export class ExternalRun implements AsyncDisposable {
     run.removeDataAtEnd(true)
     const call = { method: 'POST', path: '/verify', body: { withSetup: true }, reply: verifyReply } as const
     const { problem } = await run.world.gateway.control(localClient, { ...call, timeoutMs: 30_000 })
-    if (problem === null) return run
+    if (problem === null) {
+      if (options.dashboard === true) await run.#startDashboard()
+      return run
+    }
     await run.#close()
     const hint =
       problem.cause === 'unavailable' ? '. Check that the URL leads to the primary, or use the read-only mode' : ''
     throw new EnvironmentError(`cannot start: ${problem.message}${hint}`)
+  }
+
+  /** The dashboard runs in this process, because the world ends with it. */
+  async #startDashboard(): Promise<void> {
+    const { runDashboard } = await import('#lab/dashboard/run-dashboard.ts')
+    const { announceDashboard } = await import('./world-manager.ts')
+    const { promise: listening, resolve: onListening } = Promise.withResolvers<void>()
+    const options = { source: this.world, world: this.world.name, say() {}, onListening, signal: this.#closing.signal }
+    this.#dashboard = runDashboard(options).catch((error: unknown) => printNotice(`the dashboard failed: ${messageOf(error)}`))
+    await Promise.race([this.#dashboard, listening.then(() => announceDashboard(this.world.name, true))])
   }
 
   /** Applies to disposal and to the death of this process. It is on after `start`, and off after `connect`. */
@@ -117,6 +134,8 @@ export class ExternalRun implements AsyncDisposable {
     const problem = await removal?.then((reply) => reply.problem, messageOf)
     await new Promise((resolve) => this.#agent.send(false, resolve))
     if (this.#agent.connected) this.#agent.disconnect()
+    this.#closing.abort()
+    await this.#dashboard
     return problem ?? null
   }
 

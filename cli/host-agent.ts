@@ -14,6 +14,7 @@ import { repeat } from '#runtime/repeat.ts'
 import { redactor } from '#runtime/secrets.ts'
 import { pollFor } from '#runtime/wait.ts'
 import { configuredClient } from '#testbed/client/client-setup.ts'
+import { requestLimit } from '#testbed/client/drivers/request-limit.ts'
 import { createClientListener } from '#testbed/client/listener.ts'
 import { readCpuTimes } from '#testbed/wan/cpu-times.ts'
 import { addLedgerRoutes, Ledger } from '#testbed/wan/ledger.ts'
@@ -49,6 +50,7 @@ async function loadHealer(settings: AgentSettings, port: number) {
 }
 
 async function listen({ driver, secrets, topology, token }: AgentSettings, ledger: Ledger) {
+  requestLimit.maxRate = topology.external!.maxRate
   const client = await configuredClient(
     { driver, secrets: [...secrets], members: [], replicas: [] },
     localArea,

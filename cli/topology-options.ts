@@ -5,7 +5,7 @@ import type { Topology, TopologySettings } from '#protocol/topology.ts'
 import { formatProblem } from '#harness/runbook/problems.ts'
 import { parseValueOrText } from '#harness/runbook/read-yaml.ts'
 import { checkTopology, loadTopology, withOverrides } from '#harness/runbook/topology-file.ts'
-import { EnvironmentError } from '#runtime/errors.ts'
+import { EnvironmentError, refuseExternal } from '#runtime/errors.ts'
 import { findTopology, topologyName } from './project.ts'
 
 export interface TopologyOptions {
@@ -73,8 +73,9 @@ export function steeringSettings(mode: string | undefined, set: readonly string[
 }
 
 /** Builds and validates the topology. @throws EnvironmentError or RunbookInvalid if the options or file are invalid */
-export async function topologyFromOptions(options: TopologyOptions): Promise<Topology> {
+export async function topologyFromOptions(options: TopologyOptions, allowsExternal = false): Promise<Topology> {
   const { topology, problems } = checkTopology(await mergeTopologyOptions(options))
   if (topology === null) throw new EnvironmentError(problems.map(formatProblem).join('; '))
+  if (topology.external && !allowsExternal) refuseExternal('this command')
   return topology
 }

@@ -14,6 +14,10 @@ export class EnvironmentError extends UserError {
   override name = 'EnvironmentError'
 }
 
+export function refuseExternal(subject: string): never {
+  throw new EnvironmentError(`${subject} needs containers, but the topology is an external system; use ./firedrill run or ./firedrill watch`)
+}
+
 /** The server responded with an error status. */
 export class CallRefused extends UserError {
   readonly status: number

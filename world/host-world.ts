@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import type { Topology } from '#protocol/topology.ts'
-import { UserError } from '#runtime/errors.ts'
+import { refuseExternal } from '#runtime/errors.ts'
 import { redactor } from '#runtime/secrets.ts'
 import { DockerGateway } from './docker/docker-gateway.ts'
 import type { RunningWorld } from './running-world.ts'
@@ -26,14 +26,10 @@ class AgentGateway extends DockerGateway {
   }
 }
 
-function refuse(): never {
-  throw new UserError('an external system has no containers; use a command on this machine instead')
-}
-
 /** @param port the agent's port on the loopback address */
 export function openHostWorld({ name, topology, secrets, token }: HostWorldSettings, port: number): RunningWorld {
   const gateway = new AgentGateway({ host: '127.0.0.1', port, token, controlToken: token })
-  const needsDocker = async (): Promise<never> => refuse()
+  const needsDocker = async (): Promise<never> => refuseExternal('this action')
   return {
     name,
     topology,
@@ -48,7 +44,7 @@ export function openHostWorld({ name, topology, secrets, token }: HostWorldSetti
     events: async () => ({ closed: new Promise(() => {}), close() {} }),
     [Symbol.asyncDispose]: async () => gateway.close(),
     get disks() {
-      return refuse()
+      return refuseExternal('this action')
     },
     engine: needsDocker,
     kill: needsDocker,

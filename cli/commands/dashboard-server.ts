@@ -14,10 +14,8 @@ export function registerDashboardServer(program: Command): void {
       // Loaded late, because --help imports every command.
       const { runDashboard } = await import('#lab/dashboard/run-dashboard.ts')
       await runDashboard({
-        docker: engine.docker,
         world,
-        environment: config.environment,
-        beforeFault: () => beforeManualFault(engine, world),
+        source: { docker: engine.docker, environment: config.environment, beforeFault: () => beforeManualFault(engine, world) },
         say: printNotice,
         signal: createInterruptSignal('stopping the dashboard'),
       })

@@ -89,7 +89,7 @@ async function topologyEntry(name: string): Promise<Entry> {
 async function printFaultKinds(kind: string | undefined, options: ListOptions): Promise<void> {
   if (kind !== undefined) checkFaultKind(kind)
   const existing = options.topology === undefined ? await readExistingTopology(options.world) : null
-  const topology = existing ?? (await topologyFromOptions({ ...options, set: [] }))
+  const topology = existing ?? (await topologyFromOptions({ ...options, set: [] }, true))
   const kinds = describeFaults(topology).filter((each) => kind === undefined || each.kind === kind)
   if (kinds.length === 0)
     throw new EnvironmentError(`the ${topology.stack} stack does not support ${kind}; run ./firedrill list faults`)

@@ -51,7 +51,7 @@ async function validate(stated: readonly string[], options: ValidateOptions): Pr
 
 async function validateFiles(names: readonly string[], options: ValidateOptions): Promise<ValidationResult> {
   if (names.length === 0 && options.topology !== undefined) {
-    const topology = await topologyFromOptions(options)
+    const topology = await topologyFromOptions(options, true)
     for (const note of topologyNotes(topology)) printNotice(note)
     return { validFiles: [options.topology], problems: [] }
   }

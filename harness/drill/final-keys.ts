@@ -46,12 +46,14 @@ async function readKeys(
   const writes = context.operations
     .filter(({ probe, outcome }) => !probe || outcome !== 'unknown')
     .map(({ key, id, value }) => ({ key, id, value }))
+  // An external app is read one key at a time, within its rate limit.
+  const timeoutMs = call.timeoutMs + (1000 * batchSize) / (world.topology.external?.maxLoad ?? Infinity)
   const replies = []
   for (let from = 0; from < writes.length; from += batchSize) {
     throwIfInterrupted(context.signal)
     const prefix = from === 0 ? `${context.drill}-` : undefined
     const body = { writes: writes.slice(from, from + batchSize), member: place.member, prefix }
-    replies.push(await world.gateway.control(`${service}.${place.region}`, { ...call, port, body }))
+    replies.push(await world.gateway.control(`${service}.${place.region}`, { ...call, port, body, timeoutMs }))
   }
   const rows = Map.groupBy(replies[0]?.listed ?? [], String)
   const sent = new Set(context.operations.map(({ key }) => key))
@@ -203,7 +205,7 @@ export async function readFinalKeys(
   const behind = Object.fromEntries(lags.filter(([, count]) => count > 0))
   return {
     finalReads: { ...reads, primary: { keys }, behind },
-    checks: [read, agree, ...checkStandbys(standbys, keys, written)],
+    checks: world.topology.external ? [read] : [read, agree, ...checkStandbys(standbys, keys, written)],
   }
 }
 

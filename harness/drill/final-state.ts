@@ -34,7 +34,8 @@ interface Inspection extends Pick<
 export async function inspectFinalState(load: DataSetLoad, context: Inspection): Promise<FinalState> {
   const { dataSet, operations, markers = [] } = load
   const { collector } = context
-  const fresh = await context.progress.step('Verify that the world has recovered', (note) =>
+  const subject = dataSet.topology.external ? 'system' : 'world'
+  const fresh = await context.progress.step(`Verify that the ${subject} has recovered`, (note) =>
     context.lostRegions.length > 0 ? checkSurvivors(load, context) : checkFresh(load, context, note),
   )
   if (describeStack(dataSet.topology).isAvailabilityOnly)
@@ -117,5 +118,7 @@ async function checkFresh(
   const withinMs = isHealed ? waitLimitMs(topology, 'resynced', recoveryTimeoutMs) : 0
   await waitUntil(poll, withinMs, signal, note, undefined, watchRivalPrimaries(world, dataSet))
   const hasSeveralPrimaries = problems.state.length > 0 && (await hasSeveralWriters(world, dataSet))
-  return checkWorldIsFresh({ ...problems, hasSeveralPrimaries }, steps.faults)
+  const check = checkWorldIsFresh({ ...problems, hasSeveralPrimaries }, steps.faults)
+  const reason = 'a test request succeeded and no faults remain; the replicas were not inspected'
+  return topology.external && check.status === 'pass' ? { ...check, reason } : check
 }

@@ -197,7 +197,7 @@ export async function runDrill(options: DrillOptions): Promise<DrillResult> {
 async function getReady({ world, loaded, progress, signal }: DrillOptions) {
   const building = loaded.runbook.load.workload === 'register' ? world.prepareJob('porcupine', signal) : undefined
   const porcupine = await building?.finally(() => throwIfInterrupted(signal))
-  const title = 'Check that the world is healthy'
+  const title = `Check that the ${world.topology.external ? 'system' : 'world'} is healthy`
   return { porcupine, ...(await progress.step(title, (note) => runPreflight(world, loaded, note, signal))) }
 }
 

@@ -44,5 +44,6 @@ export function environmentFacts(journal: Journal): readonly Fact[] {
     ...Object.fromEntries(hosts.map((host) => [`host ${host.name}`, hostText(host, journal)])),
     images: imagesText(images),
   }
-  return Object.entries(texts).map(([label, text]) => ({ label, text }))
+  const omitted = journal.topology.external ? ['containers', 'images'] : []
+  return Object.entries(texts).filter(([label]) => !omitted.includes(label)).map(([label, text]) => ({ label, text }))
 }

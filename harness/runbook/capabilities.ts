@@ -147,6 +147,12 @@ export function capabilityProblems(runbook: Runbook): readonly Problem[] {
       ? []
       : [{ path: [...path, ...found.path], message: `${found.message}. Remove the step, or mark it "optional: true".` }]
   })
+  const { external } = topology
+  if (external && Math.max(load.rate, load.ramp?.from ?? 0) > external.maxLoad)
+    problems.push({
+      path: ['load', 'rate'],
+      message: `max-rate is ${external.maxRate}/s, of which the load may use half. Lower the rate to ${Math.floor(external.maxLoad)}/s, or raise max-rate.`,
+    })
   if (!workloads.includes(load.workload))
     problems.push({
       path: ['load', 'workload'],

@@ -14,7 +14,7 @@ import { inspectWorldLock } from '#world/locks/lock-state.ts'
 import { approvalFile, drillLogFile } from '#world/host/checkout.ts'
 import { isAlive } from '#world/host/process-lock.ts'
 import { startWan } from '#world/wan-start.ts'
-import { messageOf } from '#runtime/errors.ts'
+import { messageOf, refuseExternal } from '#runtime/errors.ts'
 import { readLiveDrill } from '#harness/drill/live-drill.ts'
 import { healWorld } from '#harness/drill/heal-world.ts'
 import { checkFaultSemantics, injectManualFault } from '#harness/runbook/manual-fault.ts'
@@ -64,11 +64,16 @@ export const approvalRequest = z.strictObject({ id: z.string(), approved: z.bool
 
 export class DashboardActions {
   readonly #watch: WorldWatcher
-  readonly #context: ActionsContext
+  readonly #dockerContext: ActionsContext | null
 
-  constructor(watch: WorldWatcher, context: ActionsContext) {
+  /** @param context null for an external system, which only its runbook may change */
+  constructor(watch: WorldWatcher, context: ActionsContext | null) {
     this.#watch = watch
-    this.#context = context
+    this.#dockerContext = context
+  }
+
+  get #context(): ActionsContext {
+    return this.#dockerContext ?? refuseExternal('this action')
   }
 
   get #name(): string {

@@ -28,6 +28,7 @@ export function composeState(observed: WorldObservations, nowMs: number): Dashbo
     hosts: hosts.map((host) => `Host ${host.name} (${host.sites.join(', ')}): ${describeHost(host)}`),
     world: observed.world,
     home: observed.topology.home,
+    isExternal: observed.topology.external !== undefined,
     commands: supportedCommands(observed.topology),
     areas: mapSites(siteKeys(observed.loads), (area) => ({
       ...routeOf(observed, area, dataSetShownFor(observed, area)),

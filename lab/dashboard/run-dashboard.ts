@@ -6,6 +6,7 @@ import { openWorldOn } from '#world/docker/docker-world.ts'
 import { dashboardFile, dashboardLockFile } from '#world/host/checkout.ts'
 import { tryLock } from '#world/host/process-lock.ts'
 import { findContainer, requireInventory } from '#world/docker/world-containers.ts'
+import type { RunningWorld } from '#world/running-world.ts'
 import { type ActionsContext, DashboardActions } from './actions.ts'
 import type { DashboardAddress } from './address.ts'
 import { composeState } from './compose-state.ts'
@@ -17,7 +18,10 @@ import { WorldWatcher } from './watch.ts'
 /** Changes within this interval are batched into one update. */
 const publishMs = 200
 
-export interface DashboardOptions extends ActionsContext {
+export interface DashboardOptions {
+  /** Docker, or the world of an external system, which the dashboard closes when it ends. */
+  readonly source: ActionsContext | RunningWorld
+  readonly onListening?: () => void
   readonly world: string
   readonly say: (line: string) => void
   readonly signal: AbortSignal
@@ -28,26 +32,28 @@ export interface DashboardOptions extends ActionsContext {
  * @throws EnvironmentError if there is no such world
  */
 export async function runDashboard(options: DashboardOptions): Promise<void> {
-  const { docker, world, say, signal } = options
-  await findContainer(docker, world, { site: null, service: 'wan' })
+  const { source, world, say, signal } = options
+  const hasDocker = 'docker' in source
+  if (hasDocker) await findContainer(source.docker, world, { site: null, service: 'wan' })
   const attempt = await tryLock(dashboardLockFile(world), 'dashboard')
   if (!attempt.taken) return say(`world ${world} already has a dashboard: process ${attempt.holder.pid}`)
   await using _lock = attempt.lock
   const live = new StateBroadcaster()
   const publishing = debounced(publishMs, () => live.publish(composeState(observed, Date.now())))
-  const { topology } = await requireInventory(docker, world)
+  const { topology } = hasDocker ? await requireInventory(source.docker, world) : source
   const observed = emptyObservations(world, topology)
-  const watch = new WorldWatcher(docker, observed, publishing)
+  const watch = new WorldWatcher(hasDocker ? source.docker : source, observed, publishing)
   const token = randomBytes(24).toString('base64url')
   let port = 0
   const server = await createDashboardServer({
     watch,
     live,
-    actions: new DashboardActions(watch, options),
+    actions: new DashboardActions(watch, hasDocker ? source : null),
     metrics: async () => {
       // Imported lazily, because most dashboards are never scraped.
       const { renderWorldMetrics } = await import('../metrics/world-metrics.ts')
-      await using opened = await openWorldOn(docker, world)
+      if (!hasDocker) return renderWorldMetrics(source, 'drills')
+      await using opened = await openWorldOn(source.docker, world)
       return await renderWorldMetrics(opened, 'drills')
     },
     credentials: () => ({ port, token }),
@@ -58,6 +64,7 @@ export async function runDashboard(options: DashboardOptions): Promise<void> {
   // Readable only by the owner, because the token allows injecting faults.
   writeFileSync(dashboardFile(world), JSON.stringify(address), { mode: 0o600 })
   say(`listening on 127.0.0.1:${port}`)
+  options.onListening?.()
   signal.addEventListener('abort', () => watch.stop())
   if (signal.aborted) watch.stop()
   await watch.run()

@@ -7,7 +7,7 @@ import { mapSites, siteKeys, valueForSite } from '#protocol/layout.ts'
 import type { Engine } from '#world/docker/docker-engine.ts'
 import type { Area } from '#protocol/sites.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
-import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
+import { openWorldOn } from '#world/docker/docker-world.ts'
 import { inspectWorldLock } from '#world/locks/lock-state.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { readAgent, steeringAgents } from '#world/steering/agents.ts'
@@ -34,13 +34,13 @@ const maxEvents = 600
 export class WorldWatcher {
   readonly observed: WorldObservations
   readonly changed: () => void
-  readonly #docker: Engine['docker']
+  readonly #docker: Engine['docker'] | null
   readonly #probe = cachingProbe()
   readonly #events = new EventFollower()
   readonly #drillFiles: DrillFiles
   readonly #stopping = new AbortController()
   readonly #operations: Readonly<Record<Area, OperationFollower>>
-  #world: DockerWorld | null = null
+  #world: RunningWorld | null = null
   #wanId = ''
   #mustReopen = false
   #viewers = 0
@@ -48,8 +48,10 @@ export class WorldWatcher {
   #wake: () => void = () => {}
   #lastBytes: WanObservation | null = null
 
-  constructor(docker: Engine['docker'], observed: WorldObservations, onChange: () => void) {
-    this.#docker = docker
+  /** @param source Docker, or the world of an external system */
+  constructor(source: Engine['docker'] | RunningWorld, observed: WorldObservations, onChange: () => void) {
+    this.#docker = 'gateway' in source ? null : source
+    if ('gateway' in source) this.#world = source
     this.changed = onChange
     this.observed = observed
     this.#operations = mapSites(siteKeys(observed.loads), () => new OperationFollower())
@@ -99,7 +101,7 @@ export class WorldWatcher {
     ]
     let absent = 0
     while (!signal.aborted && absent < maxAbsentPolls) {
-      absent = (await this.#isThere()) ? 0 : absent + 1
+      absent = this.#docker === null || (await this.#isThere(this.#docker)) ? 0 : absent + 1
       // Probes resume only now, because they depend on whether the world is locked.
       if (this.#viewers > 0) this.#wake()
       await sleep(this.#viewers > 0 ? presenceMs / 2 : presenceMs, undefined, { signal }).catch(() => {})
@@ -107,7 +109,7 @@ export class WorldWatcher {
     }
     this.#stopping.abort()
     this.#wake()
-    this.#world?.gateway.close()
+    await this.#world?.[Symbol.asyncDispose]()
     await Promise.all(pollers)
   }
 
@@ -120,17 +122,17 @@ export class WorldWatcher {
   async #idle(): Promise<void> {
     this.#idling = new AbortController()
     const { signal } = this.#idling
-    const exited = this.#docker.getContainer(this.#wanId).wait({ abortSignal: signal })
-    await Promise.race([exited.catch(() => {}), once(signal, 'abort')])
+    const exited = this.#docker?.getContainer(this.#wanId).wait({ abortSignal: signal })
+    await Promise.race([exited?.catch(() => {}) ?? new Promise(() => {}), once(signal, 'abort')])
   }
 
   /** A locked world counts as existing even without containers, because `up` or `run` may be recreating it. */
-  async #isThere(): Promise<boolean> {
+  async #isThere(docker: Engine['docker']): Promise<boolean> {
     const { observed } = this
     try {
-      observed.containers = (await readInventory(this.#docker, observed.world, observed.topology)).containers
-      await this.#openIfNeeded()
-      const doing = await this.#lockingCommand()
+      observed.containers = (await readInventory(docker, observed.world, observed.topology)).containers
+      await this.#openIfNeeded(docker)
+      const doing = await this.#lockingCommand(docker)
       observed.busyWith = doing
       this.changed()
       this.#receivedAtMs = performance.now()
@@ -143,19 +145,19 @@ export class WorldWatcher {
   }
 
   /** Returns the command that has the world locked, or null if there is none or the lock cannot be read. */
-  async #lockingCommand(): Promise<string | null> {
+  async #lockingCommand(docker: Engine['docker']): Promise<string | null> {
     try {
-      const { state, holder } = await inspectWorldLock(this.#docker, this.observed.world, this.#world)
+      const { state, holder } = await inspectWorldLock(docker, this.observed.world, this.#world)
       return state === 'held' ? holder.doing : null
     } catch {
       return null
     }
   }
 
-  async #openIfNeeded(): Promise<void> {
+  async #openIfNeeded(docker: Engine['docker']): Promise<void> {
     const wan = this.observed.containers.find((each) => each.service === 'wan')
     if (wan?.id === this.#wanId && wan.state === 'running' && !this.#mustReopen) return
-    this.#world?.gateway.close()
+    await this.#world?.[Symbol.asyncDispose]()
     this.#world = null
     this.#wanId = ''
     if (wan === undefined) {
@@ -163,7 +165,7 @@ export class WorldWatcher {
       return
     }
     try {
-      this.#world = await openWorldOn(this.#docker, this.observed.world)
+      this.#world = await openWorldOn(docker, this.observed.world)
       // Exit if the world was recreated with different sites. The next command starts a new dashboard for them.
       if (layoutOf(this.#world.topology) !== layoutOf(this.observed.topology)) return this.stop()
       this.#wanId = wan.id

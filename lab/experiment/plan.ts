@@ -12,7 +12,7 @@ import { isRemoteArea, nearestRegion, roundTripMs } from '#protocol/layout.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { findSecrets } from '#runtime/secrets.ts'
-import { UserError } from '#runtime/errors.ts'
+import { UserError, refuseExternal } from '#runtime/errors.ts'
 import { RunbookInvalid } from '#harness/runbook/problems.ts'
 import type { Definition, Variant } from './definition.ts'
 import { tally } from './measurement.ts'
@@ -104,6 +104,7 @@ async function trialsOf(
   const [loaded] = valid
   // The variant's name is omitted, because it may repeat a value that was refused as a password.
   if (loaded === undefined) throw new RunbookInvalid(problems)
+  if (loaded.runbook.topology.external) refuseExternal('an experiment')
   const trial = (name: string, targetChoice?: number, targetGroup?: string): Trial => ({
     variant,
     loaded,

@@ -35,7 +35,7 @@ const settingsSchema = z.strictObject({
   ...runbookDefaultsShape,
 })
 /** Fewer requests per second would not cover the status checks. */
-const minMaxRate = 5
+const minMaxRate = 10
 
 function driverOf(url: string, isReadOnly: boolean | undefined): DriverSettings {
   if (!/^https?:/.test(url)) return { kind: 'url', url, isReadOnly }

@@ -5,7 +5,7 @@ import { etcdLevels, verifyReply } from '#protocol/driver.ts'
 import { type ExternalSystem, localArea, localClient } from '#protocol/external.ts'
 import { ports } from '#protocol/sites.ts'
 import type { WorkloadName } from '#protocol/workload.ts'
-import { UserError } from '#runtime/errors.ts'
+import { refuseExternal } from '#runtime/errors.ts'
 import { displayPath } from '../compose/source-file.ts'
 import { type ExternalTopology, loadExternal } from './definition.ts'
 
@@ -18,16 +18,12 @@ function workloadsOf({ driver, isReadOnly }: ExternalSystem): readonly WorkloadN
   return driver === 'http' || driver === 'kafka' ? ['set'] : ['set', 'counter', 'or-set', 'bank']
 }
 
-function refuseWorld(): never {
-  throw new UserError('an external system has no containers; measure it with ./firedrill run or ./firedrill watch')
-}
-
 export const externalStack: Stack<ExternalTopology> = {
   name: 'external',
   load: async (file, overrides) => ({ ...(await loadExternal(file, overrides)), describeAccess: () => [] }),
   services: () => [{ ...client, hostname: 'localhost', port: ports.control, events: 'optional', readsKeys: 'batched' }],
-  prepare: refuseWorld,
-  waitUntilReady: refuseWorld,
+  prepare: () => refuseExternal('a world'),
+  waitUntilReady: () => refuseExternal('a world'),
   commandOptions: ({ file }) => (file === undefined ? [] : ['--topology', displayPath(file)]),
   describe: ({ external, defaults }) => ({
     label: external.environment ?? 'external',
@@ -43,6 +39,11 @@ export const externalStack: Stack<ExternalTopology> = {
   async problems({ gateway }) {
     const { problem } = await gateway.control(localClient, { ...testWrite, timeoutMs: 30_000 })
     return problem === null ? [] : [problem.message]
+  },
+  async status({ topology }) {
+    const { label, summary } = externalStack.describe(topology)
+    const headline = { tone: 'unknown', text: `Measuring ${topology.external.hosts.join(', ')}`, detail: '' } as const
+    return { label, summary, headline, regions: {}, dataSets: {} }
   },
   roles: async () => ({ members: [] }),
 }

@@ -5,6 +5,7 @@ import type { Area } from '#protocol/sites.ts'
 import { monotonicNs } from '#runtime/clock.ts'
 import { arrivals, type Arrival } from '#runtime/arrivals.ts'
 import { availabilityCheck, type Completion, type Driver, isShared } from './drivers/driver.ts'
+import { requestLimit } from './drivers/request-limit.ts'
 import type { OperationLog } from './operation-log.ts'
 import type { Workload } from './workloads/workload.ts'
 import { workloads } from './workloads/workloads.ts'
@@ -29,6 +30,9 @@ export interface Load {
 }
 
 const unreported = { status: null, node: null, epoch: null, reason: null }
+
+/** Under a request limit, the load catches up with only this much of a pause. */
+const maxCatchUpMs = 1000
 
 const toMs = (ns: bigint): number => Number(ns) / 1e6
 
@@ -82,6 +86,8 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
     }
     if (inFlight >= plan.maxInFlight)
       return record({ outcome: 'failed', sentNs: null, reason: `shed: ${inFlight} operations in flight`, shed: true })
+    if (requestLimit.isSet && toMs(startedNs - intendedNs) > maxCatchUpMs)
+      return record({ outcome: 'failed', sentNs: null, reason: 'shed: the client was paused', shed: true })
     inFlight += 1
     record(await driver.invoke(invocation, plan.timeoutMs))
     inFlight -= 1
@@ -95,8 +101,9 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
     const dueMs = probes.nextMs(toMs(nowNs))
     // Probes must not cause the load to be shed.
     if (!plan.probes || dueMs === null || isOver() || inFlight >= plan.maxInFlight / 2) return
-    if (dueMs > toMs(nowNs)) {
-      probeTimer = setTimeout(sendProbes, Math.ceil(dueMs - toMs(nowNs)))
+    const waitMs = Math.max(dueMs, requestLimit.spareAtMs('probe')) - toMs(nowNs)
+    if (waitMs > 0) {
+      probeTimer = setTimeout(sendProbes, Math.ceil(waitMs))
       return
     }
     probes.probeStarted(toMs(nowNs))

@@ -31,11 +31,11 @@ function refresh(): void {
   const sections = {
     header: headerView(state, connection, connectionReason, nowMs),
     actions: shortcuts().map(actionButton),
-    map: mapView(state, narrow.matches ? 'narrow' : 'wide'),
+    map: state.isExternal ? [] : mapView(state, narrow.matches ? 'narrow' : 'wide'),
     'data-sets': dataSetsView(state),
     load: loadView(state),
-    regions: regionsView(state),
-    drill: drillView(state, nowMs, {
+    regions: state.isExternal ? [] : regionsView(state),
+    drill: state.isExternal && state.drill === null ? [] : drillView(state, nowMs, {
       answering,
       answer: (id, approved) => void answer(id, approved),
       start: startDrill,
@@ -138,6 +138,7 @@ const allShortcuts: readonly Shortcut[] = [
 ]
 
 function shortcuts(): readonly Shortcut[] {
+  if (state?.isExternal) return allShortcuts.filter(({ key, button }) => button === undefined || key === '?')
   return allShortcuts.filter(({ command }) => command === undefined || state?.commands.includes(command) === true)
 }
 

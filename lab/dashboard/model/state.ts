@@ -73,6 +73,8 @@ export interface LaunchState {
 export interface DashboardState extends StackState {
   readonly world: string
   readonly home: Region
+  /** An external system has no map, and the dashboard cannot change it. */
+  readonly isExternal?: boolean
   /** One line for each remote host. */
   readonly hosts: readonly string[]
   /** The operator commands that the stack supports. */

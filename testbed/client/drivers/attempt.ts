@@ -6,6 +6,7 @@ import { type AttemptRequest, attemptRequest } from '#runtime/attempt.ts'
 import { monotonicMs, monotonicNs } from '#runtime/clock.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { type Driver, DriverError, type Invocation, isShared, type Result, type Transport } from './driver.ts'
+import { requestLimit } from './request-limit.ts'
 
 /** A Postgres login with TLS takes up to nine round trips of up to 1 s. */
 export const connectTimeoutMs = 10_000
@@ -18,7 +19,8 @@ export class Attempt {
   sentNs: bigint | null = null
   /** Resolves when the request no longer occupies its connection, which can be long after the deadline. */
   released: Promise<unknown> = Promise.resolve()
-  readonly #deadlineMs: number
+  isProbe = false
+  #deadlineMs: number
   readonly #transport: Transport | undefined
 
   constructor(timeoutMs: number, transport?: Transport) {
@@ -30,9 +32,20 @@ export class Attempt {
     return Math.max(0, this.#deadlineMs - monotonicMs())
   }
 
+  /** The wait extends the deadline, because it is no fault of the system under test. */
+  async #waitForLimit(): Promise<void> {
+    const fromMs = monotonicMs()
+    // Probes that have waited for a connection would all be sent at the end of an outage, and delay the load.
+    if (this.isProbe && this.sentNs === null && requestLimit.spareAtMs('check') > fromMs)
+      throw new DriverError('over the maximum rate', { shed: true })
+    await requestLimit.acquire()
+    this.#deadlineMs += monotonicMs() - fromMs
+  }
+
   /** @param write must write to an established connection immediately; it is not called after the deadline */
   async send<Reply>(write: () => Promise<Reply>): Promise<Reply> {
     if (this.remainingMs === 0) throw new Error('timeout')
+    if (requestLimit.isSet) await this.#waitForLimit()
     this.sentNs ??= monotonicNs()
     const reply = write()
     this.released = reply.catch(() => {})
@@ -43,6 +56,7 @@ export class Attempt {
 
   /** @throws unless a complete response arrives before the deadline */
   async http(pool: Dispatcher, request: HttpRequest): Promise<HttpResponse> {
+    if (requestLimit.isSet) await this.#waitForLimit()
     const transport = this.#transport ?? attemptRequest.bind(null, pool)
     const { sentNs, status, headers = {}, body, error } = await transport({ ...request, timeoutMs: this.remainingMs })
     this.sentNs ??= sentNs
@@ -61,6 +75,7 @@ export type Handlers = { readonly [Type in 'add' | 'contains']?: Handler<Invocat
 export function invokeWith(handlers: Handlers): Driver['invoke'] {
   return async (invocation, timeoutMs, transport) => {
     const attempt = new Attempt(timeoutMs, transport)
+    attempt.isProbe = invocation.probe === true
     const handler = handlers[isShared(invocation) ? 'shared' : invocation.type] as Handler<Invocation> | undefined
     try {
       if (handler === undefined) throw new DriverError(`this driver cannot ${invocation.type}`, { shed: true })

@@ -6,6 +6,7 @@ import { Attempt, type Handlers, invokeWith } from './attempt.ts'
 import { type ConfiguredDriver, DriverError, type Invocation, readResult, type Result, type Row } from './driver.ts'
 import { byPreference, type Connection, Endpoint, type ServerStatus } from './endpoint.ts'
 import { invokeOnItems, type Items } from './items.ts'
+import { requestLimit } from './request-limit.ts'
 import { repeat } from '#runtime/repeat.ts'
 
 export interface DatabaseConnection extends Connection<ServerStatus> {
@@ -75,6 +76,7 @@ export function createDatabaseDriver(discovery: Discovery, options: DatabaseOpti
 
   const timer = repeat({ everyMs: pollMs.searching }, () => {
     const nowMs = monotonicMs()
+    if (requestLimit.spareAtMs('check') > nowMs) return
     const activity = nowMs - unacknowledgedSinceMs > pollMs.loaded ? 'searching' : 'loaded'
     const servers = discovery.servers()
     for (const server of servers.filter(({ status }) => status?.acceptsWrites === false)) {
