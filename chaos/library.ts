@@ -59,7 +59,11 @@ function findFault(kind: string, faults = registered): Fault | undefined {
   return faults.find((fault) => fault.kind === kind)
 }
 
-export function supportsFault({ stack, steering }: Pick<Topology, 'stack' | 'steering'>, kind: string): boolean {
+export function supportsFault(
+  { stack, steering, external }: Pick<Topology, 'stack' | 'steering' | 'external'>,
+  kind: string,
+): boolean {
+  if (external !== undefined) return kind === 'command'
   if (findFault(kind, steeringFaults) !== undefined) return steering !== undefined
   return findFault(kind, [...genericFaults, ...(faultsByStack.get(stack) ?? [])]) !== undefined
 }

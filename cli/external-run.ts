@@ -10,7 +10,7 @@ import { type ExternalSystem, localClient } from '#protocol/external.ts'
 import { allLeaves } from '#protocol/runbook-steps.ts'
 import { EnvironmentError, messageOf } from '#runtime/errors.ts'
 import { openHostWorld } from '#world/host-world.ts'
-import { worldFolder } from '#world/host/checkout.ts'
+import { liveFolder } from '#world/host/checkout.ts'
 import { startDetached } from '#world/host/detached.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { drillProgress } from './drill-progress.ts'
@@ -30,8 +30,8 @@ function describeData({ driver }: ExternalSystem, name: string): string {
   if (driver === 'kafka') return `the topic firedrill-${name}`
   if (driver === 'etcd') return `the keys firedrill/${name}:*`
   if (driver.startsWith('redis')) return `the keys firedrill:${name}:*`
-  const kind = driver.startsWith('mongodb') ? 'collections' : 'tables'
-  return `the keys ${name}:* in the ${kind} firedrill_set and firedrill_items`
+  if (driver.startsWith('mongodb')) return `the keys ${name}:* in the collection firedrill_set`
+  return `the keys ${name}:* in the tables firedrill_set and firedrill_items`
 }
 
 /** @throws EnvironmentError unless the user agrees to the writes */
@@ -65,7 +65,7 @@ export class ExternalRun implements AsyncDisposable {
    * @throws EnvironmentError if the agent cannot start
    */
   static async connect({ topology, driver, secrets }: Definition, name: string, hasFaults = false) {
-    const folder = worldFolder(name)
+    const folder = liveFolder(name)
     const logFile = join(folder, 'agent.log')
     const { environment } = hostConfig()
     const flags = ['--max-semi-space-size=2']
@@ -116,7 +116,9 @@ export class ExternalRun implements AsyncDisposable {
     const { announceDashboard } = await import('./world-manager.ts')
     const { promise: listening, resolve: onListening } = Promise.withResolvers<void>()
     const options = { source: this.world, world: this.world.name, say() {}, onListening, signal: this.#closing.signal }
-    this.#dashboard = runDashboard(options).catch((error: unknown) => printNotice(`the dashboard failed: ${messageOf(error)}`))
+    this.#dashboard = runDashboard(options).catch((error: unknown) =>
+      printNotice(`the dashboard failed: ${messageOf(error)}`),
+    )
     await Promise.race([this.#dashboard, listening.then(() => announceDashboard(this.world.name, true))])
   }
 

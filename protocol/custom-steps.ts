@@ -51,9 +51,9 @@ export type StartSpec = z.infer<typeof startSpec>
 const urlMessage = 'expected a URL without credentials, such as http://app:8080/health'
 const url = z
   .string()
-  .regex(/^http:\/\/[^\s/@]+(\/\S*)?$/, urlMessage)
+  .regex(/^https?:\/\/[^\s/@]+(\/\S*)?$/, urlMessage)
   .refine((text) => URL.canParse(text), urlMessage)
-  .meta({ description: 'An `http://` URL whose host is a service of the world.' })
+  .meta({ description: 'An `http://` URL whose host is a service of the world, or any URL with an external system.' })
 
 const request = z.strictObject({
   url,

@@ -15,7 +15,9 @@ export class EnvironmentError extends UserError {
 }
 
 export function refuseExternal(subject: string): never {
-  throw new EnvironmentError(`${subject} needs containers, but the topology is an external system; use ./firedrill run or ./firedrill watch`)
+  throw new EnvironmentError(
+    `${subject} needs containers, but the topology is an external system; use ./firedrill run or ./firedrill watch`,
+  )
 }
 
 /** The server responded with an error status. */

@@ -51,6 +51,8 @@ export interface HttpRequest {
   readonly method: Dispatcher.HttpMethod
   /** `agent.a:9000` */
   readonly authority: string
+  /** Default: `http:`. */
+  readonly protocol?: string
   readonly path: string
   readonly token?: string
   readonly headers?: Readonly<Record<string, string>>
@@ -67,12 +69,12 @@ export interface HttpResponse {
 /** @throws Error if no complete response arrives within `timeoutMs`; the request may still have taken effect */
 export async function sendHttpRequest(
   connections: Dispatcher,
-  { method, authority, path, token, headers, body }: HttpRequest,
+  { method, protocol = 'http:', authority, path, token, headers, body }: HttpRequest,
   timeoutMs: number,
   maxBodyBytes = Number.POSITIVE_INFINITY,
 ): Promise<HttpResponse> {
   const request = {
-    origin: `http://${authority}`,
+    origin: `${protocol}//${authority}`,
     path,
     method,
     headers: {

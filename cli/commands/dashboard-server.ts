@@ -15,7 +15,11 @@ export function registerDashboardServer(program: Command): void {
       const { runDashboard } = await import('#lab/dashboard/run-dashboard.ts')
       await runDashboard({
         world,
-        source: { docker: engine.docker, environment: config.environment, beforeFault: () => beforeManualFault(engine, world) },
+        source: {
+          docker: engine.docker,
+          environment: config.environment,
+          beforeFault: () => beforeManualFault(engine, world),
+        },
         say: printNotice,
         signal: createInterruptSignal('stopping the dashboard'),
       })

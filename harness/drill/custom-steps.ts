@@ -5,13 +5,15 @@ import { once } from 'node:events'
 import { constants } from 'node:os'
 import { stripVTControlCharacters } from 'node:util'
 import { crc32 } from 'node:zlib'
+import { getGlobalDispatcher } from 'undici'
 import { checkContainersRunning, inspectContainers } from '#chaos/proof/containers.ts'
 import { formatMs } from '#protocol/values.ts'
 import { type Chooser, createChoosers, resolveService } from '#harness/runbook/role-targets.ts'
 import { readRoles } from '#harness/registry.ts'
 import type { ExecSpec, HttpSpec, StartSpec } from '#protocol/custom-steps.ts'
 import { loadHostConfig } from '#runtime/config.ts'
-import type { HttpResponse } from '#runtime/http.ts'
+import { type HttpResponse, sendHttpRequest } from '#runtime/http.ts'
+import { maxOutputBytes } from '#runtime/output-limit.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { createRandom } from '#runtime/random.ts'
 import { pause, throwIfInterrupted } from '#runtime/wait.ts'
@@ -157,12 +159,22 @@ export async function prepareRequest(
   { url, method, headers, json }: Pick<HttpSpec, 'url' | 'method' | 'headers' | 'json'>,
   timeoutMs: number,
 ): Promise<{ readonly target: string; readonly send: () => Promise<HttpResponse> }> {
-  const { host, hostname, port, pathname, search } = new URL(url)
+  const { protocol, host, hostname, port, pathname, search } = new URL(url)
+  const stated = Object.fromEntries(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]))
+  const request = {
+    method,
+    protocol,
+    authority: host,
+    path: pathname + search,
+    headers: { host, ...stated },
+    body: json,
+    timeoutMs,
+  }
+  if (scope.world.topology.external)
+    return { target: host, send: () => sendHttpRequest(getGlobalDispatcher(), request, timeoutMs, maxOutputBytes) }
   const target = targetName(await findContainer(scope, hostname))
   const authority = `${target}:${port || 80}`
-  const stated = Object.fromEntries(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]))
-  const request = { method, authority, path: pathname + search, headers: { host, ...stated }, body: json, timeoutMs }
-  return { target, send: () => scope.world.gateway.request({ ...request, name: authority }) }
+  return { target, send: () => scope.world.gateway.request({ ...request, authority, name: authority }) }
 }
 
 /** Returns the violated expectation, or null. */

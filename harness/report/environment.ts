@@ -45,5 +45,7 @@ export function environmentFacts(journal: Journal): readonly Fact[] {
     images: imagesText(images),
   }
   const omitted = journal.topology.external ? ['containers', 'images'] : []
-  return Object.entries(texts).filter(([label]) => !omitted.includes(label)).map(([label, text]) => ({ label, text }))
+  return Object.entries(texts)
+    .filter(([label]) => !omitted.includes(label))
+    .map(([label, text]) => ({ label, text }))
 }

@@ -46,7 +46,9 @@ function measuredFacts(journal: Journal): readonly Fact[] {
     'stale reads': formatMetric(journal, 'staleReads', journal.staleReads),
     'false failovers': formatMetric(journal, 'falseFailovers', journal.falseFailovers),
     epochs: journal.stack.hasEpochs ? { text: epochList || 'none observed' } : notApplicable,
-    'WAN traffic': journal.topology.external ? notApplicable : formatMetric(journal, 'wanBytes', journal.wanBytes, formatBytes),
+    'WAN traffic': journal.topology.external
+      ? notApplicable
+      : formatMetric(journal, 'wanBytes', journal.wanBytes, formatBytes),
   }
   return Object.entries(metrics).flatMap(([label, metric]) =>
     metric === notApplicable ? [] : { label, text: metric.text },

@@ -72,7 +72,11 @@ export function sectionsOf(journal: Journal, changed: readonly string[], maxInci
     { id: 'loss', title: 'Data loss', facts: lost === '' ? [] : [{ label: 'first lost writes', text: lost }] },
     tableSection('steps', customStepsTable(journal)),
     // Not an appendix, because every report must state the stack's permissions.
-    { id: 'topology', title: 'Topology', facts: [{ label: journal.topology.external ? 'system' : 'world', text: world }] },
+    {
+      id: 'topology',
+      title: 'Topology',
+      facts: [{ label: journal.topology.external ? 'system' : 'world', text: world }],
+    },
     ...appendices.map((section) => ({ ...section, isAppendix: true })),
     { id: 'drill', title: 'About this drill', facts: drillFacts(journal) },
   ]

@@ -37,7 +37,7 @@ export function unsupportedInFault(topology: Topology, fault: FaultSpec): Unsupp
   const message = unsupportedBySteering(topology, fault.kind)
   if (message !== null) return { path: ['kind'], message }
   if (!supportsFault(topology, fault.kind)) {
-    const { alternative } = faultOf(topology, fault.kind)
+    const alternative = topology.external ? 'a command fault' : faultOf(topology, fault.kind).alternative
     const hint = alternative === undefined ? '' : `; use ${alternative}`
     return { path: ['kind'], message: `the ${topology.stack} stack does not support the fault ${fault.kind}${hint}` }
   }

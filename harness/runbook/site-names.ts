@@ -139,12 +139,15 @@ function unknownAt(topology: Topology, root: unknown, path: Path, text: string):
   if (place === 'action.to' && text !== 'standby') return unknownAmong(topology.regions, text)
   if (/^(shift-traffic\.(from|to)|\d+\.(un)?drain)$/.test(place) && !isRegionRole(text))
     return unknownAmong(topology.regions, text)
+  if (topology.external)
+    return place === 'exec.in' ? { message: 'an external system has no containers. Remove "in".' } : null
   if (place === 'exec.in')
     return unlessUnresolved(() => {
       resolveService(topology, text, nominalRoles(topology), chooseFirst)
       return null
     })
   if (place === 'http.url' || place === 'prometheus.url') {
+    if (text.startsWith('https:')) return { message: 'https:// works only with an external system. Use http://.' }
     const services = listServices(topology).filter((each) => each.kind === 'stack')
     const hosts = [...services.map(({ hostname }) => hostname), ...services.map(targetName)]
     return unknownAmong([...new Set(hosts.map((host) => host.toLowerCase()))], URL.parse(text)?.hostname ?? text)

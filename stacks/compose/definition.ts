@@ -149,7 +149,7 @@ export function checkOverrides(file: SourceFile, variables: readonly string[], s
         path,
         'the value contains a password or a value from an env file, which would be stored in the journal. Export it as a variable, or put it in the topology file.',
       )
-    if (key === 'environment' && typeof settings[key] === 'object' && !variables.includes(name))
+    if (key === 'environment' && !variables.includes(name))
       reject(
         file,
         path,

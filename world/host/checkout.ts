@@ -97,13 +97,15 @@ function privacyProblem(path: string): string | null {
 }
 
 /** Separate for each Docker endpoint, because world names are unique only within one. */
-function worldsHere(): string {
+function worldsHere(world: string): string {
+  // The run of an external system has a random name, and must work with a broken Docker configuration.
+  if (/^external-[\da-f]{8}$/.test(world)) return join(machineFolder(), 'worlds')
   const { host } = findEndpoint(loadHostConfig())
   return join(machineFolder(), 'worlds', createHash('sha256').update(host).digest('hex').slice(0, 8))
 }
 
 function fileOf(world: string, suffix: string): string {
-  return join(worldsHere(), `${world}.${suffix}`)
+  return join(worldsHere(world), `${world}.${suffix}`)
 }
 
 export const watchdogLogFile = (world: string): string => fileOf(world, 'watchdog.log')
@@ -114,7 +116,7 @@ export const dashboardFile = (world: string): string => fileOf(world, 'dashboard
 export const dashboardLogFile = (world: string): string => fileOf(world, 'dashboard.log')
 
 /** Contains the running drill's state (`protocol/live-drill.ts`) and the answers to its approval steps. */
-export const liveFolder = (world: string): string => join(worldsHere(), world)
+export const liveFolder = (world: string): string => join(worldsHere(world), world)
 export const liveDrillFile = (world: string): string => join(liveFolder(world), 'drill.json')
 export const approvalFile = (world: string): string => join(liveFolder(world), 'approval.json')
 /** Output of a drill started from the dashboard. */

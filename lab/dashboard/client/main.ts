@@ -35,12 +35,15 @@ function refresh(): void {
     'data-sets': dataSetsView(state),
     load: loadView(state),
     regions: state.isExternal ? [] : regionsView(state),
-    drill: state.isExternal && state.drill === null ? [] : drillView(state, nowMs, {
-      answering,
-      answer: (id, approved) => void answer(id, approved),
-      start: startDrill,
-      openReport: () => void openReport(),
-    }),
+    drill:
+      state.isExternal && state.drill === null
+        ? []
+        : drillView(state, nowMs, {
+            answering,
+            answer: (id, approved) => void answer(id, approved),
+            start: startDrill,
+            openReport: () => void openReport(),
+          }),
     faults: faultsView(state, nowMs, { healing, heal: (id) => void heal(id) }),
     timeline: timelineView(state),
     watchdog: watchdogView(state),

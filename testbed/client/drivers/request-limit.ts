@@ -22,14 +22,17 @@ export class RequestLimit {
 
   /** The earliest monotonic time for an optional request. */
   spareAtMs(kind: keyof typeof allowedLeadMs): number {
-    return this.#busyUntilMs - allowedLeadMs[kind]
+    return this.isSet ? this.#busyUntilMs - allowedLeadMs[kind] : -Infinity
   }
 
   /** Resolves when one request may be sent, in the order of the calls. */
   acquire(): Promise<void> {
     const nowMs = monotonicMs()
     // The cap lets optional requests resume soon after a long final read.
-    this.#busyUntilMs = Math.min(nowMs + 1000, Math.max(nowMs, this.#busyUntilMs) + 1000 / (optionalRatio * this.maxRate))
+    this.#busyUntilMs = Math.min(
+      nowMs + 1000,
+      Math.max(nowMs, this.#busyUntilMs) + 1000 / (optionalRatio * this.maxRate),
+    )
     this.#queue = this.#queue.then(() => this.#waitForSlot())
     return this.#queue
   }

@@ -1,0 +1,62 @@
+// `run` on servers that firedrill does not manage, without Docker on the PATH.
+import assert from 'node:assert/strict'
+import { spawn } from 'node:child_process'
+import { globSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { after, test } from 'node:test'
+import type { Journal } from '#protocol/journal.ts'
+import { cliEntryPoint, firedrillWith } from '#test/rigs/firedrill.ts'
+import { startPostgresPair } from '#test/rigs/postgres-pair.ts'
+import { eventually } from '#test/rigs/rig.ts'
+import { ExternalRun } from '#cli/external-run.ts'
+import { ensureDashboard } from '#lab/dashboard/address.ts'
+import { defineExternal } from '#stacks/external/definition.ts'
+
+const pair = await startPostgresPair()
+after(() => pair[Symbol.asyncDispose]())
+const variables = { DATABASE_URL: pair.url(), PATH: '/nonexistent', DOCKER_HOST: '', DOCKER_CONTEXT: 'missing' }
+const out = join(pair.folder, 'drills')
+const confirmed = { yes: true, interrupted: AbortSignal.any([]) } as const
+const countTables = () => pair.sql('primary', "SELECT count(*) FROM pg_tables WHERE tablename LIKE 'firedrill%'")
+
+function commandFor(hold: string): string[] {
+  const [runbook, topology] = [join(pair.folder, 'hold.yaml'), join(pair.folder, 'topology.yaml')]
+  writeFileSync(runbook, `title: Hold\nload: { rate: 20/s, sample: 20 }\nmethod:\n  - hold: ${hold}\n`)
+  writeFileSync(topology, 'external: ${DATABASE_URL}\n')
+  return ['run', runbook, '--topology', topology, '--out', out, '--json', '--yes', '--no-dashboard']
+}
+
+void test('a drill reads its writes back, and leaves neither a table nor a password', async () => {
+  const { stdout, stderr } = await firedrillWith(variables, ...commandFor('2s'))
+  assert.match(stderr, /20 operations per second to localhost:\d+, localhost:\d+.*firedrill_set/)
+  const { checks } = JSON.parse(stdout) as Journal
+  assert.equal(checks.find(({ name }) => name === 'earlier data survives')?.status, 'pass', stderr)
+  assert.equal(await countTables(), '0')
+  const texts = globSync(join(out, '*/*.*')).map((file) => readFileSync(file, 'utf8'))
+  assert.ok(texts.length > 5)
+  assert.ok([...texts, stdout, stderr].every((text) => !text.includes(pair.password)))
+})
+
+void test('the tables are removed after SIGKILL', async () => {
+  const drill = spawn(process.execPath, [cliEntryPoint, ...commandFor('5m')], { env: variables, stdio: 'ignore' })
+  await eventually('the tables', async () => (await countTables()) !== '0').finally(() => drill.kill('SIGKILL'))
+  await eventually('their removal', async () => (await countTables()) === '0')
+})
+
+void test('refuses to start without confirmation, with a wrong password, or on a standby', async () => {
+  const start = (url: string) => ExternalRun.start(defineExternal(url, {}), 5, confirmed)
+  const { interrupted } = confirmed
+  await assert.rejects(ExternalRun.start(defineExternal(pair.url(), {}), 5, { interrupted }), /pass --yes/)
+  await assert.rejects(start(pair.url().replace(pair.password, 'Wrong-1')), /password authentication failed/)
+  await assert.rejects(start(pair.url(['standby'])), /:\d+: read-only/)
+  assert.equal(await countTables(), '0')
+})
+
+void test('the read-only mode works on a standby, and its dashboard changes nothing', async () => {
+  const definition = defineExternal(pair.url(['standby']), { 'read-only': true })
+  await using run = await ExternalRun.start(definition, 5, { ...confirmed, dashboard: true })
+  const { origin, hash } = new URL(await ensureDashboard(run.world.name, {}))
+  const headers = { origin, authorization: `Bearer ${hash.replace('#token=', '')}`, 'content-type': 'application/json' }
+  const response = await fetch(`${origin}/api/heal`, { method: 'POST', headers, body: '{}' })
+  assert.match(await response.text(), /the topology is an external system/)
+})
