@@ -1,5 +1,6 @@
 // Database URLs with a list of hosts, which the WHATWG URL parser rejects.
-import { parseTlsSettings, requiresTls, type TlsSettings } from './tls-settings.ts'
+import { parseTlsSettings, requiresTls, tlsSettingOf, type TlsSettings } from './tls-settings.ts'
+import { databaseWorkloads, type WorkloadName } from './workload.ts'
 
 const defaultPorts = {
   postgres: 5432,
@@ -56,6 +57,7 @@ export function parseDatabaseUrl(text: string): DatabaseUrl {
   if (scheme === 'redis+sentinel' && path === '')
     throw new RangeError('the URL has no master name; write redis+sentinel://HOSTS/MASTER_NAME')
   if (scheme === 'redis' && !/^\d*$/.test(path)) throw new RangeError('the path of a redis: URL must be a number')
+  if (scheme === 'kafka') checkKafkaParameters(parameters)
   const tls = parseTlsSettings(parameters, tlsSchemes.includes(name))
   if (!requiresTls(tls) && (tls.mode ?? 'disable') !== 'disable' && scheme !== 'postgres' && scheme !== 'mysql')
     throw new RangeError(`${scheme} cannot negotiate TLS; set sslmode to verify-full or disable`)
@@ -68,6 +70,21 @@ export function parseDatabaseUrl(text: string): DatabaseUrl {
     parameters,
     tls,
   }
+}
+
+const kafkaParameters =
+  /^(acks=(1|all|-1)|(min\.insync\.replicas|replication\.factor)=[1-9]|(processed|sasl\.mechanism|user|password)=.+)$/
+
+/** A misspelled `acks` would test another configuration than the intended one. */
+function checkKafkaParameters(parameters: DatabaseUrl['parameters']): void {
+  if (Object.entries(parameters).every((pair) => tlsSettingOf(pair[0]) ?? kafkaParameters.test(pair.join('=')))) return
+  throw new RangeError(
+    'the URL has an invalid parameter; Kafka accepts acks (1 or all), min.insync.replicas, replication.factor, processed, sasl.mechanism and the TLS parameters',
+  )
+}
+
+export function workloadsOfUrl(text: string): readonly WorkloadName[] {
+  return text.startsWith('kafka:') ? ['set', 'queue'] : databaseWorkloads
 }
 
 function decode(text: string): string {

@@ -1,4 +1,5 @@
 // The contents of a stack's stores after a drill.
+import type { FinalDeliveries } from './delivery.ts'
 import type { Region } from './sites.ts'
 import type { ReadValue } from './workload.ts'
 
@@ -23,6 +24,7 @@ export interface FinalReads {
   readonly behind?: Readonly<Record<string, number>> | undefined
   /** The other stores, by name. An omitted store was not read. */
   readonly derived: Readonly<Record<string, ReadonlyMap<Region, StoreContents> | null>>
+  readonly deliveries?: FinalDeliveries | undefined
   /** For a shared workload, the value of each written key by replica. */
   readonly replicas?: ReadonlyMap<string, ReadonlyMap<string, ReadValue> | null> | undefined
 }

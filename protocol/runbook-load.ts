@@ -42,7 +42,7 @@ export const load = z
       .meta({ description: 'Raises or lowers the load linearly to `rate`.' }),
     workload: z.enum(workloadNames).default('set').meta({
       description:
-        'The client workload. `set` writes unique keys and reads acknowledged ones back. In the others, all client areas update the same keys.',
+        'The client workload. `set` writes unique keys and reads acknowledged ones back. `queue` publishes messages and checks their delivery. In the others, all client areas update the same keys.',
     }),
     keys: z.number().int().min(1).max(1000).optional().meta({
       description: 'The number of shared keys in use at a time, 16 by default. Fewer keys cause more conflicts.',

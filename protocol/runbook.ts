@@ -2,6 +2,7 @@
 // reference and of runbooks/runbook.schema.json.
 import { z } from 'zod'
 import { anomalyKinds } from './consistency.ts'
+import { messageAnomalyKinds } from './delivery.ts'
 import { anyText, lineOfText, nonEmptyText, operatorCommands } from './names.ts'
 import { regionName, regionNameRule } from './sites.ts'
 import { execSpec, httpSpec, probeSpec, startSpec } from './custom-steps.ts'
@@ -288,7 +289,7 @@ export const objectives = z.strictObject({
     description: 'Maximum number of outages that no fault, action or heal explains. By default none is allowed.',
   }),
   anomalies: z
-    .partialRecord(z.enum(['lost-updates', ...anomalyKinds]), anomalyLimit)
+    .partialRecord(z.enum(['lost-updates', ...anomalyKinds, ...messageAnomalyKinds]), anomalyLimit)
     .optional()
     .meta({
       description:
@@ -300,6 +301,10 @@ export const objectives = z.strictObject({
   convergence: someTime
     .optional()
     .meta({ description: 'Maximum time from a heal until reads reflect all earlier writes.' }),
+  'delivery-delay': someTime
+    .optional()
+    .meta({ description: 'Maximum time from publishing a message to its delivery.' }),
+  'drain-time': someTime.optional().meta({ description: 'Maximum time from a heal until its backlog is delivered.' }),
 })
 export type Objectives = z.infer<typeof objectives>
 

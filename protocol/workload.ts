@@ -1,11 +1,13 @@
 // The workloads and their operations. testbed/client/workloads/ generates them; harness/workloads/ checks the results.
 import { z } from 'zod'
 
-export const workloadNames = ['set', 'register', 'counter', 'or-set', 'bank'] as const
+export const databaseWorkloads = ['set', 'register', 'counter', 'or-set', 'bank'] as const
+export const workloadNames = [...databaseWorkloads, 'queue'] as const
 export type WorkloadName = (typeof workloadNames)[number]
 
 /** The workloads in which several clients update the same keys. */
-export type SharedWorkloadName = Exclude<WorkloadName, 'set'>
+export type SharedWorkloadName = Exclude<WorkloadName, 'set' | 'queue'>
+export const isSharedWorkload = (name: WorkloadName): name is SharedWorkloadName => name in readTypes
 
 /**
  * The read of each shared workload. `get` returns a list: empty for an unwritten key, and longer than one for siblings.

@@ -54,6 +54,11 @@ const cases: readonly (readonly [string, string, RegExp])[] = [
     `${pair('db', 'command: redis-server --port 7000 --requirepass $PW')}, ${pair('sentinel', 'volumes: [".:/c"]')}`,
     /:hunter2@sentinel1:5000,sentinel2:5000\/shop.*@db1:7000/,
   ],
+  [
+    "Kafka's internal listener",
+    pair('kafka', 'environment: ["KAFKA_ADVERTISED_LISTENERS=A://localhost:9092,B://kafka:19092"]'),
+    /kafka:\/\/kafka1:19092,kafka2:19092/,
+  ],
   ['a client of etcd', `${pair('etcd', '')}, test: { image: etcd-client }`, /members: \[etcd1, etcd2\]/],
   ['a common prefix', `${pair('pg-node', trusting)}, pg-etcd: {}`, /members: \[pg-node1, pg-node2\]/],
   ['an app with a cache', `${web}, db: { ${postgres} }, cache: { image: redis }`, /^database: postgres:.*web:81\/up/ms],

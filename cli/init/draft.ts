@@ -32,7 +32,7 @@ interface DraftOptions {
 type Kinds = readonly Candidate['kind'][]
 const regionNames = ['us-east-1', 'eu-central-1', 'ap-southeast-2']
 /** In order of preference: next to another database, Redis is a cache and etcd is a coordinator. */
-const storeKinds: Kinds = ['postgres', 'mysql', 'mongodb', 'database', 'redis', 'broker', 'etcd']
+const storeKinds: Kinds = ['postgres', 'mysql', 'mongodb', 'database', 'redis', 'kafka', 'broker', 'etcd']
 const managedKinds: Kinds = managedProducts
 const quorumKinds: Kinds = ['etcd', 'coordinator', 'sentinel']
 const replication = /repl(ica|set)|slave|standby|secondary|primary|master|cluster|patroni|repmgr|autoctl|shard/i
@@ -140,7 +140,7 @@ function clusterWorkload(
   const description = `${members[0]!.settings.image} ${textOf(members)}`
   const isSharded = /(redis|valkey)-cluster|cluster-enabled yes/.test(description)
   const isGalera = /galera|wsrep|xtradb-cluster/i.test(description)
-  if ([...managedKinds, 'etcd'].includes(kind) && !(isSharded && ofKind(others, 'sentinel').length === 0))
+  if ([...managedKinds, 'kafka', 'etcd'].includes(kind) && !(isSharded && ofKind(others, 'sentinel').length === 0))
     return {
       sections: [
         entry(

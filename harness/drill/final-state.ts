@@ -3,12 +3,14 @@ import { checkAllStoresRead, checkWorldIsFresh, type WorldDifferences } from '#h
 import { describeStack, stackOf, waitLimitMs } from '#harness/registry.ts'
 import type { FinalState, FinalStateContext, FinalStateReader } from '#harness/stack.ts'
 import type { Check } from '#protocol/journal.ts'
+import { isSharedWorkload } from '#protocol/workload.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import { dormantTargets, findService, listServices } from '#world/registry.ts'
 import { listNonRunningContainers } from '#world/docker/world-containers.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import type { Collector } from './collector.ts'
 import type { DataSetLoad } from './data-set-load.ts'
+import { readFinalDeliveries } from './final-deliveries.ts'
 import { readFinalValues } from './final-values.ts'
 import { expectsHomePrimary } from './home-again.ts'
 import { watchRivalPrimaries } from './recovery-wait.ts'
@@ -32,6 +34,20 @@ interface Inspection extends Pick<
 
 /** @throws Interrupted, or Error if the world is unreachable */
 export async function inspectFinalState(load: DataSetLoad, context: Inspection): Promise<FinalState> {
+  if (load.runbook.load.workload !== 'queue') return inspectStores(load, context)
+  const { topology } = load.dataSet
+  const region = topology.regions.find((name) => !context.lostRegions.includes(name))
+  const source = { ...context, clock: context.collector.clock, client: `client.${region}` }
+  const deliveries = await context.progress.step('Wait for the backlog to drain', () =>
+    readFinalDeliveries(source, load.operations, waitLimitMs(topology, 'resynced', recoveryTimeoutMs)),
+  )
+  const { finalReads, ...state } = await inspectStores(load, context)
+  // A command's read may not find a message that is still in the backlog.
+  const primary = deliveries.doubt === null ? finalReads.primary : null
+  return { ...state, finalReads: { ...finalReads, primary, deliveries } }
+}
+
+async function inspectStores(load: DataSetLoad, context: Inspection): Promise<FinalState> {
   const { dataSet, operations, markers = [] } = load
   const { collector } = context
   const subject = dataSet.topology.external ? 'system' : 'world'
@@ -75,7 +91,7 @@ async function checkSurvivors({ dataSet }: DataSetLoad, context: Inspection): Pr
 
 async function readSharedKeys({ runbook, dataSet, operations }: DataSetLoad, context: Inspection, fresh: Check) {
   const { workload } = runbook.load
-  if (workload === 'set') return null
+  if (!isSharedWorkload(workload)) return null
   const keys = new Set(operations.flatMap(({ kind, key }) => (kind === 'write' ? key : [])))
   // A world that has not recovered has already used up the stack's time limit.
   const withinMs = fresh.status === 'pass' ? waitLimitMs(dataSet.topology, 'resynced', minAgreementMs) : minAgreementMs

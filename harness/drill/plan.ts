@@ -109,7 +109,17 @@ function rollbackLines(runbook: Runbook): readonly string[] {
 }
 
 function describeObjectives({ objectives }: Runbook): string {
-  const timed = new Set(['rto', 'rto-first-write', 'app-recovery', 'rpo', 'longest-gap', 'failback-gap', 'convergence'])
+  const timed = new Set([
+    'rto',
+    'rto-first-write',
+    'app-recovery',
+    'rpo',
+    'longest-gap',
+    'failback-gap',
+    'convergence',
+    'delivery-delay',
+    'drain-time',
+  ])
   const { anomalies, ...others } = objectives
   const descriptions = Object.entries({ ...others, ...anomalies }).map(([name, value]) => {
     if (typeof value === 'object') return `${name} >= ${value.atLeast}`

@@ -1,6 +1,7 @@
 // Serializes and parses record.json and final-reads.json, the inputs of `report --recompute`. Operations, timeline
 // events, samples and logs are stored separately as NDJSON.
 import { z } from 'zod'
+import { finalDeliveries } from '#protocol/delivery.ts'
 import { logSource } from '#protocol/diagnosis.ts'
 import { entryName } from '#protocol/names.ts'
 import { linearizability, resultTable } from '#protocol/consistency.ts'
@@ -116,6 +117,7 @@ const dataSetReads = z.object({
   badRows: z.object({ duplicated: ids, altered: ids, unexpected: ids }).optional(),
   behind: z.record(z.string(), z.int()).optional(),
   derived: z.record(z.string(), byRegion.nullable()),
+  deliveries: finalDeliveries.optional(),
   replicas: mapOf(mapOf(readValue).nullable()).optional(),
 })
 /** final-reads.json */

@@ -2,6 +2,8 @@
 import { faultOf, supportsFault } from '#chaos/library.ts'
 import { appsOf, describeStack, supportedCommands } from '#harness/registry.ts'
 import { anomalyKindsOf } from '#protocol/consistency.ts'
+import { messageAnomalyKinds } from '#protocol/delivery.ts'
+import { isSharedWorkload } from '#protocol/workload.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import type { Runbook, SingleStep } from '#protocol/runbook.ts'
 import { applyCommand, noOverrides, type Overrides, type TrafficCommand } from '#protocol/steering/commands.ts'
@@ -84,11 +86,14 @@ function* workloadProblems({ topology, load, objectives }: Runbook): Generator<P
   })
   if (objectives.linearizable !== undefined && workload !== 'register')
     yield misfit(['objectives', 'linearizable'], 'Use workload: register')
-  if (workload === 'set') {
+  for (const name of ['delivery-delay', 'drain-time'])
+    if (name in objectives && workload !== 'queue') yield misfit(['objectives', name], 'Use workload: queue')
+  let kinds: readonly string[] = workload === 'queue' ? messageAnomalyKinds : ['stale-reads']
+  if (isSharedWorkload(workload)) kinds = ['lost-updates', ...anomalyKindsOf(workload)]
+  else {
     if (load.keys !== undefined) yield misfit(['load', 'keys'])
     if ('convergence' in objectives) yield misfit(['objectives', 'convergence'])
   }
-  const kinds = workload === 'set' ? ['stale-reads'] : ['lost-updates', ...anomalyKindsOf(workload)]
   for (const kind of Object.keys(objectives.anomalies ?? {}))
     if (!kinds.includes(kind)) yield misfit(['objectives', 'anomalies', kind], `Use one of ${kinds.join(', ')}`)
     else if (load.reads === 0 && ['stale-reads', 'read-your-writes', 'monotonic-reads'].includes(kind))

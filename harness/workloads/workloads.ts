@@ -11,6 +11,7 @@ import { sinceMs } from '#protocol/nanoseconds.ts'
 import { faultEnds, faultSpans } from '#harness/measure/history/fault-spans.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
 import { checkConsistency, type ConsistencyInput } from './check.ts'
+import { checkQueue, type QueueResult } from './queue.ts'
 
 export interface WorkloadResult {
   /** Sorted by completion time; null if the final reads cannot decide. */
@@ -22,6 +23,7 @@ export interface WorkloadResult {
   /** For a shared workload: the reason why `lost` is null or may be incomplete. */
   readonly lossDoubt?: string | undefined
   readonly consistency?: Consistency
+  readonly queue?: QueueResult
   readonly anomalies?: readonly Anomaly[]
 }
 
@@ -102,6 +104,10 @@ export function checkWorkload(
   const { workload } = record.runbook.load
   if (workload === 'set') return checkSet(record, account, acks)
   const evidence = sharedEvidence(record, account)
+  if (workload === 'queue') {
+    const queue = checkQueue({ ...evidence, heals: healsOf(record) }, record.originNs, record.finalReads.deliveries)
+    return { ...checkSet(record, account, acks), queue }
+  }
   const { lost, conflicts, anomalies, ...found } = checkConsistency({ ...evidence, workload, heals: healsOf(record) })
   const consistency = withLinearizability(found.consistency, record)
   const result = (writes: readonly unknown[], doubt: string | null): WorkloadResult => {

@@ -14,7 +14,8 @@ const kinds = {
   mongodb: /mongo/,
   mysql: /maria|mysql|galera|percona/,
   database: /cassandra|scylla|cockroach|yugabyte|clickhouse|couchdb|mssql/,
-  broker: /rabbit|\bnats|kafka/,
+  kafka: /kafka/,
+  broker: /rabbit|\bnats/,
 } as const
 export type ServiceKind = keyof typeof kinds
 

@@ -2,12 +2,11 @@
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { ManagedProduct } from '#protocol/database-failover.ts'
-import { memberUrl, parseDatabaseUrl } from '#protocol/database-url.ts'
+import { memberUrl, parseDatabaseUrl, workloadsOfUrl } from '#protocol/database-url.ts'
 import { databaseUrlOf, type DriverSettings, etcdLevels } from '#protocol/driver.ts'
 import { splitUrl } from '#protocol/http-template.ts'
 import { areasOf, type Layout, mapSites, nearestRegion } from '#protocol/layout.ts'
 import type { Area, Region } from '#protocol/sites.ts'
-import { workloadNames } from '#protocol/workload.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
 import { messageOf } from '#runtime/errors.ts'
 import type { SourceFile } from '#harness/plugin.ts'
@@ -131,7 +130,7 @@ function findMembers(context: Context, urls: readonly string[]): readonly Member
   const listed = hosts.filter(({ instance }) => instance.site !== null && kindOf(outline, instance) !== 'balancer')
   const distinct = [...new Map(listed.map((each) => [each.instance, each])).values()]
   if (distinct.length > 1) return distinct
-  const kinds = parsed[0]?.scheme.split('+', 1) ?? ['mongodb', 'mysql', 'database', 'broker']
+  const kinds = parsed[0]?.scheme.split('+', 1) ?? ['mongodb', 'mysql', 'database', 'kafka', 'broker']
   const similar = instances.filter((each) => each.site !== null && kinds.includes(kindOf(outline, each) ?? ''))
   if (similar.length > 0) return similar.map((instance) => ({ instance }))
   return reject(
@@ -188,7 +187,7 @@ function findBypassed({ settings: { workload }, outline, instances }: Context, m
 /** Every driver runs `set`, because the readiness check uses it. */
 function capabilitiesOf({ workload }: TopologySettings): Pick<ComposeTopology, 'workloads' | 'consistencyLevels'> {
   if (typeof workload === 'string')
-    return { workloads: workloadNames, consistencyLevels: workload.startsWith('etcd:') ? etcdLevels : [] }
+    return { workloads: workloadsOfUrl(workload), consistencyLevels: workload.startsWith('etcd:') ? etcdLevels : [] }
   if (!('command' in workload)) return { workloads: ['set'], consistencyLevels: [] }
   return { workloads: [...new Set(['set', ...workload.workloads] as const)], consistencyLevels: workload.consistency }
 }

@@ -15,7 +15,8 @@ const testWrite = { method: 'POST', path: '/verify', body: { withSetup: false },
 /** `register` is missing, because its checker runs in a container. */
 function workloadsOf({ driver, isReadOnly }: ExternalSystem): readonly WorkloadName[] {
   if (isReadOnly) return []
-  return driver === 'http' || driver === 'kafka' ? ['set'] : ['set', 'counter', 'or-set', 'bank']
+  if (driver === 'kafka') return ['set', 'queue']
+  return driver === 'http' ? ['set'] : ['set', 'counter', 'or-set', 'bank']
 }
 
 export const externalStack: Stack<ExternalTopology> = {

@@ -10,7 +10,7 @@ import { totalRate } from '#protocol/runbook-load.ts'
 import { regionName } from '#protocol/sites.ts'
 import { statedSteering } from '#protocol/steering/settings.ts'
 import { durationWithin, positiveDurationText } from '#protocol/values.ts'
-import { workloadNames } from '#protocol/workload.ts'
+import { databaseWorkloads } from '#protocol/workload.ts'
 import { mapStrings } from '#runtime/json-strings.ts'
 import type { TopologySettings } from '#protocol/topology.ts'
 import { topologyDifferences } from '#protocol/topology-difference.ts'
@@ -70,7 +70,7 @@ const defaults = schema.parse({ stack: 'multi-writer' })
 const layout = schema.pick({ regions: true, areas: true, links: true, steering: true, consumers: true }).strip()
 
 function prefixProblems({ rules }: Topology): readonly Problem[] {
-  const used = workloadNames.filter((name) => name !== 'set').map((name) => `${name}:`)
+  const used = databaseWorkloads.filter((name) => name !== 'set').map((name) => `${name}:`)
   return Object.keys(rules).flatMap((prefix, _, all) => {
     const problem = (text: string) => ({
       path: ['rules', prefix],

@@ -6,7 +6,7 @@ import { storeLabels, storeNames } from '#services/shared/reference/stores.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import type { RunbookDefaults } from '#protocol/runbook.ts'
 import { steeringOf } from '#protocol/steering/settings.ts'
-import { workloadNames } from '#protocol/workload.ts'
+import { databaseWorkloads } from '#protocol/workload.ts'
 import type { StackDescription } from '#harness/plugin.ts'
 import { formatSettingValue } from '#protocol/topology-difference.ts'
 import { cacheLifetimeMs } from '#services/shared/topology-settings.ts'
@@ -63,7 +63,7 @@ export function describeReference(topology: ReferenceTopology): StackDescription
       regions: regionsWith(topology, name),
       isDurable: name === 'postgres' && topology.commit === 'quorum',
     })),
-    workloads: topology.app === null ? workloadNames : ['set'],
+    workloads: topology.app === null ? databaseWorkloads : ['set'],
     consistencyLevels: topology.app === null ? ['local', 'primary'] : [],
     hasPrimary: true,
     defaults: defaultsWith(

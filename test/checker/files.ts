@@ -330,7 +330,7 @@ export async function readDrill(folder: string, dataSet: string): Promise<DrillF
   const other = whole.otherDataSets.find((own) => own.dataSet === dataSet)
   const own = other === undefined ? whole : { ...other, originNs: whole['originNs'], stalls: whole['stalls'] }
   const record = parseValue('record.json', recordFile, own)
-  const isSet = (record.runbook.load.workload ?? 'set') === 'set'
+  const isSet = ['set', 'queue'].includes(record.runbook.load.workload ?? 'set')
   return {
     record,
     shared: isSet ? undefined : sharedFindings(await readJournal(folder, sharedJournal, dataSet)),

@@ -118,6 +118,11 @@ export async function configuredClient(
         const request = expectShape(trialRequest, body)
         return runTrial({ ...request, secrets: [...settings.secrets, ...request.secrets] }, clients, observer)
       })
+      control.post('/deliveries', (_incoming, reply) =>
+        driver
+          .deliveries?.(finalReadTimeoutMs)
+          .catch((error: unknown) => reply.code(503).send({ error: 'unavailable', reason: redact(messageOf(error)) })),
+      )
       control.post('/final-read', async (incoming, reply) => {
         const { writes, member, prefix } = expectShape(finalReadRequest, incoming.body)
         try {

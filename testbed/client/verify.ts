@@ -2,8 +2,9 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import type { VerifyProblem, VerifyRequest, WrittenKey } from '#protocol/driver.ts'
-import { readTypes, type SharedWorkloadName } from '#protocol/workload.ts'
+import { isSharedWorkload, readTypes, type SharedWorkloadName } from '#protocol/workload.ts'
 import { messageOf } from '#runtime/errors.ts'
+import { pollFor } from '#runtime/wait.ts'
 import { Attempt } from './drivers/attempt.ts'
 import {
   availabilityCheck,
@@ -12,6 +13,7 @@ import {
   DriverError,
   type Invocation,
   isShared,
+  progressRead,
 } from './drivers/driver.ts'
 
 const testValue = 7
@@ -42,6 +44,20 @@ async function verifyShared(
     const message = `${read.type} returned ${found} instead of ${wanted} after a test ${write.type}; fix the driver command, or remove ${workload} from its workloads`
     if (visibility.remainingMs === 0) throw new DriverError(message, { cause: 'contract' })
   }
+}
+
+/** Consumers may start late, so a missing delivery is not a permanent problem. */
+async function verifyQueue(
+  driver: ConfiguredDriver,
+  written: string,
+  invoke: (invocation: Invocation) => Promise<Completion>,
+  deadline: Attempt,
+): Promise<void> {
+  const find = async () => (await driver.deliveries!(deadline.remainingMs)).entries.find(([, key]) => key === written)
+  const [position] = (await pollFor(async () => (await find()) ?? null, deadline.remainingMs / 2, 250)) ?? []
+  if (position === undefined) throw new Error('no consumer has processed a test message')
+  if (Number((await invoke(progressRead)).value) <= position)
+    throw new DriverError('`progress` must return the number of keys that `delivered` returns', { cause: 'contract' })
 }
 
 /**
@@ -93,7 +109,8 @@ export function createVerifier(
       )
     if (row[1] !== undefined && row[1] !== String(testValue))
       throw new DriverError('the final read returns a `value` that was not written; correct or omit it', missing)
-    const shared = driver.declaredWorkloads?.filter((name) => name !== 'set') ?? []
+    if (driver.declaredWorkloads?.includes('queue')) await verifyQueue(driver, written, invoke, deadline)
+    const shared = driver.declaredWorkloads?.filter(isSharedWorkload) ?? []
     await Promise.all(shared.map((name) => verifyShared(name, invoke, visibleWithinMs)))
     hasPassed = true
   }

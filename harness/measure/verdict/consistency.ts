@@ -1,18 +1,20 @@
 // The objectives and checks that depend on the workload.
-import type { AnomalyKind, Consistency, Linearizability } from '#protocol/consistency.ts'
+import type { Consistency, Linearizability, ResultTable } from '#protocol/consistency.ts'
 import type { Check, ObjectiveResult } from '#protocol/journal.ts'
 import { formatMs } from '#protocol/values.ts'
 import { checkZeroCount, countOrLowerBound } from '#protocol/counts.ts'
 import { formatRangeMs } from './evaluate-objective.ts'
 import type { History } from '../history/history.ts'
 
-/** No consistency model allows these, so they fail a drill that has no objective for them. */
+/** These fail a drill that has no objective for them. */
 const corruptions = [
   'duplicated-writes',
   'resurrected-elements',
   'broken-totals',
   'unexpected-values',
   'diverged-keys',
+  'lost-messages',
+  'duplicated-messages',
 ] as const
 
 export function formatTally({ count, reason }: Consistency['lostUpdates']): string {
@@ -43,26 +45,39 @@ function checkRows({ record, missing }: History): readonly Check[] {
   ]
 }
 
+function talliesOf({ consistency, queue }: History): Partial<Record<string, Consistency['lostUpdates']>> {
+  return consistency?.counts ?? queue?.counts ?? {}
+}
+
 export function workloadChecks(history: History): readonly Check[] {
   const { consistency, record, missing, appliedRejections } = history
-  const applied = countOrLowerBound(missing, appliedRejections?.length ?? null)
-  if (!consistency)
-    return [
-      checkZeroCount('no rejected write applied', applied, 'rejected writes that were applied'),
-      ...checkRows(history),
-    ]
-  return corruptions.flatMap((kind) => {
-    const tally = consistency.counts[kind]
+  const checks = corruptions.flatMap((kind) => {
+    const tally = talliesOf(history)[kind]
     if (tally === undefined || record.runbook.objectives.anomalies?.[kind] !== undefined) return []
     return checkZeroCount(`no ${kind.replace('-', ' ')}`, countOrLowerBound(tally.reason, tally.count), kind)
   })
+  if (consistency) return checks
+  const applied = countOrLowerBound(missing, appliedRejections?.length ?? null)
+  const rejections = checkZeroCount('no rejected write applied', applied, 'rejected writes that were applied')
+  return [...checks, rejections, ...checkRows(history)]
 }
 
-export function consistencyObjectives(
-  { consistency, record, missing }: History,
-  staleReads: number,
-): readonly ObjectiveResult[] {
-  const { anomalies = {}, linearizable, convergence } = record.runbook.objectives
+export function queueTables({ queue }: History): readonly ResultTable[] {
+  if (queue === undefined) return []
+  const rows = [
+    ['delivered', queue.delivered],
+    ...Object.entries(queue.counts).map(([kind, tally]) => [kind, tally.reason ? formatTally(tally) : tally.count]),
+    ['median delivery delay', formatConvergence(queue.medianDelay)],
+    ['longest delivery delay', formatConvergence(queue.maxDelay)],
+    ['time to drain', formatConvergence(queue.drainTime)],
+  ]
+  const note = 'final-reads.json lists every delivery. A repeated message is also reordered if it follows a later one.'
+  return [{ title: 'Queue', note, isInSummary: true, columns: ['metric', 'measured'], rows }]
+}
+
+export function consistencyObjectives(history: History, staleReads: number): readonly ObjectiveResult[] {
+  const { consistency, queue, record, missing } = history
+  const { anomalies = {}, linearizable } = record.runbook.objectives
   const isFinished = record.interruption === null
   const results: ObjectiveResult[] = []
   const add = (name: string, target: string, measured: string, isMet: boolean, isMissed: boolean): unknown =>
@@ -75,8 +90,7 @@ export function consistencyObjectives(
     })
   for (const [name, limit] of Object.entries(anomalies)) {
     // The `set` workload has only the objective `stale-reads`.
-    const tally = consistency?.counts[name as AnomalyKind] ??
-      consistency?.lostUpdates ?? { count: staleReads, reason: missing }
+    const tally = talliesOf(history)[name] ?? consistency?.lostUpdates ?? { count: staleReads, reason: missing }
     const [{ count }, text, isExact] = [tally, formatTally(tally), tally.reason === null]
     if (typeof limit === 'number') add(name, `at most ${limit}`, text, isExact && count <= limit, count > limit)
     else add(name, `at least ${limit.atLeast}`, text, count >= limit.atLeast, isExact && isFinished)
@@ -88,11 +102,17 @@ export function consistencyObjectives(
     ]
     add('linearizable', String(linearizable), text, found === linearizable, found === false || (!!found && isFinished))
   }
-  if (convergence !== undefined) {
-    const range = consistency?.convergence ?? null
-    const [isMet, isMissed] = [(range?.maxMs ?? Infinity) <= convergence, (range?.minMs ?? 0) > convergence]
+  const ranges = [
+    ['convergence', consistency?.convergence],
+    ['delivery-delay', queue?.maxDelay],
+    ['drain-time', queue?.drainTime],
+  ] as const
+  for (const [name, range = null] of ranges) {
+    const limitMs = record.runbook.objectives[name]
+    if (limitMs === undefined) continue
+    const [isMet, isMissed] = [(range?.maxMs ?? Infinity) <= limitMs, (range?.minMs ?? 0) > limitMs]
     const hint = isMet || isMissed || range?.reason !== null ? '' : '; raise load.rate to narrow the range'
-    add('convergence', `at most ${formatMs(convergence)}`, formatConvergence(range) + hint, isMet, isMissed)
+    add(name, `at most ${formatMs(limitMs)}`, formatConvergence(range) + hint, isMet, isMissed)
   }
   return results
 }

@@ -20,7 +20,7 @@ import {
   missingChecks,
   recordedChecks,
 } from './checks.ts'
-import { consistencyObjectives, workloadChecks } from './consistency.ts'
+import { consistencyObjectives, queueTables, workloadChecks } from './consistency.ts'
 import { evaluateExpectations } from './expectations.ts'
 import { findingsOf } from './findings.ts'
 import { type AnalyzedMetrics, internalMetrics, journalMetrics, reportDetails } from './journal.ts'
@@ -98,7 +98,12 @@ export function reachVerdict(metrics: AnalyzedMetrics): Journal {
     objectives,
     findings: findingsOf(metrics, objectives),
     ...journalMetrics(metrics, reasons),
-    tables: [...recovery.tables, ...(record.tables ?? []), ...(metrics.analysis.tables ?? [])],
+    tables: [
+      ...recovery.tables,
+      ...queueTables(metrics.context),
+      ...(record.tables ?? []),
+      ...(metrics.analysis.tables ?? []),
+    ],
     ...internalMetrics(metrics.analysis.metrics, reasons),
     unknown: reasons.unknown,
     unverified: reasons.unverified,

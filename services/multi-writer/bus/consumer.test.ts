@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
-import { type GroupName, groupNames, type Offsets } from '#services/shared/multi-writer/delivery.ts'
+import { eventId, type GroupName, groupNames, type Offsets } from '#services/shared/multi-writer/delivery.ts'
 import { a as regionA, b as regionB, c as regionC } from '#test/fixtures/layouts.ts'
-import { Consumer } from './consumer.ts'
+import { Consumer, decodeRecord } from './consumer.ts'
 import { leaseMs, Sink } from './sink.ts'
 
 const regions = [regionA, regionB, regionC]
@@ -49,7 +49,15 @@ function createGroup(group: GroupName, size = regions.length) {
         await actions.poll(index)
       }
   }
-  return { ...actions, settle, state, commits, sink, effects: () => sink.report.effects!.map(({ seq }) => seq) }
+  return {
+    ...actions,
+    settle,
+    members,
+    state,
+    commits,
+    sink,
+    effects: () => sink.report.effects!.map(({ seq }) => seq),
+  }
 }
 
 for (const [name, isReplicated, expected] of [
@@ -116,3 +124,28 @@ for (const name of groupNames)
       }),
       { numRuns: 300, seed: 1 },
     ))
+
+for (const name of groupNames)
+  void test(`${name} waits for a record that Kafka lost and its origin resends`, async () => {
+    const group = createGroup(name, 1)
+    for (const seq of [1, 3, 2, 3]) {
+      group.members[0]!.receive({ origin: regionB, seq })
+      await group.settle(0)
+    }
+    assert.deepEqual(group.effects(), [1, 2, 3])
+  })
+
+void test("another member's commit closes a gap", async () => {
+  const group = createGroup('at-least-once', 1)
+  group.members[0]!.receive({ origin: regionB, seq: 3 })
+  group.members[0]!.learnCommit({ [regionB]: 2 })
+  await group.settle(0)
+  assert.deepEqual(group.effects(), [3])
+})
+
+void test('skips malformed records', () => {
+  const seqs = ['{', 'null', '{"seq":"1"}', '{"seq":1}'].map(
+    (text) => decodeRecord(eventId, regionB, Buffer.from(text))?.seq,
+  )
+  assert.deepEqual(seqs, [undefined, undefined, undefined, 1])
+})

@@ -1,4 +1,6 @@
 // One region's member of a consumer group. Every member follows the log, but only the leader delivers.
+import type { z } from 'zod'
+import { parseJson } from '#runtime/parse-json.ts'
 import {
   covers,
   type EventId,
@@ -23,10 +25,17 @@ interface Ports {
 const offsetsOf = (events: readonly EventId[]): Offsets =>
   Object.fromEntries(events.map(({ origin, seq }) => [origin, seq]))
 
+/** Returns undefined for a malformed record. Throwing would restart the subscription, which would reach it again. */
+export function decodeRecord<Message>(shape: z.ZodType<Message>, origin: string, value: Buffer): Message | undefined {
+  return shape.safeParse({ ...(parseJson(String(value)) as object), origin }).data
+}
+
 export class Consumer {
   readonly #group: GroupName
   readonly #ports: Ports
   readonly #received: Offsets = {}
+  /** By origin, the events after a gap. They wait until the origin resends it, or a commit covers it. */
+  readonly #early = new Map<string, Set<number>>()
   #committed: Offsets = {}
   #committedAtMs = -Infinity
   /** Committed by any member, or delivered by this one. */
@@ -44,14 +53,26 @@ export class Consumer {
 
   /** Ignores an event that the relay or the bridge has repeated, and the regions' progress reports, whose `seq` is 0. */
   receive({ origin, seq }: EventId): void {
-    if (seq <= Math.max(this.#received[origin] ?? 0, this.#position[origin] ?? 0)) return
-    this.#received[origin] = seq
-    this.#pending.push({ origin, seq })
+    if (seq < this.#nextSeq(origin)) return
+    this.#early.set(origin, (this.#early.get(origin) ?? new Set<number>()).add(seq))
+    this.#release(origin)
+  }
+
+  #nextSeq(origin: string): number {
+    return Math.max(this.#received[origin] ?? 0, this.#position[origin] ?? 0) + 1
+  }
+
+  #release(origin: string): void {
+    for (let seq = this.#nextSeq(origin); this.#early.get(origin)?.delete(seq); seq += 1) {
+      this.#received[origin] = seq
+      this.#pending.push({ origin, seq })
+    }
   }
 
   learnCommit(offsets: Offsets): void {
     this.#committed = mergeOffsets(this.#committed, offsets)
     this.#advance(offsets)
+    for (const origin of this.#early.keys()) this.#release(origin)
   }
 
   /** Calls must not overlap. Rejects if a port does, after which it is safe to call again. */

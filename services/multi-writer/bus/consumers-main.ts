@@ -10,7 +10,7 @@ import { createLog } from '#runtime/log.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { repeat } from '#runtime/repeat.ts'
 import { type ChangeLog, openChangeLog } from '../change-log.ts'
-import { Consumer } from './consumer.ts'
+import { Consumer, decodeRecord } from './consumer.ts'
 import { loadMultiWriterConfig } from '../config.ts'
 
 const pollEveryMs = 200
@@ -42,7 +42,11 @@ function follow<Message>(source: ChangeLog, shape: z.ZodType<Message>, receive: 
     includeOwn: true,
     loadPosition: async () => null,
     handle: async (records) => {
-      for (const { origin, value } of records) receive(shape.parse({ ...JSON.parse(String(value)), origin }))
+      for (const { origin, value } of records) {
+        const message = decodeRecord(shape, origin, value)
+        if (message === undefined) log.warn({ origin }, 'skipped a malformed record')
+        else receive(message)
+      }
     },
   })
 }

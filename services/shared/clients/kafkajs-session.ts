@@ -2,6 +2,7 @@
 // they rebalance, reconnect silently, run a 1 ms timer per connection, and do not support topic IDs.
 import { connect } from 'node:net'
 import type { ProtocolRequest, ProtocolResponse } from 'kafkajs/src/network/connection.js'
+import { silentLogger, stopIdlePolling } from '#runtime/kafkajs.ts'
 import { retryUntilSuccess } from '#runtime/wait.ts'
 import { type FetchedPartition, KafkaError, type KafkaRecord, type KafkaSession, type TopicMetadata } from './kafka.ts'
 import Connection from 'kafkajs/src/network/connection.js'
@@ -24,21 +25,12 @@ const fetchBytes = 1 << 20
 /** Half of the broker's 1 MiB limit (`message.max.bytes`), to allow for overhead. */
 const batchBytes = 1 << 19
 
-const noOperation = (): void => {}
-const silentLogger = {
-  namespace: () => silentLogger,
-  debug: noOperation,
-  info: noOperation,
-  warn: noOperation,
-  error: noOperation,
-}
-
 /**
  * Opens a session to the broker at `authority` (`kafka.a:9092`).
  * @param onLost called if the connection ends before the session is closed
  * @throws KafkaError `connection` if it can't be reached
  */
-export async function openKafka(authority: string, onLost = noOperation): Promise<KafkaSession> {
+export async function openKafka(authority: string, onLost = (): void => {}): Promise<KafkaSession> {
   const session = new KafkajsSession(authority)
   await session.open(onLost)
   return session
@@ -244,12 +236,7 @@ function createConnection(authority: string): Connection {
     socketFactory: (options) =>
       connect({ host: options.host, port: options.port, noDelay: true, keepAlive: true }, options.onConnect),
   })
-  // kafkajs polls for throttled requests every millisecond, even when there are none.
-  const queue = connection.requestQueue
-  const schedule = queue.scheduleCheckPendingRequests.bind(queue)
-  queue.scheduleCheckPendingRequests = () => {
-    if (queue.pending.length > 0) schedule()
-  }
+  stopIdlePolling(connection.requestQueue)
   return connection
 }
 

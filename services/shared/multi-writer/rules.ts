@@ -1,5 +1,5 @@
 // The writes and workloads that each merge rule supports.
-import { type WorkloadName, workloadNames, writeTypes } from '#protocol/workload.ts'
+import { type WorkloadName, databaseWorkloads, writeTypes } from '#protocol/workload.ts'
 import type { MultiWriterTopology, RuleSetting } from './topology.ts'
 
 const ruleWrites = {
@@ -17,7 +17,7 @@ export function supportedWrites(rule: RuleSetting): readonly string[] {
 
 /** The keys of a shared workload start with its name and a colon. The keys of `set` have no prefix. */
 export function supportedWorkloads(rules: MultiWriterTopology['rules']): readonly WorkloadName[] {
-  return workloadNames.filter((name) =>
+  return databaseWorkloads.filter((name) =>
     Object.entries(rules).every(([prefix, rule]) => {
       const applies = name !== 'set' && `${name}:`.startsWith(prefix)
       return !applies || supportedWrites(rule).includes(workloadWrites[name])

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { summarizeTables } from '#harness/report/consistency.ts'
-import { countDelivery, judgeDelivery } from './delivery.ts'
+import { judgeDelivery } from './delivery.ts'
 
 const span = { from: { x: 1 }, to: { x: 4, y: 1 } }
 const parse = (text: string) => text.split(' ').map((id) => ({ origin: id[0]!, seq: Number(id[1]) }))
@@ -26,7 +26,6 @@ for (const [planted, effects, row, statuses] of [
   ['a swap', 'x3 x2 x4 y1', [4, 0, 0, 1], 'pass pass fail'],
 ] as const)
   void test(`counts ${planted}`, () => {
-    assert.deepEqual(Object.values(countDelivery(span, parse(effects))), row)
     assert.deepEqual(judge(effects).row, row)
     assert.equal(judge(effects).statuses, statuses)
   })

@@ -1,5 +1,6 @@
 // Compares the effects of each consumer group with the changes of a drill. Pure.
 import type { ResultTable } from '#protocol/consistency.ts'
+import { countDeliveries, type Message } from '#protocol/delivery.ts'
 import type { Check } from '#protocol/journal.ts'
 import {
   covers,
@@ -22,23 +23,14 @@ const forbidden: Readonly<Record<GroupName, readonly (keyof Counts)[]>> = {
   deduplicating: ['lost', 'duplicated', 'out of order'],
 }
 
-/** `delivered` counts distinct events. An effect is out of order if a later event of its origin was applied before it. */
 export function countDelivery({ from, to }: Span, effects: readonly EventId[]): Counts {
-  const counts = { delivered: 0, lost: 0, duplicated: 0, 'out of order': 0 }
-  for (const [origin, last] of Object.entries(to)) {
-    const first = from[origin] ?? 0
-    const applied = effects.filter((each) => each.origin === origin && each.seq > first && each.seq <= last)
-    const distinct = new Set(applied.map(({ seq }) => seq)).size
-    counts.delivered += distinct
-    counts.lost += last - first - distinct
-    counts.duplicated += applied.length - distinct
-    let highest = 0
-    for (const { seq } of applied) {
-      if (seq < highest) counts['out of order'] += 1
-      highest = Math.max(highest, seq)
-    }
-  }
-  return counts
+  const changes = new Map<string, Message>()
+  for (const [origin, last] of Object.entries(to))
+    for (let seq = (from[origin] ?? 0) + 1; seq <= last; seq += 1)
+      changes.set(`${origin} ${seq}`, { origin, sent: seq, acked: seq })
+  const applied = effects.map(({ origin, seq }) => `${origin} ${seq}`)
+  const { reordered, ...counts } = countDeliveries(changes, applied)
+  return { ...counts, 'out of order': reordered }
 }
 
 function judgeGroup(group: GroupName, span: Span, { effects, finished }: GroupReport) {

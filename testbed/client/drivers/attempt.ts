@@ -66,7 +66,7 @@ export class Attempt {
 }
 
 type Handler<Of> = (invocation: Of, attempt: Attempt) => Promise<Result>
-export type Handlers = { readonly [Type in 'add' | 'contains']?: Handler<Invocation & { type: Type }> } & {
+export type Handlers = { readonly [Type in 'add' | 'contains' | 'progress']?: Handler<Invocation & { type: Type }> } & {
   /** Handles every operation of the shared workloads. */
   readonly shared?: Handler<Extract<Invocation, SharedInvocation>>
 }

@@ -143,3 +143,18 @@ void test('a line without an end is not buffered indefinitely', async (context) 
   const driver = await start(context, (_request, _print, socket) => socket.end(' '.repeat(9 * 2 ** 20)))
   assert.match((await add(driver, 'one')).reason ?? '', /printed a line of more than 8 MiB/)
 })
+
+void test('a queue reports its deliveries, and its progress must count them', async (context) => {
+  const keys: string[] = []
+  let isCounting = true
+  const program: Program = ({ op, key }, print) => {
+    if (op === 'write') keys.push(key, key)
+    if (op === 'progress') print({ value: isCounting ? keys.length : 0 })
+    else print(op === 'delivered' ? { value: { keys, backlog: 3 } } : { found: keys.includes(key) })
+  }
+  const driver = await start(context, program, ['queue'])
+  assert.equal(await createVerifier(driver)(), null)
+  assert.deepEqual(await driver.deliveries!(10_000), { entries: [...keys.entries()], end: 2, backlog: 3 })
+  isCounting = false
+  assert.equal((await createVerifier(driver)())?.cause, 'contract')
+})

@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { z } from 'zod'
-import { accountCount, type WorkloadName } from '#protocol/workload.ts'
+import { accountCount, type ReadValue, type WorkloadName } from '#protocol/workload.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { firstIssue } from '#runtime/errors.ts'
 import { onLines } from '#runtime/lines.ts'
@@ -26,6 +26,7 @@ const reply = z.object({
 })
 type Reply = z.infer<typeof reply>
 
+const delivered = z.object({ keys: z.array(z.string()), backlog: z.int().nonnegative() })
 const integers = z.array(z.int())
 const readValues = { get: integers, count: z.int(), members: integers, balances: integers.length(accountCount) }
 
@@ -89,6 +90,16 @@ class Session {
     if (request.op === 'read' && typeof found !== 'boolean') throw this.fail('answered a read without `found`')
     return response
   }
+
+  async read<Value>(attempt: Attempt, op: string, shape: z.ZodType<Value>): Promise<Value> {
+    return this.parse(op, shape, (await this.request(attempt, { op })).value)
+  }
+
+  parse<Value>(op: string, shape: z.ZodType<Value>, value: unknown): Value {
+    const { data, error } = shape.safeParse(value)
+    if (error) throw this.fail(`answered ${op} with an invalid \`value\` (${firstIssue(error)})`)
+    return data
+  }
 }
 
 export function createCommandDriver(
@@ -128,14 +139,13 @@ export function createCommandDriver(
       if (!final || value === undefined) return readResult(found!)
       return { ...readResult(found!), value: JSON.stringify(value) }
     },
+    progress: async (_read, attempt) => ({ outcome: 'ok', value: await session().read(attempt, 'progress', z.int()) }),
     async shared(invocation, attempt) {
       const { kind: _, type: op, ...fields } = invocation
       const current = session()
       const { node = null, value, replaced } = await current.request(attempt, { op, ...fields })
       if (invocation.kind === 'write') return { outcome: 'ok', node, ...(op === 'put' && replaced && { replaced }) }
-      const { data, error } = readValues[invocation.type].safeParse(value)
-      if (error) throw current.fail(`answered ${op} with an invalid \`value\` (${firstIssue(error)})`)
-      return { outcome: 'ok', node, value: data }
+      return { outcome: 'ok', node, value: current.parse<ReadValue>(op, readValues[invocation.type], value) }
     },
   })
   return {
@@ -143,6 +153,10 @@ export function createCommandDriver(
     declaredWorkloads,
     setup: async (timeoutMs) => void (await session().request(new Attempt(timeoutMs), { op: 'setup' })),
     finalRead: readEach(invoke),
+    async deliveries(timeoutMs) {
+      const { keys, backlog } = await session().read(new Attempt(timeoutMs), 'delivered', delivered)
+      return { entries: [...keys.entries()], end: keys.length, backlog }
+    },
     close: () => void latest?.fail('was stopped'),
   }
 }

@@ -62,12 +62,14 @@ export interface DatabaseOptions {
   readonly isReadOnly?: boolean | undefined
 }
 
-export function createDatabaseDriver(discovery: Discovery, options: DatabaseOptions): ConfiguredDriver {
+type DatabaseDriver = ConfiguredDriver & { readonly onPrimary: Server['use'] }
+
+export function createDatabaseDriver(discovery: Discovery, options: DatabaseOptions): DatabaseDriver {
   const { query, run, isReadOnly = false } = options
   const prefix = run === undefined ? '' : `${run}:`
   const isLocalRead = ({ kind, consistency }: Invocation): boolean =>
     isReadOnly || (kind === 'read' && consistency === 'serializable')
-  const endpoints = (): Endpoint<unknown>[] => [...(discovery.monitors ?? []), ...discovery.servers()]
+  const endpoints = (): Endpoint<unknown>[] => [...new Set([...(discovery.monitors ?? []), ...discovery.servers()])]
   let invokedMs = -Infinity
   let localReadMs = -Infinity
   let unacknowledgedSinceMs = Infinity
@@ -170,6 +172,10 @@ export function createDatabaseDriver(discovery: Discovery, options: DatabaseOpti
   return {
     isAvailabilityOnly: isReadOnly,
     invoke: invokeWith(isReadOnly ? { contains: routed((_read, link, attempt) => link.ping(attempt)) } : handlers),
+    onPrimary(attempt, work) {
+      invokedMs = monotonicMs()
+      return selectServer().use(attempt, work)
+    },
     async setup(timeoutMs) {
       const attempt = new Attempt(timeoutMs)
       await refresh()

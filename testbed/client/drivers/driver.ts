@@ -1,4 +1,5 @@
 // A driver makes one attempt at one operation on the system under test. It never retries.
+import type { Deliveries } from '#protocol/delivery.ts'
 import type { VerifyProblem, WrittenKey } from '#protocol/driver.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { SharedInvocation, WorkloadName } from '#protocol/workload.ts'
@@ -8,9 +9,13 @@ import type { AttemptOutcome, AttemptRequest } from '#runtime/attempt.ts'
 export const valueLimit = 3600
 export const finalReadTimeoutMs = 10_000
 
+/** The read of `queue`. Its value is the `end` of the deliveries. */
+export const progressRead = { kind: 'read', type: 'progress', key: 'progress' } as const
+
 type SetInvocation = Readonly<
   | { kind: 'write'; type: 'add'; key: string; value: number; seq: number }
   | { kind: 'read'; type: 'contains'; key: string; id: string | null; expected?: number }
+  | typeof progressRead
 >
 
 export type Invocation = (SetInvocation | SharedInvocation) & {
@@ -25,7 +30,7 @@ export type Invocation = (SetInvocation | SharedInvocation) & {
 export const availabilityCheck: Invocation = { kind: 'read', type: 'contains', key: 'check', id: null }
 
 export function isShared(invocation: Invocation): invocation is Extract<Invocation, SharedInvocation> {
-  return invocation.type !== 'add' && invocation.type !== 'contains'
+  return !['add', 'contains', 'progress'].includes(invocation.type)
 }
 
 /** `failed` guarantees that the operation had no effect. Reads have no effect, so they are never `unknown`. */
@@ -66,6 +71,8 @@ export interface ConfiguredDriver extends Driver {
   teardown?(timeoutMs: number): Promise<void>
   /** Returns the rows of these keys, or all rows of a `verify.query`. @throws if any key cannot be read */
   finalRead(writes: readonly WrittenKey[], timeoutMs: number): Promise<readonly Row[]>
+  /** For the `queue` workload. */
+  deliveries?(timeoutMs: number): Promise<Deliveries>
   close(): void
 }
 

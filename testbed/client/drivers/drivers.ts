@@ -35,6 +35,8 @@ async function loadDatabase(url: DatabaseUrl, clients: number): Promise<Database
       return { connect: (await import('./postgres.ts')).connectPostgres.bind(null, url), poolSize }
     case 'mysql':
       return { connect: (await import('./mysql.ts')).connectMysql.bind(null, url), poolSize }
+    case 'kafka':
+      return { connect: (await import('./kafka-partition.ts')).connectKafka.bind(null, url), poolSize }
     case 'redis':
     case 'redis+sentinel':
       return { connect: (await import('./redis.ts')).connectRedis.bind(null, url), poolSize: 2 }
@@ -52,6 +54,7 @@ async function createUrlDriver(options: DatabaseOptions & { url: string }, clien
   if (isExternal) url.tls.mode ??= 'prefer'
   let database = await loadDatabase(url, clients)
   if (isExternal) database = { ...database, poolSize: Math.min(database.poolSize, externalPoolSize) }
+  if (url.scheme === 'kafka') return (await import('./kafka.ts')).createKafkaDriver(url, database.poolSize, options)
   if (url.scheme === 'redis+sentinel')
     return createDatabaseDriver((await import('./sentinel.ts')).discoverThroughSentinels(url, database), options)
   const servers = url.hosts.map((host) => createServer(database, host))

@@ -2,7 +2,7 @@
 // Every key that was acknowledged or found must still exist at the end.
 import type { LoadPlan } from '#protocol/operation.ts'
 import type { Area } from '#protocol/sites.ts'
-import { valueLimit } from '../drivers/driver.ts'
+import { progressRead, valueLimit } from '../drivers/driver.ts'
 import type { Workload } from './workload.ts'
 
 /** Minimum age of a write before it is read, by which time a healthy standby has replicated it. */
@@ -38,4 +38,10 @@ export function createSetWorkload({ drill }: Pick<LoadPlan, 'drill'>, area: Area
       if (acked.length > 2 * rememberedWrites) acked = acked.slice(-rememberedWrites)
     },
   }
+}
+
+/** Publishes the writes of `set`. Its reads time their delivery. */
+export function createQueueWorkload(plan: Pick<LoadPlan, 'drill'>, area: Area): Workload {
+  const set = createSetWorkload(plan, area)
+  return { generate: (arrival, atNs) => (arrival.kind === 'read' ? progressRead : set.generate(arrival, atNs)) }
 }

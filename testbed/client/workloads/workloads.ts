@@ -3,12 +3,13 @@ import type { Layout } from '#protocol/layout.ts'
 import type { Area } from '#protocol/sites.ts'
 import type { WorkloadName } from '#protocol/workload.ts'
 import type { KeyPlan } from './key-rotation.ts'
-import { createSetWorkload } from './set.ts'
+import { createQueueWorkload, createSetWorkload } from './set.ts'
 import { createBankWorkload, createCounterWorkload, createOrSetWorkload, createRegisterWorkload } from './shared.ts'
 import type { Workload } from './workload.ts'
 
 export const workloads: Readonly<Record<WorkloadName, (plan: KeyPlan, area: Area, layout: Layout) => Workload>> = {
   set: createSetWorkload,
+  queue: createQueueWorkload,
   register: createRegisterWorkload,
   counter: createCounterWorkload,
   'or-set': createOrSetWorkload,

@@ -1,0 +1,19 @@
+# Sources: ReplicationControlManager, QuorumController and UnifiedLog in apache/kafka, at the log level INFO.
+patterns:
+  - match: 'Becoming the active controller at epoch'
+    members-only: true
+    phase: controller election
+    setting: controller.quorum.fetch.timeout.ms
+  - match: 'Fencing broker \d+.* because its session has timed out'
+    members-only: true
+    phase: broker session timeout
+    setting: broker.session.timeout.ms
+  - match: 'Log partition=(?!__).*Truncating to offset'
+    when: lost-in-failover
+    cause: A Kafka broker truncated its log to follow the new leader
+    setting: acks=all with min.insync.replicas=2
+  - match: 'NotEnoughReplicasException'
+    cause: Kafka had too few replicas in sync to accept writes
+    setting: min.insync.replicas
+init:
+  port: 'ADVERTISED_LISTENERS=.*?//(?!localhost|127\.|host\.docker)[\w.-]+:(\d+)'
