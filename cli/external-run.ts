@@ -2,21 +2,21 @@
 import type { ChildProcess } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { join } from 'node:path'
 import type { DrillOptions, DrillResult } from '#harness/drill/run-drill.ts'
 import { reloadTopology } from '#harness/runbook/topology-file.ts'
+import { parseDatabaseUrl } from '#protocol/database-url.ts'
 import { teardownReply, teardownTimeoutMs, verifyReply } from '#protocol/driver.ts'
 import { type ExternalSystem, localClient } from '#protocol/external.ts'
-import { allLeaves } from '#protocol/runbook-steps.ts'
 import { EnvironmentError, messageOf } from '#runtime/errors.ts'
+import { redactor } from '#runtime/secrets.ts'
 import { openHostWorld } from '#world/host-world.ts'
 import { liveFolder } from '#world/host/checkout.ts'
-import { startDetached } from '#world/host/detached.ts'
 import type { RunningWorld } from '#world/running-world.ts'
+import { takeAgent } from './agent-process.ts'
 import { drillProgress } from './drill-progress.ts'
 import type { AgentReply, AgentSettings } from './host-agent.ts'
 import { canPrompt, promptYesNo } from './prompt.ts'
-import { hostConfig, printNotice } from './shared.ts'
+import { printNotice } from './shared.ts'
 
 export interface ExternalOptions {
   readonly yes?: true
@@ -35,13 +35,19 @@ function describeData({ driver }: ExternalSystem, name: string): string {
 }
 
 /** @throws EnvironmentError unless the user agrees to the writes */
-async function confirm(system: ExternalSystem, name: string, rate: number, options: ExternalOptions): Promise<void> {
+async function confirm(
+  { topology, driver }: Definition,
+  name: string,
+  rate: number,
+  options: ExternalOptions,
+): Promise<void> {
+  const system = topology.external!
   const load = `${rate} operations per second to ${system.hosts.join(', ')} (at most ${system.maxRate} requests per second)`
   if (system.isReadOnly) return printNotice(`sending ${load}, all of them reads`)
-  const data =
-    system.driver === 'http'
-      ? "It writes with the topology's requests, and cannot remove that data."
-      : `It writes only ${describeData(system, name)}, and removes that data at the end.`
+  const url = driver.kind === 'url' ? parseDatabaseUrl(driver.url) : null
+  let data = `It writes only ${describeData(system, name)}, and removes that data at the end.`
+  if (url === null) data = "It writes with the topology's requests, and cannot remove that data."
+  if (url?.scheme === 'kafka' && url.path) data = `It writes to the topic ${url.path}, where the messages remain.`
   printNotice(`this sends ${load}. ${data}`)
   if (options.yes === true || (canPrompt() && (await promptYesNo('Continue?', options.interrupted)))) return
   throw new EnvironmentError('nothing was sent; confirm on a terminal, or pass --yes')
@@ -64,25 +70,15 @@ export class ExternalRun implements AsyncDisposable {
    * @param name the run's `world.name`
    * @throws EnvironmentError if the agent cannot start
    */
-  static async connect({ topology, driver, secrets }: Definition, name: string, hasFaults = false) {
+  static async connect({ topology, driver, secrets }: Definition, name: string) {
     const folder = liveFolder(name)
-    const logFile = join(folder, 'agent.log')
-    const { environment } = hostConfig()
-    const flags = ['--max-semi-space-size=2']
-    const { child, ended } = startDetached({
-      program: ['cli/host-agent.ts'],
-      cwd: '.',
-      flags,
-      logFile,
-      environment,
-      ipc: true,
-    })
+    const child = takeAgent()
+    child.stderr!.on('data', (text) => printNotice(`load client: ${redactor(secrets)(String(text))}`))
     const own = driver.kind === 'url' ? { ...driver, run: name } : driver
     const token = randomBytes(32).toString('hex')
-    const settings: AgentSettings = { name, topology, secrets, driver: own, token, folder, hasFaults }
-    child.on('error', () => {}).ref()
+    const settings: AgentSettings = { name, topology, secrets, driver: own, token, folder }
     child.send(settings)
-    const crashed = ended.then(() => [{ problem: `the load client did not start; see ${logFile}` }])
+    const crashed = once(child, 'exit').then(() => [{ problem: 'the load client exited while starting' }])
     const [reply] = (await Promise.race([once(child, 'message'), crashed])) as [AgentReply]
     if ('problem' in reply) throw new EnvironmentError(reply.problem)
     return new ExternalRun(openHostWorld(settings, reply.port), child)
@@ -93,10 +89,11 @@ export class ExternalRun implements AsyncDisposable {
    * @param rate planned operations per second
    * @throws EnvironmentError if the user declines or the test fails
    */
-  static async start(definition: Definition, rate: number, options: ExternalOptions & { hasFaults?: boolean }) {
+  static async start(definition: Definition, rate: number, options: ExternalOptions) {
     const name = `external-${randomBytes(4).toString('hex')}`
-    await confirm(definition.topology.external!, name, rate, options)
-    const run = await ExternalRun.connect(definition, name, options.hasFaults)
+    await confirm(definition, name, rate, options)
+    const run = await ExternalRun.connect(definition, name)
+    options.interrupted.throwIfAborted()
     run.removeDataAtEnd(true)
     const call = { method: 'POST', path: '/verify', body: { withSetup: true }, reply: verifyReply } as const
     const { problem } = await run.world.gateway.control(localClient, { ...call, timeoutMs: 30_000 })
@@ -155,11 +152,7 @@ export async function drillExternal(
 ): Promise<DrillResult> {
   const { runbook } = drill.loaded
   const { topology, driver, secrets } = (await reloadTopology(runbook.topology))!
-  const hasFaults = allLeaves(runbook).some(({ step }) => step.fault)
-  await using run = await ExternalRun.start({ topology, driver: driver!, secrets }, runbook.load.rate, {
-    ...options,
-    hasFaults,
-  })
+  await using run = await ExternalRun.start({ topology, driver: driver!, secrets }, runbook.load.rate, options)
   const { runDrill } = await import('#harness/drill/run-drill.ts')
   return await runDrill({ ...drill, world: run.world, progress: drillProgress, signal: options.interrupted })
 }

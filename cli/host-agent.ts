@@ -1,16 +1,14 @@
-// Entry point of the detached process behind a world without Docker: its load client, ledger and watchdog. When the
-// command that started it ends in any way, it stops the load, heals the faults, removes the test data and exits.
+// Entry point of the detached load client of an external system, which also stands in for the WAN. When the command
+// that started it ends in any way, it stops the load, removes the test data and exits.
 import { once } from 'node:events'
 import { rmSync } from 'node:fs'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { type DriverSettings, teardownReply } from '#protocol/driver.ts'
 import { localArea } from '#protocol/external.ts'
-import type { LedgerEntry } from '#protocol/wan.ts'
 import { monotonicNs } from '#runtime/clock.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { createLog } from '#runtime/log.ts'
-import { repeat } from '#runtime/repeat.ts'
 import { redactor } from '#runtime/secrets.ts'
 import { pollFor } from '#runtime/wait.ts'
 import { configuredClient } from '#testbed/client/client-setup.ts'
@@ -23,10 +21,8 @@ import type { HostWorldSettings } from '#world/host-world.ts'
 /** The parent's first message. Each later one is a boolean: whether to remove the test data if the parent dies. */
 export interface AgentSettings extends HostWorldSettings {
   readonly driver: DriverSettings
-  /** For the ledger and the log. It is removed unless a fault or data remains. */
+  /** For temporary files. The agent removes it. */
   readonly folder: string
-  /** Loads the code that heals, which would otherwise only cost memory. */
-  readonly hasFaults: boolean
 }
 export type AgentReply = Readonly<{ port: number } | { problem: string }>
 
@@ -35,29 +31,14 @@ const maxRetained = 30_000
 /** A failover may be in progress when the command dies. */
 const cleanupWithinMs = 300_000
 const pollMs = 1000
-const log = createLog('agent', 'warn')
+const log = createLog('agent', 'silent')
 
-async function loadHealer(settings: AgentSettings, port: number) {
-  await import('./stacks.ts')
-  const { healEntries } = await import('#chaos/heal.ts')
-  const world = (await import('#world/host-world.ts')).openHostWorld(settings, port)
-  const attempted = new Set<string>()
-  return async (entries: readonly LedgerEntry[]): Promise<void> => {
-    const due = entries.filter(({ id }) => !attempted.has(id))
-    for (const { id } of due) attempted.add(id)
-    for (const problem of (await healEntries(world, due)).left) log.error(world.redact(problem))
-  }
-}
-
-async function listen({ driver, secrets, topology, token }: AgentSettings, ledger: Ledger) {
+async function listen({ driver, secrets, topology, token, folder }: AgentSettings) {
+  const ledger = new Ledger(join(folder, 'ledger.json'))
   requestLimit.maxRate = topology.external!.maxRate
-  const client = await configuredClient(
-    { driver, secrets: [...secrets], members: [], replicas: [] },
-    localArea,
-    1,
-    log,
-    {},
-  )
+  const settings = { driver, secrets: [...secrets], members: [], replicas: [] }
+  // The default observer would write parts of the app's tokens to a file.
+  const client = await configuredClient(settings, localArea, 1, log, {})
   const server = createClientListener(client, { site: localArea, topology, token, steer: null, maxRetained, log })
   const links = () => ({ atNs: `${monotonicNs()}`, sinceNs: '0', ended: [], layers: [], fenced: [], effective: [] })
   server.get('/links', links)
@@ -70,12 +51,8 @@ async function listen({ driver, secrets, topology, token }: AgentSettings, ledge
 }
 
 async function serve(settings: AgentSettings): Promise<void> {
-  const ledger = new Ledger(join(settings.folder, 'ledger.json'))
-  const server = await listen(settings, ledger)
+  const server = await listen(settings)
   const { port } = server.server.address() as AddressInfo
-  const heal = settings.hasFaults ? await loadHealer(settings, port) : undefined
-  const isExpired = ({ expiresNs }: LedgerEntry): boolean => BigInt(expiresNs) <= monotonicNs()
-  const watchdog = repeat({ everyMs: pollMs }, async () => heal?.(ledger.entries().filter(isExpired)))
   let removesData = false
   process.on('message', (message) => (removesData = message === true))
   if (process.connected) {
@@ -86,20 +63,19 @@ async function serve(settings: AgentSettings): Promise<void> {
   const call = (method: 'DELETE' | 'POST', url: string) =>
     server.inject({ method, url, headers: { authorization: `Bearer ${settings.token}` } })
   const isIdle = async () => !(await call('DELETE', '/load')).json<{ running: boolean }>().running
-  watchdog.stop()
-  await Promise.all([pollFor(isIdle, cleanupWithinMs), watchdog.ended, heal?.(ledger.entries())])
+  await pollFor(isIdle, cleanupWithinMs)
   const tearDown = async () => teardownReply.parse((await call('POST', '/teardown')).json()).problem === null
-  if (removesData && !(await pollFor(tearDown, cleanupWithinMs, pollMs))) log.error('the test data was not removed')
-  else if (ledger.entries().length === 0) rmSync(settings.folder, { recursive: true, force: true })
+  if (removesData) await pollFor(tearDown, cleanupWithinMs, pollMs)
+  rmSync(settings.folder, { recursive: true, force: true })
 }
 
 process.title = 'firedrill agent'
-// A CI job or a service manager signals every process, but the command still needs this one to heal and to read.
+// A CI job or a service manager signals every process, but the command still needs this one for the final reads.
 for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(name, () => {})
+process.stderr.on('error', () => {})
 const [settings] = (await once(process, 'message')) as [AgentSettings]
 await serve(settings).catch(async (error: unknown) => {
   const problem = redactor(settings.secrets)(messageOf(error))
-  log.error(problem)
   await new Promise((resolve) => process.send!({ problem }, resolve))
 })
 process.exit()

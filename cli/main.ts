@@ -1,9 +1,13 @@
 // CLI entry point.
-import { checkout } from '#world/host/checkout.ts'
-import { environmentExitCode } from '#runtime/errors.ts'
-import { restoreOwnership } from '#world/host/ownership.ts'
-import { formatError } from './format-error.ts'
-import { runCommand } from './run-command.ts'
+import { preloadAgent } from './agent-process.ts'
+
+// A watch must start quickly, so its agent starts before the other modules are loaded.
+if (process.argv[2] === 'watch') preloadAgent()
+const { checkout } = await import('#world/host/checkout.ts')
+const { environmentExitCode } = await import('#runtime/errors.ts')
+const { restoreOwnership } = await import('#world/host/ownership.ts')
+const { formatError } = await import('./format-error.ts')
+const { runCommand } = await import('./run-command.ts')
 
 /** First write error on standard output, such as a closed pipe or a full disk. */
 let unwritable: Error | null = null

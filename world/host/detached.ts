@@ -1,5 +1,5 @@
 // Starts a firedrill process that outlives its parent and the terminal, and keeps none of their pipes open.
-import { type ChildProcess, spawn } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { appendFileSync, closeSync, mkdirSync, openSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { checkout, entryPoint } from './checkout.ts'
@@ -15,13 +15,10 @@ export interface DetachedOptions {
   readonly logFile: string
   /** Append to the log instead of truncating it. */
   readonly appends?: true
-  /** Opens a message channel, which closes when either process ends. */
-  readonly ipc?: true
   readonly environment: Readonly<Record<string, string | undefined>>
 }
 
 export interface DetachedProcess {
-  readonly child: ChildProcess
   /** Exit code; 127 if it could not be started (see its log). Awaiting it does not keep the parent alive. */
   readonly ended: Promise<number>
 }
@@ -36,7 +33,7 @@ export function startDetached(options: DetachedOptions): DetachedProcess {
     const child = spawn(process.execPath, [...flags, entryPoint(file), ...argv], {
       cwd: options.cwd ?? checkout,
       detached: true,
-      stdio: ['ignore', log, log, options.ipc ? 'ipc' : 'ignore'],
+      stdio: ['ignore', log, log],
       env: { ...environment },
     })
     child.unref()
@@ -47,7 +44,7 @@ export function startDetached(options: DetachedOptions): DetachedProcess {
         resolve(127)
       })
     })
-    return { child, ended }
+    return { ended }
   } finally {
     closeSync(log)
   }
