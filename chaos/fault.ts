@@ -66,6 +66,13 @@ export interface FaultOptionError {
   readonly found: string
 }
 
+/** The context of a fault that a runbook injects. Unlike the ledger entry, it is never stored. */
+export interface FaultStep {
+  readonly secrets: readonly string[]
+  /** Aborted on Ctrl-C or by an abort condition. */
+  readonly signal: AbortSignal
+}
+
 /** A kind of fault. See "Adding a fault" in HACKING.md. */
 export interface Fault<
   T extends Topology = Topology,
@@ -138,7 +145,7 @@ export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec> {
    */
   survey?(world: RunningWorld<T>, spec: Spec): Promise<Record<string, unknown>>
   /** Resolves when Docker or the WAN has applied the fault. */
-  inject(world: RunningWorld<T>, entry: LedgerEntry): Promise<FaultEffect>
+  inject(world: RunningWorld<T>, entry: LedgerEntry, step?: FaultStep & { readonly spec: Spec }): Promise<FaultEffect>
   /**
    * Verifies that the fault took effect.
    * @returns a description of the evidence

@@ -7,6 +7,7 @@ import { HostUnreachable, requireReachable } from '#world/swarm/host-client.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { dormantTargets } from '#world/registry.ts'
 import { type HealedFault, undoFault } from './inject.ts'
+import { FaultMayBeActive } from './faults/command-ledger.ts'
 import { hasPods, proveWanPath } from './proof/wan-path.ts'
 import { faultOf, supportedFaults } from './library.ts'
 
@@ -90,7 +91,7 @@ export async function undoFaultWithRetry(world: RunningWorld, entry: LedgerEntry
   const deadline = performance.now() + healWithinMs
   const undo = (): Promise<HealedFault> => undoFault(world, entry, Math.max(0, deadline - performance.now()))
   // The entry of an unreachable host stays in the ledger, so the watchdog heals it when the host returns.
-  const isTransient = (error: unknown): boolean => !((error as Error).cause instanceof HostUnreachable)
+  const isTransient = (error: unknown): boolean => ![HostUnreachable, FaultMayBeActive].some((type) => (error as Error).cause instanceof type)
   return retryUntilSuccess(undo, healWithinMs, { isTransient })
 }
 

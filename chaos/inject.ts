@@ -9,7 +9,7 @@ import { requireReachable } from '#world/swarm/host-client.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { faultDurationMs, leaseMs } from '#protocol/fault-lease.ts'
 import { readStackClaims } from '#world/registry.ts'
-import { type FaultEffect, FaultImpossible, InjectionFailed, NothingToBreak } from './fault.ts'
+import { type FaultEffect, FaultImpossible, type FaultStep, InjectionFailed, NothingToBreak } from './fault.ts'
 import { faultOf, supportsFault } from './library.ts'
 import { hasPods, proveWanPath } from './proof/wan-path.ts'
 import { type Claimant, claimsOfOtherFaults, conflictWithStack, findConflict } from './conflicts.ts'
@@ -68,7 +68,7 @@ async function forget(world: RunningWorld, id: string): Promise<void> {
  * @throws NothingToBreak or FaultImpossible if nothing was changed
  * @throws InjectionFailed if the injection failed partway, after attempting a rollback
  */
-export async function injectFault(world: RunningWorld, drill: string, spec: FaultSpec): Promise<InjectedFault> {
+export async function injectFault(world: RunningWorld, drill: string, spec: FaultSpec, step?: FaultStep): Promise<InjectedFault> {
   const handler = faultOf(world.topology, spec.kind)
   const id = `${drill}.${spec.id}`
   const refuse = (reason: string | null): void => {
@@ -99,7 +99,7 @@ export async function injectFault(world: RunningWorld, drill: string, spec: Faul
     throw error
   }
   try {
-    return { entry, effect: await handler.inject(world, entry) }
+    return { entry, effect: await handler.inject(world, entry, step && { ...step, spec }) }
   } catch (error) {
     if (error instanceof NothingToBreak) {
       await forget(world, entry.id)

@@ -87,7 +87,7 @@ async function runTrial(
     let run: Omit<Run, 'durationMs'>
     try {
       const inputs = await verifyInputs(trial, manager)
-      const { journal } = await manager.drill({ ...drill, approve: () => Promise.resolve(true) })
+      const { journal } = await manager.drill({ ...drill, approve: null })
       run = { ...runOf(journal, variant['write-path']), inputs }
     } catch (error) {
       if (error instanceof StackChanged) throw error

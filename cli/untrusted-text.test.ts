@@ -39,7 +39,7 @@ test('a runbook cannot forge lines in a dry run', async () => {
   await using folder = await mkdtempDisposable(join(tmpdir(), 'firedrill-text-'))
   const file = join(folder.path, 'book.yaml')
   const hold = { hold: '5s', notes: forged }
-  const method = [hold, { approve: forged }, { parallel: [hold, hold], notes: forged }]
+  const method = [hold, { manual: forged }, { parallel: [hold, hold], notes: forged }]
   await writeFile(file, JSON.stringify({ title: 'Book', description: forged, load: { rate: '50/s' }, method }))
   const { status, stdout, stderr } = node('main.ts', 'run', file, '--dry-run', '--yes')
   assert.equal(status, 0, stderr)

@@ -152,6 +152,8 @@ export const stepRecord = z.object({
   failed: z.string().nullable(),
   /** The reason why an optional step was not executed. */
   skipped: z.string().optional(),
+  /** Who confirmed a `manual` step at `toNs`, such as `kim at the terminal`. Absent if nobody did. */
+  confirmedBy: z.string().optional(),
   /** The operator command of an `action` step, and the region that it named. */
   command: z.object({ kind: z.enum(operatorCommands), to: z.string().nullable() }).optional(),
   /** The region that a traffic step named, and the percentage that it moves away: 100 for a drain, 0 for an undrain. */
@@ -161,6 +163,10 @@ export type StepRecord = z.infer<typeof stepRecord>
 
 /** The software and hardware on which a drill ran. */
 export const environment = z.object({
+  /** The user's name for a real environment, such as `production`, or the kind of world. */
+  name: z.string().optional(),
+  /** The name given by `--operator`, or the login name. It is not authenticated. */
+  operator: z.string().optional(),
   /** `commit` ends in `-dirty` if there were uncommitted changes, and is null outside a git checkout. */
   firedrill: z.object({ version: z.string(), commit: z.string().nullable() }),
   node: z.string(),

@@ -67,7 +67,12 @@ export function trafficCommandOf({
 }
 
 export function mayDisturb(step: SingleStep): boolean {
-  return (step.fault ?? step.action ?? step.exec ?? step.http ?? trafficCommandOf(step)) !== undefined
+  return (step.fault ?? step.action ?? step.exec ?? step.http ?? step.manual ?? trafficCommandOf(step)) !== undefined
+}
+
+/** The shell commands of a `command` fault; undefined for any other step. */
+export function faultCommandsOf({ fault }: SingleStep): Record<'inject' | 'heal', string> | undefined {
+  return fault?.kind === 'command' ? { inject: String(fault['inject']), heal: String(fault['heal']) } : undefined
 }
 
 /** Transforms every leaf of a method. */

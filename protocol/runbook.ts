@@ -138,10 +138,10 @@ const notesKey = nonEmptyText
 export const maxSteps = 1000
 
 export const commandKinds = ['action', 'exec', 'http', ...trafficKinds] as const
-const singleKinds = ['hold', 'fault', 'wait-for', 'approve', 'heal', 'restart', 'start', ...commandKinds] as const
+const singleKinds = ['hold', 'fault', 'wait-for', 'manual', 'heal', 'restart', 'start', ...commandKinds] as const
 export const stepKinds = [...singleKinds, 'parallel'] as const
 
-/** A rollback cannot inject faults or ask for approval. */
+/** A rollback cannot inject faults or wait for a person. */
 const rollbackKinds = ['hold', 'wait-for', 'heal', ...commandKinds] as const
 const rollbackKeys = {
   hold: holdKey,
@@ -166,8 +166,8 @@ const singleKeys = {
   until: z.literal('recovered').optional().meta({
     description: 'End a `hold` early once service has recovered, but not before the time of `app-recovery` has passed.',
   }),
-  approve: nonEmptyText.optional().meta({
-    description: 'Ask the operator this question. The drill continues if they approve and ends if they decline.',
+  manual: nonEmptyText.optional().meta({
+    description: 'An instruction or a question for the operator. The drill records who confirms it and when, and ends if they decline.',
   }),
   expect: expectation
     .optional()

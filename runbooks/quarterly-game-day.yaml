@@ -17,7 +17,7 @@ load: { rate: 50/s, reads: 0.5 }
 abort-when: { no-acks-for: 90s }
 method:
   - hold: 10s
-  - approve: Is everybody here, and does everybody know that this is a drill?
+  - manual: Is everybody here, and does everybody know that this is a drill?
   # The planned switchover must not affect clients.
   - action: { kind: switchover, to: '${refuge}' }
   - hold: 10s
@@ -43,14 +43,14 @@ method:
       - heal: receiver
       - heal: controller
   - wait-for: { event: resynced, within: 60s }
-  - approve: Region ${target} is about to lose its network and its power. Continue?
+  - manual: Region ${target} is about to lose its network and its power.
   - fault: { id: outage, kind: power-loss, target: 'region ${target}' }
   - wait-for: { event: failover-complete, within: 45s }
   - hold: 20s
-  - approve: Region ${target} has power again. Bring it back?
+  - manual: Region ${target} has power again. Bring it back?
   - heal: outage
   - wait-for: { event: resynced, within: 120s }
-  - approve: All replicas stream again. Fail back to the home region?
+  - manual: All replicas stream again. Fail back to the home region?
   - action: failback
   - hold: 10s
 rollback:

@@ -26,7 +26,7 @@ export function registerCompare(program: Command): void {
     .option('--rate <number>', 'operations per second; short for --set load.rate=<number>/s', rateParser(1))
     .option('--seed <number>', 'random seed of the experiment (default: generated)', parseSeed)
     .option('--dry-run', 'validate and list the drills; needs no Docker daemon')
-    .option('--yes', 'confirm approve steps, and a duration of more than an hour')
+    .option('--yes', 'skip manual steps, and confirm a duration of more than an hour')
     .option('--allow-exec', 'let exec steps run commands on this machine')
     .option('--junit <file>', 'write a JUnit file')
     .option('--json', 'print the result as JSON')

@@ -17,6 +17,7 @@ import { startWan } from '#world/wan-start.ts'
 import { repeat } from '#runtime/repeat.ts'
 import { waitForWorld } from '#world/ready.ts'
 import type { RecreatedContainer } from '#protocol/service.ts'
+import { healAbandonedFaults } from '../abandoned-faults.ts'
 import { ensureWatchdog } from '../watchdog.ts'
 import { hostConfig, printEntry, printNotice, worldOption } from '../shared.ts'
 
@@ -40,6 +41,7 @@ export function registerHeal(parent: Command): void {
 async function heal(fault: string | undefined, options: HealOptions): Promise<void> {
   if (fault !== undefined && options.all === true)
     throw new EnvironmentError(`specify either the fault ${fault} or --all, not both`)
+  if (await healAbandonedFaults(fault)) return
   if (fault !== undefined) {
     const engine = await requireEngine(hostConfig())
     await ensureWanRunning(engine, options.world)

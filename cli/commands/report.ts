@@ -132,7 +132,7 @@ async function showDrill(drill: string | undefined, options: ReportOptions): Pro
   if (options.recompute === true) return recompute(drill, options)
   const { journal, folder, screen, summary, integrity } = await reportDrill(options.out, drill)
   if (options.json === true) print(JSON.stringify(journal, null, 2))
-  else if (options.markdown === true) print(renderMarkdown(journal, integrity.changed))
+  else if (options.markdown === true) print(renderMarkdown(journal, integrity))
   else print(options.verbose === true ? screen : summary)
   // The summary already includes the path.
   if (options.json ?? options.markdown ?? options.verbose ?? false)
@@ -143,7 +143,7 @@ async function showDrill(drill: string | undefined, options: ReportOptions): Pro
 async function recompute(drill: string | undefined, options: ReportOptions): Promise<void> {
   const { folder, journal, integrity, different, seedMismatches } = await recomputeDrill(options.out, drill)
   if (options.json === true) print(JSON.stringify(journal, null, 2))
-  else if (options.markdown === true) print(renderMarkdown(journal, integrity.changed))
+  else if (options.markdown === true) print(renderMarkdown(journal, integrity))
   reportProblems([...integrity.changed, ...seedMismatches, ...different])
   if (different.length === 0)
     printNotice(`recomputed the journal from the raw files in ${folder}: the results are the same`)

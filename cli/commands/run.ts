@@ -18,6 +18,7 @@ import { dataSetJournals, type Journal } from '#protocol/journal.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
 import { RunbookInvalid } from '#harness/runbook/problems.ts'
+import { reportAbandonedFaults } from '../abandoned-faults.ts'
 import { projectRunbooks } from '../project.ts'
 import { canPrompt, promptYesNo } from '../prompt.ts'
 import { readExistingTopology } from '../existing-topology.ts'
@@ -49,6 +50,7 @@ import { matchRunbooks, type TopologySelection } from '../match-runbooks.ts'
 interface RunOptions extends ExperimentOptions, RecreateOptions {
   readonly all?: true
   readonly approveInDashboard?: true
+  readonly operator?: string
   readonly verbose?: true
   readonly dashboard: boolean
 }
@@ -65,9 +67,10 @@ export function registerRun(program: Command): void {
     .option('--rate <number>', 'operations per second; short for --set load.rate=<number>/s', rateParser(1))
     .option('--seed <number>', 'random seed for the load (default: generated)', parseSeed)
     .option('--dry-run', 'print the steps, their targets and the duration; needs no Docker daemon')
-    .option('--yes', 'confirm approve steps, --recreate, and an experiment of more than an hour')
-    .option('--allow-exec', 'let exec steps run commands on this machine')
-    .option('--approve-in-dashboard', 'wait for approvals in the dashboard, even without a terminal')
+    .option('--yes', 'skip manual steps, and confirm --recreate or an experiment of more than an hour')
+    .option('--allow-exec', 'let exec steps and command faults run on this machine')
+    .option('--approve-in-dashboard', 'confirm manual steps in the dashboard, even with --yes or without a terminal')
+    .option('--operator <name>', 'name in the test record (default: your login name)')
     .option('--junit <file>', 'write one JUnit file, with a suite for each runbook')
     .option('-v, --verbose', 'print all results instead of the summary')
     .addOption(outOption())
@@ -100,6 +103,7 @@ async function run(stated: readonly string[], options: RunOptions): Promise<void
   const interrupted = createInterruptSignal('rolling back and healing the injected faults')
   const doing = runbooks.length === 1 ? runbooks[0]?.name : `${runbooks.length} runbooks`
   requireWritableOut(options)
+  await reportAbandonedFaults()
   const isExternal = runbooks.some(({ runbook }) => runbook.topology.external)
   const opening = { ...options, interrupted, doing: `run ${doing}`, purpose: 'drill' } as const
   await using manager = isExternal ? null : await WorldManager.open(opening)
@@ -193,7 +197,7 @@ async function drillIn(
 ): Promise<DrillResult> {
   const seed = options.seed ?? Math.floor(Math.random() * 2 ** 31)
   const command = commandOf(loaded, options, seed)
-  const drill = { loaded, seed, command, drillsFolder: options.out, approve: approver(options) }
+  const drill = { loaded, seed, command, drillsFolder: options.out, approve: approver(options), operator: options.operator }
   if (manager === null) return drillExternal(drill, options)
   const result = await manager.drill(drill)
   if (await manager.isDueForRecreation())
@@ -223,7 +227,7 @@ function cleanupHints(journal: Journal): readonly string[] {
   })
   return [
     ...faults
-      .filter((fault) => fault.healedNs === null)
+      .filter((fault) => fault.healedNs === null && fault.kind !== 'command')
       .map(({ kind, target, outside }) =>
         outside
           ? `${kind} of ${target} came from outside this drill and is still active; run ./firedrill fault heal${where}`
@@ -236,9 +240,9 @@ function cleanupHints(journal: Journal): readonly string[] {
   ]
 }
 
-function approver(options: RunOptions): ConfirmPrompt {
-  if (options.yes === true) return () => Promise.resolve(true)
-  if (canPrompt()) return promptYesNo
+function approver(options: RunOptions): ConfirmPrompt | null {
+  if (options.yes === true && options.approveInDashboard !== true) return null
+  if (canPrompt()) return (instruction, signal) => promptYesNo(`${instruction} Confirm?`, signal)
   return (question, signal) =>
     new Promise((_resolve, reject) => {
       printNotice(`waiting for approval in the dashboard: ${question}`)

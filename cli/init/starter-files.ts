@@ -25,7 +25,7 @@ abort-when: { no-acks-for: 60s, success-rate: '< 20% for 40s' }
 method:
   - hold: 15s
     notes: Have the report of the last game day ready
-  - approve: Everybody ready to lose \${target}?
+  - manual: Everybody ready to lose \${target}?
   - fault: { id: outage, kind: power-loss, target: '\${target}' }
   # These steps run in parallel, and the drill waits for both.
   - parallel:
@@ -63,7 +63,7 @@ const readme = `# Our game days
 
 - \`./firedrill validate FOLDER/lose-a-region.yaml\` reports errors with line and column.
 - \`./firedrill run FOLDER/lose-a-region.yaml --dry-run\` prints the steps, their targets and the duration.
-- \`./firedrill run FOLDER/lose-a-region.yaml\` runs the drill. In CI, add \`--yes\` to skip approvals.
+- \`./firedrill run FOLDER/lose-a-region.yaml\` runs the drill. In CI, add \`--yes\` to skip manual steps.
 - \`runbook.schema.json\` enables completion in editors; \`./firedrill validate --schema\` prints the current schema.
 `
 

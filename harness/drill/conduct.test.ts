@@ -117,7 +117,7 @@ async function run(
     collector,
     epochsBefore: [0],
     progress,
-    approve: () => Promise.resolve({ approved: false, from: 'from a test' }),
+    approve: () => Promise.resolve({ approved: false, by: 'kim' }),
     signal: AbortSignal.any([signal, abortWatch.signal]),
     watcher: live,
   })
@@ -190,11 +190,11 @@ void test('runs the rollback after Ctrl-C or a denied approval, and reports its 
   const interrupted = await run({ method: [{ hold: '60s' }], rollback }, interrupting.signal)
   assert.deepEqual([interrupted.interruption, interrupted.checks], ['interrupted by SIGINT', [rolledBack, watched]])
   const refused = await run({
-    method: [{ approve: 'Really?' }],
+    method: [{ manual: 'Really?' }],
     rollback: [{ 'wait-for': { event: 'home-primary', within: '1ms' } }, ...rollback],
   })
-  assert.equal(refused.interruption, 'not approved (from a test)')
-  assert.match(refused.received.join('\n'), /approval: Really\? No, from a test\nrollback: 2 steps\nrollback-failed: /)
+  assert.equal(refused.interruption, 'a manual step was declined by kim')
+  assert.match(refused.received.join('\n'), /manual: Really\? \(declined by kim\)\nrollback: 2 steps\nrollback-failed: /)
   assert.equal(refused.checks[0]?.status, 'fail')
   assert.equal(refused.steps.takenFor('orders').at(-1)?.at, 'rollback[1]')
 })

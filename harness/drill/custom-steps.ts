@@ -17,6 +17,7 @@ import { maxOutputBytes } from '#runtime/output-limit.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { createRandom } from '#runtime/random.ts'
 import { pause, throwIfInterrupted } from '#runtime/wait.ts'
+import { killProcessGroup } from '#world/host/detached.ts'
 import { listServices } from '#world/registry.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { type Target, targetName } from '#protocol/service.ts'
@@ -134,13 +135,7 @@ async function runOnHost(
   const env = { ...loadHostConfig().environment, ...variables }
   const child = spawn(program, args, { env, detached: true, stdio: ['ignore', 'pipe', 'pipe'] })
   const streams = [child.stdout, child.stderr].map((stream) => stream.setEncoding('utf8').on('data', capture))
-  const killGroup = (): void => {
-    try {
-      if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL')
-    } catch {
-      // All of its processes have exited.
-    }
-  }
+  const killGroup = (): void => killProcessGroup(child)
   child.once('exit', killGroup)
   process.once('exit', killGroup)
   try {

@@ -80,7 +80,7 @@ steady-state-hypothesis: { success-rate: '>= 99%', p99: '<= 500ms' }
 abort-when: { no-acks-for: 30s }
 method:
   - hold: 10s
-  - approve: Really?
+  - manual: Really?
   - parallel: [[{ hold: 5s }, { hold: 6s }], { wait-for: { event: steady, within: 40s } }]
 rollback:
   - hold: 1s

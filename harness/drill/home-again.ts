@@ -12,7 +12,7 @@ export function expectsHomePrimary(runbook: Runbook, taken: readonly ExecutedSte
   const steps = new Map(allLeaves(runbook).map(({ at, step }) => [at, step]))
   const last = taken.findLast(({ at }) => {
     const step = steps.get(at)
-    if (step === undefined || trafficCommandOf(step) !== undefined) return false
+    if (step === undefined || (step.manual ?? trafficCommandOf(step)) !== undefined) return false
     return step.skipped === undefined && mayDisturb(step) && step.fault?.background !== true
   })
   const command = last === undefined ? undefined : steps.get(last.at)?.action

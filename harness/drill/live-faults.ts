@@ -8,7 +8,7 @@ import type { LedgerEntry } from '#protocol/wan.ts'
 import { sanitizeLine } from '#protocol/names.ts'
 import { listServices } from '#world/registry.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { type FaultEffect, InjectionFailed, isMomentary, NothingToBreak } from '#chaos/fault.ts'
+import { type FaultEffect, type FaultStep, InjectionFailed, isMomentary, NothingToBreak } from '#chaos/fault.ts'
 import { undoFaultWithRetry } from '#chaos/heal.ts'
 import { injectFault, proveFault, renewFault, undoFault } from '#chaos/inject.ts'
 import { renewIntervalMs } from '#protocol/fault-lease.ts'
@@ -146,6 +146,7 @@ export class LiveFaults {
     note: Note,
     requestedTarget = spec.target,
     members: string[] = [],
+    step?: FaultStep,
   ): Promise<FaultEffect | null> {
     const { world, drill, collector } = this.#context
     await this.#watch.start()
@@ -154,7 +155,7 @@ export class LiveFaults {
     const role = requestedTarget === target ? {} : { requestedTarget, members }
     const identity = { id, kind, target, background, ...role, isolatedAreas: [...isolatedAreas(world.topology, spec)] }
     this.#injecting.add(identity)
-    const injection = injectFault(world, drill, spec).finally(() => this.#injecting.delete(identity))
+    const injection = injectFault(world, drill, spec, step).finally(() => this.#injecting.delete(identity))
     const injected = await injection.catch((error: unknown) => {
       if (error instanceof NothingToBreak && isOptional) return error
       if (error instanceof InjectionFailed) this.#keepBroken(identity, error)

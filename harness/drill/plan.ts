@@ -139,7 +139,7 @@ export function renderPlan(
   const { load, 'steady-state-hypothesis': hypothesis, 'abort-when': conditions } = runbook
   const parameters = parameterValues(runbook)
   const { minMs, maxMs } = durationOf(runbook)
-  const questions = methodLeaves(runbook).filter(({ step }) => step.approve !== undefined)
+  const questions = methodLeaves(runbook).filter(({ step }) => step.manual !== undefined)
   const row = (title: string, text: string): string => `${title.padEnd(12)} ${text}`
   const parameterLines = Object.entries(runbook.parameters).map(([key, each]) => {
     const about = typeof each === 'object' && each.description !== undefined ? `  (${each.description})` : ''

@@ -1,5 +1,5 @@
 // Removes passwords from the parts of a runbook that can contain them, before it is displayed or stored.
-import { allLeaves, mapSteps } from '#protocol/runbook-steps.ts'
+import { allLeaves, faultCommandsOf, mapSteps } from '#protocol/runbook-steps.ts'
 import { parameterValues, type Runbook, type SingleStep } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { mapStrings } from '#runtime/json-strings.ts'
@@ -9,18 +9,23 @@ import { findSecrets, findVariableSecrets, isSensitiveName, type Redact, redacto
 import { shellQuote } from '#world/topology-environment.ts'
 
 export function findRunbookSecrets(runbook: Runbook): readonly string[] {
-  const steps = allLeaves(runbook).map(({ step }) => step.exec?.command ?? step.http)
+  const steps = allLeaves(runbook).map(({ step }) => step.exec?.command ?? step.http ?? faultCommandsOf(step))
   return [...steps, runbook['abort-when']?.probes, parameterValues(runbook)].flatMap(findSecrets)
 }
 
 /** Returns a function that removes the `known` passwords and those found in the runbook's steps, probes and parameters. */
 export function runbookRedactor(runbook: Runbook, known: readonly string[] = []): Redact {
-  return redactor([...known, ...findRunbookSecrets(runbook), ...findCommandSecrets(runbook)])
+  return redactor([...known, ...findStepSecrets(runbook)])
+}
+
+/** The secrets that the runbook's steps contain or could print. */
+export function findStepSecrets(runbook: Runbook): readonly string[] {
+  return [...findRunbookSecrets(runbook), ...findCommandSecrets(runbook)]
 }
 
 /** Commands on the host inherit all variables, so a script can also print one that the runbook does not mention. */
 function findCommandSecrets(runbook: Runbook): readonly string[] {
-  const commands = allLeaves(runbook).flatMap(({ step: { exec } }) => (exec && !exec.in ? exec.command : []))
+  const commands = allLeaves(runbook).flatMap(({ step }) => (step.exec && !step.exec.in ? step.exec.command : Object.values(faultCommandsOf(step) ?? {})))
   return commands.length === 0 ? [] : findShellSecrets(runbook.topology, new Set(commands.join(' ').split(/\W+/)))
 }
 
@@ -37,8 +42,9 @@ export function redactCommand(argv: readonly string[], redact: Redact): string {
 }
 
 export function redactStep<Step extends SingleStep>(step: Step, redact: Redact): Step {
-  const { exec, http, notes, approve } = step
-  return { ...step, ...mapStrings({ exec, http, notes, approve }, redact) }
+  const { exec, http, notes, manual } = step
+  const fault = step.fault && { ...step.fault, ...mapStrings(faultCommandsOf(step) ?? {}, redact) }
+  return { ...step, fault, ...mapStrings({ exec, http, notes, manual }, redact) }
 }
 
 export function redactRunbook(runbook: Runbook, redact: Redact): Runbook {

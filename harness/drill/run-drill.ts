@@ -18,6 +18,7 @@ import { expectedOperations } from '#protocol/runbook-load.ts'
 import { lostRegionsOf, regionsAffectedBy } from '#chaos/affected-regions.ts'
 import { EnvironmentError, messageOf } from '#runtime/errors.ts'
 import type { Redact } from '#runtime/secrets.ts'
+import { userName } from '#world/host/checkout.ts'
 import type { Job, RunningWorld } from '#world/running-world.ts'
 import {
   createDrillFolder,
@@ -82,8 +83,10 @@ export interface DrillOptions {
   /** Command line that reproduces the drill, shown in the report. */
   readonly command?: readonly string[]
   readonly progress: Progress
-  /** Terminal prompt for `approve` steps. The dashboard can also answer them. */
-  readonly approve: ConfirmPrompt
+  /** Terminal prompt for `manual` steps. The dashboard can also answer them. Null skips them. */
+  readonly approve: ConfirmPrompt | null
+  /** For the test record. Default: the login name. */
+  readonly operator?: string | undefined
   /** Ctrl-C: the drill heals, stops its load, writes what it has, and resolves with verdict `unknown`. */
   readonly signal: AbortSignal
   /** Aborted, together with `signal`, when the world lock is lost. The drill then leaves faults and load untouched. */
@@ -153,7 +156,7 @@ export async function runDrill(options: DrillOptions): Promise<DrillResult> {
     throw error
   })
   const carried = await readWanTraffic(world).catch(() => null)
-  const environment = await describeEnvironment(world).catch(() => null)
+  const environment = await describeEnvironment(world, options.operator).catch(() => null)
   const hosts = collector.hostClocks.summarize(world)
   if (environment && hosts) environment.hosts = hosts
   const { atNs: endNs } = await collector.clock.now()
@@ -244,8 +247,10 @@ function prepare({ options, drill, folder, live, parts, baselines, redact }: Pre
     drill,
     watcher: live,
     approve: async (question, asking) => {
+      if (options.approve === null) return null
       const { approved, from } = await live.confirmPrompt(question, options.approve, asking)
-      return { approved, from: from === 'dashboard' ? 'from the dashboard' : 'from the command line' }
+      const place = from === 'dashboard' ? 'in the dashboard' : 'at the terminal'
+      return { approved, by: `${options.operator ?? userName()} ${place}` }
     },
   })
   return { options, signal, drill, folder, baselines, collector, abortWatches, steps, live, hosts }

@@ -21,11 +21,11 @@ export interface StepsContext {
   readonly leadInMs?: number | undefined
   readonly drill: string
   readonly progress: Progress
-  /** `from` describes the source of the answer, e.g. "from the dashboard". */
+  /** Asks about a manual step. `by` is, for example, `kim at the terminal`. Null if nobody was asked. */
   readonly approve: (
     question: string,
     signal: AbortSignal,
-  ) => Promise<{ readonly approved: boolean; readonly from: string }>
+  ) => Promise<{ readonly approved: boolean; readonly by: string } | null>
   readonly signal: AbortSignal
   readonly watcher: StepsWatcher
 }

@@ -84,7 +84,7 @@ function createRig(testRunbook: Runbook, killed = noPostmaster, signal = new Abo
     collector: steadyCollector(world, testRunbook),
     epochsBefore: [0],
     progress: { step: (_title, work) => work(() => {}) },
-    approve: () => Promise.resolve({ approved: false, from: 'from nobody' }),
+    approve: () => Promise.resolve({ approved: false, by: 'kim' }),
     signal,
     watcher: {
       began: (at) => progress.push(`began ${at}`),
@@ -237,9 +237,9 @@ void test('an interruption ends all branches at once, with its reason', async ()
 })
 
 void test('a denied approval in one branch stops the others immediately', async () => {
-  const { steps, progress } = createRig(runbookWith([{ parallel: [{ approve: 'Really?' }, { hold: '60s' }] }]))
-  await assert.rejects(steps.method(), { name: 'Interrupted', message: 'not approved (from nobody)' })
-  assert.ok(progress.includes('ended method[0].parallel[1]: not approved (from nobody)'), progress.join('\n'))
+  const { steps, progress } = createRig(runbookWith([{ parallel: [{ manual: 'Really?' }, { hold: '60s' }] }]))
+  await assert.rejects(steps.method(), { name: 'Interrupted', message: 'a manual step was declined by kim' })
+  assert.ok(progress.includes('ended method[0].parallel[1]: a manual step was declined by kim'), progress.join('\n'))
 })
 
 const reasonsOf = (failures: readonly Failure[]): readonly string[] => failures.map(({ reason }) => reason)

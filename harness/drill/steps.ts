@@ -20,7 +20,7 @@ import type { Overrides, TrafficCommand } from '#protocol/steering/commands.ts'
 import { isRegion } from '#protocol/layout.ts'
 import type { Failure } from '#runtime/failure.ts'
 import { messageOf } from '#runtime/errors.ts'
-import { Interrupted, pause, throwIfInterrupted, toInterruptedError, waitUntil } from '#runtime/wait.ts'
+import { Interrupted, pause, throwIfInterrupted, waitUntil } from '#runtime/wait.ts'
 import { convergeOverrides } from '#world/steering/traffic.ts'
 import { commandKind } from '#harness/measure/incidents/causes.ts'
 import type { OperatorCommand } from '#harness/stack.ts'
@@ -36,10 +36,11 @@ import {
 } from './custom-steps.ts'
 import { type CountedAreas, trackIsolation } from './isolation.ts'
 import { LiveFaults } from './live-faults.ts'
+import { confirmManualStep } from './manual-step.ts'
 import { moveTraffic } from './move-traffic.ts'
 import { type Note, type Progress, runBranches } from './progress.ts'
 import { waitForResync } from './recovery-wait.ts'
-import { redactStep } from './redaction.ts'
+import { findStepSecrets, redactStep } from './redaction.ts'
 import { trackStepStatus } from './step-status.ts'
 import type { StepsContext } from './steps-context.ts'
 import { SurvivorReader } from './survivors.ts'
@@ -94,7 +95,7 @@ export class StepRunner {
   readonly #events: AwaitedEvents
   /** When each command or custom step was sent. The steady-state check before it takes seconds. */
   readonly #startedNs = new Map<string, bigint>()
-  readonly #commands = new Map<string, Pick<ExecutedStep, 'command' | 'traffic'>>()
+  readonly #commands = new Map<string, Pick<ExecutedStep, 'command' | 'traffic' | 'confirmedBy'>>()
   readonly #taken = new Map<string, ExecutedStep>()
   readonly #pendingCommands: PendingCommand[] = []
   /** Progress of each operator command, by step path and then by data set. */
@@ -224,7 +225,7 @@ export class StepRunner {
     const latestSample = () => collector.samples.findLast(belongsTo(load.dataSet.name))
     // A changing status line would overwrite the approval prompt.
     const readStatus =
-      step.approve === undefined ? trackStepStatus(step, load, collector.clock, latestSample) : undefined
+      step.manual === undefined ? trackStepStatus(step, load, collector.clock, latestSample) : undefined
     try {
       await branch.progress.step(
         skipped === undefined ? title : `${title} (skipped)`,
@@ -352,7 +353,7 @@ export class StepRunner {
     if (step.fault !== undefined) await this.#inject(at, step.fault, branch, note)
     if (step['wait-for'] !== undefined)
       await this.#waitFor(step['wait-for'].event, step['wait-for'].within, branch, note)
-    if (step.approve !== undefined) await this.#approve(this.#context.redact(step.approve), branch)
+    if (step.manual !== undefined) await this.#runManual(at, step.manual, branch, note)
     if (step.action?.wait === true) await this.#runCommand(at, step.action, branch, note)
     if (step.action?.wait === false) await this.#startCommand(at, step.action, branch, note)
     if (step.heal !== undefined) {
@@ -370,14 +371,10 @@ export class StepRunner {
     await this.#waitFor('steady', waitLimitMs(world.topology, 'steady', steadyWithinMs), branch, note)
   }
 
-  async #approve(question: string, { signal }: Branch): Promise<void> {
-    const { approve, collector } = this.#context
-    const answer = await approve(question, signal).catch((error: unknown) => {
-      throw signal.aborted ? toInterruptedError(signal) : error
-    })
-    throwIfInterrupted(signal)
-    await collector.note('approval', `${question} ${answer.approved ? 'Yes' : 'No'}, ${answer.from}`)
-    if (!answer.approved) throw new Interrupted(`not approved (${answer.from})`)
+  async #runManual(at: string, instruction: string, branch: Branch, note: Note): Promise<void> {
+    const confirmedBy = await confirmManualStep(this.#context, this.#context.redact(instruction), branch.signal)
+    if (confirmedBy === undefined) return note('skipped by --yes')
+    this.#commands.set(at, { confirmedBy })
   }
 
   /** Waits for steady state before the first disturbance, so that results reflect it alone. Records the baseline. */
@@ -428,7 +425,8 @@ export class StepRunner {
     if (spec.for !== undefined) this.survivors.readBefore(spec.for)
     if (!spec.background) await startBurst(world, this.#context.collector.loads, branch.followsFault)
     const members = describeMembers(world.topology, spec.target, roles)
-    const effect = await this.liveFaults.inject(spec, note, requested.target, members)
+    const step = { secrets: findStepSecrets(this.#context.runbook), signal: branch.signal }
+    const effect = await this.liveFaults.inject(spec, note, requested.target, members, step)
     // Writes acked during the injection do not show recovery.
     if (effect !== null) branch.disturbedNs = effect.lastNs
   }

@@ -1,7 +1,7 @@
 // Records a drill's environment: firedrill version, machine, Docker version and images.
 import { arch, cpus, release, totalmem, type } from 'node:os'
 import type { Environment } from '#protocol/journal.ts'
-import { checkout, isInstalled } from '#world/host/checkout.ts'
+import { checkout, isInstalled, userName } from '#world/host/checkout.ts'
 import { runProcess } from '#runtime/child-process.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { targetName } from '#protocol/service.ts'
@@ -20,7 +20,7 @@ export async function firedrillVersion(): Promise<Environment['firedrill']> {
   return { version: manifest.version, commit: isInstalled ? null : await commitOf(checkout) }
 }
 
-export async function describeEnvironment(world: RunningWorld): Promise<Environment> {
+export async function describeEnvironment(world: RunningWorld, operator = userName()): Promise<Environment> {
   const cores = cpus()
   const [firedrill, docker, containers] = await Promise.all([
     firedrillVersion(),
@@ -28,6 +28,8 @@ export async function describeEnvironment(world: RunningWorld): Promise<Environm
     world.containers().catch(() => []),
   ])
   return {
+    name: world.topology.external ? world.topology.external.environment : `containers of world ${world.name}`,
+    operator,
     firedrill,
     node: process.version,
     machine: {

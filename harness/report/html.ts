@@ -6,6 +6,7 @@ import { lossTables } from './losses.ts'
 import type { ReportInput } from './report-input.ts'
 import { describeFaults } from './results.ts'
 import { sectionsOf } from './sections.ts'
+import { testRecord } from './test-record.ts'
 import { timelineData } from './timeline-data.ts'
 import { foldView, sectionContent, statusView } from './ui/blocks.ts'
 import { renderDocument } from './ui/document.ts'
@@ -30,12 +31,6 @@ function headlinesView(journal: Journal): ComponentChild {
   return h('dl', { class: 'card headlines' }, rto, item('RPO: acknowledged writes', rpoHeadline(journal)))
 }
 
-function describeIntegrity({ integrity }: ReportInput): string {
-  if (integrity.manifestSha256 === null) return 'The manifest is missing, so the raw files cannot be verified.'
-  const state = integrity.changed.length === 0 ? 'all raw files matched their checksums' : 'raw files were changed'
-  return `SHA-256 of manifest.json, which pins every raw file: ${integrity.manifestSha256}; when this page was written, ${state}.`
-}
-
 export function renderHtml(input: ReportInput): string {
   const { journal, integrity } = input
   // Additions to the sections that need graphics or the raw files.
@@ -43,7 +38,7 @@ export function renderHtml(input: ReportInput): string {
     loss: sectionContent({ id: 'loss', title: 'Data loss', tables: lossTables(input) }),
     steering: steeringViews(journal),
   }
-  const sections = sectionsOf(journal, integrity.changed, maxIncidents)
+  const sections = [...sectionsOf(journal, integrity.changed, maxIncidents), testRecord(journal, integrity)]
     .map((section) => ({ ...section, content: [...sectionContent(section), ...(additions[section.id] ?? [])] }))
     .filter(({ content }) => content.length > 0)
   const unfolded = [...firstScreen, ...sections.filter(({ isInSummary }) => isInSummary).map(({ id }) => id)]
@@ -63,6 +58,6 @@ export function renderHtml(input: ReportInput): string {
     timelineView(timelineData(input)),
     h('nav', { 'aria-label': 'Details' }, links),
     details.map(({ id, title, content }) => foldView(id, title, content)),
-    h('footer', { class: 'soft' }, `${source} ${describeIntegrity(input)}`),
+    h('footer', { class: 'soft' }, source),
   )
 }

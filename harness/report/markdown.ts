@@ -1,9 +1,11 @@
 // Renders a Markdown report for a pull request or chat.
+import type { IntegrityResult } from '#harness/record/drill-manifest.ts'
 import { sanitizeLine } from '#protocol/names.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { type Fact, type ReportTable, textOf, type Value } from './content.ts'
 import type { DiagnosisSummary } from './diagnosis.ts'
 import { sectionsOf } from './sections.ts'
+import { testRecord } from './test-record.ts'
 
 const marks = { met: '✅', missed: '❌', unknown: '❔', pass: '✅', fail: '❌', warning: '⚠️', error: '❗' } as const
 
@@ -57,10 +59,12 @@ function diagnosisLines({ heading, rows, sentences }: DiagnosisSummary): readonl
   ]
 }
 
-/** @param changed warnings about files that were modified after the drill */
-export function renderMarkdown(journal: Journal, changed: readonly string[] = []): string {
+/** @param integrity adds the test record, and warnings about modified files */
+export function renderMarkdown(journal: Journal, integrity?: IntegrityResult): string {
+  const sections = [...sectionsOf(journal, integrity?.changed ?? [])]
+  if (integrity !== undefined) sections.push(testRecord(journal, integrity))
   const lines = [`### ${marks[journal.verdict]} ${escapeMarkdown(journal.title)}: ${journal.verdict}`, '']
-  for (const { title, facts = [], diagnoses = [], tables = [], isAppendix } of sectionsOf(journal, changed)) {
+  for (const { title, facts = [], diagnoses = [], tables = [], isAppendix } of sections) {
     if (isAppendix) continue
     if (facts.length > 0) lines.push(`**${escapeMarkdown(title)}**`, ...facts.flatMap(factLines), '')
     lines.push(...diagnoses.flatMap(diagnosisLines), ...tables.flatMap(markdownTable))

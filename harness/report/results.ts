@@ -99,18 +99,6 @@ export function describeFaults({ faults }: Journal): string {
   return [...new Set(faults.map(describeFault))].join(', ') || 'none'
 }
 
-export function customStepsTable({ steps }: Journal): ReportTable {
-  const rows = steps
-    .filter(({ kind, skipped }) => ['exec', 'http', 'start'].includes(kind) && skipped === undefined)
-    .map(({ title, fromNs, toNs, failed }) => [title, formatMs(sinceMs(BigInt(fromNs), toNs)), failed ?? 'succeeded'])
-  return {
-    title: 'Custom steps',
-    note: "The runbook's exec, http and start steps",
-    columns: ['step', 'took', 'result'],
-    rows,
-  }
-}
-
 function describeUnknownMetrics(journal: Journal): readonly string[] {
   const reasons = groupUnknownMetrics(journal).map(({ reason, metrics }) => {
     const more = metrics.length > maxMetrics ? ` and ${formatCount(metrics.length - maxMetrics, 'more metric')}` : ''

@@ -10,7 +10,7 @@ import { lostIds } from './format-metrics.ts'
 import { describeOwnership } from './format.ts'
 import { areasTable, incidentObjectivesTable, incidentsTable } from './incidents.ts'
 import { collectionTable, warningsOf } from './measurement-warnings.ts'
-import { checksTable, customStepsTable, faultsTable, metricFacts, objectiveFacts } from './results.ts'
+import { checksTable, faultsTable, metricFacts, objectiveFacts } from './results.ts'
 
 /** One for each mode of the runbook database-failover. */
 const maxMainDiagnoses = 4
@@ -70,7 +70,6 @@ export function sectionsOf(journal: Journal, changed: readonly string[], maxInci
     },
     ...resultSections(journal),
     { id: 'loss', title: 'Data loss', facts: lost === '' ? [] : [{ label: 'first lost writes', text: lost }] },
-    tableSection('steps', customStepsTable(journal)),
     // Not an appendix, because every report must state the stack's permissions.
     {
       id: 'topology',

@@ -18,6 +18,6 @@ export async function writeReport(
     writeFile(join(folder, name), renderHtml(await reportInput({ ...raw, journal, operations: readOperations() })))
   await writePage('report.html', raw.journal)
   for (const own of dataSetJournals(raw.journal).slice(1)) await writePage(dataSetPage(own), own)
-  await writeFile(join(folder, 'report.md'), renderMarkdown(raw.journal, raw.integrity.changed))
+  await writeFile(join(folder, 'report.md'), renderMarkdown(raw.journal, raw.integrity))
   await writeFile(join(folder, 'junit.xml'), renderJunit(raw.journal, raw.integrity.changed))
 }

@@ -62,9 +62,9 @@ function missingFor(names: readonly Name[], { objectives }: Runbook, needed: str
 
 /** Whether RTO is measured from this step. Background faults are excluded, and a failback has separate metrics. */
 function disturbs(leaf: LeafStep): boolean {
-  const { fault, action, exec, http } = leaf.step
+  const { fault, action, exec, http, manual } = leaf.step
   return (
-    (exec ?? http) !== undefined ||
+    (exec ?? http ?? manual) !== undefined ||
     (leaf.path[0] === 'method' && trafficCommandOf(leaf.step) !== undefined) ||
     fault?.background === false ||
     action?.kind === 'switchover' ||
@@ -137,8 +137,8 @@ function lengthProblems(runbook: Runbook): readonly Problem[] {
 function unreachableLimitProblems(runbook: Runbook): readonly Problem[] {
   const { load, objectives, 'abort-when': stop } = runbook
   const { maxMs } = durationOf(runbook)
-  // An approval step makes the duration unbounded.
-  if (allLeaves(runbook).some(({ step }) => step.approve !== undefined)) return []
+  // A manual step makes the duration unbounded.
+  if (allLeaves(runbook).some(({ step }) => step.manual !== undefined)) return []
   const times: readonly (readonly [Path, number | undefined])[] = [
     ...(['longest-gap', 'failback-gap'] as const).map((name) => [at(name), objectives[name]] as const),
     [['abort-when', 'no-acks-for'], stop?.['no-acks-for']],
@@ -240,7 +240,7 @@ function recoveryWindowProblems(runbook: Runbook): readonly Problem[] {
   const rest = leaves.filter((leaf) => !precedes(leaf, last)).map(({ step }) => step)
   const restMs = watchedMs(rest)
   const neededMs = Math.max(windowMs, ceilMs(operationsInWindow * meanGaps(runbook).ofAreaMs))
-  if (rest.some((step) => step.approve !== undefined) || restMs >= neededMs) return []
+  if (rest.some((step) => step.manual !== undefined) || restMs >= neededMs) return []
   return [
     {
       path: last.path,

@@ -44,7 +44,7 @@ async function validRunbooks(): Promise<readonly RunbookSource[]> {
     text: await readFile(join(checkout, 'runbooks', `${name}.yaml`), 'utf8'),
   }))
   // Runbooks with approvals would be rejected anyway, because `canApprove` is false. A restart needs an app.
-  const silent = (await Promise.all(shipped)).filter(({ text }) => !/^ +- (approve|restart): /m.test(text))
+  const silent = (await Promise.all(shipped)).filter(({ text }) => !/^ +- (manual|restart): /m.test(text))
   return [...silent, own]
 }
 

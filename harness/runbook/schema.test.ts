@@ -95,7 +95,7 @@ for (const [from, to] of [
   ["reads: '${share}'", 'reads: 2'],
   ["reads: '${share}'", "reads: 'half'"],
   ['hold: ${time}', 'hold: 5'],
-  ['- heal: outage', '- approve: Really?'],
+  ['- heal: outage', '- manual: Really?'],
 ] as const)
   void test(`the schema rejects ${to}`, () => {
     const mutated = parametrised.replace(from, () => to)

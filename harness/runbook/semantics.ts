@@ -58,7 +58,7 @@ export function semanticProblems(loaded: Runbook, permissions: Permissions): rea
 }
 
 function allSkippedProblems(runbook: Runbook): readonly Problem[] {
-  const disturbances = methodLeaves(runbook).filter(({ step }) => mayDisturb(step))
+  const disturbances = methodLeaves(runbook).filter(({ step }) => mayDisturb(step) && step.manual === undefined)
   const [first] = disturbances
   if (first === undefined || disturbances.some(({ step }) => step.skipped === undefined)) return []
   const message = `${first.step.skipped}, so the drill would test nothing. Add a fault that the stack supports.`
@@ -96,6 +96,8 @@ function stepProblems({ path, step }: LeafStep, topology: Topology, permissions:
       path: [...path, 'exec'],
       message: 'this command would run on the host. Pass --allow-exec to permit it, or name a container with "in".',
     })
+  if (step.fault?.kind === 'command' && permissions.allowExec !== true)
+    problems.push({ path: [...path, 'fault'], message: 'this fault runs commands on the host. Pass --allow-exec.' })
   const host = step.exec?.['loses-host']
   if (host !== undefined) {
     const refuse = (message: string) => problems.push({ path: [...path, 'exec', 'loses-host'], message })
@@ -115,10 +117,10 @@ function stepProblems({ path, step }: LeafStep, topology: Topology, permissions:
       })
   }
   if (step.action !== undefined) problems.push(...actionProblems([...path, 'action'], step.action, topology))
-  if (step.approve !== undefined && !permissions.canApprove)
+  if (step.manual !== undefined && !permissions.canApprove)
     problems.push({
-      path: [...path, 'approve'],
-      message: 'nobody can approve this step. Use an interactive terminal, --yes or --approve-in-dashboard.',
+      path: [...path, 'manual'],
+      message: 'nobody can confirm this step. Use an interactive terminal, --yes or --approve-in-dashboard.',
     })
   return problems
 }

@@ -7,17 +7,20 @@ export function kindOf(step: Step): (typeof stepKinds)[number] {
   return stepKinds.find((each) => step[each] !== undefined) ?? 'hold'
 }
 
+const shorten = (command: string): string => truncate(command.trim().replaceAll(/\s+/g, ' '))
+
 export function titleOf(step: SingleStep): string {
   if (step.hold !== undefined) return `Hold ${step.until ? 'until recovered, at most' : 'for'} ${formatMs(step.hold)}`
   if (step.restart !== undefined) return 'Restart the apps'
   if (step.fault?.kind === 'database-failover') return `Fault: database-failover (${String(step.fault['mode'])})`
+  if (step.fault?.kind === 'command') return `Fault ${step.fault.id}: ${shorten(String(step.fault['inject']))}`
   if (step.fault !== undefined) return `Fault: ${step.fault.kind} of ${step.fault.target}`
   if (step['wait-for'] !== undefined) return `Wait for ${step['wait-for'].event}`
-  if (step.approve !== undefined) return `Approve: ${step.approve}`
+  if (step.manual !== undefined) return `Manual: ${step.manual}`
   if (step.start !== undefined) return `Start ${step.start.service}`
   if (step.heal !== undefined) return `Heal ${step.heal}`
   if (step.exec !== undefined) {
-    const command = truncate([step.exec.command].flat().join(' ').trim().replaceAll(/\s+/g, ' '))
+    const command = shorten([step.exec.command].flat().join(' '))
     if (step.exec['loses-host'] !== undefined) return `Lose host ${step.exec['loses-host']}: ${command}`
     const verb = step.exec.restore ? 'Restore' : 'Run'
     return `${verb} ${step.exec.in === undefined ? 'on the host' : `in ${step.exec.in}`}: ${command}`

@@ -316,12 +316,12 @@ void test('--set changes a value, and is named when the value is wrong', () => {
   assert.match(problems(validRunbookYaml, ['nonsense'])[0] ?? '', /expected path=value/)
 })
 
-void test('approve needs a terminal or --yes', () => {
-  const text = validRunbookYaml.replace('heal: outage', 'approve: Really?')
+void test('a manual step needs a terminal or --yes', () => {
+  const text = validRunbookYaml.replace('heal: outage', 'manual: Really?')
   assert.deepEqual(problems(text, [], true), [])
   assert.match(
     problems(text, [], false)[0] ?? '',
-    /8:14: method\[2\]\.approve: nobody can approve this step\. Use an interactive terminal, --yes or --approve-in-dashboard/,
+    /8:13: method\[2\]\.manual: nobody can confirm this step\. Use an interactive terminal, --yes or --approve-in-dashboard/,
   )
 })
 
@@ -388,8 +388,8 @@ void test('a branch can heal earlier faults but not those of a parallel branch; 
     'book.yaml:10:24: method[2].parallel[1][0].fault.id: another fault already has the id outage. Choose a unique id.',
   ])
   assert.match(
-    problems(branched.replace('heal: second', 'approve: Really?')).join('\n'),
-    /^book\.yaml:13:5: rollback\[0\]\.approve: expected one of the keys hold, heal, action, exec, http, shift-traffic, drain, undrain, notes, wait-for, optional, only, except, found the key "approve"$/,
+    problems(branched.replace('heal: second', 'manual: Really?')).join('\n'),
+    /^book\.yaml:13:5: rollback\[0\]\.manual: expected one of the keys hold, heal, action, exec, http, shift-traffic, drain, undrain, notes, wait-for, optional, only, except, found the key "manual"$/,
   )
   assert.match(
     problems(branched.replace('- heal: outage\n      -', '- parallel: [{ hold: 1s }, { hold: 1s }]\n      -')).join(

@@ -51,7 +51,7 @@ export interface ValidateOptions {
   readonly topology?: TopologySettings | undefined
   /** `--set parameter=value` or `--set path=value`, in order. */
   readonly set: readonly string[]
-  /** False: an `approve` step is refused (no terminal, and neither `--yes` nor `--approve-in-dashboard`). */
+  /** False: a `manual` step is refused (no terminal, and neither `--yes` nor `--approve-in-dashboard`). */
   readonly canApprove: boolean
   /** `--allow-exec`: permit `exec` steps on the host. */
   readonly allowExec?: boolean | undefined

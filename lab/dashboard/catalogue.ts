@@ -27,7 +27,7 @@ async function entryOf(name: string, world: Topology): Promise<RunbookEntry | nu
 
 /** Whether the runbook has a step that waits for a person's approval. */
 export function requiresApproval({ runbook }: LoadedRunbook): boolean {
-  return allLeaves(runbook).some(({ step }) => step.approve !== undefined && step.skipped === undefined)
+  return allLeaves(runbook).some(({ step }) => step.manual !== undefined && step.skipped === undefined)
 }
 
 function parametersOf({ runbook }: LoadedRunbook): readonly RunbookParameter[] {

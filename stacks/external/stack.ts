@@ -1,5 +1,5 @@
 // The external stack: one load client on this machine, and no services. See docs/how-to/real-environment.md.
-import type { Stack } from '#harness/plugin.ts'
+import { commandFault, type Stack } from '#harness/plugin.ts'
 import { singleDataSet } from '#protocol/data-set.ts'
 import { etcdLevels, verifyReply } from '#protocol/driver.ts'
 import { type ExternalSystem, localArea, localClient } from '#protocol/external.ts'

@@ -65,8 +65,8 @@ const invalidRunbooks: readonly (readonly [string, string, RegExp])[] = [
   ],
   [
     'nobody-to-ask',
-    `${head}  - approve: Really?\n`,
-    /nobody-to-ask\.yaml:5:14: .*nobody can approve this step\. Use an interactive terminal, --yes or --approve-in-dashboard/,
+    `${head}  - manual: Really?\n`,
+    /nobody-to-ask\.yaml:5:13: .*nobody can confirm this step\. Use an interactive terminal, --yes or --approve-in-dashboard/,
   ],
 ]
 

@@ -23,6 +23,15 @@ export interface DetachedProcess {
   readonly ended: Promise<number>
 }
 
+/** Kills a child that was spawned with `detached`, and its descendants. */
+export function killProcessGroup({ pid }: ChildProcess): void {
+  try {
+    if (pid !== undefined) process.kill(-pid, 'SIGKILL')
+  } catch {
+    // All of its processes have exited.
+  }
+}
+
 /** Starts the process in its own session, so that neither Ctrl-C nor a closed terminal reaches it. */
 export function startDetached(options: DetachedOptions): DetachedProcess {
   const { program, flags = [], logFile, environment } = options

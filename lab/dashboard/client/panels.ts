@@ -221,9 +221,9 @@ function approvalView(
   return h(
     'div',
     { key: approval.id, class: 'approval', role: 'group', 'aria-labelledby': 'question' },
-    h('p', { class: 'soft' }, 'The drill is waiting for your approval'),
+    h('p', { class: 'soft' }, 'The drill is waiting for your confirmation'),
     h('p', { id: 'question', role: 'alert' }, approval.question),
-    h('div', { class: 'buttons' }, button('Approve', true), button('Decline', false)),
+    h('div', { class: 'buttons' }, button('Confirm', true), button('Decline', false)),
   )
 }
 

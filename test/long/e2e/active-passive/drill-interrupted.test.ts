@@ -53,7 +53,7 @@ rollback:
   - heal: dark
   - wait-for: { event: steady, within: 60s }
 `
-const approvalRunbook = `${head}  - approve: Really?
+const approvalRunbook = `${head}  - manual: Really?
   - hold: 1s
 `
 
@@ -187,7 +187,7 @@ describe('a drill that ends early', () => {
     await answering
     assert.equal(exitCode, 0, stderr)
     const timeline = await readFile(join(checkout, 'drills', 'latest', 'timeline.ndjson'), 'utf8')
-    assert.match(timeline, /"kind":"approval","reason":"Really\? Yes, from the dashboard"/)
+    assert.match(timeline, /"kind":"manual","reason":"Really\? \(confirmed by .+ in the dashboard\)"/)
     const live = liveDrill.parse(JSON.parse(await readFile(join(liveFolder(sharedWorldName), 'drill.json'), 'utf8')))
     assert.deepEqual([live.state, live.verdict, live.approval], ['ended', 'pass', null])
   })

@@ -1,0 +1,117 @@
+// The ledger of `command` faults: a file for each fault that may be active. It survives every process and a reboot.
+// Only the owner of an entry's lock runs its commands, and it records a heal before starting it, so none runs twice.
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { open, readdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import { stripVTControlCharacters } from 'node:util'
+import { z } from 'zod'
+import { formatMs } from '#protocol/values.ts'
+import { loadHostConfig } from '#runtime/config.ts'
+import { EnvironmentError, messageOf } from '#runtime/errors.ts'
+import { readJsonFile } from '#runtime/files.ts'
+import type { Redact } from '#runtime/secrets.ts'
+import { stateFolder } from '#world/host/checkout.ts'
+import { killProcessGroup } from '#world/host/detached.ts'
+import { inspectFileLock, waitForLock } from '#world/host/process-lock.ts'
+
+const folder = join(stateFolder, 'faults')
+const maxOutputBytes = 65_536
+
+const commandEntry = z.object({
+  id: z.string(),
+  /** Redacted in the file. */
+  heal: z.string(),
+  cwd: z.string(),
+  /** The names of the variables that the heal may depend on. Their values can be secrets, and are not stored. */
+  variables: z.array(z.string()),
+  withinMs: z.number(),
+  /** Set from the start of the heal: the reason why it has not succeeded. */
+  failure: z.string().optional(),
+})
+export type CommandEntry = z.infer<typeof commandEntry>
+
+const fileOf = (id: string): string => join(folder, `${id}.json`)
+export const lockOf = (id: string): string => join(folder, `${id}.lock`)
+export const readCommandEntry = (id: string): Promise<CommandEntry | null> => readJsonFile(fileOf(id), commandEntry)
+
+export function writeCommandEntry(entry: CommandEntry, redact: Redact): void {
+  const file = fileOf(entry.id)
+  mkdirSync(folder, { recursive: true })
+  writeFileSync(`${file}.new`, JSON.stringify({ ...entry, heal: redact(entry.heal) }), { mode: 0o600, flush: true })
+  renameSync(`${file}.new`, file)
+}
+
+/** Only a person may decide to run the heal command again. */
+export class FaultMayBeActive extends EnvironmentError {
+  constructor({ id, heal, failure = 'was never run' }: CommandEntry) {
+    super(
+      `THE FAULT MAY STILL BE ACTIVE: the heal command of ${id} (${heal.trim()}) ${failure}. Check the system, then run ./firedrill fault heal ${id}, or heal it yourself and delete ${fileOf(id)}`,
+    )
+  }
+}
+
+/**
+ * Runs a shell command in its own process group, which is killed only on a timeout or abort: a command that ends may
+ * leave a server running. For the same reason, its output goes to an unlinked file and not to a pipe.
+ * @returns null on success; otherwise a redacted phrase such as `exited with 1: not found`
+ */
+export async function runFaultCommand(command: string, { id, cwd, withinMs }: CommandEntry, redact: Redact, signal = AbortSignal.any([])): Promise<string | null> {
+  const path = join(folder, `${id}.output`)
+  await using output = await open(path, 'w+', 0o600)
+  rmSync(path)
+  // Unlike an argument, a variable is hidden from other users.
+  const env = { ...loadHostConfig().environment, FIREDRILL_COMMAND: command }
+  const child = spawn('/bin/sh', ['-ec', 'eval "$FIREDRILL_COMMAND"'], { cwd, env, detached: true, stdio: ['ignore', output.fd, output.fd] })
+  const timeout = AbortSignal.timeout(Math.ceil(withinMs))
+  try {
+    await once(child, 'exit', { signal: AbortSignal.any([signal, timeout]) })
+  } catch (error) {
+    killProcessGroup(child)
+    if (signal.aborted) return 'was interrupted'
+    return timeout.aborted ? `timed out after ${formatMs(withinMs)}` : `did not start in ${cwd}: ${messageOf(error)}`
+  }
+  if (child.exitCode === 0) return null
+  const position = Math.max(0, (await output.stat()).size - maxOutputBytes)
+  const { buffer, bytesRead } = await output.read(Buffer.alloc(maxOutputBytes), { position })
+  const text = redact(stripVTControlCharacters(buffer.toString('utf8', 0, bytesRead)))
+  const excerpt = text.replaceAll(/[\s\p{Cc}]+/gu, ' ').trim().slice(-200)
+  return `exited with ${child.exitCode ?? child.signalCode}${excerpt && `: ${excerpt}`}`
+}
+
+/** Removes the entry on success, and otherwise stores the failure. The caller must own the entry's lock. */
+export async function runHealCommand(entry: CommandEntry, redact: Redact): Promise<void> {
+  try {
+    writeCommandEntry({ ...entry, failure: 'was started, but its result is unknown' }, redact)
+  } catch {
+    // A full disk must not prevent the heal.
+  }
+  const failure = await runFaultCommand(entry.heal, entry, redact)
+  if (failure === null) rmSync(fileOf(entry.id), { force: true })
+  else writeCommandEntry({ ...entry, failure }, redact)
+}
+
+/**
+ * Waits for the fault's watchdog to exit, and calls `heal` under the lock if the entry has remained.
+ * @throws FaultMayBeActive if the entry still remains afterwards
+ */
+export async function settleCommandEntry(id: string, heal: (entry: CommandEntry) => Promise<void>): Promise<void> {
+  await using _lock = await waitForLock(lockOf(id), 'fault heal')
+  const before = await readCommandEntry(id)
+  if (before !== null) await heal(before)
+  const after = await readCommandEntry(id)
+  if (after !== null) throw new FaultMayBeActive(after)
+}
+
+/** The entries that no living process will heal. */
+export async function listAbandonedCommands(): Promise<readonly CommandEntry[]> {
+  const entries: CommandEntry[] = []
+  for (const name of await readdir(folder).catch(() => [])) {
+    const id = name.replace(/\.json$/, '')
+    if (id === name || (await inspectFileLock(lockOf(id))).state === 'held') continue
+    const entry = await readCommandEntry(id)
+    if (entry !== null) entries.push(entry)
+  }
+  return entries
+}
