@@ -20,11 +20,11 @@ const journal = measure(record)
 /** Returns the visible text of the HTML, Markdown and terminal reports. */
 async function reports(of: Journal): Promise<readonly [string, string, string]> {
   const html = renderHtml(
-    await reportInput({ ...record, journal: of, integrity: { manifestSha256: null, changed: [] } }),
+    await reportInput({ ...record, journal: of, integrity: { manifestSha256: 'f00d', changed: [] } }),
   )
   return [
     html.replaceAll(/(<style>[^]*?<\/style>|<script[^]*?<\/script>|<[^>]*>)+/g, ' '),
-    renderMarkdown(of),
+    renderMarkdown(of, { manifestSha256: 'f00d', changed: [] }),
     renderTerminalReport(of, 'x'),
   ]
 }
@@ -53,7 +53,7 @@ void test('split brain is not measured unless the history proves it', async () =
     assert.match(text, /split brain[:* ]+not measured/i)
 })
 
-void test('reports show metadata, resolved roles, custom and skipped steps, and the bound on the RPO', async () => {
+void test('reports show metadata, resolved roles, skipped steps, and the bound on the RPO', async () => {
   const step = { at: 'method[9]', fromNs: ns(1000), toNs: ns(3500), failed: null }
   const full: Journal = {
     ...journal,
@@ -67,7 +67,6 @@ void test('reports show metadata, resolved roles, custom and skipped steps, and 
       members: ['db1 (primary)'],
     })),
     steps: [
-      { ...step, kind: 'exec', title: 'Run promote.sh' },
       { ...step, kind: 'action', title: 'Go home', skipped: 'no such command' },
     ],
   }
@@ -75,7 +74,6 @@ void test('reports show metadata, resolved roles, custom and skipped steps, and 
     /Quarterly exercise/,
     /owner sre\W+tags one, two/,
     /us-east-1 \(region of primary\) with db1 \(primary\)/,
-    /promote\.sh\W+2\.50 s\W+succeeded/,
     /Go home.*no such command/,
     /lower bound.*page cache/,
   ]
@@ -85,6 +83,19 @@ void test('reports show metadata, resolved roles, custom and skipped steps, and 
     /lower bound.*\n +Error rate +0 of 700 .*0\.00-0\.55 %\)\n +Isolated .*us-east-1/,
   )
   assert.match(renderJunit(full), /Go home"><skipped message="no such command"/)
+})
+
+void test('the test record states who confirmed each step, and when', async () => {
+  const step = { at: '', kind: 'manual', fromNs: '61000000000', toNs: '63500000000', failed: null }
+  const steps = [
+    { ...step, title: 'Promote', confirmedBy: 'kim at the terminal' },
+    { ...step, title: 'Check' },
+  ]
+  for (const text of (await reports({ ...journal, originNs: '0', steps })).slice(0, 2)) {
+    assert.match(text, /Test record[^]*2026-01-01 00:00:00 to[^]*FAIL[^]*320 writes lost[^]*checksum\W+f00d/)
+    assert.match(text, /Promote\W+00:01:01\W+00:01:03\W+2\.50 s\W+confirmed by kim at the terminal/)
+    assert.match(text, /Check\W.*nobody confirmed it/)
+  }
 })
 
 void test('the history keeps stacks apart', () => {
