@@ -154,5 +154,5 @@ export async function drillExternal(
   const { topology, driver, secrets } = (await reloadTopology(runbook.topology))!
   await using run = await ExternalRun.start({ topology, driver: driver!, secrets }, runbook.load.rate, options)
   const { runDrill } = await import('#harness/drill/run-drill.ts')
-  return await runDrill({ ...drill, world: run.world, progress: drillProgress, signal: options.interrupted })
+  return await runDrill({ ...drill, secrets, world: run.world, progress: drillProgress, signal: options.interrupted })
 }

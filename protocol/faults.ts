@@ -115,6 +115,11 @@ export interface FaultSettings {
   readonly [option: string]: unknown
 }
 
+/** For example `power-loss of region a`. A `command` fault has no target that could identify it. */
+export function faultName({ id, kind, target }: Readonly<Record<'id' | 'kind' | 'target', string>>): string {
+  return kind === 'command' ? `command ${id}` : `${kind} of ${target}`
+}
+
 export function isPermanent(fault: FaultSpec): boolean {
   return fault.permanent === true
 }

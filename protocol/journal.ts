@@ -232,6 +232,7 @@ export const incidentCauses = [
   'failback',
   'exec',
   'http',
+  'manual',
   ...trafficKinds,
   'heal',
   'outage',
@@ -248,6 +249,8 @@ export const incident = z.object({
   cause: z.enum(incidentCauses),
   title: z.string(),
   t0: z.object({ ns: z.string(), widthMs: z.number() }),
+  /** Start of the inject command or the manual step, if t0 is its first effect on clients. */
+  requestedNs: z.string().optional(),
   /** The t0 of the next fault or operator command, or the end of the load. */
   untilNs: z.string(),
   firstWriteMs: ms,

@@ -2,8 +2,9 @@
 // Only the owner of an entry's lock runs its commands, and it records a heal before starting it, so none runs twice.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { renameSync, rmSync, writeFileSync } from 'node:fs'
 import { open, readdir } from 'node:fs/promises'
+import { devNull } from 'node:os'
 import { join } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
 import { z } from 'zod'
@@ -12,11 +13,10 @@ import { loadHostConfig } from '#runtime/config.ts'
 import { EnvironmentError, messageOf } from '#runtime/errors.ts'
 import { readJsonFile } from '#runtime/files.ts'
 import type { Redact } from '#runtime/secrets.ts'
-import { stateFolder } from '#world/host/checkout.ts'
+import { faultsFolder } from '#world/host/checkout.ts'
 import { killProcessGroup } from '#world/host/detached.ts'
 import { inspectFileLock, waitForLock } from '#world/host/process-lock.ts'
 
-const folder = join(stateFolder, 'faults')
 const maxOutputBytes = 65_536
 
 const commandEntry = z.object({
@@ -32,13 +32,12 @@ const commandEntry = z.object({
 })
 export type CommandEntry = z.infer<typeof commandEntry>
 
-const fileOf = (id: string): string => join(folder, `${id}.json`)
-export const lockOf = (id: string): string => join(folder, `${id}.lock`)
+const fileOf = (id: string): string => join(faultsFolder, `${id}.json`)
+export const lockOf = (id: string): string => join(faultsFolder, `${id}.lock`)
 export const readCommandEntry = (id: string): Promise<CommandEntry | null> => readJsonFile(fileOf(id), commandEntry)
 
 export function writeCommandEntry(entry: CommandEntry, redact: Redact): void {
   const file = fileOf(entry.id)
-  mkdirSync(folder, { recursive: true })
   writeFileSync(`${file}.new`, JSON.stringify({ ...entry, heal: redact(entry.heal) }), { mode: 0o600, flush: true })
   renameSync(`${file}.new`, file)
 }
@@ -58,9 +57,9 @@ export class FaultMayBeActive extends EnvironmentError {
  * @returns null on success; otherwise a redacted phrase such as `exited with 1: not found`
  */
 export async function runFaultCommand(command: string, { id, cwd, withinMs }: CommandEntry, redact: Redact, signal = AbortSignal.any([])): Promise<string | null> {
-  const path = join(folder, `${id}.output`)
-  await using output = await open(path, 'w+', 0o600)
-  rmSync(path)
+  const path = join(faultsFolder, `${id}.output`)
+  await using output = await open(path, 'w+', 0o600).catch(() => open(devNull, 'w+'))
+  rmSync(path, { force: true })
   // Unlike an argument, a variable is hidden from other users.
   const env = { ...loadHostConfig().environment, FIREDRILL_COMMAND: command }
   const child = spawn('/bin/sh', ['-ec', 'eval "$FIREDRILL_COMMAND"'], { cwd, env, detached: true, stdio: ['ignore', output.fd, output.fd] })
@@ -107,7 +106,7 @@ export async function settleCommandEntry(id: string, heal: (entry: CommandEntry)
 /** The entries that no living process will heal. */
 export async function listAbandonedCommands(): Promise<readonly CommandEntry[]> {
   const entries: CommandEntry[] = []
-  for (const name of await readdir(folder).catch(() => [])) {
+  for (const name of await readdir(faultsFolder).catch(() => [])) {
     const id = name.replace(/\.json$/, '')
     if (id === name || (await inspectFileLock(lockOf(id))).state === 'held') continue
     const entry = await readCommandEntry(id)

@@ -11,7 +11,7 @@ import type { Topology } from '#protocol/topology.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import { repeat } from '#runtime/repeat.ts'
 import { redactor } from '#runtime/secrets.ts'
-import { entryPoint, stateFolder } from '#world/host/checkout.ts'
+import { entryPoint, faultsFolder } from '#world/host/checkout.ts'
 import { type Fault, NothingToBreak } from '../fault.ts'
 import type { CommandRequest } from '../watchdog/command-process.ts'
 import { readCommandEntry, runHealCommand, settleCommandEntry } from './command-ledger.ts'
@@ -31,7 +31,7 @@ const idOf = ({ detail }: LedgerEntry): string => String(detail['id'])
 
 async function awaitReply(child: ChildProcess, signal: AbortSignal): Promise<void> {
   const [reply] = (await Promise.race([once(child, 'message', { signal }), once(child, 'disconnect')])) as [{ failure: string | null }?]
-  if (reply === undefined) throw new Error(`the fault's watchdog has exited; check that ${stateFolder} is writable`)
+  if (reply === undefined) throw new Error(`the fault's watchdog has exited; check that ${faultsFolder} is writable`)
   if (reply.failure !== null) throw new Error(`the inject command ${reply.failure}`)
 }
 

@@ -103,8 +103,8 @@ async function run(stated: readonly string[], options: RunOptions): Promise<void
   const interrupted = createInterruptSignal('rolling back and healing the injected faults')
   const doing = runbooks.length === 1 ? runbooks[0]?.name : `${runbooks.length} runbooks`
   requireWritableOut(options)
-  await reportAbandonedFaults()
   const isExternal = runbooks.some(({ runbook }) => runbook.topology.external)
+  if (isExternal) await reportAbandonedFaults()
   const opening = { ...options, interrupted, doing: `run ${doing}`, purpose: 'drill' } as const
   await using manager = isExternal ? null : await WorldManager.open(opening)
   // If Docker had to be started, an existing world only becomes visible now.

@@ -1,5 +1,7 @@
 // Evaluates the events of `wait-for` steps across all data sets.
-import { stableRecoveryMs } from '#harness/measure/incidents/service.ts'
+import { toClientOperation } from '#harness/measure/history/operations.ts'
+import { firstEffectMs } from '#harness/measure/incidents/effects.ts'
+import { stableRecoveryMs, windowMs } from '#harness/measure/incidents/service.ts'
 import type { Check } from '#protocol/journal.ts'
 import { describeStack, readProblems, stackOf, waitLimitMs } from '#harness/registry.ts'
 import { appRecoveryLimitMs, type AwaitedEvent } from '#protocol/runbook.ts'
@@ -36,6 +38,9 @@ export class AwaitedEvents {
   readonly #world: RunningWorld
   readonly #collector: Collector
   readonly #counted: CountedAreas
+  /** A request that clients have not noticed yet. It is awaited until `untilMs`, on the clock of `performance`. */
+  #request: { readonly fromNs: bigint; readonly untilMs: number } | null = null
+  #effectNs = 0n
   #lastPrimaries: readonly string[] = []
 
   constructor(world: RunningWorld, collector: Collector, counted: CountedAreas) {
@@ -61,6 +66,30 @@ export class AwaitedEvents {
     return { epochs, primaries: this.#lastPrimaries, atNs: (await this.#collector.clock.now()).atNs }
   }
 
+  /** Makes later waits begin with the effect of a command or a person. Null cancels that. */
+  expectEffect(fromNs: bigint | null, withinMs = Infinity): void {
+    // A manual step must not shorten the wait for a command.
+    if (this.#request?.untilMs === Infinity && withinMs < Infinity) return
+    this.#request = fromNs === null ? null : { fromNs, untilMs: performance.now() + withinMs }
+  }
+
+  /** @param check receives `disturbedNs`, or the time at which the effect was noticed if that is later */
+  async #afterEffect(disturbedNs: bigint, check: (sinceNs: bigint) => Unmet): Unmet {
+    if (this.#request !== null) {
+      const { fromNs, untilMs } = this.#request
+      const [load] = this.#collector.loads
+      await this.#collector.catchUp()
+      const lines = load.endedSince(fromNs - BigInt(windowMs * 1e6))
+      const operations = lines.map((line) => toClientOperation(line, fromNs))
+      operations.sort((left, right) => left.intendedMs - right.intendedMs)
+      if (firstEffectMs(load.runbook, operations, { fromMs: 0, toMs: Infinity }) !== undefined)
+        this.#effectNs = (await this.#collector.clock.now()).atNs
+      else if (performance.now() < untilMs) return ['clients have not noticed an outage or a new server yet']
+      this.#request = null
+    }
+    return check(this.#effectNs > disturbedNs ? this.#effectNs : disturbedNs)
+  }
+
   /** Returns a function to poll, which lists the unmet conditions. */
   checkFor(event: AwaitedEvent, before: Baseline, disturbedNs: bigint): () => Unmet {
     const dataSets = this.#collector.loads.map(({ dataSet }) => dataSet)
@@ -82,10 +111,10 @@ export class AwaitedEvents {
         const isSuspected = events.some(({ kind, atNs }) => kind === 'suspect' && BigInt(atNs) >= before.atNs)
         return isSuspected ? [] : ['the primary is not suspected']
       },
-      'write-acked': () => this.#missingAck(disturbedNs),
+      'write-acked': () => this.#afterEffect(disturbedNs, (sinceNs) => this.#missingAck(sinceNs)),
       'home-primary': () => labelledConditions(dataSets, (dataSet) => missingForHome(this.#world, dataSet)),
       resynced: () => readProblems(this.#world, { atHome: false }),
-      steady: () => this.missingForSteadyState(disturbedNs),
+      steady: () => this.#afterEffect(disturbedNs, (sinceNs) => this.missingForSteadyState(sinceNs)),
     }
     return checks[event]
   }
@@ -111,7 +140,7 @@ export class AwaitedEvents {
     // Even if requests succeed, the app has this long to give up its broken connections.
     const minMs = Math.min(withinMs, appRecoveryLimitMs(this.#collector.loads[0].runbook.objectives))
     await pause(minMs, signal)
-    const poll = () => this.missingForSteadyState(null, unmetRecoveryConditions)
+    const poll = () => this.#afterEffect(0n, () => this.missingForSteadyState(null, unmetRecoveryConditions))
     const unmet = await waitUntil(poll, withinMs - minMs, signal, note, samplePollMs)
     note(unmet.length === 0 ? 'requests succeed' : `not recovered: ${unmet.join('; ')}`)
   }

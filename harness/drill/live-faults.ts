@@ -2,7 +2,7 @@
 // that occur during the drill.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isolatedAreas } from '#chaos/affected-regions.ts'
-import { type FaultSpec, isPermanent } from '#protocol/faults.ts'
+import { faultName, type FaultSpec, isPermanent } from '#protocol/faults.ts'
 import type { Check, FaultRecord } from '#protocol/journal.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { sanitizeLine } from '#protocol/names.ts'
@@ -177,7 +177,7 @@ export class LiveFaults {
     this.#faults.push(fault)
     this.#watch.begin(entry, effect)
     this.#keepRenewing()
-    await collector.note('fault', `${kind} of ${target}`, { id, ...role }, effect.firstNs)
+    await collector.note('fault', faultName(spec), { id, ...role }, effect.firstNs)
     note(await this.#prove(fault))
     // Start this after verification, because a process that has not exited yet would appear to have restarted.
     if (isMomentary(faultOf(this.#context.world.topology, spec.kind))) void this.#noteReturn(fault)

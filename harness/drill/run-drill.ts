@@ -64,7 +64,7 @@ import { type HostWatch, watchHosts } from './host-watch.ts'
 import type { CountedAreas } from './isolation.ts'
 import { checkLinearizability } from './linearizability.ts'
 import { evaluateProbe } from './probes.ts'
-import { findRunbookSecrets, redactCommand, redactRunbook, runbookRedactor } from './redaction.ts'
+import { findRunbookSecrets, findStepSecrets, redactCommand, redactRunbook, runbookRedactor } from './redaction.ts'
 import type { Progress } from './progress.ts'
 import { StallWatch } from './stall-watch.ts'
 import { hangThresholdMs } from './steadiness.ts'
@@ -85,6 +85,8 @@ export interface DrillOptions {
   readonly progress: Progress
   /** Terminal prompt for `manual` steps. The dashboard can also answer them. Null skips them. */
   readonly approve: ConfirmPrompt | null
+  /** The credentials of an external system, which a `command` fault could print. */
+  readonly secrets?: readonly string[]
   /** For the test record. Default: the login name. */
   readonly operator?: string | undefined
   /** Ctrl-C: the drill heals, stops its load, writes what it has, and resolves with verdict `unknown`. */
@@ -239,6 +241,7 @@ function prepare({ options, drill, folder, live, parts, baselines, redact }: Pre
     runbook,
     locations: options.loaded.locations,
     redact,
+    secrets: [...(options.secrets ?? []), ...findStepSecrets(runbook)],
     hosts,
     collector,
     epochsBefore,

@@ -12,6 +12,8 @@ export interface StepsContext {
   readonly runbook: Runbook
   readonly locations?: LoadedRunbook['locations']
   readonly redact: Redact
+  /** For the processes that redact without this one. */
+  readonly secrets?: readonly string[]
   readonly collector: Collector
   /** The epoch of each data set at the start of the drill, or 0 if it has none. */
   readonly epochsBefore: readonly number[]

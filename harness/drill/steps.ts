@@ -22,7 +22,7 @@ import type { Failure } from '#runtime/failure.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { Interrupted, pause, throwIfInterrupted, waitUntil } from '#runtime/wait.ts'
 import { convergeOverrides } from '#world/steering/traffic.ts'
-import { commandKind } from '#harness/measure/incidents/causes.ts'
+import { commandKind, healAftermathMs } from '#harness/measure/incidents/causes.ts'
 import type { OperatorCommand } from '#harness/stack.ts'
 import { belongsTo } from '#protocol/data-set.ts'
 import { AwaitedEvents, type Baseline } from './awaited-events.ts'
@@ -40,7 +40,7 @@ import { confirmManualStep } from './manual-step.ts'
 import { moveTraffic } from './move-traffic.ts'
 import { type Note, type Progress, runBranches } from './progress.ts'
 import { waitForResync } from './recovery-wait.ts'
-import { findStepSecrets, redactStep } from './redaction.ts'
+import { redactStep } from './redaction.ts'
 import { trackStepStatus } from './step-status.ts'
 import type { StepsContext } from './steps-context.ts'
 import { SurvivorReader } from './survivors.ts'
@@ -302,7 +302,7 @@ export class StepRunner {
   /** Keeps the load running for the error-rate sample, unless nothing was disturbed. @throws Interrupted */
   async waitForSample(note: Note): Promise<readonly Check[]> {
     const faults = this.liveFaults.isolating.filter(({ areas, background }) => !background || areas.length > 0)
-    const commands = [...this.#taken.values()].filter((step) => commandKind(step) !== null)
+    const commands = [...this.#taken.values()].filter((step) => commandKind(step) ?? step.confirmedBy)
     const ends = [...faults.map(({ endNs }) => endNs ?? this.#last.disturbedNs), ...commands.map(({ toNs }) => toNs)]
     return ends.length === 0 ? [] : this.#events.waitForSample(ends.map(BigInt), this.#context.signal, note)
   }
@@ -359,6 +359,7 @@ export class StepRunner {
     if (step.heal !== undefined) {
       await this.liveFaults.heal(step.heal, note)
       await this.syncTraffic(note)
+      this.#events.expectEffect(null)
       branch.isUnsettled = false
       if (branch.rollingBack && !this.liveFaults.isKnown(step.heal)) note('skipped: the fault was not injected')
     }
@@ -372,9 +373,15 @@ export class StepRunner {
   }
 
   async #runManual(at: string, instruction: string, branch: Branch, note: Note): Promise<void> {
-    const confirmedBy = await confirmManualStep(this.#context, this.#context.redact(instruction), branch.signal)
+    const { collector, world, redact } = this.#context
+    const { atNs } = await collector.clock.now()
+    // The person may cause a failover, unless they respond to a fault.
+    if (!branch.isUnsettled) branch.before = await this.#events.readBaseline(branch.before)
+    const confirmedBy = await confirmManualStep(this.#context, redact(instruction), branch.signal)
     if (confirmedBy === undefined) return note('skipped by --yes')
     this.#commands.set(at, { confirmedBy })
+    branch.disturbedNs = (await collector.clock.now()).atNs
+    if (world.topology.external) this.#events.expectEffect(atNs, healAftermathMs)
   }
 
   /** Waits for steady state before the first disturbance, so that results reflect it alone. Records the baseline. */
@@ -425,10 +432,11 @@ export class StepRunner {
     if (spec.for !== undefined) this.survivors.readBefore(spec.for)
     if (!spec.background) await startBurst(world, this.#context.collector.loads, branch.followsFault)
     const members = describeMembers(world.topology, spec.target, roles)
-    const step = { secrets: findStepSecrets(this.#context.runbook), signal: branch.signal }
+    const step = { secrets: this.#context.secrets ?? [], signal: branch.signal }
     const effect = await this.liveFaults.inject(spec, note, requested.target, members, step)
     // Writes acked during the injection do not show recovery.
     if (effect !== null) branch.disturbedNs = effect.lastNs
+    if (effect && spec.kind === 'command' && !spec.background) this.#events.expectEffect(effect.firstNs)
   }
 
   async #waitFor(event: AwaitedEvent, withinMs: number, branch: Branch, note: Note): Promise<void> {

@@ -16,6 +16,8 @@ export interface ReportClock {
 function originOf({ incidents, loadNs, originNs }: Journal): readonly [name: string, ns: string] {
   const planned = incidents.filter(({ cause }) => cause !== 'outside' && cause !== 'unexplained')
   const [fault, ...laterFaults] = planned.filter(({ cause }) => cause === 'fault')
+  const first = fault ?? planned[0]
+  if (first?.requestedNs !== undefined) return [`the first effect of ${first.id}`, first.t0.ns]
   if (fault !== undefined) return [laterFaults.length > 0 ? 'the first fault' : 'the fault', fault.t0.ns]
   if (planned[0] !== undefined) return [`the start of ${planned[0].id}`, planned[0].t0.ns]
   return loadNs === null ? ['the start of the drill', originNs ?? '0'] : ['the start of the load', loadNs.from]

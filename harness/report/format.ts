@@ -1,4 +1,5 @@
 // Formatting helpers shared by all reports.
+import { faultName } from '#protocol/faults.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { cpuOf, reduceLoadHint } from '#harness/measure/uncertainty/starvation.ts'
 
@@ -28,8 +29,8 @@ export function busyMachineWarning({ machineLoad }: Journal): string | null {
 }
 
 /** Names a fault, and the role that its target was resolved from. */
-export function faultLabel({ kind, target, requestedTarget, members = [] }: Journal['faults'][number]): string {
-  const label = `${kind} of ${target}${requestedTarget === undefined ? '' : ` (${requestedTarget})`}`
+export function faultLabel({ requestedTarget, members = [], ...fault }: Journal['faults'][number]): string {
+  const label = `${faultName(fault)}${requestedTarget === undefined ? '' : ` (${requestedTarget})`}`
   return members.length === 0 ? label : `${label} with ${members.join(' and ')}`
 }
 

@@ -3,7 +3,7 @@ import type { Journal } from '#protocol/journal.ts'
 import { formatCount, formatMs } from '#protocol/values.ts'
 import { conflictCaveat } from './consistency.ts'
 import { formatMetric, formatRestored, formatRpo, storeLosses, unknownReason } from './format-metrics.ts'
-import { describeWorstIncident } from './incidents.ts'
+import { describeRequest, describeWorstIncident } from './incidents.ts'
 
 export interface Headline {
   readonly value: string
@@ -16,7 +16,8 @@ export function rtoHeadline(journal: Journal): Headline {
   const { text, why } = formatRestored(journal, 'rto', journal.rto, true)
   const isMeasured = ongoingOutageMs === null && restoredRange?.highMs !== null
   const value = isMeasured ? formatMetric(journal, 'rto.restoredMs', restoredMs, formatMs).text : text
-  const details = [value === text ? why : `range ${text}`, describeWorstIncident(journal)]
+  const worst = journal.incidents.find(({ id }) => id === journal.rto.incident)
+  const details = [value === text ? why : `range ${text}`, describeRequest(worst), describeWorstIncident(journal)]
   return { value, detail: details.filter(Boolean).join('; ') }
 }
 

@@ -1,5 +1,6 @@
 // Per-incident results, shared by the terminal, HTML and Markdown reports.
 import type { Incident, Journal } from '#protocol/journal.ts'
+import { sinceMs } from '#protocol/nanoseconds.ts'
 import { formatCount, formatMs } from '#protocol/values.ts'
 import { countsTowardsRto } from '#harness/measure/verdict/evaluate-objective.ts'
 import { stableRecoveryMs } from '#harness/measure/incidents/service.ts'
@@ -15,13 +16,24 @@ import {
   recoveredWithoutFailover,
 } from './format-metrics.ts'
 
+/** Restates the outage from the start of its command or manual step. Empty for other incidents. */
+export function describeRequest(incident: Incident | undefined): string {
+  if (incident?.requestedNs === undefined) return ''
+  const { cause, requestedNs, t0, restoredMs, restoredRange } = incident
+  const delayMs = sinceMs(BigInt(requestedNs), t0.ns)
+  const origin = cause === 'manual' ? 'the instruction' : 'the command'
+  const start = `measured from the first ${restoredMs === 0 ? 'effect' : 'failure'}, ${formatMs(delayMs)} after ${origin}`
+  if (restoredMs === null) return start
+  return `${start}; ${restoredRange?.highMs === null ? 'at least ' : ''}${formatMs(delayMs + restoredMs)} from ${origin}`
+}
+
 function incidentRow(journal: Journal, incident: Incident, path: string): readonly Value[] {
   const formatFirst = (ms: number): string =>
     recoveredWithoutFailover(incident) ? 'no failover' : formatFirstWriteTime(ms, incident)
   const formatGap = (ms: number): string =>
     incident.longestGapOpen ? `${formatMs(ms)}, still open` : formatUpperBound(ms, incident.longestGapResolutionMs)
   return [
-    { text: incident.id, detail: `${incident.cause}: ${incident.title}` },
+    { text: incident.id, detail: [`${incident.cause}: ${incident.title}`, describeRequest(incident)].filter(Boolean).join('; ') },
     { text: formatMs(clockOf(journal).secondsOf(incident.t0.ns) * 1000), why: null },
     formatMetric(journal, `${path}.firstWriteMs`, incident.firstWriteMs, formatFirst),
     formatRestored(journal, path, incident, true),

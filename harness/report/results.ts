@@ -18,7 +18,7 @@ import {
   notApplicable,
 } from './format-metrics.ts'
 import { truncate, faultLabel } from './format.ts'
-import { recoveryScopeSuffix } from './incidents.ts'
+import { describeRequest, recoveryScopeSuffix } from './incidents.ts'
 import { describeNotes, faultEndNs } from './measurement-warnings.ts'
 
 const maxReasons = 8
@@ -31,9 +31,11 @@ function measuredFacts(journal: Journal): readonly Fact[] {
   const splitDuration = formatMetric(journal, 'splitBrain.ms', splitBrain.ms, formatMs).text
   const formatSplit = (count: number): string => (count === 0 ? '0' : `${count} writes over ${splitDuration}`)
   const epochList = epochs.map(({ epoch, region, cause }) => `${epoch} ${region ?? '?'} (${cause})`).join(', ')
+  const request = describeRequest(journal.incidents.find(({ id }) => id === rto.incident))
   const metrics = {
     'RTO first write': formatFirstWrite(journal),
     'RTO restored': { ...restored, text: `${restored.text}${recoveryScopeSuffix(journal)}` },
+    'RTO origin': request === '' ? notApplicable : { text: request },
     'longest gap': formatLongestGap(journal, ' without an ack'),
     'error rate': errorRate === null ? notApplicable : { text: formatErrorRate(errorRate) },
     'failback gap': formatFailbackGap(journal),

@@ -25,7 +25,7 @@ export function createLoadPlan(runbook: Runbook, drill: string, seed: number, st
     consistency: runbook.load.consistency ?? describeStack(runbook.topology).consistencyLevels?.[0],
     seed,
     ...rates,
-    ...(runbook.isWatch && { isEven: true }),
+    ...(runbook.topology.external && { isEven: true }),
     reads: runbook.load.reads,
     startNs: startNs.toString(),
     durationMs: longestLoadMs,

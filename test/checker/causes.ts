@@ -14,12 +14,14 @@ export interface Cause {
     | 'failback'
     | 'exec'
     | 'http'
+    | 'manual'
     | (typeof trafficSteps)[number]
   readonly t0Ns: string
   readonly t0: number
   /** The first effect of the group's last fault. */
   readonly lastFault: number
   readonly applied: number
+  readonly hasNoEffect?: true
   /** Infinity if a fault never ended. */
   readonly end: number
   readonly isolatedAreas: readonly string[]
@@ -99,7 +101,7 @@ export function restoresOf(record: RecordFile): RecordFile['steps'] {
 }
 
 /** Returns causes in chronological order, excluding those after the load ended. */
-export function causesOf({ record }: DrillFiles, loadEnd: number, operations: readonly Op[]): readonly Cause[] {
+export function causesOf({ record }: DrillFiles, loadEnd: number, operations: readonly Op[], withEffects = (causes: readonly Cause[]) => causes): readonly Cause[] {
   const origin = BigInt(record.originNs)
   const thresholds = thresholdsOf(record)
   const steps = record.steps.filter(({ skipped }) => skipped === undefined)
@@ -107,11 +109,11 @@ export function causesOf({ record }: DrillFiles, loadEnd: number, operations: re
     steps
       .filter(({ at }) => at?.startsWith(block))
       .flatMap((step) => trafficSteps.filter((kind) => kind === step.kind).map((kind) => stepCause(kind, step, origin)))
-  const certain = [
+  const certain = withEffects([
     ...trafficIn('method'),
     ...faultGroups(record).map((group) => groupCause(group, origin)),
     ...steps.flatMap((step) => (step.action === null ? [] : [stepCause(step.action, step, origin)])),
-  ]
+  ])
   const restores = restoresOf(record)
   const scripts = steps
     .filter((step) => !restores.includes(step))

@@ -47,6 +47,7 @@ export function cutOffTimes(
   incident: IncidentMetrics,
 ): { readonly restored: boolean; readonly firstWrite: boolean } {
   const { cause, plain: restored, newAck, gap } = incident
+  if (cause.hasNoEffect) return { restored: true, firstWrite: true }
   const intervention = interventionAfter(record, cause.t0)
   const hasResumed = newAck !== undefined && newAck < intervention
   if (!hasResumed && hasAbandonedFailover(record, incident)) return { restored: true, firstWrite: true }

@@ -116,6 +116,7 @@ const recordFile = z.object({
       kind: text.optional(),
       failed: text.nullish(),
       skipped: text.optional(),
+      confirmedBy: text.optional(),
       toNs: monotonic.optional(),
       fromNs: monotonic,
       action: z.enum(['switchover', 'failover', 'failback']).nullable(),

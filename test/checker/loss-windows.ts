@@ -71,7 +71,7 @@ export function upperBoundOf(drill: Drill, windows: readonly Window[]): number {
     return Infinity
   if (windows.length > 0) return Math.max(...windows.map(({ high }) => high))
   const resolutions = drill.causes
-    .filter(({ cause }) => cause === 'fault' || cause === 'outage')
+    .filter(({ cause }) => cause === 'fault' || cause === 'outage' || cause === 'manual')
     .map(({ t0 }) => {
       const done = writesOf(drill).filter((op) => op.done <= t0)
       const sent = latest(done)

@@ -16,15 +16,21 @@ export const isInstalled = import.meta.filename.endsWith('.js')
 
 export const stateFolder = writableFolder('XDG_STATE_HOME', '.local/state')
 export const worldsFolder = join(stateFolder, 'worlds')
+/** The ledger of `command` faults. They affect real systems, so it must outlast a clone. */
+export const faultsFolder = join(userFolder('XDG_STATE_HOME', '.local/state'), 'faults')
 export const artifactsFolder = join(writableFolder('XDG_CACHE_HOME', '.cache'), 'artifacts')
 /** The user's npm in an installed package; the launcher's pinned npm in a clone. */
 export const npmCommand: readonly [string, ...string[]] = isInstalled
   ? ['npm']
   : [process.execPath, join(stateFolder, 'toolchain', 'node_modules', 'npm', 'bin', 'npm-cli.js')]
 
-/** A clone is self-contained. A package follows the XDG Base Directory Specification, which ignores relative paths. */
+/** A clone is self-contained. */
 function writableFolder(variable: string, defaultInHome: string): string {
-  if (!isInstalled) return join(checkout, '.firedrill')
+  return isInstalled ? userFolder(variable, defaultInHome) : join(checkout, '.firedrill')
+}
+
+/** Follows the XDG Base Directory Specification, which ignores relative paths. */
+function userFolder(variable: string, defaultInHome: string): string {
   // oxlint-disable-next-line node/no-process-env -- runs at import, before a configuration error could be reported
   const base = process.env[variable] ?? ''
   return join(isAbsolute(base) ? base : join(homedir(), defaultInHome), 'firedrill')

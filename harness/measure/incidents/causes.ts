@@ -1,5 +1,5 @@
 // Finds the start of each incident (consecutive faults or an operator command).
-import type { FaultSpec } from '#protocol/faults.ts'
+import { faultName, type FaultSpec } from '#protocol/faults.ts'
 import type { FaultRecord, IncidentCause } from '#protocol/journal.ts'
 import type { Area } from '#protocol/sites.ts'
 import { trafficKinds } from '#protocol/steering/commands.ts'
@@ -10,6 +10,7 @@ import type { History } from '../history/history.ts'
 import { isBadOperation, outcomeTimeMs } from '../history/operations.ts'
 import type { DrillRecord, ExecutedStep } from '../record.ts'
 import { faultEnds, faultSpans } from '../history/fault-spans.ts'
+import { firstEffectMs } from './effects.ts'
 import { findOutages } from './found-outages.ts'
 
 /** Recovery work continues for this long after a heal: containers start and replicas catch up. */
@@ -30,6 +31,10 @@ export interface Cause {
   /** Time at which its step ended, or the last of its faults was verified as healed. */
   readonly endMs: number
   readonly isolatedAreas: readonly Area[]
+  /** Start of the inject command or the manual step, if t0 is its first effect. */
+  readonly requestedNs?: string
+  /** Set for a `command` fault without any effect on clients. */
+  readonly hasNoEffect?: true
 }
 
 /** Groups fault steps that directly follow one another in the same branch. */
@@ -62,7 +67,7 @@ function faultCauses(record: DrillRecord): readonly Cause[] {
         id: row.map(({ id }) => id).join('+'),
         kind: first.outside ? ('outside' as const) : ('fault' as const),
         title: row
-          .map(({ kind, target, outside }) => `${kind} of ${target}${outside ? ', external to this drill' : ''}`)
+          .map(({ outside, ...fault }) => `${faultName(fault)}${outside ? ', external to this drill' : ''}`)
           .join(', '),
         t0Ns,
         t0Ms: sinceMs(record.originNs, t0Ns),
@@ -142,6 +147,33 @@ export function observedCause(originNs: bigint, t0Ms: number, names: Pick<Cause,
   return { ...names, t0Ns, t0Ms, lastMs: t0Ms, widthMs: 0, refused: false, endMs: t0Ms, isolatedAreas: [] }
 }
 
+/** Moves the t0 of each `command` fault to its first effect, and adds the manual steps that had an effect. */
+function withEffects({ record, operations }: History, causes: readonly Cause[]): Cause[] {
+  const { runbook, originNs, faults, steps } = record
+  const changes = [...causes.map(({ t0Ms }) => t0Ms), ...faultEnds(record).map(({ fromMs }) => fromMs)]
+  const nextChangeMs = (afterMs: number): number => Math.min(...changes.filter((atMs) => atMs > afterMs))
+  const all = causes.map((cause): Cause => {
+    const { t0Ms, lastMs, endMs } = cause
+    const requestedNs = cause.t0Ns.toString()
+    if (!faults.some(({ kind, firstNs }) => kind === 'command' && firstNs === requestedNs)) return cause
+    const effectMs = firstEffectMs(runbook, operations, { fromMs: t0Ms, toMs: nextChangeMs(lastMs) })
+    if (effectMs === undefined) return { ...cause, hasNoEffect: true }
+    const moved = observedCause(originNs, Math.max(t0Ms, effectMs), cause)
+    return { ...moved, lastMs: Math.max(lastMs, effectMs), endMs, requestedNs }
+  })
+  for (const step of steps.filter(({ kind, confirmedBy, failed }) => kind === 'manual' && (confirmedBy ?? failed))) {
+    const { fromMs, toMs } = spanSince(originNs, step)
+    const untilMs = Math.min(toMs + healAftermathMs, nextChangeMs(fromMs))
+    const effectMs = firstEffectMs(runbook, operations, { fromMs, toMs: untilMs })
+    // A person who responds to an outage or a fault has not caused it.
+    if (effectMs === undefined || effectMs < fromMs) continue
+    if (all.some(({ t0Ms, endMs }) => t0Ms <= effectMs && effectMs <= endMs)) continue
+    const cause = observedCause(originNs, effectMs, { id: 'manual', kind: 'manual', title: step.title })
+    all.push({ ...cause, endMs: Math.max(effectMs, toMs), requestedNs: step.fromNs })
+  }
+  return all
+}
+
 /** Makes duplicate IDs unique by appending a number, as in `failback-2`. */
 export function withUniqueIds<Named extends { readonly id: string }>(all: readonly Named[]): readonly Named[] {
   const taken = new Set<string>()
@@ -156,7 +188,7 @@ export function withUniqueIds<Named extends { readonly id: string }>(all: readon
 /** Returns the faults, operator commands and scripts that start incidents, in chronological order. */
 export function causesOf(history: History): readonly Cause[] {
   const { record, load } = history
-  const certain = [...faultCauses(record), ...stepCauses(record, (step) => !isScript(step))]
+  const certain = withEffects(history, [...faultCauses(record), ...stepCauses(record, (step) => !isScript(step))])
   if (record.runbook.isWatch)
     for (const { fromMs, toMs, title } of findOutages(history))
       certain.push({ ...observedCause(record.originNs, fromMs, { id: 'outage', kind: 'outage', title }), endMs: toMs })

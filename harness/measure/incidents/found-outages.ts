@@ -1,6 +1,7 @@
 // Finds the causes of a watch, which injects nothing, in the history itself.
 import type { History } from '../history/history.ts'
 import type { Span } from '#protocol/nanoseconds.ts'
+import type { Runbook } from '#protocol/runbook.ts'
 import { observeService } from './area-service.ts'
 import { windowMs } from './service.ts'
 
@@ -17,10 +18,15 @@ function clusters(timesMs: readonly number[]): readonly Span[] {
   return spans
 }
 
-/** An outage spans its failed or slow operations. A loss without an outage is dated by its last ack. */
+/** An outage spans two or more failed or slow operations. */
+export function outageSpans(runbook: Runbook, operations: History['operations']): readonly Span[] {
+  const bad = observeService(operations, runbook, false, []).service.bad()
+  return clusters(bad.map(({ intendedMs }) => intendedMs)).filter(({ fromMs, toMs }) => toMs > fromMs)
+}
+
+/** A loss without an outage is dated by its last ack. */
 export function findOutages({ record, operations, lost }: History): readonly (Span & { readonly title: string })[] {
-  const bad = observeService(operations, record.runbook, false, []).service.bad()
-  const outages = clusters(bad.map(({ intendedMs }) => intendedMs)).filter(({ fromMs, toMs }) => toMs > fromMs)
+  const outages = outageSpans(record.runbook, operations)
   const losses = clusters((lost ?? []).map(({ doneMs }) => doneMs)).filter((loss) =>
     outages.every(({ fromMs, toMs }) => fromMs > loss.toMs + separationMs || toMs < loss.fromMs - separationMs),
   )

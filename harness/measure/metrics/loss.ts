@@ -30,7 +30,7 @@ function totalOf(windows: readonly LossWindow[]) {
 function resolutionOf({ causes }: MeasurementContext, writes: readonly ClientOperation[]): number {
   const ages = causes.map(({ kind, t0Ms }) => {
     const last = writes.findLast(({ doneMs }) => doneMs <= t0Ms)
-    return (kind === 'fault' || kind === 'outage') && last?.outcome === 'ok' ? t0Ms - last.sentMs : 0
+    return ['fault', 'outage', 'manual'].includes(kind) && last?.outcome === 'ok' ? t0Ms - last.sentMs : 0
   })
   return Math.max(0, ...ages)
 }

@@ -86,6 +86,7 @@ function incidentOf(metrics: AnalyzedMetrics, incident: MeasuredIncident, path: 
     cause: cause.kind,
     title: cause.title,
     t0: { ns: cause.t0Ns.toString(), widthMs: cause.widthMs },
+    ...(cause.requestedNs && { requestedNs: cause.requestedNs }),
     untilNs: (context.record.originNs + BigInt(Math.round(untilMs * 1e6))).toString(),
     ...recoveryOf(incident, path, reasons),
     firstWriteResolutionMs: resolutionOf(firstWrite),

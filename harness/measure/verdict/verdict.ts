@@ -29,7 +29,7 @@ import { Reasons } from './reasons.ts'
 import { sampleChecks } from './sample-checks.ts'
 import { appRecovery } from './app-recovery.ts'
 import { checkDataOnDisks } from './unsynced-data.ts'
-import { checkObservedThroughout, checkOutageObserved } from './watch.ts'
+import { checkEffectsObserved, checkObservedThroughout, checkOutageObserved } from './watch.ts'
 
 function checkNoSplitBrain({ context, split }: DrillMetrics): readonly Check[] {
   if (split === null) return []
@@ -53,6 +53,7 @@ function checksOf(metrics: AnalyzedMetrics): Check[] {
     },
     ...checkCredentials(record),
     ...checkOutageObserved(context),
+    ...checkEffectsObserved(context),
     ...checkObservedThroughout(context),
     checkLoadAsPlanned(account),
     checkNoDuplicateOperations(account),

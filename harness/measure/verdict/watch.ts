@@ -13,6 +13,16 @@ export function checkOutageObserved({ record, causes }: MeasurementContext): rea
   return [{ name: 'outage observed', kind: 'validity', status: 'unknown', reason }]
 }
 
+/** The exit code of a command, or a person's word, does not prove that anything happened. */
+export function checkEffectsObserved({ record, causes }: MeasurementContext): readonly Check[] {
+  const unproven = causes.filter(({ hasNoEffect }) => hasNoEffect).map(({ title }) => title)
+  if (record.runbook.topology.external && causes.length === 0 && record.steps.some(({ kind }) => kind === 'manual'))
+    unproven.push('a manual step')
+  if (unproven.length === 0) return []
+  const reason = `clients noticed no outage and no new server after ${unproven.join(', ')}; check that it acts on this system, and follow it with "wait-for: steady"`
+  return [{ name: 'effect observed', kind: 'validity', status: 'unknown', reason }]
+}
+
 /** An external system keeps running while this machine does not, so a whole outage can go unnoticed. */
 export function checkObservedThroughout({ record, stalled, account, load }: MeasurementContext): readonly Check[] {
   if (!record.runbook.isWatch) return []
@@ -23,8 +33,8 @@ export function checkObservedThroughout({ record, stalled, account, load }: Meas
   return [{ name: 'observed throughout', kind: 'validity', status: 'unknown', reason }]
 }
 
-export function describeOutages({ record, causes, acks }: MeasurementContext): readonly string[] {
-  if (!record.runbook.isWatch || causes.length === 0) return []
+export function describeOutages({ causes, acks }: MeasurementContext): readonly string[] {
+  if (!causes.some(({ kind, requestedNs }) => kind === 'outage' || requestedNs)) return []
   const messages: string[] = []
   const [server, ...others] = new Set(acks.map(({ node }) => node))
   if (server && others.length === 0)

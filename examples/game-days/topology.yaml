@@ -1,0 +1,3 @@
+external: ${DATABASE_URL}
+environment: staging
+max-rate: 50/s

@@ -1,0 +1,19 @@
+// Finds when a `command` fault or a `manual` step took effect. A cloud API returns before it acts, and a person takes time.
+import type { Span } from '#protocol/nanoseconds.ts'
+import type { Runbook } from '#protocol/runbook.ts'
+import { ackedWrites, type ClientOperation } from '../history/operations.ts'
+import { outageSpans } from './found-outages.ts'
+import { windowMs } from './service.ts'
+
+/**
+ * Returns the start of the first outage that overlaps the period, which can precede it. Without one, returns when the
+ * first write was intended that another server acknowledged.
+ * @param operations in scheduled order
+ */
+export function firstEffectMs(runbook: Runbook, operations: readonly ClientOperation[], { fromMs, toMs }: Span): number | undefined {
+  const outage = outageSpans(runbook, operations).find((span) => span.toMs >= fromMs && span.fromMs < toMs)
+  if (outage !== undefined) return outage.fromMs
+  const acks = ackedWrites(operations).filter(({ intendedMs }) => intendedMs >= fromMs - windowMs && intendedMs < toMs)
+  const known = new Set(acks.flatMap(({ node, intendedMs }) => (node !== null && intendedMs < fromMs ? node : [])))
+  return known.size === 0 ? undefined : acks.find(({ node }) => node !== null && !known.has(node))?.intendedMs
+}
