@@ -36,6 +36,7 @@ export const externalStack: Stack<ExternalTopology> = {
     hasPrimary: false,
     defaults,
   }),
+  faults: [commandFault],
   dataSets: (topology) => singleDataSet('main', topology),
   async problems({ gateway }) {
     const { problem } = await gateway.control(localClient, { ...testWrite, timeoutMs: 30_000 })
