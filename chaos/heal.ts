@@ -91,7 +91,8 @@ export async function undoFaultWithRetry(world: RunningWorld, entry: LedgerEntry
   const deadline = performance.now() + healWithinMs
   const undo = (): Promise<HealedFault> => undoFault(world, entry, Math.max(0, deadline - performance.now()))
   // The entry of an unreachable host stays in the ledger, so the watchdog heals it when the host returns.
-  const isTransient = (error: unknown): boolean => ![HostUnreachable, FaultMayBeActive].some((type) => (error as Error).cause instanceof type)
+  const isTransient = (error: unknown): boolean =>
+    ![HostUnreachable, FaultMayBeActive].some((type) => (error as Error).cause instanceof type)
   return retryUntilSuccess(undo, healWithinMs, { isTransient })
 }
 

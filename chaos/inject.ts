@@ -68,7 +68,12 @@ async function forget(world: RunningWorld, id: string): Promise<void> {
  * @throws NothingToBreak or FaultImpossible if nothing was changed
  * @throws InjectionFailed if the injection failed partway, after attempting a rollback
  */
-export async function injectFault(world: RunningWorld, drill: string, spec: FaultSpec, step?: FaultStep): Promise<InjectedFault> {
+export async function injectFault(
+  world: RunningWorld,
+  drill: string,
+  spec: FaultSpec,
+  step?: FaultStep,
+): Promise<InjectedFault> {
   const handler = faultOf(world.topology, spec.kind)
   const id = `${drill}.${spec.id}`
   const refuse = (reason: string | null): void => {

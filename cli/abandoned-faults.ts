@@ -1,5 +1,11 @@
 // Reports and heals the `command` faults whose heal failed, or whose watchdog died with the drill.
-import { type CommandEntry, FaultMayBeActive, listAbandonedCommands, runHealCommand, settleCommandEntry } from '#chaos/faults/command-ledger.ts'
+import {
+  type CommandEntry,
+  FaultMayBeActive,
+  listAbandonedCommands,
+  runHealCommand,
+  settleCommandEntry,
+} from '#chaos/faults/command-ledger.ts'
 import { environmentExitCode, messageOf } from '#runtime/errors.ts'
 import { findVariableSecrets, isSensitiveName, redactor } from '#runtime/secrets.ts'
 import { hostConfig, printEntry, printNotice } from './shared.ts'
@@ -12,7 +18,8 @@ async function healFromThisShell(entry: CommandEntry): Promise<void> {
   const { environment } = hostConfig()
   const missing = entry.variables.filter((name) => environment[name] === undefined).join(', ')
   if (missing !== '') throw new FaultMayBeActive({ ...entry, failure: `needs the drill's values of ${missing}` })
-  if (entry.heal.includes('***')) throw new FaultMayBeActive({ ...entry, failure: 'has a secret that was not stored, so only you can run it' })
+  if (entry.heal.includes('***'))
+    throw new FaultMayBeActive({ ...entry, failure: 'has a secret that was not stored, so only you can run it' })
   const used = Object.entries(environment).filter(([name]) => entry.variables.includes(name) || isSensitiveName(name))
   await runHealCommand(entry, redactor(findVariableSecrets(used, [])))
 }

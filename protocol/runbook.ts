@@ -167,7 +167,8 @@ const singleKeys = {
     description: 'End a `hold` early once service has recovered, but not before the time of `app-recovery` has passed.',
   }),
   manual: nonEmptyText.optional().meta({
-    description: 'An instruction or a question for the operator. The drill records who confirms it and when, and ends if they decline.',
+    description:
+      'An instruction or a question for the operator. The drill records who confirms it and when, and ends if they decline.',
   }),
   expect: expectation
     .optional()

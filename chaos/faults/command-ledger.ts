@@ -56,13 +56,23 @@ export class FaultMayBeActive extends EnvironmentError {
  * leave a server running. For the same reason, its output goes to an unlinked file and not to a pipe.
  * @returns null on success; otherwise a redacted phrase such as `exited with 1: not found`
  */
-export async function runFaultCommand(command: string, { id, cwd, withinMs }: CommandEntry, redact: Redact, signal = AbortSignal.any([])): Promise<string | null> {
+export async function runFaultCommand(
+  command: string,
+  { id, cwd, withinMs }: CommandEntry,
+  redact: Redact,
+  signal = AbortSignal.any([]),
+): Promise<string | null> {
   const path = join(faultsFolder, `${id}.output`)
   await using output = await open(path, 'w+', 0o600).catch(() => open(devNull, 'w+'))
   rmSync(path, { force: true })
   // Unlike an argument, a variable is hidden from other users.
   const env = { ...loadHostConfig().environment, FIREDRILL_COMMAND: command }
-  const child = spawn('/bin/sh', ['-ec', 'eval "$FIREDRILL_COMMAND"'], { cwd, env, detached: true, stdio: ['ignore', output.fd, output.fd] })
+  const child = spawn('/bin/sh', ['-ec', 'eval "$FIREDRILL_COMMAND"'], {
+    cwd,
+    env,
+    detached: true,
+    stdio: ['ignore', output.fd, output.fd],
+  })
   const timeout = AbortSignal.timeout(Math.ceil(withinMs))
   try {
     await once(child, 'exit', { signal: AbortSignal.any([signal, timeout]) })
@@ -75,7 +85,10 @@ export async function runFaultCommand(command: string, { id, cwd, withinMs }: Co
   const position = Math.max(0, (await output.stat()).size - maxOutputBytes)
   const { buffer, bytesRead } = await output.read(Buffer.alloc(maxOutputBytes), { position })
   const text = redact(stripVTControlCharacters(buffer.toString('utf8', 0, bytesRead)))
-  const excerpt = text.replaceAll(/[\s\p{Cc}]+/gu, ' ').trim().slice(-200)
+  const excerpt = text
+    .replaceAll(/[\s\p{Cc}]+/gu, ' ')
+    .trim()
+    .slice(-200)
   return `exited with ${child.exitCode ?? child.signalCode}${excerpt && `: ${excerpt}`}`
 }
 

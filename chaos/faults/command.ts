@@ -18,7 +18,9 @@ import { readCommandEntry, runHealCommand, settleCommandEntry } from './command-
 
 const options = {
   inject: nonEmptyText.describe('The shell command that starts the fault. It needs `--allow-exec`.'),
-  heal: nonEmptyText.describe('The shell command that ends it. It runs once, even if `inject` fails or the drill dies.'),
+  heal: nonEmptyText.describe(
+    'The shell command that ends it. It runs once, even if `inject` fails or the drill dies.',
+  ),
   within: positiveDurationText.prefault('2m').describe('Timeout of each command.'),
 }
 
@@ -30,7 +32,9 @@ const watchdogs = new Map<string, { readonly child: ChildProcess; readonly reque
 const idOf = ({ detail }: LedgerEntry): string => String(detail['id'])
 
 async function awaitReply(child: ChildProcess, signal: AbortSignal): Promise<void> {
-  const [reply] = (await Promise.race([once(child, 'message', { signal }), once(child, 'disconnect')])) as [{ failure: string | null }?]
+  const [reply] = (await Promise.race([once(child, 'message', { signal }), once(child, 'disconnect')])) as [
+    { failure: string | null }?,
+  ]
   if (reply === undefined) throw new Error(`the fault's watchdog has exited; check that ${faultsFolder} is writable`)
   if (reply.failure !== null) throw new Error(`the inject command ${reply.failure}`)
 }
@@ -50,14 +54,21 @@ export const commandFault: Fault<Topology, typeof options> = {
     if (step === undefined) throw new NothingToBreak('a command fault needs a runbook that is run with --allow-exec')
     const { spec, secrets, signal } = step
     const words = spec.heal.split(/\W+/)
-    const variables = Object.keys(loadHostConfig().environment).filter((name) => words.includes(name) || selectsSystem.test(name))
+    const variables = Object.keys(loadHostConfig().environment).filter(
+      (name) => words.includes(name) || selectsSystem.test(name),
+    )
     const stored = { id: idOf(entry), heal: spec.heal, cwd: process.cwd(), variables, withinMs: spec.within }
     const request = { entry: stored, inject: spec.inject, secrets, expiresInMs: faultDurationMs(spec) }
-    const child = fork(entryPoint('chaos/watchdog/command-process.ts'), { detached: true, stdio: 'ignore', execArgv: [] })
+    const child = fork(entryPoint('chaos/watchdog/command-process.ts'), {
+      detached: true,
+      stdio: 'ignore',
+      execArgv: [],
+    })
     watchdogs.set(stored.id, { child, request })
     // The drill renews a lease only after the injection, which can take minutes.
     using _renewal = repeat({ everyMs: renewIntervalMs }, async () => {
-      if (entry.leased && (await world.wan.renewLedgerEntry(entry.id, leaseMs)) && (await readCommandEntry(stored.id))) renew(entry)
+      if (entry.leased && (await world.wan.renewLedgerEntry(entry.id, leaseMs)) && (await readCommandEntry(stored.id)))
+        renew(entry)
     })
     await awaitReply(child, signal)
     return await world.wan.time(() => {

@@ -3,7 +3,13 @@
 import { once } from 'node:events'
 import { redactor } from '#runtime/secrets.ts'
 import { waitForLock } from '#world/host/process-lock.ts'
-import { type CommandEntry, lockOf, runFaultCommand, runHealCommand, writeCommandEntry } from '../faults/command-ledger.ts'
+import {
+  type CommandEntry,
+  lockOf,
+  runFaultCommand,
+  runHealCommand,
+  writeCommandEntry,
+} from '../faults/command-ledger.ts'
 
 /** The drill's first message. Each later one renews the lease. */
 export interface CommandRequest {

@@ -197,7 +197,14 @@ async function drillIn(
 ): Promise<DrillResult> {
   const seed = options.seed ?? Math.floor(Math.random() * 2 ** 31)
   const command = commandOf(loaded, options, seed)
-  const drill = { loaded, seed, command, drillsFolder: options.out, approve: approver(options), operator: options.operator }
+  const drill = {
+    loaded,
+    seed,
+    command,
+    drillsFolder: options.out,
+    approve: approver(options),
+    operator: options.operator,
+  }
   if (manager === null) return drillExternal(drill, options)
   const result = await manager.drill(drill)
   if (await manager.isDueForRecreation())

@@ -194,7 +194,10 @@ void test('runs the rollback after Ctrl-C or a denied approval, and reports its 
     rollback: [{ 'wait-for': { event: 'home-primary', within: '1ms' } }, ...rollback],
   })
   assert.equal(refused.interruption, 'a manual step was declined by kim')
-  assert.match(refused.received.join('\n'), /manual: Really\? \(declined by kim\)\nrollback: 2 steps\nrollback-failed: /)
+  assert.match(
+    refused.received.join('\n'),
+    /manual: Really\? \(declined by kim\)\nrollback: 2 steps\nrollback-failed: /,
+  )
   assert.equal(refused.checks[0]?.status, 'fail')
   assert.equal(refused.steps.takenFor('orders').at(-1)?.at, 'rollback[1]')
 })

@@ -25,7 +25,9 @@ export function findStepSecrets(runbook: Runbook): readonly string[] {
 
 /** Commands on the host inherit all variables, so a script can also print one that the runbook does not mention. */
 function findCommandSecrets(runbook: Runbook): readonly string[] {
-  const commands = allLeaves(runbook).flatMap(({ step }) => (step.exec && !step.exec.in ? step.exec.command : Object.values(faultCommandsOf(step) ?? {})))
+  const commands = allLeaves(runbook).flatMap(({ step }) =>
+    step.exec && !step.exec.in ? step.exec.command : Object.values(faultCommandsOf(step) ?? {}),
+  )
   return commands.length === 0 ? [] : findShellSecrets(runbook.topology, new Set(commands.join(' ').split(/\W+/)))
 }
 

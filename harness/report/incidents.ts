@@ -33,7 +33,10 @@ function incidentRow(journal: Journal, incident: Incident, path: string): readon
   const formatGap = (ms: number): string =>
     incident.longestGapOpen ? `${formatMs(ms)}, still open` : formatUpperBound(ms, incident.longestGapResolutionMs)
   return [
-    { text: incident.id, detail: [`${incident.cause}: ${incident.title}`, describeRequest(incident)].filter(Boolean).join('; ') },
+    {
+      text: incident.id,
+      detail: [`${incident.cause}: ${incident.title}`, describeRequest(incident)].filter(Boolean).join('; '),
+    },
     { text: formatMs(clockOf(journal).secondsOf(incident.t0.ns) * 1000), why: null },
     formatMetric(journal, `${path}.firstWriteMs`, incident.firstWriteMs, formatFirst),
     formatRestored(journal, path, incident, true),

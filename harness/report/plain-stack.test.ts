@@ -66,9 +66,7 @@ void test('reports show metadata, resolved roles, skipped steps, and the bound o
       requestedTarget: 'region of primary',
       members: ['db1 (primary)'],
     })),
-    steps: [
-      { ...step, kind: 'action', title: 'Go home', skipped: 'no such command' },
-    ],
+    steps: [{ ...step, kind: 'action', title: 'Go home', skipped: 'no such command' }],
   }
   const expected = [
     /Quarterly exercise/,

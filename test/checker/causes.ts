@@ -101,7 +101,12 @@ export function restoresOf(record: RecordFile): RecordFile['steps'] {
 }
 
 /** Returns causes in chronological order, excluding those after the load ended. */
-export function causesOf({ record }: DrillFiles, loadEnd: number, operations: readonly Op[], withEffects = (causes: readonly Cause[]) => causes): readonly Cause[] {
+export function causesOf(
+  { record }: DrillFiles,
+  loadEnd: number,
+  operations: readonly Op[],
+  withEffects = (causes: readonly Cause[]) => causes,
+): readonly Cause[] {
   const origin = BigInt(record.originNs)
   const thresholds = thresholdsOf(record)
   const steps = record.steps.filter(({ skipped }) => skipped === undefined)

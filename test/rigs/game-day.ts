@@ -33,8 +33,14 @@ export async function startGameDay(method: readonly object[], more: object = {})
   writeFileSync(path('day.yaml'), JSON.stringify({ title: 'Game day', ...tolerant, method, ...more }))
   const variables = { XDG_STATE_HOME: folder.path, API_TOKEN: apiToken }
   const argv = 'run day.yaml --topology topology.yaml --allow-exec --yes --no-dashboard --out out --operator kim'
-  const drill = spawn(process.execPath, [cliEntryPoint, ...argv.split(' ')], { cwd: folder.path, env: { ...process.env, ...variables }, detached: true })
-  const output = Promise.all([text(drill.stdout), text(drill.stderr), once(drill, 'exit')]).then((all) => all.join('\n'))
+  const drill = spawn(process.execPath, [cliEntryPoint, ...argv.split(' ')], {
+    cwd: folder.path,
+    env: { ...process.env, ...variables },
+    detached: true,
+  })
+  const output = Promise.all([text(drill.stdout), text(drill.stderr), once(drill, 'exit')]).then((all) =>
+    all.join('\n'),
+  )
   const find = (pattern: string): string[] => globSync(pattern, { cwd: folder.path })
   const read = (name: string): string => tryReadFile(path(name)) ?? ''
   async function waitFor(isDone: () => boolean): Promise<void> {

@@ -1,5 +1,5 @@
 // Starts a firedrill process that outlives its parent and the terminal, and keeps none of their pipes open.
-import { spawn } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { appendFileSync, closeSync, mkdirSync, openSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { checkout, entryPoint } from './checkout.ts'

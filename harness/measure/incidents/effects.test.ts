@@ -13,8 +13,15 @@ import type { ClientOperation } from '../history/operations.ts'
 type Plan = Parameters<typeof recordOf>[0]
 const area = areaName.parse(plainTopology.regions[0])
 const fault = { fault: { id: 'f', kind: 'command', target: 'the system', inject: 'a', heal: 'b' } }
-const command: Plan = [[5000, fault], [5100, { hold: '65s' }], [70_000, { heal: 'f' }]]
-const manual: Plan = [[10_000, { manual: 'Promote it.' }], [20_000, { hold: '60s' }]]
+const command: Plan = [
+  [5000, fault],
+  [5100, { hold: '65s' }],
+  [70_000, { heal: 'f' }],
+]
+const manual: Plan = [
+  [10_000, { manual: 'Promote it.' }],
+  [20_000, { hold: '60s' }],
+]
 
 /** Writes fail from `downS` to `upS`, and `nodeAfter` acks the later ones. The independent checker must agree. */
 function drill(plan: Plan, [downS, upS]: [number, number], nodeAfter = 'db2', isConfirmed = true): Journal {
@@ -24,7 +31,10 @@ function drill(plan: Plan, [downS, upS]: [number, number], nodeAfter = 'db2', is
     const answer = { outcome, node: sentMs < upS * 1000 ? 'db1' : nodeAfter, id: null, epoch: null } as const
     return { area, kind: 'write', key: `key-${seq}`, intendedMs: sentMs, sentMs, doneMs: sentMs + 5, ...answer }
   })
-  const base = recordOf(plan, operations, { objectives: { rto: '10s' }, load: { from: [area], rate: '10/s', reads: 0 } })
+  const base = recordOf(plan, operations, {
+    objectives: { rto: '10s' },
+    load: { from: [area], rate: '10/s', reads: 0 },
+  })
   const keys = new Set(operations.filter(({ outcome }) => outcome === 'ok').map(({ key }) => key))
   const record = {
     ...base,

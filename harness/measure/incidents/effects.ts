@@ -10,7 +10,11 @@ import { windowMs } from './service.ts'
  * first write was intended that another server acknowledged.
  * @param operations in scheduled order
  */
-export function firstEffectMs(runbook: Runbook, operations: readonly ClientOperation[], { fromMs, toMs }: Span): number | undefined {
+export function firstEffectMs(
+  runbook: Runbook,
+  operations: readonly ClientOperation[],
+  { fromMs, toMs }: Span,
+): number | undefined {
   const outage = outageSpans(runbook, operations).find((span) => span.toMs >= fromMs && span.fromMs < toMs)
   if (outage !== undefined) return outage.fromMs
   const acks = ackedWrites(operations).filter(({ intendedMs }) => intendedMs >= fromMs - windowMs && intendedMs < toMs)
