@@ -8,6 +8,7 @@ export const helpExamples: Readonly<Record<string, readonly string[]>> = {
     'run gamedays/lose-a-region.yaml --dry-run',
     'run --all --yes --junit junit.xml',
   ],
+  watch: ['watch "$DATABASE_URL" --rto 30s', 'watch https://app.example/health --for 10m'],
   list: ['list --topology examples/etcd/topology.yaml', 'list topologies', 'list faults partition'],
   init: ['init', 'init --url http://app:8080/items', 'init --from deploy/compose.yaml'],
   validate: ['validate gamedays', 'validate region-loss --topology topology.yaml --json'],

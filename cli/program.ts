@@ -10,6 +10,7 @@ type Register = (program: Command) => void
 const commandGroups: Readonly<Record<string, Readonly<Record<string, () => Promise<Register>>>>> = {
   'Drills:': {
     run: async () => (await import('./commands/run.ts')).registerRun,
+    watch: async () => (await import('./commands/watch.ts')).registerWatch,
     list: async () => (await import('./commands/list.ts')).registerList,
     init: async () => (await import('./commands/init.ts')).registerInit,
     validate: async () => (await import('./commands/validate.ts')).registerValidate,

@@ -18,7 +18,7 @@ export async function runCommand(argv: readonly string[]): Promise<void> {
     const message = error instanceof CommanderError ? error.message : formatError(error)
     // Commander prints its own errors.
     if (!(error instanceof CommanderError)) process.stderr.write(`firedrill: ${message}\n`)
-    if (!['run', 'compare', 'report'].includes(argv[0] ?? '')) return
+    if (!['run', 'watch', 'compare', 'report'].includes(argv[0] ?? '')) return
     // Commander stops at the first invalid option, which may precede these.
     const options = { junit: { type: 'string' }, markdown: { type: 'string' } } as const
     const { junit, markdown } = parseArgs({ args: argv, strict: false, options }).values

@@ -36,7 +36,7 @@ export function worldOption(): Option {
 }
 
 /** Reports any error of `read` as invalid input. */
-function readInput<Value>(prefix: string, read: () => Value): Value {
+export function readInput<Value>(prefix: string, read: () => Value): Value {
   try {
     return read()
   } catch (error) {

@@ -212,7 +212,10 @@ async function drillIn(
   return result
 }
 
-async function printResult({ journal, folder }: DrillResult, options: RunOptions): Promise<void> {
+export async function printResult(
+  { journal, folder }: DrillResult,
+  options: Pick<RunOptions, 'junit' | 'json' | 'out' | 'verbose'>,
+): Promise<void> {
   if (options.junit !== undefined) await writeFile(options.junit, renderJunit(journal))
   if (options.json === true) print(JSON.stringify(journal, null, 2))
   else {

@@ -68,9 +68,9 @@ export class Collector {
 
   /**
    * @param sinceNs older events belong to earlier drills of the same world
-   * @param hasAbortConditions they are evaluated on the collected operations, which are then fetched more often
+   * @param isLive fetch the operations more often, for abort conditions or a display
    */
-  start(sinceNs: bigint, hasAbortConditions = false): void {
+  start(sinceNs: bigint, isLive = false): void {
     this.#sinceNs = sinceNs
     const sources = eventSourcesOf(this.#world.topology)
     this.#eventReaders = new Map(sources.map((source) => [source, this.#eventReaderOf(source)]))
@@ -81,7 +81,7 @@ export class Collector {
       repeat({ everyMs: pollMs, immediate: true, signal }, () => reader.poll())
     this.#running = Promise.all([
       ...this.#operationReaders.map(
-        ({ read }) => repeat({ everyMs: hasAbortConditions ? pollMs : recordMs, immediate: true, signal }, read).ended,
+        ({ read }) => repeat({ everyMs: isLive ? pollMs : recordMs, immediate: true, signal }, read).ended,
       ),
       repeat({ everyMs: clockMs, immediate: true, signal }, () => this.clock.query()).ended,
       repeat({ everyMs: sampleMs, immediate: true, signal }, () => this.#sample()).ended,
@@ -105,6 +105,13 @@ export class Collector {
       return isRequired && !isLost && reason !== null ? [{ dataSet, reason }] : []
     })
     this.eventErrors.push(...(await Promise.all(errors)).flat())
+  }
+
+  /** Frees the samples and the operations that completed before `ns`. Only the files are complete afterwards. */
+  forget(ns: bigint): void {
+    this.samples.length = 0
+    for (const load of this.loads) load.operations.length = 0
+    for (const reader of this.#operationReaders) reader.forget(ns)
   }
 
   /** Fetches everything that the clients and the stack recorded before this call. */

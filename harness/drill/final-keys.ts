@@ -21,7 +21,7 @@ const call = { method: 'POST', path: '/final-read', reply: finalReadReply, timeo
 /** Two primaries do not converge, so their reads only need to be stable. */
 const splitWithinMs = 4000
 
-export type KeyContext = Omit<FinalStateContext, 'readKeys'>
+export type KeyContext = Omit<FinalStateContext, 'readKeys' | 'failureOf' | 'isInterrupted'>
 
 interface KeySource {
   /** The service that answers POST /final-read in each region. */

@@ -17,7 +17,7 @@ import { watchRivalPrimaries } from './recovery-wait.ts'
 import type { Note } from './progress.ts'
 import type { StepRunner } from './steps.ts'
 import { hasSeveralWriters, readPrimaries } from './primaries.ts'
-import { type KeyContext, readKeysBack } from './final-keys.ts'
+import { readKeysBack } from './final-keys.ts'
 
 const recoveryTimeoutMs = 90_000
 const minAgreementMs = 30_000
@@ -57,7 +57,7 @@ async function inspectStores(load: DataSetLoad, context: Inspection): Promise<Fi
   if (describeStack(dataSet.topology).isAvailabilityOnly)
     return { finalReads: { primary: null, derived: {} }, checks: [fresh] }
   const shared = await readSharedKeys(load, context, fresh)
-  const reading: KeyContext = {
+  const reading: Omit<FinalStateContext, 'readKeys'> = {
     ...context,
     operations: shared === null ? [...markers, ...operations] : markers,
     events: collector.eventsOf(dataSet),

@@ -43,7 +43,9 @@ interface Source {
 
 export class OperationReader {
   readonly #options: OperationReaderOptions
+  /** The collected sequence numbers are these and all below `#firstMissing`. */
   readonly #numbers = new Set<number>()
+  #firstMissing = 0
   /** In order of completion. */
   readonly #ended: Operation[] = []
   #drill: string | null = null
@@ -75,7 +77,7 @@ export class OperationReader {
   hangingIn(fromNs: bigint, untilNs: bigint): number {
     const until = this.#schedule?.before(untilNs) ?? 0
     let count = 0
-    for (let seq = this.#schedule?.before(fromNs) ?? 0; seq < until; seq += 1) if (!this.#numbers.has(seq)) count += 1
+    for (let seq = this.#schedule?.before(fromNs) ?? 0; seq < until; seq += 1) if (!this.#has(seq)) count += 1
     return count
   }
 
@@ -94,12 +96,22 @@ export class OperationReader {
     return this.#ended.slice(firstIndex(this.#ended.length, (index) => BigInt(this.#ended[index]!.doneNs) >= ns))
   }
 
+  /** Frees the operations that completed before `ns`. */
+  forget(ns: bigint): void {
+    this.#ended.splice(0, this.#ended.length - this.endedSince(ns).length)
+    while (this.#numbers.delete(this.#firstMissing)) this.#firstMissing += 1
+  }
+
+  #has(seq: number): boolean {
+    return seq < this.#firstMissing || this.#numbers.has(seq)
+  }
+
   /** Stops the load, waits for operations in flight and reads the rest. Retries until `giveUpAtMs`. Never rejects. */
   async finish(end: ReaderEnd): Promise<AreaLoad> {
     const { sent, failed } = await this.#endAndRead(end)
     const planned = end.planned()
     const missing: number[] = []
-    for (let number = 0; number < planned; number += 1) if (!this.#numbers.has(number)) missing.push(number)
+    for (let number = 0; number < planned; number += 1) if (!this.#has(number)) missing.push(number)
     if (missing.length === 0) return { planned, sent, reason: null }
     const why = failed ?? this.#whyMissing(sent ?? 0, planned)
     return { planned, sent, reason: `${why}: ${describeMissingOperations(missing)}` }
@@ -192,7 +204,7 @@ export class OperationReader {
 
   #take(operations: readonly Operation[]): void {
     const fresh = operations.filter(({ seq }) => {
-      if (this.#numbers.has(seq)) return false
+      if (this.#has(seq)) return false
       this.#numbers.add(seq)
       return true
     })

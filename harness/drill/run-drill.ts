@@ -26,18 +26,15 @@ import {
   drillName,
   restoreLineFiles,
   writeLines,
-  writeRecord,
-  writeWorldFiles,
 } from '#harness/record/drill-folder.ts'
 import { collectLogs } from '#harness/record/collect-logs.ts'
-import { checkManifest, writeManifest } from '#harness/record/drill-manifest.ts'
 import { describeEnvironment } from '#harness/record/environment.ts'
 import { auditOperations } from '#harness/measure/history/collection.ts'
 import { buildHistory } from '#harness/measure/history/history.ts'
 import { measureHistories } from '#harness/measure/measure.ts'
 import { diagnoseWithProducts } from '#harness/products/products.ts'
 import { sharedEvidence } from '#harness/workloads/workloads.ts'
-import { writeReport } from '#harness/report/write-report.ts'
+import { saveResults } from '#harness/report/write-report.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
 import { Interrupted, throwIfInterrupted } from '#runtime/wait.ts'
 import { belongsTo, type DataSet, loadFromAreas } from '#protocol/data-set.ts'
@@ -66,6 +63,7 @@ import { checkLinearizability } from './linearizability.ts'
 import { evaluateProbe } from './probes.ts'
 import { findRunbookSecrets, findStepSecrets, redactCommand, redactRunbook, runbookRedactor } from './redaction.ts'
 import type { Progress } from './progress.ts'
+import { EndpointWatch } from './endpoint-watch.ts'
 import { StallWatch } from './stall-watch.ts'
 import { hangThresholdMs } from './steadiness.ts'
 import { StepRunner } from './steps.ts'
@@ -365,14 +363,7 @@ async function writeResults(
   await restoreLineFiles(folder.path, changed, record)
   for (const name of changed)
     note(`${name} was modified during the drill and has been rewritten from the collected data`)
-  await writeRecord(folder.path, record, journal)
-  await writeWorldFiles(folder.path, world)
-  await writeManifest(folder.path)
-  await writeReport(
-    folder.path,
-    { ...record, journal, integrity: await checkManifest(folder.path) },
-    () => record.operations,
-  )
+  await saveResults(folder.path, record, journal, world)
   return journal
 }
 
@@ -425,8 +416,9 @@ async function inspectDataSets(run: Run, conducted: Omit<Outcome, 'finalStates'>
 async function conductWatched(run: Run): Promise<ExecutionResult & Pick<Outcome, 'stalls'>> {
   const watch = new StallWatch(run.collector.clock)
   watch.start()
+  using endpoints = new EndpointWatch(run.collector, run.options.world.topology.external?.hosts)
   try {
-    return { ...(await executeDrill(run)), stalls: await watch.stop() }
+    return { ...(await executeDrill(run)), stalls: [...(await watch.stop()), ...endpoints.offline] }
   } finally {
     await watch.stop()
   }

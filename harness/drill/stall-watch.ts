@@ -34,6 +34,10 @@ export class StallWatch {
     this.#ticker?.stop()
     this.#stopping.abort()
     await this.#polling
+    return this.spans()
+  }
+
+  spans(): readonly Stall[] {
     return this.#stalls.spans()
   }
 

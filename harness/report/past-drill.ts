@@ -38,7 +38,7 @@ export async function findDrill(drillsFolder: string, drill: string | undefined)
   const unfinished = candidates.find((each) => existsSync(join(each, 'ops.ndjson')))
   if (unfinished !== undefined)
     throw new EnvironmentError(
-      `${unfinished} has no journal.json because the drill was killed or is still running. See its ops.ndjson and timeline.ndjson for partial results`,
+      `${unfinished} has no journal.json because the drill was killed or is still running. See its ops.ndjson and timeline.ndjson for partial results. To complete a watch, use its option --finish`,
     )
   throw new EnvironmentError(
     `no drill with a journal.json was found at ${candidates.join(' or ')}. List ${drillsFolder}/ to see the available drills`,

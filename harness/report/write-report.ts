@@ -2,6 +2,10 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { dataSetJournals, type Journal } from '#protocol/journal.ts'
+import type { DrillRecord } from '#harness/measure/record.ts'
+import { writeRecord, writeWorldFiles } from '#harness/record/drill-folder.ts'
+import { checkManifest, writeManifest } from '#harness/record/drill-manifest.ts'
+import type { RunningWorld } from '#world/running-world.ts'
 import { renderHtml } from './html.ts'
 import { renderJunit } from './junit.ts'
 import { renderMarkdown } from './markdown.ts'
@@ -20,4 +24,12 @@ export async function writeReport(
   for (const own of dataSetJournals(raw.journal).slice(1)) await writePage(dataSetPage(own), own)
   await writeFile(join(folder, 'report.md'), renderMarkdown(raw.journal, raw.integrity))
   await writeFile(join(folder, 'junit.xml'), renderJunit(raw.journal, raw.integrity.changed))
+}
+
+/** Completes a folder whose NDJSON files are closed. */
+export async function saveResults(folder: string, record: DrillRecord, journal: Journal, world: RunningWorld) {
+  await writeRecord(folder, record, journal)
+  await writeWorldFiles(folder, world)
+  await writeManifest(folder)
+  await writeReport(folder, { ...record, journal, integrity: await checkManifest(folder) }, () => record.operations)
 }

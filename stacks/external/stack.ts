@@ -7,6 +7,7 @@ import { ports } from '#protocol/sites.ts'
 import type { WorkloadName } from '#protocol/workload.ts'
 import { refuseExternal } from '#runtime/errors.ts'
 import { displayPath } from '../compose/source-file.ts'
+import { analyzeExternal } from './analysis.ts'
 import { type ExternalTopology, loadExternal } from './definition.ts'
 
 const client = { service: 'client', site: localArea, kind: 'client', role: 'client', linkClass: 'app' } as const
@@ -47,5 +48,6 @@ export const externalStack: Stack<ExternalTopology> = {
     const headline = { tone: 'unknown', text: `Measuring ${topology.external.hosts.join(', ')}`, detail: '' } as const
     return { label, summary, headline, regions: {}, dataSets: {} }
   },
+  analyze: analyzeExternal,
   roles: async () => ({ members: [] }),
 }

@@ -21,6 +21,7 @@ import { benchReport } from './report.ts'
 import { benchRestore, restoreTopology } from './restore.ts'
 import { benchSteady } from './steady.ts'
 import { benchWan } from './wan.ts'
+import { benchWatch } from './watch.ts'
 import { benchWatchdog, watchdogTopology } from './watchdog.ts'
 import { benchBridge, type BenchCommandOptions, benchScale, runBenchmark } from './worlds.ts'
 
@@ -41,6 +42,7 @@ const listed = {
   bridge: { summary: 'lag, CPU and memory of the built-in Kafka bridge and of MirrorMaker 2' },
   scale: { summary: 'resource use by region count, and WAN capacity' },
   report: { summary: 'size and opening time of the report of a 10-minute drill (needs no Docker)' },
+  watch: { summary: 'CPU and memory of the installed watch, at --rate for --duration' },
   checkers: { summary: 'time to check 100,000 operations (needs no Docker)' },
 }
 
@@ -62,6 +64,7 @@ async function bench(name: keyof typeof listed, options: Options): Promise<void>
     throw new UserError(`--set applies only to scale; omit it for ${name}`)
   if (name === 'checkers') return benchCheckers(options.json === true)
   if (name === 'report') return benchReport(options.json === true)
+  if (name === 'watch') return benchWatch(rate, durationMs)
   if (name === 'scale') return benchScale({ ...options, rate })
   if (name === 'bridge') return benchBridge({ ...options, rate })
   const set = options.pattern === undefined ? [] : [`pattern=${options.pattern}`]

@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import type { Journal, Stall } from '#protocol/journal.ts'
 import { areaName } from '#protocol/sites.ts'
 import { createRandom } from '#runtime/random.ts'
+import { defineExternal } from '#stacks/external/definition.ts'
 import { toDrillFiles } from '#test/checker/as-files.ts'
 import { differences, type JournalFile } from '#test/checker/journal-metrics.ts'
 import { computeCheckerMetrics } from '#test/checker/metrics.ts'
@@ -12,6 +13,7 @@ import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import type { ClientOperation } from '../history/operations.ts'
 
 type Period = readonly [state: 'down' | 'hung' | 'lost', fromS: number, toS: number]
+const { external } = defineExternal('postgres://db', {}).topology
 const area = areaName.parse(plainTopology.regions[0])
 
 /** Measures 80 s of 20 writes per second, and compares the journal with the independent checker's results. */
@@ -37,7 +39,7 @@ function watch(periods: readonly Period[], stalls: readonly Stall[] = []): Journ
   const base = recordOf([[0, { hold: '80s' }]], operations, { objectives: { rto: '10s', rpo: '0s' }, load })
   const record = {
     ...base,
-    runbook: { ...base.runbook, topology: plainTopology, isWatch: true as const },
+    runbook: { ...base.runbook, topology: { ...plainTopology, external }, isWatch: true as const },
     epochBefore: null,
     samples: [],
     stalls,
@@ -52,7 +54,7 @@ function watch(periods: readonly Period[], stalls: readonly Stall[] = []): Journ
 const incidentsOf = ({ incidents }: Journal) =>
   incidents.map(({ t0, restoredMs, rpo }) => [Number(t0.ns) / 1e9, restoredMs, rpo['database']?.lostCount])
 
-test('each outage of a watch is measured from its first failed operation, with its own loss', () => {
+void test('each outage of a watch is measured from its first failed operation, with its own loss', () => {
   const journal = watch([
     ['down', 1, 4],
     ['lost', 12, 14],
@@ -66,12 +68,12 @@ test('each outage of a watch is measured from its first failed operation, with i
   assert.match(journal.findings.map(({ message }) => message).join(), /Only db acknowledged.*less than 30 s apart/)
 })
 
-test('a hang without an error is an outage until the first ack', () => {
+void test('a hang without an error is an outage until the first ack', () => {
   const journal = watch([['hung', 10, 12]])
   assert.deepEqual([journal.verdict, incidentsOf(journal)], ['pass', [[10, 2005, 0]]])
 })
 
-test('a brief return of service does not divide an outage, nor do acks that are lost', () => {
+void test('a brief return of service does not divide an outage, nor do acks that are lost', () => {
   for (const second of [
     ['down', 20, 26],
     ['lost', 16, 26],
@@ -79,12 +81,12 @@ test('a brief return of service does not divide an outage, nor do acks that are 
     assert.equal(watch([['down', 10, 16], second]).objectives[0]?.status, 'missed')
 })
 
-test('an outage that has not ended fails', () => {
+void test('an outage that has not ended fails', () => {
   const { verdict, rto } = watch([['down', 75, 80]])
   assert.deepEqual([verdict, rto.ongoingOutageMs], ['fail', 4950])
 })
 
-test('a loss without an outage is an incident of its own', () => {
+void test('a loss without an outage is an incident of its own', () => {
   const journal = watch([
     ['down', 5, 6],
     ['lost', 50, 52],
@@ -92,13 +94,13 @@ test('a loss without an outage is an incident of its own', () => {
   assert.deepEqual([journal.verdict, incidentsOf(journal)[1]], ['fail', [51.955, 0, 40]])
 })
 
-test('a watch without an outage earns no pass, even after a single error', () => {
+void test('a watch without an outage earns no pass, even after a single error', () => {
   const { verdict, incidents, checks } = watch([['down', 10, 10.05]])
   assert.deepEqual([verdict, incidents], ['unknown', []])
   assert.ok(checks.some(({ name }) => name === 'outage observed'))
 })
 
-test('a watch is unknown if its machine slept or was offline', () => {
+void test('a watch is unknown if its machine slept or was offline', () => {
   const sleep: Stall = { part: 'machine', kind: 'suspend', fromNs: ns(60_000), toNs: ns(60_100), ms: 600_000 }
   assert.equal(watch([['down', 10, 12]], [sleep]).verdict, 'unknown')
   for (const toS of [40, 80]) {
@@ -108,7 +110,7 @@ test('a watch is unknown if its machine slept or was offline', () => {
   }
 })
 
-test('the independent checker agrees on random watches', () => {
+void test('the independent checker agrees on random watches', () => {
   const random = createRandom(1, 0)
   for (let run = 0; run < 10; run += 1)
     watch(
@@ -117,4 +119,8 @@ test('the independent checker agrees on random watches', () => {
         return [state, fromS, fromS + Math.ceil(random() ** 2 * 64) / 8]
       }),
     )
+})
+
+void test('an outage whose start was not observed earns no pass', () => {
+  assert.equal(watch([['down', 0, 2]]).verdict, 'unknown')
 })

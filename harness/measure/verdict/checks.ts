@@ -202,9 +202,9 @@ export function excuseHostLoss({ faults, events, steps }: DrillRecord, checks: C
 const requiredChecks = [nothingFromOutside, everyStoreRead, 'the world equals a fresh one'] as const
 
 /** Returns an `unknown` result for each required check that is missing from the record. */
-export function missingChecks({ interruption, checks, stack }: DrillRecord): readonly Check[] {
+export function missingChecks({ interruption, checks, stack, runbook }: DrillRecord): readonly Check[] {
   if (interruption !== null) return []
-  return requiredChecks
+  return (runbook.isWatch ? [everyStoreRead] : requiredChecks)
     .filter((name) => name !== everyStoreRead || !stack.isAvailabilityOnly)
     .filter((name) => checks.every((each) => each.name !== name))
     .map((name) => ({ name, kind: 'validity', status: 'unknown', reason: 'this check is missing from the record' }))

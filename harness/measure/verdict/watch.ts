@@ -7,9 +7,10 @@ import { stableRecoveryMs } from '../incidents/service.ts'
 /** A shorter pause of the load client only widens the bounds of a time. */
 const maxPauseMs = 1000
 
-export function checkOutageObserved({ record, causes }: MeasurementContext): readonly Check[] {
-  if (!record.runbook.isWatch || causes.length > 0) return []
-  const reason = 'clients noticed no outage, so there is no recovery to judge; fail over while the watch runs'
+export function checkOutageObserved({ record, causes: [first], operations }: MeasurementContext): readonly Check[] {
+  if (!record.runbook.isWatch || (first && first.t0Ms !== operations[0]?.intendedMs)) return []
+  const problem = first ? 'the first outage began before the load' : 'clients noticed no outage'
+  const reason = `${problem}, so the recovery cannot be judged; fail over while the watch runs`
   return [{ name: 'outage observed', kind: 'validity', status: 'unknown', reason }]
 }
 
@@ -25,7 +26,7 @@ export function checkEffectsObserved({ record, causes }: MeasurementContext): re
 
 /** An external system keeps running while this machine does not, so a whole outage can go unnoticed. */
 export function checkObservedThroughout({ record, stalled, account, load }: MeasurementContext): readonly Check[] {
-  if (!record.runbook.isWatch) return []
+  if (!record.runbook.topology.external) return []
   const pauses = [...account.areas.values()].flatMap(({ holes }) => holes)
   const blind = [...stalled, ...pauses].find(({ fromMs, toMs }) => toMs - fromMs > maxPauseMs)
   if (blind === undefined) return []

@@ -6,20 +6,13 @@ import { join, relative } from 'node:path'
 import { after, before, test } from 'node:test'
 import { type Journal, journal as journalShape } from '#protocol/journal.ts'
 import { runProcess } from '#runtime/child-process.ts'
+import { installTarball, prepare } from '#test/rigs/tarball.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
-import { checkout } from '#world/host/checkout.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'firedrill-first-'))
 const project = join(home, 'apps/node-postgres')
 const world = testWorldName('first')
 const isRoot = process.getuid?.() === 0
-
-/** Runs a command of the setup, and returns its output. */
-async function prepare(...argv: [string, ...string[]]): Promise<string> {
-  const { exitCode, stdout, stderr } = await runProcess(argv, { cwd: checkout })
-  assert.equal(exitCode, 0, stderr)
-  return stdout.trim()
-}
 
 /** Runs the installed command in the project, asserts its exit code and returns its output. */
 async function firedrill(expectedExitCode: number, ...argv: string[]): Promise<string> {
@@ -52,10 +45,7 @@ function resultsByMode({ tables }: Journal): unknown {
 }
 
 before(async () => {
-  const tarball = await prepare('npm', 'pack', '--silent', '--pack-destination', home)
-  await prepare('npm', 'install', '--global', '--ignore-scripts', '--prefix', home, join(home, tarball))
-  // The test's own Node may be in a folder that only root can read.
-  cpSync(process.execPath, join(home, 'bin/node'))
+  await installTarball(home)
   cpSync(join(home, 'lib/node_modules/firedrill/examples/apps'), join(home, 'apps'), { recursive: true })
   if (isRoot) await prepare('chown', '-R', 'nobody:nogroup', home)
 })
