@@ -84,9 +84,10 @@ export function defineExternal(
 export async function loadExternal(path: string, overrides: readonly string[]): Promise<ExternalDefinition> {
   const file = await readSourceFile(displayPath(resolve(path)), overrides)
   const { external: form } = file.data as { readonly external: unknown }
-  if (form instanceof Object && 'command' in form)
+  const isMapping = typeof form === 'object' && form !== null
+  if (isMapping && 'command' in form)
     reject(file, ['external'], 'a driver command needs a compose stack. Use a URL or HTTP templates.')
-  const target = form instanceof Object ? httpWorkloadSchema({ ...form }) : z.string('expected a URL or HTTP templates')
+  const target = isMapping ? httpWorkloadSchema({ ...form }) : z.string('expected a URL or HTTP templates')
   const { external, ...settings } = parseSettings(file, settingsSchema.extend({ external: target }))
   const used: Record<string, string> = {}
   const workload = expandVariables(file, { external }, loadHostConfig().environment, used, 'Export it.').external
