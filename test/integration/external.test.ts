@@ -1,9 +1,15 @@
 // `run` on servers that firedrill does not manage, without Docker on the PATH.
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
+import { type AddressInfo, connect, createServer } from 'node:net'
 import { join } from 'node:path'
+import { pipeline } from 'node:stream'
 import { after, test } from 'node:test'
+import type { z } from 'zod'
+import { finalReadReply, verifyReply } from '#protocol/driver.ts'
+import { localClient } from '#protocol/external.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { cliEntryPoint, firedrillWith } from '#test/rigs/firedrill.ts'
 import { startPostgresPair } from '#test/rigs/postgres-pair.ts'
@@ -59,4 +65,21 @@ void test('the read-only mode works on a standby, and its dashboard changes noth
   const headers = { origin, authorization: `Bearer ${hash.replace('#token=', '')}`, 'content-type': 'application/json' }
   const response = await fetch(`${origin}/api/heal`, { method: 'POST', headers, body: '{}' })
   assert.match(await response.text(), /the topology is an external system/)
+})
+
+// This test is last, because it promotes the standby.
+void test('the final read follows the name, although the old primary still serves the old connections', async (context) => {
+  let target = pair.portOf('primary')
+  const proxy = createServer((socket) => void pipeline(socket, connect(target), socket, () => {})).listen(0, 'localhost')
+  context.after(() => void proxy.close())
+  await once(proxy, 'listening')
+  const url = pair.url(['primary']).replace(`:${target}/`, `:${(proxy.address() as AddressInfo).port}/`)
+  await using run = await ExternalRun.start(defineExternal(url, {}), 5, confirmed)
+  const post = <Shape extends z.ZodType>(path: string, body: unknown, reply: Shape) =>
+    run.world.gateway.control(localClient, { method: 'POST', path, body, reply, timeoutMs: 30_000 })
+  await pair.run('pg_ctl -D standby promote')
+  const { written } = await post('/verify', { withSetup: false }, verifyReply)
+  target = pair.portOf('standby')
+  const read = () => post('/final-read', { writes: [written] }, finalReadReply).catch(() => null)
+  assert.deepEqual((await eventually('the final read', read)).present, [])
 })

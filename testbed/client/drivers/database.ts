@@ -75,6 +75,7 @@ export function createDatabaseDriver(discovery: Discovery, options: DatabaseOpti
   let unacknowledgedSinceMs = Infinity
   let current: Server | undefined
   let isProbing = false
+  let finalReadMs = Infinity
 
   const timer = repeat({ everyMs: pollMs.searching }, () => {
     const nowMs = monotonicMs()
@@ -133,11 +134,18 @@ export function createDatabaseDriver(discovery: Discovery, options: DatabaseOpti
     await Promise.all(discovery.servers().map((each) => each.refresh()))
   }
 
+  /** The load's connections can stay on an old primary after its name has moved, which would hide the lost writes. */
+  function reconnectAfterLoad(): void {
+    if (run !== undefined && invokedMs > finalReadMs) for (const server of discovery.servers()) server.disconnect()
+    finalReadMs = monotonicMs()
+  }
+
   function routed<Of extends Invocation>(
     work: (of: Of, link: DatabaseConnection, attempt: Attempt) => Promise<Result>,
   ) {
     return async (invocation: Of, attempt: Attempt): Promise<Result> => {
-      invokedMs = monotonicMs()
+      if (invocation.final) reconnectAfterLoad()
+      invokedMs = invocation.final ? finalReadMs : monotonicMs()
       if (isLocalRead(invocation)) localReadMs = invokedMs
       if (invocation.kind === 'write') unacknowledgedSinceMs = Math.min(unacknowledgedSinceMs, invokedMs)
       const candidates = isLocalRead(invocation) ? discovery.servers().filter(({ status }) => status !== null) : []
@@ -191,6 +199,7 @@ export function createDatabaseDriver(discovery: Discovery, options: DatabaseOpti
       for (const server of writable()) await server.use(attempt, (link) => link.teardown(attempt, prefix))
     },
     async finalRead(writes, timeoutMs) {
+      reconnectAfterLoad()
       const attempt = new Attempt(timeoutMs)
       const keys = writes.map(({ key }) => key)
       await refresh()
