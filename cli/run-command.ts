@@ -1,4 +1,3 @@
-import './stacks.ts'
 import { parseArgs } from 'node:util'
 import { CommanderError } from 'commander'
 import { environmentExitCode } from '#runtime/errors.ts'
@@ -9,6 +8,8 @@ import { createProgram } from './program.ts'
 /** Runs one command line (without the program name). A failure prints one line and sets `process.exitCode`. */
 export async function runCommand(argv: readonly string[]): Promise<void> {
   try {
+    // A watch registers only its own stack, which saves start-up time and memory.
+    if (argv[0] !== 'watch') await import('./stacks.ts')
     const program = await createProgram(argv[0])
     if (argv.length === 0) program.outputHelp()
     else await program.parseAsync(argv, { from: 'user' })

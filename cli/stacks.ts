@@ -1,4 +1,4 @@
-// Registers the stacks. Every entry point imports this module first, and so does a test that needs a stack.
+// Registers the stacks. Every entry point but `watch` imports this module first, as does a test that needs a stack.
 import { registerStack } from '#harness/registry.ts'
 import { composeStack } from '#stacks/compose/stack.ts'
 import { externalStack } from '#stacks/external/stack.ts'

@@ -4,11 +4,13 @@ import { getHeapStatistics } from 'node:v8'
 import { type Command, Option } from 'commander'
 import { createDrillFolder, drillName } from '#harness/record/drill-folder.ts'
 import { parseDatabaseUrl } from '#protocol/database-url.ts'
+import { registerStack } from '#harness/registry.ts'
 import { defaultMaxRate, localArea } from '#protocol/external.ts'
 import { type Runbook, runbook as runbookSchema } from '#protocol/runbook.ts'
 import { formatExactMs, maxDrillMs } from '#protocol/values.ts'
 import { EnvironmentError, messageOf } from '#runtime/errors.ts'
 import { defineExternal, type ExternalDefinition } from '#stacks/external/definition.ts'
+import { externalStack } from '#stacks/external/stack.ts'
 import { type ProcessLock, tryLock } from '#world/host/process-lock.ts'
 import { shellQuote } from '#world/topology-environment.ts'
 import { drillProgress } from '../drill-progress.ts'
@@ -66,6 +68,7 @@ export function registerWatch(program: Command): void {
     .action(async (url: string, options: Options) => {
       // Removes the URL's password from the process list.
       process.title = 'firedrill watch'
+      registerStack(externalStack)
       if (options.junit !== undefined) await writeJunitError(options.junit, 'firedrill did not finish')
       await (options.finish === undefined ? watch(url, options) : resume(url, options.finish, options))
     })

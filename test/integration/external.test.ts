@@ -70,7 +70,10 @@ void test('the read-only mode works on a standby, and its dashboard changes noth
 // This test is last, because it promotes the standby.
 void test('the final read follows the name, although the old primary still serves the old connections', async (context) => {
   let target = pair.portOf('primary')
-  const proxy = createServer((socket) => void pipeline(socket, connect(target), socket, () => {})).listen(0, 'localhost')
+  const proxy = createServer((socket) => void pipeline(socket, connect(target), socket, () => {})).listen(
+    0,
+    'localhost',
+  )
   context.after(() => void proxy.close())
   await once(proxy, 'listening')
   const url = pair.url(['primary']).replace(`:${target}/`, `:${(proxy.address() as AddressInfo).port}/`)

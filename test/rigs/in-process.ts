@@ -1,3 +1,4 @@
+import '#cli/stacks.ts'
 import { mock } from 'node:test'
 import { runCommand } from '#cli/run-command.ts'
 import type { ProcessResult } from '#runtime/child-process.ts'
