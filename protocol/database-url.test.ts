@@ -43,3 +43,27 @@ void test('rejects invalid URLs without quoting the password', () => {
       url,
     )
 })
+
+void test("derives the TLS mode from each product's parameters, also for a member", () => {
+  for (const [url, mode] of Object.entries({
+    'postgres://one': undefined,
+    'postgres://one?sslmode=require&sslrootcert=ca.pem': 'verify-ca',
+    'mariadb://one?ssl-mode=VERIFY_IDENTITY': 'verify-full',
+    'mongodb://one?tls=true': 'verify-full',
+    'etcd://one?cacert=ca.pem': 'verify-full',
+    'rediss+sentinel://one/main': 'verify-full',
+  }))
+    for (const text of [url, memberUrl(url, 'two')]) assert.equal(parseDatabaseUrl(text).tls.mode, mode, text)
+})
+
+void test('rejects parameters that would be ignored at the cost of security', () => {
+  for (const query of [
+    'sslcrl=a',
+    'channel_binding=require',
+    'ssl=true&sslmode=disable',
+    'sslmode=prefer&sslrootcert=a',
+    'sslmode=verify-ca',
+    'dbname=other',
+  ])
+    assert.throws(() => parseDatabaseUrl(`postgres://one?${query}`), RangeError, query)
+})

@@ -58,6 +58,8 @@ export function parseDatabaseUrl(text: string): DatabaseUrl {
     throw new RangeError('the URL has no master name; write redis+sentinel://HOSTS/MASTER_NAME')
   if (scheme === 'redis' && !/^\d*$/.test(path)) throw new RangeError('the path of a redis: URL must be a number')
   if (scheme === 'kafka') checkKafkaParameters(parameters)
+  if (['host', 'hostaddr', 'port', 'dbname', 'db'].some((parameter) => parameter in parameters))
+    throw new RangeError('a parameter cannot select the server or the database; write HOST:PORT/DATABASE')
   const tls = parseTlsSettings(parameters, tlsSchemes.includes(name))
   if (!requiresTls(tls) && (tls.mode ?? 'disable') !== 'disable' && scheme !== 'postgres' && scheme !== 'mysql')
     throw new RangeError(`${scheme} cannot negotiate TLS; set sslmode to verify-full or disable`)

@@ -66,7 +66,10 @@ export type HttpTemplate = z.infer<typeof httpTemplate>
 export const httpAccess = z.object({
   login: z.array(httpTemplate).optional(),
   /** Options of `tls.connect`. */
-  tls: z.object({ ca: z.string().optional(), rejectUnauthorized: z.boolean() }).optional(),
+  tls: z
+    .object({ ca: z.string(), cert: z.string(), key: z.string(), rejectUnauthorized: z.boolean() })
+    .partial({ ca: true, cert: true, key: true })
+    .optional(),
 })
 export type HttpAccess = z.infer<typeof httpAccess>
 

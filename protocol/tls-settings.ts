@@ -15,7 +15,7 @@ const parameterNames = {
   key: /^(sslkey|sslkeyfile|key)$/,
   passphrase: /^(sslpassword|tlscertificatekeyfilepassword)$/,
 }
-const securityParameter = /ssl|tls|cert|crl|encrypt|secur|verif|gss|krb|^require/i
+const securityParameter = /ssl|tls|cert|crl|encrypt|secur|verif|binding|gss|krb|^require/i
 const modeAliases: Readonly<Record<string, TlsMode>> = {
   false: 'disable',
   disabled: 'disable',
@@ -49,7 +49,9 @@ export function parseTlsSettings(parameters: Readonly<Record<string, string>>, i
     const setting = tlsSettingOf(name)
     if (setting === undefined) {
       if (!securityParameter.test(name)) continue
-      throw new RangeError(`the URL parameter ${name} is not supported; use sslmode, sslrootcert, sslcert and sslkey`)
+      throw new RangeError(
+        `the URL parameter ${name} is not supported; remove it, and use sslmode, sslrootcert, sslcert and sslkey`,
+      )
     }
     if (setting in tls) throw new RangeError(`the URL parameter ${name} repeats another one; remove one of them`)
     if (setting === 'mode') tls.mode = parseMode(value)

@@ -113,8 +113,8 @@ const openCases: readonly (readonly [string, string, readonly string[], RegExp])
   [
     'an arbiter and a router',
     `${pair('mongo', '')}, mongo-arbiter: {}, mongo3: { command: mongos --port 1 }`,
-    ['members', ...driver],
-    /example: \[mongo1, mongo2\].*mongosh/ms,
+    ['members', 'workload'],
+    /example: \[mongo1, mongo2\].*mongodb:..mongo3/ms,
   ],
   ['Redis Cluster', pair('redis', 'image: bitnami/redis-cluster'), driver, /no built-in driver/],
   ['shards', `${pair('shard-a', postgres)}, ${pair('shard-b', postgres)}`, ['members'], /other shards/],

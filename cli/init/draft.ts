@@ -140,7 +140,10 @@ function clusterWorkload(
   const description = `${members[0]!.settings.image} ${textOf(members)}`
   const isSharded = /(redis|valkey)-cluster|cluster-enabled yes/.test(description)
   const isGalera = /galera|wsrep|xtradb-cluster/i.test(description)
-  if ([...managedKinds, 'kafka', 'etcd'].includes(kind) && !(isSharded && ofKind(others, 'sentinel').length === 0))
+  if (
+    [...managedKinds, 'mongodb', 'kafka', 'etcd'].includes(kind) &&
+    !(isSharded && ofKind(others, 'sentinel').length === 0)
+  )
     return {
       sections: [
         entry(

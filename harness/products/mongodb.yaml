@@ -18,5 +18,11 @@ patterns:
   - match: 'NotWritablePrimary'
     when: primary-available
     cause: Writes were sent to a secondary although there was a primary
+  - match: '[Ee]lection succeeded, assuming primary role'
+    when: lost-in-failover
+    cause: MongoDB rolls back writes that have not reached a majority
+    setting: w=majority
 init:
+  user: [MONGO_INITDB_ROOT_USERNAME, MONGODB_INITDB_ROOT_USERNAME, MONGODB_ROOT_USER]
+  password: [MONGO_INITDB_ROOT_PASSWORD, MONGODB_INITDB_ROOT_PASSWORD, MONGODB_ROOT_PASSWORD]
   primary: "{ exec: [mongosh, --quiet, --eval, 'quit(db.hello().isWritablePrimary ? 0 : 1)'] }"

@@ -6,6 +6,7 @@ import { test } from 'node:test'
 import type { RunbookInvalid } from '#harness/runbook/problems.ts'
 import { loadTopology } from '#harness/runbook/topology-file.ts'
 import { loadRunbooks } from '#harness/runbook/validate.ts'
+import { parseDatabaseUrl } from '#protocol/database-url.ts'
 import { threeDatabases, threeRegions, writeProject } from '#test/fixtures/compose-project.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { findSecrets } from '#runtime/secrets.ts'
@@ -211,6 +212,19 @@ test('probes a stated member on the port that the URL gives for its alias', asyn
     ...topology('db3/app', 'third:5433/app\nmembers: [db1, db2, db3]'),
   })
   assert.match(JSON.stringify((await loadDefinition(join(folder, 'topology.yaml'), {})).clients), /@db3:5433/)
+})
+
+test("gives the clients the contents of a URL's TLS files, without the CA's key", async (context) => {
+  const [ca, key] = ['CERTIFICATE', 'PRIVATE KEY'].map((kind) => `-----BEGIN ${kind}-----\na+b=\n-----END ${kind}-----`)
+  const cert = `${key}\n${ca}`
+  const folder = writeProject(context, {
+    'a.pem': cert,
+    ...topology('db3/app', 'db3/app?sslrootcert=a.pem&sslcert=a.pem'),
+  })
+  const { clients, topology: recorded } = await loadDefinition(join(folder, 'topology.yaml'), {})
+  const { tls } = parseDatabaseUrl(Object.values(clients)[0]!.members[0]!.url)
+  assert.deepEqual(tls, { mode: 'verify-full', ca, cert })
+  assert.doesNotMatch(JSON.stringify(recorded), /BEGIN/)
 })
 
 test('reads an include with several paths', async (context) => {

@@ -1,5 +1,4 @@
 // The schema of a topology's HTTP workload, and its translation into driver settings.
-import { dirname, resolve } from 'node:path'
 import { z } from 'zod'
 import type { SourceFile } from '#harness/plugin.ts'
 import { type DriverSettings, verifySettings } from '#protocol/driver.ts'
@@ -12,15 +11,13 @@ import {
   texts,
   writeShape,
 } from '#protocol/http-template.ts'
-import { readOptionalFile } from './expansion.ts'
 import { type Path, reject } from './source-file.ts'
+import { readPem } from './tls-files.ts'
 
 const methods = { get: 'GET', post: 'POST', put: 'PUT', patch: 'PATCH' } as const
 const methodKeys = Object.keys(methods) as (keyof typeof methods)[]
 const optionalUrl = z.string().optional()
 const urls = { get: optionalUrl, post: optionalUrl, put: optionalUrl, patch: optionalUrl }
-
-export const certificate = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g
 
 export function exactlyOne(keys: readonly string[]): [(value: object) => boolean, string] {
   return [(value) => keys.filter((key) => key in value).length === 1, `expected exactly one of ${keys.join(', ')}`]
@@ -43,6 +40,8 @@ export function httpWorkloadSchema(stated: Readonly<Record<string, unknown>>) {
     login: oneOrMore('login', request).optional(),
     headers: texts.optional(),
     ca: z.string().optional(),
+    cert: z.string().optional(),
+    key: z.string().optional(),
     insecure: z.boolean().optional(),
   })
   if ('check' in stated && !('write' in stated)) return common.extend({ check: oneOrMore('check', request) })
@@ -94,19 +93,18 @@ function toTemplates(context: Context, name: string, stated: Request | Request[]
   })
 }
 
-/** Omits any private key in the file. */
-function readCertificates(file: SourceFile, path: string): string {
-  const found = readOptionalFile(resolve(dirname(file.path), path))?.match(certificate)
-  const message = `${path} is not a readable PEM certificate. Give the path of the CA's certificate, relative to this file.`
-  return found?.join('\n') ?? reject(file, ['workload', 'ca'], message)
-}
-
 /** @throws RunbookInvalid */
 export function httpDriverOf(context: Context): DriverSettings {
   const { file, workload } = context
   const login = toTemplates(context, 'login', workload.login ?? [], [])
   const session = login.flatMap(({ capture = {} }) => Object.keys(capture))
-  const tls = { ca: workload.ca && readCertificates(file, workload.ca), rejectUnauthorized: !workload.insecure }
+  const pem = (kind: 'ca' | 'cert' | 'key') => workload[kind] && readPem(file, ['workload', kind], kind, workload[kind])
+  const tls = {
+    ca: pem('ca'),
+    cert: pem('cert'),
+    key: pem('key') ?? pem('cert'),
+    rejectUnauthorized: !workload.insecure,
+  }
   if ('check' in workload)
     return { kind: 'check', login, tls, check: toTemplates(context, 'check', workload.check, session) }
 

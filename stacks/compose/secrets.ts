@@ -5,10 +5,10 @@ import { messageOf } from '#runtime/errors.ts'
 import { mapStrings } from '#runtime/json-strings.ts'
 import { findSecrets, findVariableSecrets, isSensitiveName, type Variable } from '#runtime/secrets.ts'
 import type { SourceFile } from '#harness/plugin.ts'
-import { certificate } from './http-workload.ts'
 import { type ComposeProject, otherNames } from './compose-model.ts'
 import { displayPath, interpolate, reject, type Variables } from './source-file.ts'
 import type { Sources } from './sources.ts'
+import { certificate } from './tls-files.ts'
 import type { TopologySettings } from './topology-schema.ts'
 
 /** The list reaches containers as base64 in one variable, which Linux limits to 128 KiB. */

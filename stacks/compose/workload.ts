@@ -16,6 +16,7 @@ import type { Outline } from './outline.ts'
 import { findInstances } from './placement.ts'
 import { recognize } from './recognize.ts'
 import { type Path, reject } from './source-file.ts'
+import { embedTlsFiles } from './tls-files.ts'
 import type { TopologySettings } from './topology-schema.ts'
 import type { ComposeTopology, Instance } from './topology.ts'
 
@@ -69,9 +70,11 @@ export function localWorkload(context: Context, region: Region): TopologySetting
   return mapStrings(context.settings.workload, localize, ['workload'])
 }
 
-function checkDatabaseUrl(context: Context, url: string, path: Path): void {
+/** Returns the URL for a load client. */
+function checkDatabaseUrl(context: Context, url: string, path: Path): string {
   try {
     for (const { host } of parseDatabaseUrl(url).hosts) requireHost(context, host, path)
+    return embedTlsFiles(context.file, path, url)
   } catch (error) {
     if (error instanceof RangeError) reject(context.file, path, messageOf(error))
     throw error
@@ -81,12 +84,9 @@ function checkDatabaseUrl(context: Context, url: string, path: Path): void {
 function driverFor(context: Context, region: Region): DriverSettings {
   const { file, outline } = context
   const workload = localWorkload(context, region)
-  if (typeof workload === 'string') {
-    checkDatabaseUrl(context, workload, ['workload'])
-    return { kind: 'url', url: workload }
-  }
+  if (typeof workload === 'string') return { kind: 'url', url: checkDatabaseUrl(context, workload, ['workload']) }
   if ('verify' in workload && workload.verify)
-    checkDatabaseUrl(context, workload.verify.url, ['workload', 'verify', 'url'])
+    workload.verify.url = checkDatabaseUrl(context, workload.verify.url, ['workload', 'verify', 'url'])
   if ('command' in workload) {
     if (workload.service !== undefined && !outline.services.has(workload.service))
       reject(file, ['workload', 'service'], `the compose file has no active service "${workload.service}"`)
@@ -148,7 +148,7 @@ function findManagedDatabase(context: Context, url: string) {
     if (settings[key] !== undefined) reject(file, [key], `"database" already names the only member. Remove "${key}".`)
   if (!/^(postgres|postgresql|mysql|mariadb|redis):/.test(url))
     reject(file, path, 'a failover can be emulated only for a postgres://, mysql://, mariadb:// or redis:// URL.')
-  checkDatabaseUrl(context, url, path)
+  const clientUrl = checkDatabaseUrl(context, url, path)
   const { scheme, hosts } = parseDatabaseUrl(url)
   const [instance, ...others] = hosts.flatMap(({ host }) => requireHost(context, host, path))
   if (instance === undefined || others.length > 0)
@@ -160,7 +160,7 @@ function findManagedDatabase(context: Context, url: string) {
     .filter((other) => other !== instance && other.role !== 'job' && kindOf(outline, other) !== 'tool')
     .filter(({ site, networkOwner }) => site === null || networkOwner === instance.networkOwner)
     .map(({ service }) => service)
-  return { instance, port: hosts[0]!.port, product: scheme as ManagedProduct, unobserved }
+  return { instance, clientUrl, port: hosts[0]!.port, product: scheme as ManagedProduct, unobserved }
 }
 
 /** The words of a workload that may name its hosts: all but credentials, schemes and paths. */
@@ -233,7 +233,7 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
   const probeUrl = ({ instance: { networkOwner: host }, port }: Member): string =>
     typeof primary === 'object' && 'http' in primary
       ? `http://${host}${primary.http}`
-      : memberUrl(database ?? url ?? '', host, port)
+      : memberUrl(managed?.clientUrl ?? url ?? '', host, port)
   const [first] = drivers
   const replicas = members.flatMap(({ instance: { service, networkOwner }, port }) =>
     url === undefined ? [] : [{ service, url: memberUrl(url, networkOwner, port) }],

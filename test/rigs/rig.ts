@@ -32,6 +32,7 @@ export type ImageName =
   | 'redis'
   | 'kafka'
   | 'etcd'
+  | 'mongodb'
   | 'glb'
   | 'resolver'
   | 'anycast'

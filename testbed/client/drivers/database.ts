@@ -99,10 +99,7 @@ export function createDatabaseDriver(discovery: Discovery, options: DatabaseOpti
     const candidates = discovery.servers().filter(({ status }) => status?.acceptsWrites)
     const [first, ...others] = candidates.sort(byPreference)
     if (first !== undefined) return [first, ...others.filter(({ isSilent }) => !isSilent)]
-    const all = endpoints()
-    const rejected = all.find(({ error }) => error instanceof DriverError && error.details.cause === 'credentials')
-    if (rejected) throw new DriverError(`${rejected.name}: ${rejected.error?.message}`, { cause: 'credentials' })
-    const states = all.map((endpoint) => {
+    const states = endpoints().map((endpoint) => {
       const answer = discovery.monitors?.includes(endpoint) ? 'up' : 'read-only'
       return `${endpoint.name}: ${endpoint.error?.message ?? (endpoint.status ? answer : 'no response')}`
     })
@@ -129,9 +126,23 @@ export function createDatabaseDriver(discovery: Discovery, options: DatabaseOpti
     return current
   }
 
-  async function refresh(): Promise<void> {
-    await Promise.all((discovery.monitors ?? []).map((each) => each.refresh()))
-    await Promise.all(discovery.servers().map((each) => each.refresh()))
+  /** Waits longer for a first answer, because a login over a slow link takes several seconds. */
+  async function refresh(attempt: Attempt): Promise<void> {
+    const isConnecting = (): boolean =>
+      discovery.servers().every(({ status }) => !status?.acceptsWrites) &&
+      endpoints().some(({ status, error }) => status === null && error === null)
+    do {
+      await Promise.all((discovery.monitors ?? []).map((each) => each.refresh()))
+      await Promise.all(discovery.servers().map((each) => each.refresh()))
+    } while (isConnecting() && attempt.remainingMs > probeTimeoutMs)
+  }
+
+  /** On an external system, a standby that rejects the client would turn a failover into an endless outage. */
+  function requireLogins(): void {
+    if (run === undefined && discovery.servers().some(({ status }) => status?.acceptsWrites)) return
+    for (const { name, error } of endpoints())
+      if (error instanceof DriverError && error.details.cause === 'credentials')
+        throw new DriverError(`${name}: ${error.message}`, { cause: 'credentials' })
   }
 
   /** The load's connections can stay on an old primary after its name has moved, which would hide the lost writes. */
@@ -186,7 +197,8 @@ export function createDatabaseDriver(discovery: Discovery, options: DatabaseOpti
     },
     async setup(timeoutMs) {
       const attempt = new Attempt(timeoutMs)
-      await refresh()
+      await refresh(attempt)
+      requireLogins()
       if (isReadOnly) return
       invokedMs = monotonicMs()
       await selectServer().use(attempt, async (link) => link.setup?.(attempt, prefix || undefined))
@@ -195,14 +207,15 @@ export function createDatabaseDriver(discovery: Discovery, options: DatabaseOpti
     async teardown(timeoutMs) {
       if (prefix === '' || isReadOnly) return
       const attempt = new Attempt(timeoutMs)
-      await refresh()
+      await refresh(attempt)
       for (const server of writable()) await server.use(attempt, (link) => link.teardown(attempt, prefix))
     },
     async finalRead(writes, timeoutMs) {
       reconnectAfterLoad()
       const attempt = new Attempt(timeoutMs)
       const keys = writes.map(({ key }) => key)
-      await refresh()
+      await refresh(attempt)
+      if (query !== undefined) requireLogins()
       // Several writable hosts may be proxies for one primary, or two primaries.
       const servers = writable()
       const results = await Promise.all(

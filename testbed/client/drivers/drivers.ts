@@ -28,8 +28,7 @@ export function loadUrl(text: string): DatabaseUrl {
   return { ...url, tls: readTlsFiles(url.tls) }
 }
 
-async function loadDatabase(url: DatabaseUrl, clients: number): Promise<Database> {
-  const poolSize = Math.floor(postgresConnections / clients)
+async function loadDatabase(url: DatabaseUrl, poolSize: number): Promise<Database> {
   switch (url.scheme) {
     case 'postgres':
       return { connect: (await import('./postgres.ts')).connectPostgres.bind(null, url), poolSize }
@@ -37,23 +36,24 @@ async function loadDatabase(url: DatabaseUrl, clients: number): Promise<Database
       return { connect: (await import('./mysql.ts')).connectMysql.bind(null, url), poolSize }
     case 'kafka':
       return { connect: (await import('./kafka-partition.ts')).connectKafka.bind(null, url), poolSize }
+    case 'mongodb':
+    case 'mongodb+srv':
+      return (await import('./mongodb.ts')).createMongodb(url, poolSize)
     case 'redis':
     case 'redis+sentinel':
       return { connect: (await import('./redis.ts')).connectRedis.bind(null, url), poolSize: 2 }
     case 'etcd':
       return { connect: (await import('./etcd.ts')).connectEtcd.bind(null, url), poolSize: 1 }
-    default:
-      throw new Error(`${url.scheme} has no driver`)
   }
 }
 
 async function createUrlDriver(options: DatabaseOptions & { url: string }, clients: number): Promise<ConfiguredDriver> {
-  const url = loadUrl(options.url)
+  let url = loadUrl(options.url)
+  if (url.scheme === 'mongodb+srv') url = await (await import('./mongodb.ts')).resolveSeedList(url)
   const isExternal = options.run !== undefined
-  // In a world, the default is `allow`, which saves a round trip.
-  if (isExternal) url.tls.mode ??= 'prefer'
-  let database = await loadDatabase(url, clients)
-  if (isExternal) database = { ...database, poolSize: Math.min(database.poolSize, externalPoolSize) }
+  // For the load in a world, the default is `allow`, which saves a round trip.
+  if (isExternal || options.query !== undefined) url.tls.mode ??= 'prefer'
+  const database = await loadDatabase(url, isExternal ? externalPoolSize : Math.floor(postgresConnections / clients))
   if (url.scheme === 'kafka') return (await import('./kafka.ts')).createKafkaDriver(url, database.poolSize, options)
   if (url.scheme === 'redis+sentinel')
     return createDatabaseDriver((await import('./sentinel.ts')).discoverThroughSentinels(url, database), options)
@@ -121,7 +121,7 @@ export async function loadRoleProbe(text: string): Promise<() => Connection<Serv
 
 async function loadMember(text: string): Promise<() => DatabaseConnection> {
   const url = loadUrl(text)
-  const database = await loadDatabase(url, 1)
+  const database = await loadDatabase(url, postgresConnections)
   return () => database.connect(url.hosts[0]!)
 }
 

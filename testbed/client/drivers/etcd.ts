@@ -118,7 +118,7 @@ export function connectEtcd({ user, password, tls }: DatabaseUrl, { host, port }
     ping: (attempt) => find(['probe'], attempt).then(() => ({ outcome: 'ok' })),
     find,
     items: (key) => itemsOf(post, key),
-    query: () => Promise.reject(new DriverError('verify.url must be a Postgres or Redis URL', { cause: 'contract' })),
+    query: () => Promise.reject(new DriverError('verify.url cannot be an etcd URL', { cause: 'contract' })),
     isClosed: () => isTokenExpired,
     close: () => void pool.destroy(),
   }

@@ -157,11 +157,11 @@ test('a check trusts a private CA only for the names in the certificate', async 
   const pem = execFileSync('openssl', command.split(' '), { encoding: 'utf8', stdio: 'pipe' })
   const port = await listen(
     context,
-    createTlsServer({ key: pem, cert: pem }, (_request, response) => response.end()),
+    createTlsServer({ key: pem, cert: pem, ca: pem, requestCert: true }, (_request, response) => response.end()),
   )
   const problemWith = async (host: string, ca?: string, rejectUnauthorized = true) => {
     const check = [{ method: 'GET' as const, url: `https://127.0.0.1:${port}`, headers: { host } }]
-    const driver = { kind: 'check' as const, check, tls: { ca, rejectUnauthorized } }
+    const driver = { kind: 'check' as const, check, tls: { ca, cert: pem, key: pem, rejectUnauthorized } }
     return (await runTrial({ driver, secrets: [] }, 1, {})).problem
   }
   assert.equal(await problemWith('shop.example', pem), null)

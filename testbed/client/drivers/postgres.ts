@@ -16,8 +16,11 @@ const statusQuery = `SELECT pg_is_in_recovery(), current_setting('transaction_re
 const peersQuery = `SELECT host(inet_server_addr()), json_object_agg(host(client_addr),
     CASE WHEN sync_state IN ('sync', 'quorum') THEN 'synchronous' ELSE 'asynchronous' END ORDER BY sync_state)
   FROM pg_stat_replication WHERE client_addr IS NOT NULL AND state = 'streaming'`
-const nodeName = `host(inet_server_addr()) || ':' || inet_server_port()`
+/** Servers behind a local proxy all have the same address, or none. */
+const nodeName = `coalesce(nullif(host(inet_server_addr()) || ':' || inet_server_port(), '127.0.0.1:5432'),
+  to_char(pg_postmaster_start_time() AT TIME ZONE 'UTC', '"started "YYYY-MM-DD"T"HH24:MI:SS.MS"Z"'))`
 const insert = `INSERT INTO firedrill_set VALUES ($1, $2) RETURNING ${nodeName}`
+const publicationsQuery = `SELECT FROM pg_publication WHERE puballtables AND to_regclass('firedrill_set') IS NULL`
 const tables = {
   firedrill_set: { columns: 'key text PRIMARY KEY, value integer', grants: 'SELECT, INSERT, DELETE' },
   firedrill_items: {
@@ -94,6 +97,11 @@ function rethrow(error: unknown): never {
   throw /^(42|25006|40001)/.test(code) ? new DriverError(message, { outcome: 'failed' }) : error
 }
 
+/** Whether the server may accept the connection with TLS instead of without it, or the reverse. */
+function isWrongKind(error: unknown): boolean {
+  return (error as DatabaseError).code === '28000' || /does not support SSL|SSL required|pg_hba/.test(String(error))
+}
+
 export function connectPostgres(url: DatabaseUrl, address: DatabaseHost): DatabaseConnection {
   const { options } = url.parameters
   const { mode = 'allow' } = url.tls
@@ -116,11 +124,9 @@ export function connectPostgres(url: DatabaseUrl, address: DatabaseHost): Databa
       client.on('error', close)
     } catch (error) {
       client.connection.stream.destroy()
-      // 28000 means that pg_hba.conf has no entry for this kind of connection.
-      const isWrongKind = (error as DatabaseError).code === '28000' || /support SSL|SSL required/.test(String(error))
-      if (isClosed || !isWrongKind || mode !== (usesTls ? 'prefer' : 'allow')) rethrow(error)
+      if (isClosed || !isWrongKind(error) || mode !== (usesTls ? 'prefer' : 'allow')) rethrow(error)
       await open(!usesTls).catch((second: unknown) =>
-        rethrow(usesTls || second instanceof DriverError ? second : error),
+        rethrow(isWrongKind(second) && error instanceof DatabaseError ? error : second),
       )
     }
   }
@@ -152,6 +158,11 @@ export function connectPostgres(url: DatabaseUrl, address: DatabaseHost): Databa
       for (const table of Object.keys(tables))
         for (const [mark] of await run(attempt, `SELECT ${markOf(table)} WHERE to_regclass('${table}') IS NOT NULL`))
           requireOwnership(`table ${table}`, mark)
+      if ((await run(attempt, publicationsQuery)).length > 0)
+        throw new DriverError(
+          'a publication covers all tables, so a new table could stop logical replication; use another database, or create the tables on both sides (see docs/reference/drivers.md)',
+          { cause: 'contract' },
+        )
       const claims = Object.keys(tables).map((table) => claimTable(table, prefix))
       await run(attempt, exclusively([...createTables, ...claims]))
     },

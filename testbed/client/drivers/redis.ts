@@ -16,7 +16,7 @@ interface RedisConnection extends DatabaseConnection {
 /** Redis sends these errors instead of executing a command. */
 function rethrow(error: Error & { command?: { name: string } }): never {
   const { message, command } = error
-  if (message.startsWith('NOAUTH ')) throw rejectedLogin('the server rejected the login (NOAUTH)')
+  if (/^(NOAUTH|WRONGPASS) /.test(message)) throw rejectedLogin(message.replace(/\.$/, ''))
   if (message.startsWith('NOPERM ')) throw missingGrant(message, `+${command?.name.toLowerCase()} ~firedrill:*`)
   const isRefused = /^(READONLY|NOREPLICAS|MASTERDOWN|LOADING|BUSY|OOM|MISCONF|MOVED) /.test(message)
   throw isRefused ? new DriverError(message, { outcome: 'failed' }) : error
@@ -69,10 +69,11 @@ export function connectRedis(url: DatabaseUrl, address: DatabaseHost): RedisConn
     attempt.send(() => redis.call(name, rest) as Promise<Reply>).catch((error: Error) => rethrow(socketError ?? error))
   // A host of a redis: URL may be a proxy, so the server is asked for its address.
   let node = url.scheme === 'redis' ? null : `${address.host}:${address.port}`
-  /** Requires Redis 6.2. Servers behind local proxies would all report the loopback address. */
+  /** `laddr` requires Redis 6.2, and servers behind local proxies all report the loopback address. */
   const identify = async (): Promise<void> => {
-    const info = await redis.call('CLIENT', 'INFO').catch(() => '')
-    node = / laddr=(?!127\.)([\d.]+:\d+) /.exec(String(info))?.[1] ?? null
+    const replies = [redis.call('CLIENT', 'INFO'), redis.call('INFO', 'server')]
+    const [client, server] = await Promise.all(replies.map((reply) => reply.then(String, () => '')))
+    node = / laddr=(?!127\.)([\d.]+:\d+) /.exec(client!)?.[1] ?? /run_id:\w{8}/.exec(server!)?.[0] ?? null
   }
   const scan = (attempt: Attempt, cursor: string, prefix: string) =>
     call<[cursor: string, keys: string[]]>(attempt, 'SCAN', cursor, 'MATCH', `firedrill:${prefix}*`, 'COUNT', '1000')
@@ -81,8 +82,11 @@ export function connectRedis(url: DatabaseUrl, address: DatabaseHost): RedisConn
     call,
     async open() {
       await redis.connect().catch((error: Error) => rethrow(socketError ?? error))
+      // After a failed login, the connection would continue as the default user.
+      if (url.scheme === 'redis' && url.user !== '')
+        await redis.call('AUTH', url.user, url.password).catch((error: Error) => rethrow(socketError ?? error))
       // Sentinels often need no password. If the login matters and fails, the next command reports NOAUTH.
-      if (url.password !== '') redis.call('AUTH', [url.user, url.password].filter(Boolean)).catch(() => {})
+      else if (url.password !== '') redis.call('AUTH', [url.user, url.password].filter(Boolean)).catch(() => {})
       // The reply precedes that of the first operation, so waiting for it would only add a round trip.
       if (node === null) void identify()
       if (url.scheme === 'redis' && url.path !== '') await redis.select(url.path).catch(rethrow)
