@@ -3,7 +3,6 @@ import type { ChildProcess } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import type { DrillOptions, DrillResult } from '#harness/drill/run-drill.ts'
-import { reloadTopology } from '#harness/runbook/topology-file.ts'
 import { parseDatabaseUrl } from '#protocol/database-url.ts'
 import { teardownReply, teardownTimeoutMs, verifyReply } from '#protocol/driver.ts'
 import { type ExternalSystem, localClient } from '#protocol/external.ts'
@@ -109,6 +108,7 @@ export class ExternalRun implements AsyncDisposable {
 
   /** The dashboard runs in this process, because the world ends with it. */
   async #startDashboard(): Promise<void> {
+    await import('./stacks.ts')
     const { runDashboard } = await import('#lab/dashboard/run-dashboard.ts')
     const { announceDashboard } = await import('./world-manager.ts')
     const { promise: listening, resolve: onListening } = Promise.withResolvers<void>()
@@ -151,6 +151,7 @@ export async function drillExternal(
   options: ExternalOptions,
 ): Promise<DrillResult> {
   const { runbook } = drill.loaded
+  const { reloadTopology } = await import('#harness/runbook/topology-file.ts')
   const { topology, driver, secrets } = (await reloadTopology(runbook.topology))!
   await using run = await ExternalRun.start({ topology, driver: driver!, secrets }, runbook.load.rate, options)
   const { runDrill } = await import('#harness/drill/run-drill.ts')

@@ -10,7 +10,6 @@ import { type Runbook, runbook as runbookSchema } from '#protocol/runbook.ts'
 import { formatExactMs, maxDrillMs } from '#protocol/values.ts'
 import { EnvironmentError, messageOf } from '#runtime/errors.ts'
 import { defineExternal, type ExternalDefinition } from '#stacks/external/definition.ts'
-import { externalStack } from '#stacks/external/stack.ts'
 import { type ProcessLock, tryLock } from '#world/host/process-lock.ts'
 import { shellQuote } from '#world/topology-environment.ts'
 import { drillProgress } from '../drill-progress.ts'
@@ -68,7 +67,6 @@ export function registerWatch(program: Command): void {
     .action(async (url: string, options: Options) => {
       // Removes the URL's password from the process list.
       process.title = 'firedrill watch'
-      registerStack(externalStack)
       if (options.junit !== undefined) await writeJunitError(options.junit, 'firedrill did not finish')
       await (options.finish === undefined ? watch(url, options) : resume(url, options.finish, options))
     })
@@ -121,6 +119,11 @@ async function lockFolder(folder: string): Promise<ProcessLock> {
   throw new EnvironmentError(`process ${attempt.holder.pid} is still writing to ${folder}; end it with Ctrl-C`)
 }
 
+/** Loaded late, because the first write does not need it. */
+async function loadStack(): Promise<void> {
+  registerStack((await import('#stacks/external/stack.ts')).externalStack)
+}
+
 async function watch(url: string, options: Options): Promise<void> {
   const { rate = 0, maxRate = Math.max(defaultMaxRate, 2 * rate), readOnly, environment, operator } = options
   const definition = readInput('', () =>
@@ -129,8 +132,8 @@ async function watch(url: string, options: Options): Promise<void> {
   const runbook = runbookOf(definition, options)
   requireWritableOut(options)
   const signal = createInterruptSignal('ending the watch')
-  const loading = import('#harness/drill/record-watch.ts')
   await using run = await ExternalRun.start(definition, runbook.load.rate, { ...options, interrupted: signal })
+  await loadStack()
   const folder = await createDrillFolder(options.out, drillName('watch', new Date()))
   await using _lock = await lockFolder(folder.path)
   function onResumable(): void {
@@ -141,7 +144,7 @@ async function watch(url: string, options: Options): Promise<void> {
   }
   try {
     using files = new WatchScreen(folder.files, run.world.redact)
-    const { recordWatch } = await loading
+    const { recordWatch } = await import('#harness/drill/record-watch.ts')
     await recordWatch({
       world: run.world,
       runbook,
@@ -162,6 +165,7 @@ async function watch(url: string, options: Options): Promise<void> {
 }
 
 async function resume(url: string, folder: string, options: Options): Promise<void> {
+  await loadStack()
   const { readWatch } = await import('#harness/drill/finish-watch.ts')
   const { runbook, world } = await readWatch(folder)
   await using _lock = await lockFolder(await realpath(folder))

@@ -3,9 +3,10 @@ import { existsSync } from 'node:fs'
 import { basename, dirname, parse, resolve } from 'node:path'
 import type { z } from 'zod'
 import type { ClientSettings } from '#protocol/driver.ts'
+import { genericDefaults } from '#protocol/generic-defaults.ts'
 import { hostSettings } from '#protocol/hosts.ts'
 import { type Layout, regionAt, siteEntries, siteKeys } from '#protocol/layout.ts'
-import { mergeRunbookDefaults, type RunbookDefaults } from '#protocol/runbook.ts'
+import { mergeRunbookDefaults } from '#protocol/runbook.ts'
 import type { Area } from '#protocol/sites.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import { parseBytes } from '#protocol/capacity.ts'
@@ -41,22 +42,6 @@ export interface Definition {
   /** The variables from `.env` and the shell that the stack or the topology refers to. */
   readonly external: Variables
   readonly secrets: readonly string[]
-}
-
-/** Generous enough for Patroni's default timers, with which a failover takes up to 45 s. Milliseconds. */
-export const defaults: RunbookDefaults = {
-  objectives: { rto: 120_000 },
-  genericObjectives: ['rto'],
-  'steady-state-hypothesis': { 'success-rate': 0.99, p99: 2500 },
-  within: {
-    suspected: 120_000,
-    'failover-complete': 120_000,
-    'write-acked': 120_000,
-    steady: 120_000,
-    resynced: 180_000,
-    'home-primary': 120_000,
-  },
-  timeout: 3000,
 }
 
 /** @throws RunbookInvalid with the file and line of each problem */
@@ -113,7 +98,7 @@ export async function loadDefinition(
     label: settings.name ?? defaultLabel(file.path),
     ...resolved,
     instances: resolved.instances.map((instance) => withResources(instance, outline)),
-    defaults: mergeRunbookDefaults(defaults, settings),
+    defaults: mergeRunbookDefaults(genericDefaults, settings),
     ...(typeof settings.workload === 'object' && 'verify' in settings.workload && { hasVerify: true }),
     ...(resolved.database && { apps: findApps(outline, resolved.instances, settings.workload) }),
     ...(settings.clocks.length > 0 && { clocks: resolveClocks(file, settings.clocks, resolved.instances) }),

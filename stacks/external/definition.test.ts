@@ -7,7 +7,7 @@ import { after, test } from 'node:test'
 import { topologyFromOptions } from '#cli/topology-options.ts'
 import { loadTopology } from '#harness/runbook/topology-file.ts'
 import { loadRunbooks } from '#harness/runbook/validate.ts'
-import { loadExternal } from './definition.ts'
+import { loadExternal } from './topology-file.ts'
 
 const folder = mkdtempDisposableSync(join(tmpdir(), 'firedrill-external-'))
 after(() => folder.remove())

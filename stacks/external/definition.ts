@@ -1,22 +1,17 @@
-// Builds the topology and the driver settings of an external system, from a URL or a topology file.
-import { resolve } from 'node:path'
+// Builds the topology and the driver settings of an external system.
 import { z } from 'zod'
-import { readSourceFile, type SourceFile } from '#harness/plugin.ts'
 import { parseDatabaseUrl } from '#protocol/database-url.ts'
 import { databaseUrlOf, type DriverSettings } from '#protocol/driver.ts'
 import { defaultMaxRate, type ExternalSystem, localArea } from '#protocol/external.ts'
 import { type HttpTemplate, splitUrl } from '#protocol/http-template.ts'
+import { genericDefaults } from '#protocol/generic-defaults.ts'
 import { layoutSchema } from '#protocol/layout.ts'
 import { lineOfText } from '#protocol/names.ts'
 import { totalRate } from '#protocol/runbook-load.ts'
 import { mergeRunbookDefaults, type RunbookDefaults, runbookDefaultsShape } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
-import { loadHostConfig } from '#runtime/config.ts'
 import { mapStrings } from '#runtime/json-strings.ts'
-import { findSecrets, findVariableSecrets } from '#runtime/secrets.ts'
-import { checkOverrides, defaults, expandVariables, parseSettings } from '../compose/definition.ts'
-import { httpDriverOf, httpWorkloadSchema } from '../compose/http-workload.ts'
-import { displayPath, reject } from '../compose/source-file.ts'
+import { findSecrets } from '#runtime/secrets.ts'
 
 export type ExternalTopology = Topology & Readonly<{ external: ExternalSystem; defaults: RunbookDefaults }>
 
@@ -28,7 +23,7 @@ export interface ExternalDefinition {
 }
 
 const layout = layoutSchema.parse({ regions: [localArea], areas: { [localArea]: localArea } })
-const settingsSchema = z.strictObject({
+export const settingsSchema = z.strictObject({
   'max-rate': z.union([z.int().positive(), totalRate], { error: 'expected a rate such as "50/s"' }).optional(),
   'read-only': z.boolean().optional(),
   environment: lineOfText.optional(),
@@ -77,46 +72,5 @@ export function defineExternal(
   // `capture: { token: /token }` is only the place of a secret.
   const secrets = findSecrets(mapStrings(driver, (text, path) => (path.includes('capture') ? '' : text)))
   const common = { stack: 'external', ...layout, home: layout.regions[0]! }
-  return { topology: { ...common, external, defaults: mergeRunbookDefaults(defaults, settings) }, driver, secrets }
-}
-
-/** @throws RunbookInvalid with the file and line of each problem */
-export async function loadExternal(path: string, overrides: readonly string[]): Promise<ExternalDefinition> {
-  const file = await readSourceFile(displayPath(resolve(path)), overrides)
-  const { external: form } = file.data as { readonly external: unknown }
-  const isMapping = typeof form === 'object' && form !== null
-  if (isMapping && 'command' in form)
-    reject(file, ['external'], 'a driver command needs a compose stack. Use a URL or HTTP templates.')
-  const target = isMapping ? httpWorkloadSchema({ ...form }) : z.string('expected a URL or HTTP templates')
-  const { external, ...settings } = parseSettings(file, settingsSchema.extend({ external: target }))
-  const used: Record<string, string> = {}
-  const workload = expandVariables(file, { external }, loadHostConfig().environment, used, 'Export it.').external
-  // The checks of HTTP templates report their problems under `workload`.
-  const describe: SourceFile['describe'] = (problem) =>
-    file.describe({ ...problem, path: problem.path.with(0, 'external') })
-  try {
-    const {
-      topology,
-      driver,
-      secrets: own,
-    } = defineExternal(
-      typeof workload === 'string'
-        ? workload
-        : httpDriverOf({ file: { ...file, describe }, workload, requireHost() {} }),
-      settings,
-    )
-    const values = Object.entries(used).filter(([, value]) => !value.includes('://'))
-    const secrets = [
-      ...own,
-      ...findVariableSecrets(
-        values,
-        topology.external.hosts.flatMap((host) => host.split(':')),
-      ),
-    ]
-    checkOverrides(file, [], secrets)
-    return { topology: { ...topology, file: file.path, overrides: file.effectiveOverrides }, driver, secrets }
-  } catch (error) {
-    if (error instanceof RangeError) reject(file, ['external'], error.message)
-    throw error
-  }
+  return { topology: { ...common, external, defaults: mergeRunbookDefaults(genericDefaults, settings) }, driver, secrets }
 }

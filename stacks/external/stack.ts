@@ -8,7 +8,8 @@ import type { WorkloadName } from '#protocol/workload.ts'
 import { refuseExternal } from '#runtime/errors.ts'
 import { displayPath } from '../compose/source-file.ts'
 import { analyzeExternal } from './analysis.ts'
-import { type ExternalTopology, loadExternal } from './definition.ts'
+import type { ExternalTopology } from './definition.ts'
+import { loadExternal } from './topology-file.ts'
 
 const client = { service: 'client', site: localArea, kind: 'client', role: 'client', linkClass: 'app' } as const
 const testWrite = { method: 'POST', path: '/verify', body: { withSetup: false }, reply: verifyReply } as const
