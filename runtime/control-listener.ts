@@ -13,6 +13,12 @@ import { expectShape, MalformedRequest } from './malformed.ts'
 const cpuWait = new CpuWaitRecorder()
 const cpuWaitQuery = z.object({ afterNs: signedNanoseconds })
 
+function refuseSchema(): never {
+  throw new Error('control routes have no JSON Schemas; use expectShape')
+}
+/** Fastify's own compilers take 0.2 s to load. */
+const compilersFactory = { buildValidator: refuseSchema, buildSerializer: refuseSchema }
+
 export interface ControlListenerOptions {
   /** Describes the required token in 401 responses. */
   readonly tokenDescription?: string
@@ -27,7 +33,7 @@ export interface ControlListenerOptions {
  */
 export function createControlListener(token: string, options: ControlListenerOptions = {}): FastifyInstance {
   const { tokenDescription: whichToken = 'the bearer token of this world', onError: failed } = options
-  const server = fastify({ logger: false, forceCloseConnections: true })
+  const server = fastify({ logger: false, forceCloseConnections: true, schemaController: { compilersFactory } })
   server.addHook('onRequest', async (incoming, reply) => {
     if (!sameText(incoming.headers.authorization ?? '', `Bearer ${token}`)) {
       await reply.code(401).send({ error: 'unauthorized', reason: `missing or invalid token; send ${whichToken}` })

@@ -72,5 +72,9 @@ export function defineExternal(
   // `capture: { token: /token }` is only the place of a secret.
   const secrets = findSecrets(mapStrings(driver, (text, path) => (path.includes('capture') ? '' : text)))
   const common = { stack: 'external', ...layout, home: layout.regions[0]! }
-  return { topology: { ...common, external, defaults: mergeRunbookDefaults(genericDefaults, settings) }, driver, secrets }
+  return {
+    topology: { ...common, external, defaults: mergeRunbookDefaults(genericDefaults, settings) },
+    driver,
+    secrets,
+  }
 }
