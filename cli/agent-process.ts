@@ -7,7 +7,8 @@ const idle: ChildProcess[] = []
 
 /** The agent has its own session, and does nothing until it receives its settings. */
 export function preloadAgent(): void {
-  const execArgv = ['--max-semi-space-size=2']
+  // A small heap, whose collection in several threads would only cost CPU time.
+  const execArgv = ['--max-semi-space-size=4', '--heap-growing-percent=30', '--single-threaded-gc', '--v8-pool-size=1']
   // Sending to an agent that has died emits an error, which its requests report too.
   idle.push(fork(file, { execArgv, detached: true, stdio: ['ignore', 'ignore', 'pipe', 'ipc'] }).on('error', () => {}))
 }

@@ -7,7 +7,7 @@ import { parseDatabaseUrl } from '#protocol/database-url.ts'
 import { registerStack } from '#harness/registry.ts'
 import { defaultMaxRate, localArea } from '#protocol/external.ts'
 import { type Runbook, runbook as runbookSchema } from '#protocol/runbook.ts'
-import { formatExactMs, maxDrillMs } from '#protocol/values.ts'
+import { maxDrillMs } from '#protocol/values.ts'
 import { EnvironmentError, messageOf } from '#runtime/errors.ts'
 import { defineExternal, type ExternalDefinition } from '#stacks/external/definition.ts'
 import { type ProcessLock, tryLock } from '#world/host/process-lock.ts'
@@ -91,7 +91,7 @@ function runbookOf(definition: ExternalDefinition, options: Options): Runbook {
   if (isReadOnly && rpo !== undefined)
     throw new EnvironmentError('--rpo needs writes, but this watch only reads; remove it')
   if (hold > limitMs)
-    throw new EnvironmentError(`a watch at ${rate}/s can last ${formatExactMs(limitMs)}; lower --for or --rate`)
+    throw new EnvironmentError(`a watch at ${rate}/s can last ${limitMs / 60_000} min; lower --for or --rate`)
   const fixed = runbookSchema.parse({
     title: 'Watch',
     parameters: { target },
@@ -107,7 +107,7 @@ function commandOf({ load, objectives }: Runbook): string {
   const words = [`./firedrill watch "$URL" --rate ${load.rate}`]
   if (load.reads === 1) words.push('--read-only')
   for (const name of ['rto', 'rpo'] as const)
-    if (objectives[name] !== undefined) words.push(`--${name} ${formatExactMs(objectives[name])}`)
+    if (objectives[name] !== undefined) words.push(`--${name} ${objectives[name] / 1000}s`)
   return words.join(' ')
 }
 
@@ -139,7 +139,7 @@ async function watch(url: string, options: Options): Promise<void> {
   function onResumable(): void {
     run.removeDataAtEnd(false)
     printNotice(
-      `watching until Ctrl-C, for at most ${formatExactMs(runbook.method[0]!.hold!)}. If this process is killed, run: ${finishCommand(folder.path)}`,
+      `watching until Ctrl-C, for at most ${Math.ceil(runbook.method[0]!.hold! / 60_000)} min. If this process is killed, run: ${finishCommand(folder.path)}`,
     )
   }
   try {

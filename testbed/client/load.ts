@@ -33,6 +33,8 @@ const unreported = { status: null, node: null, epoch: null, reason: null }
 
 /** Under a request limit, the load catches up with only this much of a pause. */
 const maxCatchUpMs = 1000
+/** Evenly spaced operations are sent in small batches, because waking up costs more CPU time than sending. */
+const minEvenWaitMs = 10
 
 const toMs = (ns: bigint): number => Number(ns) / 1e6
 
@@ -121,7 +123,8 @@ export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Loa
       const aheadNs = intendedNs - nowNs
       if (aheadNs > 0n) {
         // Round up so that no operation is sent early. Cap the wait because timers drift.
-        timer = setTimeout(wake, Math.min(1000, Math.ceil(Number(aheadNs) / 1e6)))
+        const waitMs = Math.min(1000, Math.ceil(toMs(aheadNs)))
+        timer = setTimeout(wake, plan.isEven ? Math.max(minEvenWaitMs, waitMs) : waitMs)
         return
       }
       planned += 1

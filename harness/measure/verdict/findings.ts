@@ -112,9 +112,10 @@ function smallSamples({ context: { record, thresholds, causes, restarts }, sampl
   const messages: string[] = []
   const rate = errorRateOf(sample)
   const limit = 1 - thresholds.successRate
+  const remedy = record.runbook.isWatch ? 'watch for longer after the recovery' : 'raise load.sample'
   // A restart ends the sample, whatever its size.
   if (rate !== null && restarts.length === 0 && rate.low < limit && limit < rate.high)
-    messages.push("The error rate's interval includes its limit. To narrow it, raise load.sample.")
+    messages.push(`The error rate's interval includes its limit. To narrow it, ${remedy}.`)
   for (const own of areasAbove(sample, limit))
     if (own.rate.low <= limit)
       messages.push(`In ${own.area}, ${formatErrorRate(own.rate)}, which may exceed the limit.`)

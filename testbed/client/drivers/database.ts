@@ -46,7 +46,9 @@ export interface Discovery {
 }
 
 /** The interval between status checks: while writes are not succeeding, under load, and without load. */
-const pollMs = { searching: 100, loaded: 500, idle: 2000 }
+const worldPollMs = { searching: 100, loaded: 500, idle: 2000 }
+/** The search adds to the RTO. An external system has only one client, whose rate limit also paces these checks. */
+const externalPollMs = { ...worldPollMs, searching: 25, loaded: 250 }
 const idleAfterMs = 10_000
 const probeTimeoutMs = 2000
 
@@ -67,6 +69,7 @@ type DatabaseDriver = ConfiguredDriver & { readonly onPrimary: Server['use'] }
 export function createDatabaseDriver(discovery: Discovery, options: DatabaseOptions): DatabaseDriver {
   const { query, run, isReadOnly = false } = options
   const prefix = run === undefined ? '' : `${run}:`
+  const pollMs = run === undefined ? worldPollMs : externalPollMs
   const isLocalRead = ({ kind, consistency }: Invocation): boolean =>
     isReadOnly || (kind === 'read' && consistency === 'serializable')
   const endpoints = (): Endpoint<unknown>[] => [...new Set([...(discovery.monitors ?? []), ...discovery.servers()])]
