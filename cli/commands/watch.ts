@@ -37,7 +37,7 @@ interface Options extends OutOptions {
 /** Notices an outage within 50 ms. */
 const defaultRate = 20
 /** The heap that the report needs for each operation, with a margin. */
-const operationBytes = 2500
+const operationBytes = 4000
 
 export function registerWatch(program: Command): void {
   const settings = ['readOnly', 'rate', 'for', 'rto', 'rpo', 'environment', 'operator']
