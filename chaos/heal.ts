@@ -92,7 +92,7 @@ export async function undoFaultWithRetry(world: RunningWorld, entry: LedgerEntry
   const undo = (): Promise<HealedFault> => undoFault(world, entry, Math.max(0, deadline - performance.now()))
   // The entry of an unreachable host stays in the ledger, so the watchdog heals it when the host returns.
   const isTransient = (error: unknown): boolean =>
-    ![HostUnreachable, FaultMayBeActive].some((type) => (error as Error).cause instanceof type)
+    !(error instanceof FaultMayBeActive || (error as Error).cause instanceof HostUnreachable)
   return retryUntilSuccess(undo, healWithinMs, { isTransient })
 }
 

@@ -10,6 +10,7 @@ import { messageOf } from '#runtime/errors.ts'
 import { faultDurationMs, leaseMs } from '#protocol/fault-lease.ts'
 import { readStackClaims } from '#world/registry.ts'
 import { type FaultEffect, FaultImpossible, type FaultStep, InjectionFailed, NothingToBreak } from './fault.ts'
+import { FaultMayBeActive } from './faults/command-ledger.ts'
 import { faultOf, supportsFault } from './library.ts'
 import { hasPods, proveWanPath } from './proof/wan-path.ts'
 import { type Claimant, claimsOfOtherFaults, conflictWithStack, findConflict } from './conflicts.ts'
@@ -112,7 +113,7 @@ export async function injectFault(
     }
     const left = await rollBack(world, entry, error)
     const lastNs = await world.wan.clockNs().catch(() => nowNs)
-    const help = `the rollback also failed (${left}). Run ./firedrill fault heal --world ${world.name}`
+    const help = world.topology.external ? left : `the rollback also failed (${left}). Run ./firedrill fault heal --world ${world.name}`
     const message = left === null ? messageOf(error) : `${messageOf(error)}; ${help}`
     const isUndone = left === null
     throw new InjectionFailed(message, { effect: { firstNs: nowNs, lastNs }, isUndone, entry }, error)
@@ -200,7 +201,7 @@ export async function undoFault(world: RunningWorld, entry: LedgerEntry, withinM
     // Repeat the heal periodically, because a container may have exited after the previous attempt.
     if (isKnown && goneNs === null && performance.now() - healedMs > healAgainMs) {
       const healed = await handler.heal(world, entry, claimOwners).catch((error: unknown) => {
-        throw healError(messageOf(error), error)
+        throw error instanceof FaultMayBeActive ? error : healError(messageOf(error), error)
       })
       goneNs = healed ?? null
       healedMs = performance.now()

@@ -62,7 +62,9 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
         return note('skipped: another command has locked the world')
       }
       if (interruptions.length === 0) await steps.survivors.readNow()
-      interruptions.push(...(await steps.liveFaults.healRest(note)))
+      // A heal step may have failed with the same error.
+      for (const error of await steps.liveFaults.healRest(note))
+        if (!interruptions.some((reason) => reason.endsWith(error))) interruptions.push(error)
       await steps.waitForCommands()
       try {
         if (interruptions.length === 0) checks.push(...(await steps.waitForSample(note)))

@@ -20,7 +20,7 @@ export function checkEffectsObserved({ record, causes }: MeasurementContext): re
   if (record.runbook.topology.external && causes.length === 0 && record.steps.some(({ kind }) => kind === 'manual'))
     unproven.push('a manual step')
   if (unproven.length === 0) return []
-  const reason = `clients noticed no outage and no new server after ${unproven.join(', ')}; check that it acts on this system, and follow it with "wait-for: steady"`
+  const reason = `clients noticed no outage and no new server after ${unproven.join(', ')}; check that it acts on this system, and follow it with a wait-for step`
   return [{ name: 'effect observed', kind: 'validity', status: 'unknown', reason }]
 }
 
