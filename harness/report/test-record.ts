@@ -39,7 +39,10 @@ function checksumFact({ manifestSha256, changed }: IntegrityResult): Fact {
   return changed.length === 0 ? { label, text } : { label, text: `${text}; raw files were changed`, level: 'error' }
 }
 
-const headlineText = ({ value, detail }: Headline): string => (detail === '' ? value : `${value} (${detail})`)
+function headlineText({ value, detail }: Headline): string {
+  if (detail.startsWith(value)) return detail
+  return detail === '' ? value : `${value} (${detail})`
+}
 
 export function testRecord(journal: Journal, integrity: IntegrityResult): Section {
   const { verdict, environment, stack } = journal
@@ -48,7 +51,7 @@ export function testRecord(journal: Journal, integrity: IntegrityResult): Sectio
   const facts: Fact[] = [
     { label: 'test', text: `${journal.title} (${journal.drill})` },
     { label: 'environment', text: environment?.name ?? 'not named' },
-    { label: 'system', text: `${stack.label}; ${stack.summary}` },
+    { label: 'system', text: journal.topology.external ? stack.summary : `${stack.label}; ${stack.summary}` },
     { label: 'operator', text: environment?.operator ?? 'not recorded' },
     { label: 'period', text: `${wallTime(journal, 0)} to ${wallTime(journal, journal.durationMs)} UTC` },
     { label: 'verdict', text: verdict.toUpperCase(), level: verdict },
