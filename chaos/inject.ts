@@ -113,7 +113,9 @@ export async function injectFault(
     }
     const left = await rollBack(world, entry, error)
     const lastNs = await world.wan.clockNs().catch(() => nowNs)
-    const help = world.topology.external ? left : `the rollback also failed (${left}). Run ./firedrill fault heal --world ${world.name}`
+    const help = world.topology.external
+      ? left
+      : `the rollback also failed (${left}). Run ./firedrill fault heal --world ${world.name}`
     const message = left === null ? messageOf(error) : `${messageOf(error)}; ${help}`
     const isUndone = left === null
     throw new InjectionFailed(message, { effect: { firstNs: nowNs, lastNs }, isUndone, entry }, error)

@@ -52,7 +52,10 @@ void test('starts no further drill after a heal command has failed', async () =>
   const faults = journal.faults.map((fault) => ({ ...fault, kind: 'command', healedNs: null }))
   const drill = async () => ({ ...passed, journal: { ...journal, faults } })
   const outcomes = await runGameDay({ runbooks, drill, signal: AbortSignal.any([]), ended: () => {} })
-  assert.deepEqual(outcomes.map(({ result }) => result !== null), [true, false, false])
+  assert.deepEqual(
+    outcomes.map(({ result }) => result !== null),
+    [true, false, false],
+  )
 })
 
 void test('the summary shows the findings of a drill that passed', () => {
