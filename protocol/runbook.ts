@@ -166,10 +166,7 @@ const singleKeys = {
   until: z.literal('recovered').optional().meta({
     description: 'End a `hold` early once service has recovered, but not before the time of `app-recovery` has passed.',
   }),
-  manual: nonEmptyText.optional().meta({
-    description:
-      'An instruction or a question for the operator. The drill records who confirms it and when, and ends if they decline.',
-  }),
+  manual: nonEmptyText.optional().describe('An instruction or a question that a person confirms or declines.'),
   expect: expectation
     .optional()
     .meta({ description: 'Assertions about a `hold` step. Each is reported as an objective.' }),

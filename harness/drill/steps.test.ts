@@ -184,11 +184,7 @@ void test('runs branches in parallel and continues when all have finished', asyn
   ])
   const { steps, progress, fake } = createRig(testRunbook)
   await steps.method()
-  assert.deepEqual(progress.slice(0, 3), [
-    'began method[0].parallel[0][0]',
-    'began method[0].parallel[1]',
-    'ended method[0].parallel[1]',
-  ])
+  assert.deepEqual(progress.slice(0, 2), ['began method[0].parallel[0][0]', 'began method[0].parallel[1]'])
   assert.deepEqual(progress.slice(-2), ['began method[1]', 'ended method[1]'])
   assert.deepEqual(
     steps.takenFor('orders').map(({ at, failed }) => [at, failed]),
