@@ -3,7 +3,6 @@ import type { Runbook } from '#protocol/runbook.ts'
 import type { Span } from '#protocol/nanoseconds.ts'
 import { isLate } from '../history/collection.ts'
 import { type ClientOperation, isBadOperation, outcomeTimeMs } from '../history/operations.ts'
-import type { Cause } from './causes.ts'
 import { ServiceHistory, thresholdsOf, windowMs } from './service.ts'
 import { type FailureRun, failureRuns, failWhileStuck, isCoincidence } from './stuck-clients.ts'
 
@@ -57,7 +56,7 @@ export function observeService(
   operations: readonly ClientOperation[],
   runbook: Runbook,
   hasEpochs: boolean,
-  causes: readonly Pick<Cause, 't0Ms' | 'lastMs'>[],
+  causes: readonly Record<'t0Ms' | 'lastMs', number>[],
   waitedOut: readonly Span[] = [],
 ): AreaService {
   const thresholds = thresholdsOf(runbook)

@@ -2,7 +2,6 @@
 import type { Span } from '#protocol/nanoseconds.ts'
 import { type Timing, unrecoveredTiming } from '../timing.ts'
 import type { ClientOperation } from '../history/operations.ts'
-import type { Cause } from './causes.ts'
 
 /** Consecutive failures of a group or a population. The span covers their scheduled times. */
 export interface FailureRun extends Span {
@@ -21,7 +20,7 @@ export const isCoincidence = (errorRatio: number, length: number): boolean => er
 /** @param operations those of one area in scheduled order; either reads or writes if they are steered separately */
 export function failureRuns(
   operations: readonly ClientOperation[],
-  causes: readonly Pick<Cause, 't0Ms'>[],
+  causes: readonly Record<'t0Ms', number>[],
   successRate: number,
 ): readonly FailureRun[] {
   const steered = operations.filter(({ group }) => group !== undefined)
