@@ -1,4 +1,4 @@
-# Sources: ReplicationControlManager, QuorumController and UnifiedLog in apache/kafka, at the log level INFO.
+# Sources: ReplicationControlManager, QuorumController and Partition in apache/kafka, at the log level INFO.
 patterns:
   - match: 'Becoming the active controller at epoch'
     members-only: true
@@ -8,9 +8,9 @@ patterns:
     members-only: true
     phase: broker session timeout
     setting: broker.session.timeout.ms
-  - match: 'Log partition=(?!__).*Truncating to offset'
+  - match: 'Leader .* starts at leader epoch'
     when: lost-in-failover
-    cause: A Kafka broker truncated its log to follow the new leader
+    cause: Kafka elected a leader that had not replicated them
     setting: acks=all with min.insync.replicas=2
   - match: 'NotEnoughReplicasException'
     cause: Kafka had too few replicas in sync to accept writes

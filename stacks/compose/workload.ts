@@ -172,6 +172,8 @@ function hostNamesIn(workload: TopologySettings['workload']): readonly string[] 
 /** The proxies and apps in front of the workload's hosts. Those that may be behind a host are presumed to be in use. */
 function findBypassed({ settings: { workload }, outline, instances }: Context, members: readonly Member[]): string[] {
   const isUrl = typeof workload === 'string'
+  // Consumers are behind the broker, and cannot be distinguished from other apps.
+  if (isUrl ? /[?&]processed=/.test(workload) : 'command' in workload && workload.workloads.includes('queue')) return []
   const hosts = hostNamesIn(workload).flatMap((name) => findInstances(outline, instances, name))
   const relays = instances
     .filter((instance) => instance.role !== 'job' && members.every((member) => member.instance !== instance))
