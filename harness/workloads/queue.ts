@@ -45,7 +45,7 @@ export function checkQueue({ operations, heals, missing }: Evidence, originNs: b
   const doubt = final.doubt ?? (hasShrunk ? 'the list of deliveries has lost entries' : null)
   const reason = doubt ?? missing ?? (delivered === 0 ? 'no message was delivered' : null)
 
-  const firstPositions = new Map(final.entries.map(([position, key]) => [key, position] as const).reverse())
+  const firstPositions = new Map(final.entries.map(([position, key]) => [key, position] as const).toReversed())
   const times = operations.filter(isAcked).flatMap(({ key, sentMs }) => {
     const position = firstPositions.get(key)
     if (hasShrunk || (position === undefined && doubt === null)) return []

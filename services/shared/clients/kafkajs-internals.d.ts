@@ -37,41 +37,25 @@ declare module 'kafkajs/src/network/connection.js' {
     rejectRequests(error: Error): void
   }
 }
-declare module 'kafkajs/src/protocol/requests/fetch/v11/request.js' {
+declare module 'kafkajs/src/protocol/requests/*/request.js' {
   import type { ProtocolRequest } from 'kafkajs/src/network/connection.js'
   export default function request(options: object): ProtocolRequest
 }
-declare module 'kafkajs/src/protocol/requests/fetch/v11/response.js' {
+declare module 'kafkajs/src/protocol/requests/*/response.js' {
   import type { ProtocolResponse } from 'kafkajs/src/network/connection.js'
   const response: ProtocolResponse
   export default response
 }
-declare module 'kafkajs/src/protocol/requests/produce/v7/request.js' {
-  import type { ProtocolRequest } from 'kafkajs/src/network/connection.js'
-  export default function request(options: object): ProtocolRequest
-}
-declare module 'kafkajs/src/protocol/requests/produce/v7/response.js' {
-  import type { ProtocolResponse } from 'kafkajs/src/network/connection.js'
-  const response: ProtocolResponse
-  export default response
-}
-declare module 'kafkajs/src/protocol/requests/listOffsets/v3/request.js' {
-  import type { ProtocolRequest } from 'kafkajs/src/network/connection.js'
-  export default function request(options: object): ProtocolRequest
-}
-declare module 'kafkajs/src/protocol/requests/listOffsets/v3/response.js' {
-  import type { ProtocolResponse } from 'kafkajs/src/network/connection.js'
-  const response: ProtocolResponse
-  export default response
-}
-declare module 'kafkajs/src/protocol/requests/createTopics/v3/request.js' {
-  import type { ProtocolRequest } from 'kafkajs/src/network/connection.js'
-  export default function request(options: object): ProtocolRequest
-}
-declare module 'kafkajs/src/protocol/requests/createTopics/v3/response.js' {
-  import type { ProtocolResponse } from 'kafkajs/src/network/connection.js'
-  const response: ProtocolResponse
-  export default response
+declare module 'kafkajs/src/protocol/decoder.js' {
+  export default class Decoder {
+    constructor(buffer: Buffer)
+    readBytes(length: number): Buffer
+    readInt16(): number
+    readInt32(): number
+    readUVarIntString(): string | null
+    readUVarIntArray<Item>(readItem: () => Item): Item[]
+    readTaggedFields(): void
+  }
 }
 declare module 'kafkajs/src/protocol/encoder.js' {
   export default class Encoder {

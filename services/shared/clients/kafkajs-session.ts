@@ -6,6 +6,7 @@ import { silentLogger, stopIdlePolling } from '#runtime/kafkajs.ts'
 import { retryUntilSuccess } from '#runtime/wait.ts'
 import { type FetchedPartition, KafkaError, type KafkaRecord, type KafkaSession, type TopicMetadata } from './kafka.ts'
 import Connection from 'kafkajs/src/network/connection.js'
+import Decoder from 'kafkajs/src/protocol/decoder.js'
 import Encoder from 'kafkajs/src/protocol/encoder.js'
 import createTopicsRequest from 'kafkajs/src/protocol/requests/createTopics/v3/request.js'
 import createTopicsResponse from 'kafkajs/src/protocol/requests/createTopics/v3/response.js'
@@ -314,75 +315,34 @@ function metadataRequest(topic: string): ProtocolRequest {
 }
 
 function decodeMetadata(payload: Buffer): TopicMetadata | null {
-  const reader = new CompactReader(payload)
-  reader.tags()
-  reader.int32() // throttle time
-  reader.array(() => {
-    reader.int32()
-    reader.string()
-    reader.int32()
-    reader.string()
-    reader.tags()
+  const reader = new Decoder(payload)
+  reader.readTaggedFields()
+  reader.readInt32() // throttle time
+  reader.readUVarIntArray(() => {
+    reader.readInt32()
+    reader.readUVarIntString()
+    reader.readInt32()
+    reader.readUVarIntString()
+    reader.readTaggedFields()
   })
-  reader.string() // cluster id
-  reader.int32() // controller
-  const topics = reader.array(() => {
-    const errorCode = reader.int16()
-    const name = reader.string()
-    const id = reader.bytes(16).toString('hex')
-    reader.bytes(1) // internal
-    const partitions = reader.array(() => {
-      reader.bytes(2 + 4 + 4 + 4)
-      for (let list = 0; list < 3; list += 1) reader.array(() => reader.int32())
-      reader.tags()
+  reader.readUVarIntString() // cluster id
+  reader.readInt32() // controller
+  const topics = reader.readUVarIntArray(() => {
+    const errorCode = reader.readInt16()
+    const name = reader.readUVarIntString()
+    const id = reader.readBytes(16).toString('hex')
+    reader.readBytes(1) // internal
+    const partitions = reader.readUVarIntArray(() => {
+      reader.readBytes(2 + 4 + 4 + 4)
+      for (let list = 0; list < 3; list += 1) reader.readUVarIntArray(() => reader.readInt32())
+      reader.readTaggedFields()
     })
-    reader.int32()
-    reader.tags()
+    reader.readInt32()
+    reader.readTaggedFields()
     return { errorCode, name, id, partitions: partitions.length }
   })
   const found = topics[0]
   if (found === undefined || found.errorCode === 3) return null
   check(found.errorCode, String(found.name))
   return { id: found.id, partitions: found.partitions }
-}
-
-class CompactReader {
-  readonly #buffer: Buffer
-  #at = 0
-  constructor(buffer: Buffer) {
-    this.#buffer = buffer
-  }
-  bytes(length: number): Buffer {
-    const part = this.#buffer.subarray(this.#at, this.#at + length)
-    this.#at += length
-    return part
-  }
-  int16(): number {
-    return this.bytes(2).readInt16BE()
-  }
-  int32(): number {
-    return this.bytes(4).readInt32BE()
-  }
-  varint(): number {
-    let value = 0
-    for (let shift = 0; ; shift += 7) {
-      const byte = this.bytes(1).readUInt8()
-      value |= (byte & 0x7f) << shift
-      if ((byte & 0x80) === 0) return value
-    }
-  }
-  string(): string | null {
-    const length = this.varint()
-    return length === 0 ? null : this.bytes(length - 1).toString()
-  }
-  array<Item>(item: () => Item): Item[] {
-    const length = this.varint() - 1
-    return Array.from({ length: Math.max(0, length) }, item)
-  }
-  tags(): void {
-    for (let left = this.varint(); left > 0; left -= 1) {
-      this.varint()
-      this.bytes(this.varint())
-    }
-  }
 }

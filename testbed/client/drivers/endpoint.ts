@@ -1,5 +1,6 @@
 // One server address with its latest status and its connection pool. Status checks have their own connection, so that
 // blocked writes cannot delay them.
+import type { DatabaseHost } from '#protocol/database-url.ts'
 import type { Peers } from '#protocol/driver.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { ConditionVariable } from '#runtime/condition-variable.ts'
@@ -13,6 +14,8 @@ export interface ServerStatus {
   readonly acceptsWrites: boolean
   /** The number of attached replicas, if the server reports it. */
   readonly replicas?: number
+  /** The advertised addresses of a Kafka partition's live replicas. */
+  readonly brokers?: readonly DatabaseHost[]
   readonly peers?: Peers | undefined
 }
 

@@ -83,7 +83,7 @@ export function connectBroker(url: DatabaseUrl, { host, port }: DatabaseHost) {
         if (!/SASL/.test(error.message) || /connect/i.test(error.message)) throw error
         throw rejectedLogin(`${error.message} (see also the URL parameter sasl.mechanism)`)
       }),
-    async call<Name extends keyof Replies>(attempt: Attempt, name: Name, request: object): Promise<Replies[Name]> {
+    call: async <Name extends keyof Replies>(attempt: Attempt, name: Name, request: object): Promise<Replies[Name]> => {
       try {
         return await attempt.send(() => broker[name](request))
       } catch (thrown) {

@@ -3,17 +3,11 @@ import type { DatabaseHost, DatabaseUrl } from '#protocol/database-url.ts'
 import type { Attempt } from './attempt.ts'
 import type { DatabaseConnection } from './database.ts'
 import { DriverError, type Row } from './driver.ts'
-import type { ServerStatus } from './endpoint.ts'
 import { connectBroker, ignoring, withoutAborted } from './kafka-broker.ts'
 
 const unknownTopic = 'UNKNOWN_TOPIC_OR_PARTITION'
 /** Special values of ListOffsets. A debugging client also sees records that are not replicated yet. */
 const [latest, earliest, consumer, debuggingClient] = [-1, -2, -1, -2]
-
-export interface PartitionStatus extends ServerStatus {
-  /** The advertised addresses of the live replicas. Absent if the topic does not exist. */
-  readonly brokers?: readonly DatabaseHost[]
-}
 
 /** Rows by offset, and the next offset. */
 type Log = { readonly rows: Map<number, Row>; last?: number; next: number }
@@ -84,7 +78,7 @@ async function callController(
   const replicationFactor = Number(
     parameters['replication.factor'] ?? Math.min(3, Math.max(hosts.length, brokers.length)),
   )
-  const configEntries = [{ name: 'retention.ms', value: '-1' }]
+  const configEntries = [{ name: 'retention.ms', value: '-1' }, { name: 'cleanup.policy', value: 'delete' }]
   const minReplicas = parameters['min.insync.replicas']
   if (minReplicas !== undefined) configEntries.push({ name: 'min.insync.replicas', value: minReplicas })
   const topics = [name === 'deleteTopics' ? topic : { topic, numPartitions: 1, replicationFactor, configEntries }]
@@ -117,7 +111,7 @@ export function connectKafka(stated: DatabaseUrl, address: DatabaseHost): Partit
   return {
     ...broker,
     ...reader,
-    async status(attempt): Promise<PartitionStatus> {
+    async status(attempt) {
       const { brokers, partitions, isLeader } = await describe(attempt)
       const first = partitions.find(({ partitionId }) => partitionId === 0)
       // Any broker can create the topic.

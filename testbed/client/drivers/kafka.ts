@@ -4,7 +4,7 @@ import { retryUntilSuccess } from '#runtime/wait.ts'
 import { Attempt, invokeWith } from './attempt.ts'
 import { createDatabaseDriver, createServer, type DatabaseOptions, type Discovery, type Server } from './database.ts'
 import { type ConfiguredDriver, DriverError, readResult } from './driver.ts'
-import { connectKafka, type Partition, type PartitionStatus, topicOfRun } from './kafka-partition.ts'
+import { connectKafka, type Partition, topicOfRun } from './kafka-partition.ts'
 
 /** Uses the URL's hosts until they name the partition's replicas. A bootstrap host may be a load balancer. */
 function discoverReplicas(url: DatabaseUrl, poolSize: number): Discovery {
@@ -18,7 +18,7 @@ function discoverReplicas(url: DatabaseUrl, poolSize: number): Discovery {
   const bootstrap = url.hosts.map(serverAt)
   function servers(): readonly Server[] {
     for (const { status } of known.values())
-      for (const address of (status as PartitionStatus | null)?.brokers ?? []) replicas.add(serverAt(address))
+      for (const address of status?.brokers ?? []) replicas.add(serverAt(address))
     return replicas.size === 0 ? bootstrap : [...replicas]
   }
   return {
