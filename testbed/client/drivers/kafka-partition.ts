@@ -78,7 +78,10 @@ async function callController(
   const replicationFactor = Number(
     parameters['replication.factor'] ?? Math.min(3, Math.max(hosts.length, brokers.length)),
   )
-  const configEntries = [{ name: 'retention.ms', value: '-1' }, { name: 'cleanup.policy', value: 'delete' }]
+  const configEntries = [
+    { name: 'retention.ms', value: '-1' },
+    { name: 'cleanup.policy', value: 'delete' },
+  ]
   const minReplicas = parameters['min.insync.replicas']
   if (minReplicas !== undefined) configEntries.push({ name: 'min.insync.replicas', value: minReplicas })
   const topics = [name === 'deleteTopics' ? topic : { topic, numPartitions: 1, replicationFactor, configEntries }]

@@ -46,6 +46,12 @@ for (const when of ['before', 'after'])
     const { journal, stored } = await drill(runbook, `examples/kafka/commit-${when}.yaml`, 'receipts')
     const rows = journal.tables?.find(({ title }) => title === 'Queue')?.rows
     context.diagnostic(JSON.stringify(rows))
-    assert.partialDeepStrictEqual(rows, [['lost-messages', stored.lost], ['duplicated-messages', stored.duplicated]])
-    assert.deepEqual([stored.lost > 0, stored.duplicated > 0, journal.verdict], [when === 'before', when === 'after', 'fail'])
+    assert.partialDeepStrictEqual(rows, [
+      ['lost-messages', stored.lost],
+      ['duplicated-messages', stored.duplicated],
+    ])
+    assert.deepEqual(
+      [stored.lost > 0, stored.duplicated > 0, journal.verdict],
+      [when === 'before', when === 'after', 'fail'],
+    )
   })
