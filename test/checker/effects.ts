@@ -4,8 +4,13 @@ import { type DrillFiles, nanoseconds, type Op } from './files.ts'
 import { watchCauses } from './outages.ts'
 
 function effectIn(files: DrillFiles, operations: readonly Op[], from: number, to: number): number | undefined {
-  const outage = watchCauses(files, to, operations, []).find(({ end }) => end >= from)
-  if (outage !== undefined) return outage.t0
+  const change = newServerIn(operations, from, to)
+  for (const { t0, end } of watchCauses(files, to, operations, []))
+    if (end >= from && (end - t0 >= 1e9 || (change ?? Infinity) <= end + 3e9)) return t0
+  return change
+}
+
+function newServerIn(operations: readonly Op[], from: number, to: number): number | undefined {
   const named = operations.filter((op) => !op.isProbe && op.isWrite && op.outcome === 'ok' && op.node)
   const before = named.filter(({ intended }) => intended < from && intended >= from - 3e9)
   if (before.length === 0) return undefined

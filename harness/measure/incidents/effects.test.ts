@@ -75,3 +75,8 @@ test('a manual step explains only an outage that begins during it or soon after 
   const response: Plan = [[5000, fault], ...manual, [70_000, { heal: 'f' }]]
   assert.equal(summaryOf(drill(response, [12, 20])), 'pass: fault at 12 for 8005')
 })
+
+test('a few errors are the effect of a command only if another server follows them', () => {
+  assert.notEqual(drill(command, [15, 15.3], 'db1').verdict, 'pass')
+  assert.equal(summaryOf(drill(command, [15, 15.3])), 'pass: fault at 15 for 305')
+})

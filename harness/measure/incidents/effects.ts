@@ -5,6 +5,9 @@ import { ackedWrites, type ClientOperation } from '../history/operations.ts'
 import { outageSpans } from './found-outages.ts'
 import { windowMs } from './service.ts'
 
+/** Without a new server, a shorter outage may be an unrelated error, with the real failover still to come. */
+const minOutageMs = 1000
+
 /**
  * Returns the start of the first outage that overlaps the period, which can precede it. Without one, returns when the
  * first write was intended that another server acknowledged.
@@ -15,9 +18,11 @@ export function firstEffectMs(
   operations: readonly ClientOperation[],
   { fromMs, toMs }: Span,
 ): number | undefined {
-  const outage = outageSpans(runbook, operations).find((span) => span.toMs >= fromMs && span.fromMs < toMs)
-  if (outage !== undefined) return outage.fromMs
   const acks = ackedWrites(operations).filter(({ intendedMs }) => intendedMs >= fromMs - windowMs && intendedMs < toMs)
   const known = new Set(acks.flatMap(({ node, intendedMs }) => (node !== null && intendedMs < fromMs ? node : [])))
-  return known.size === 0 ? undefined : acks.find(({ node }) => node !== null && !known.has(node))?.intendedMs
+  const moved = known.size === 0 ? undefined : acks.find(({ node }) => node !== null && !known.has(node))
+  const outage = outageSpans(runbook, operations)
+    .filter((span) => span.toMs >= fromMs && span.fromMs < toMs)
+    .find((span) => span.toMs - span.fromMs >= minOutageMs || (moved && moved.intendedMs <= span.toMs + windowMs))
+  return outage?.fromMs ?? moved?.intendedMs
 }

@@ -124,3 +124,12 @@ void test('the independent checker agrees on random watches', () => {
 void test('an outage whose start was not observed earns no pass', () => {
   assert.equal(watch([['down', 0, 2]]).verdict, 'unknown')
 })
+
+void test('outages in quick succession earn no pass if together they exceed the RTO', () => {
+  const verdictOf = (fromS: number) =>
+    watch([
+      ['down', 10, 11],
+      ['down', fromS, fromS + 1],
+    ]).verdict
+  assert.deepEqual([18, 25, 50].map(verdictOf), ['pass', 'unknown', 'pass'])
+})

@@ -29,7 +29,7 @@ import { Reasons } from './reasons.ts'
 import { sampleChecks } from './sample-checks.ts'
 import { appRecovery } from './app-recovery.ts'
 import { checkDataOnDisks } from './unsynced-data.ts'
-import { checkEffectsObserved, checkObservedThroughout, checkOutageObserved } from './watch.ts'
+import { checkEffectsObserved, checkObservedThroughout, checkOutageObserved, checkStableRecovery } from './watch.ts'
 
 function checkNoSplitBrain({ context, split }: DrillMetrics): readonly Check[] {
   if (split === null) return []
@@ -53,6 +53,7 @@ function checksOf(metrics: AnalyzedMetrics): Check[] {
     },
     ...checkCredentials(record),
     ...checkOutageObserved(context),
+    ...checkStableRecovery(context),
     ...checkEffectsObserved(context),
     ...checkObservedThroughout(context),
     checkLoadAsPlanned(account),

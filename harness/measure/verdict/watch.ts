@@ -14,6 +14,20 @@ export function checkOutageObserved({ record, causes: [first], operations }: Mea
   return [{ name: 'outage observed', kind: 'validity', status: 'unknown', reason }]
 }
 
+/** A watch cannot tell two failovers from one that relapsed. */
+export function checkStableRecovery({ record: { runbook }, causes }: MeasurementContext): readonly Check[] {
+  if (!runbook.isWatch) return []
+  let fromMs = 0
+  for (const [index, { t0Ms, endMs }] of causes.entries()) {
+    if (t0Ms - (causes[index - 1]?.endMs ?? -Infinity) >= stableRecoveryMs) fromMs = t0Ms
+    else if (endMs - fromMs > (runbook.objectives.rto ?? Infinity)) {
+      const reason = `a series of outages lasted ${formatMs(endMs - fromMs)}, which misses the RTO if one failover caused it; leave 30 s between failovers`
+      return [{ name: 'stable recovery', kind: 'validity', status: 'unknown', reason }]
+    }
+  }
+  return []
+}
+
 /** The exit code of a command, or a person's word, does not prove that anything happened. */
 export function checkEffectsObserved({ record, causes }: MeasurementContext): readonly Check[] {
   const unproven = causes.filter(({ hasNoEffect }) => hasNoEffect).map(({ title }) => title)
