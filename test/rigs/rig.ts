@@ -29,6 +29,7 @@ export type ImageName =
   | 'node'
   | 'services'
   | 'postgres'
+  | 'mariadb'
   | 'redis'
   | 'kafka'
   | 'etcd'

@@ -134,10 +134,10 @@ function manageTables({ run, write }: Statements, close: () => void): Pick<Datab
       await withMarks(attempt, async (marks) => {
         for (const [table, mark] of marks) requireOwnership(`table ${table}`, mark)
         for (const [table, create] of creations) {
-          // DELETE and DROP test the grants for the teardown, before there is anything to remove.
-          await write(attempt, `DELETE FROM ${table} WHERE FALSE`).catch(ignoreMissingTable)
-          if (!marks.has(table)) await write(attempt, `DROP VIEW IF EXISTS ${table}; ${create}`)
-          await write(attempt, `REPLACE INTO ${table} (\`key\`) VALUES ('${prefix}')`)
+          // REPLACE and DROP VIEW test the grants for the teardown, before there is anything to remove.
+          const claim = `REPLACE INTO ${table} (\`key\`) VALUES ('${prefix}')`
+          await write(attempt, claim).catch(ignoreMissingTable)
+          if (!marks.has(table)) await write(attempt, `DROP VIEW IF EXISTS ${table}; ${create}; ${claim}`)
         }
       })
     },

@@ -29,6 +29,16 @@ const products = {
     keys: ["SELECT tablename FROM pg_tables WHERE schemaname = 'public'"],
     sessions: ['SELECT application_name FROM pg_stat_activity'],
   },
+  mysql: {
+    url: 'mariadb://root:hunter2@db/notes',
+    service: {
+      build: join(root, 'examples/mariadb'),
+      environment: { MARIADB_ROOT_PASSWORD: 'hunter2', MARIADB_USER: 'spare', MARIADB_PASSWORD: 'hunter2', MARIADB_DATABASE: 'notes' },
+    },
+    shell: ['mariadb', '-uspare', '-phunter2', 'notes', '-Ne'],
+    keys: ['SELECT * FROM notes'],
+    sessions: ['SELECT user FROM information_schema.processlist WHERE id <> CONNECTION_ID()'],
+  },
   redis: {
     url: 'redis://:hunter2@db:6380',
     service: { image: 'firedrill-redis', command: 'redis-server --port 6380 --requirepass hunter2 --dir /tmp' },
@@ -41,7 +51,7 @@ const expected = {
   reset: { write: /closed|not queryable/, connect: /closed|ECONNREFUSED/, held: {} },
   silent: { write: /^hung$/, connect: /^hung$/, held: { hung: 1, idle: 1 } },
   'read-only': {
-    write: /read.only (transaction|replica)/,
+    write: /read.only (transaction|replica|option)/,
     connect: /closed|ECONNREFUSED/,
     held: { active: 1, idle: 1 },
   },
@@ -88,6 +98,7 @@ for (const [name, product] of Object.entries(products))
     const inject = (mode: FailoverMode) =>
       injectFault(world, manualDrill, parseFault({ id: mode, kind, target: 'db.local', mode, for: '5m' }))
     const address = await resolve()
+    if (name === 'mysql') await run('db', ...product.shell, 'CREATE TABLE notes (note text)')
 
     for (const mode of failoverModes)
       await context.test(mode, async () => {

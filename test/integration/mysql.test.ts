@@ -1,0 +1,147 @@
+// Tests the MySQL driver and the statements of the emulated failover against a real server.
+import assert from 'node:assert/strict'
+import { after, afterEach, beforeEach, test } from 'node:test'
+import { startMysqlServer } from '#test/rigs/mysql-server.ts'
+import { eventually } from '#test/rigs/rig.ts'
+import { Attempt, invokeWith } from '#testbed/client/drivers/attempt.ts'
+import type { DatabaseConnection } from '#testbed/client/drivers/database.ts'
+import { loadUrl } from '#testbed/client/drivers/drivers.ts'
+import { openSession } from '#testbed/client/drivers/failover.ts'
+import { connectMysql } from '#testbed/client/drivers/mysql.ts'
+import { explainTlsError } from '#testbed/client/drivers/tls.ts'
+
+const server = await startMysqlServer()
+const { sql, folder } = server
+const links: DatabaseConnection[] = []
+const attempt = () => new Attempt(60_000)
+after(() => server[Symbol.asyncDispose]())
+beforeEach(() => sql('SET GLOBAL read_only = 0; DROP TABLE IF EXISTS firedrill_set, firedrill_items'))
+afterEach(() => links.splice(0).forEach((link) => link.close()))
+
+async function open(text = server.url()) {
+  const url = loadUrl(text)
+  const link = connectMysql(url, url.hosts[0]!)
+  links.push(link)
+  await link.open!().catch((error: Error) => Promise.reject(explainTlsError(error)))
+  return link
+}
+
+async function add(link: DatabaseConnection, key: string, timeoutMs = 60_000) {
+  const invoke = invokeWith({ add: (_write, own) => link.add(key, 7, own) })
+  return (await invoke({ kind: 'write', type: 'add', key, value: 7, seq: 0 }, timeoutMs)).outcome
+}
+
+const createUser = (name: string, grants: string, options = '') =>
+  sql(`CREATE USER ${name} IDENTIFIED BY '${server.password}' ${options}; GRANT ${grants} ON app.* TO ${name}`)
+const storedKeys = () => sql('SELECT `key` FROM firedrill_set ORDER BY 1')
+
+test('writes are committed although the server disables autocommit, and a dropped table has no keys', async () => {
+  const link = await open()
+  await link.setup!(attempt())
+  assert.deepEqual(await Promise.all([add(link, 'a'), add(link, 'b')]), ['ok', 'ok'])
+  assert.deepEqual(await storedKeys(), ['a', 'b'])
+  assert.deepEqual(await link.find(['a', 'B'], attempt()), [['a', '7']])
+  await sql('DROP TABLE firedrill_set')
+  assert.deepEqual([await link.find(['a'], attempt()), await add(link, 'c')], [[], 'failed'])
+  assert.equal((await link.ping(attempt())).node, `${(await sql('SELECT @@hostname'))[0]}:3306`)
+})
+
+test('items report the values that they replace', async () => {
+  const link = await open()
+  await link.setup!(attempt())
+  const items = link.items('k')
+  const replaced = []
+  for (const value of [0, 2 ** 52, 5, 5, 5]) replaced.push((await items.put(attempt(), [0, value])).replaced)
+  assert.deepEqual(replaced, [[], [0], [2 ** 52], [5], [5]])
+  await items.increase(attempt(), [[1, 8], [0, -8]])
+  await items.delete(attempt(), 1)
+  assert.deepEqual((await items.read(attempt(), false)).items, [[0, -3]])
+})
+
+test('a blocked write is unknown, and one that waits behind it is never sent', async () => {
+  const link = await open()
+  await link.setup!(attempt())
+  await sql('LOCK TABLES firedrill_set WRITE')
+  const outcomes = await Promise.all([add(link, 'blocked', 1000), add(link, 'waiting', 1000)])
+  await sql('UNLOCK TABLES')
+  await link.ping(attempt())
+  assert.deepEqual([outcomes, await storedKeys()], [['unknown', 'failed'], ['blocked']])
+})
+
+test('an administrator does not write to a read-only server', async () => {
+  await createUser('reader', 'SELECT')
+  const [link, reader] = [await open(), await open(server.url('reader'))]
+  await link.setup!(attempt())
+  assert.equal((await reader.status(attempt())).role, 'primary')
+  await sql('SET GLOBAL read_only = 1')
+  assert.deepEqual(await reader.status(attempt()), { role: 'standby', acceptsWrites: false, problem: null })
+  assert.match(String((await link.status(attempt())).problem), /not replicating/)
+  assert.deepEqual([await add(link, 'errant'), await storedKeys()], ['failed', []])
+})
+
+test('TLS verifies the CA and the address, and presents a client certificate', async () => {
+  await createUser('certified', 'SELECT', 'REQUIRE X509')
+  await createUser('encrypted', 'SELECT', 'REQUIRE SSL')
+  const trusting = server.url('certified', `sslrootcert=${folder}/own.crt`)
+  const complete = `${trusting}&sslcert=${folder}/own.crt&sslkey=${folder}/own.key`
+  const renamed = complete.replace('127.0.0.1', 'localhost')
+  for (const url of [complete, `${renamed}&ssl-mode=VERIFY_CA`, server.url('encrypted')]) await open(url)
+  await assert.rejects(open(renamed), /another name/)
+  await assert.rejects(open(trusting), /client certificate/)
+  await assert.rejects(open(server.url('root', 'sslmode=verify-full')), /not trusted/)
+  await assert.rejects(open(server.url().replace(server.password, 'wrong')), /user and password/)
+})
+
+test('the last run drops the tables, and a foreign table is untouched', async () => {
+  const [one, other] = [await open(), await open()]
+  await Promise.all([one.setup!(attempt(), 'one:'), other.setup!(attempt(), 'other:')])
+  await add(one, 'one:a')
+  await one.teardown(attempt(), 'one:')
+  assert.deepEqual(await storedKeys(), ['other:'])
+  await other.teardown(attempt(), 'other:')
+  assert.deepEqual(await sql('SHOW TABLES'), [])
+
+  await sql("CREATE TABLE firedrill_set SELECT 'one:theirs' AS `key`")
+  await assert.rejects(one.setup!(attempt(), 'one:'), /does not belong to firedrill/)
+  await one.teardown(attempt(), 'one:')
+  assert.deepEqual([await sql('SHOW TABLES'), await storedKeys()], [['firedrill_set'], ['one:theirs']])
+})
+
+test("a missing grant is named before anything is created, and an administrator's tables remain", async () => {
+  const grants = ['SELECT', 'INSERT', 'DELETE', 'CREATE', 'DROP']
+  for (const missing of grants) {
+    await createUser(`no_${missing}`, grants.filter((grant) => grant !== missing).join())
+    const link = await open(server.url(`no_${missing}`))
+    await assert.rejects(link.setup!(attempt(), 'run:'), new RegExp(`grant the account .*${missing}`))
+    assert.deepEqual(await sql('SHOW TABLES'), [])
+  }
+  await (await open()).setup!(attempt())
+  for (const table of await sql('SHOW TABLES')) await sql(`ALTER TABLE ${table} COMMENT 'firedrill: permanent'`)
+  await createUser('least', 'SELECT, INSERT, DELETE')
+  const link = await open(server.url('least'))
+  await link.setup!(attempt(), 'run:')
+  assert.equal(await add(link, 'run:a'), 'ok')
+  await link.teardown(attempt(), 'run:')
+  assert.deepEqual(await storedKeys(), [])
+})
+
+// This test is last, because it ends all sessions.
+test('an emulated demotion refuses the writes of old sessions only, and ends despite an open transaction', async () => {
+  const session = (user?: string) => openSession(loadUrl(server.url(user)), loadUrl(server.url()).hosts[0]!, attempt())
+  await createUser('plain', 'ALL')
+  const plain = await session('plain')
+  assert.equal(await plain.canWrite(attempt()), true)
+  await assert.rejects(plain.check(attempt()), /privilege/)
+  await sql('CREATE TABLE `a b` SELECT 1 AS n')
+  const [canary, admin] = [await session(), await session()]
+  await admin.demote(attempt())
+  for (const write of ['INSERT IGNORE `a b` VALUES (2)', 'UPDATE `a b` SET n = 2', 'BEGIN; DELETE FROM `a b`'])
+    await assert.rejects(sql(write), { errno: 1290 })
+  assert.deepEqual(await sql('SELECT n FROM `a b`'), ['1'])
+  assert.deepEqual([await canary.canWrite(attempt()), await (await session()).canWrite(attempt())], [false, true])
+
+  await admin.restore(attempt())
+  await eventually('the disconnection', async () => canary.link.isClosed!())
+  const fresh = await server.connect()
+  assert.deepEqual([await fresh('SHOW TRIGGERS'), await fresh("SHOW DATABASES LIKE 'firedrill%'")], [[], []])
+})
