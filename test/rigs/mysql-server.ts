@@ -49,7 +49,10 @@ export async function startMysqlServer() {
     await client.query('SET autocommit = 1')
     return async (text: string) => [(await client.query(text))[0]].flat(2).map(String)
   }
-  const sql = await eventually('the server', () => connect().catch(() => null), 180_000)
+  // `at` fails with the log if the server has exited.
+  const isReady = async () => (await container.at(3306)) && /port: 3306 /.test(await container.log())
+  await eventually('the server', isReady, 180_000)
+  const sql = await connect()
   const owned = resources.move()
   return { folder, password, url, connect, sql, [Symbol.asyncDispose]: () => owned.disposeAsync() }
 }
