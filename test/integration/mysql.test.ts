@@ -86,6 +86,8 @@ test('TLS verifies the CA and the address, and presents a client certificate', a
   const complete = `${trusting}&sslcert=${folder}/own.crt&sslkey=${folder}/own.key`
   const renamed = complete.replace('127.0.0.1', 'localhost')
   for (const url of [complete, `${renamed}&ssl-mode=VERIFY_CA`, server.url('encrypted')]) await open(url)
+  await createUser('unencrypted', 'SELECT')
+  await open(server.url('unencrypted', 'sslmode=disable&allowPublicKeyRetrieval=true'))
   await assert.rejects(open(renamed), /another name/)
   await assert.rejects(open(trusting), /client certificate/)
   await assert.rejects(open(server.url('root', 'sslmode=verify-full')), /not trusted/)

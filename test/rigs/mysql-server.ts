@@ -44,7 +44,7 @@ export async function startMysqlServer() {
   const url = (user = 'root', query = '') => `mysql://${user}:${password}@${address}/app?${query}`
   /** Opens a session as root, and returns a function that runs statements and flattens their rows. */
   async function connect() {
-    const client = await mysql.createConnection({ uri: url(), multipleStatements: true, rowsAsArray: true })
+    const client = await mysql.createConnection({ uri: url(), ssl: { rejectUnauthorized: false }, multipleStatements: true, rowsAsArray: true })
     client.on('error', () => {})
     await client.query('SET autocommit = 1')
     return async (text: string) => [(await client.query(text))[0]].flat(2).map(String)

@@ -226,6 +226,7 @@ export function connectMysql(url: DatabaseUrl, address: DatabaseHost): DatabaseC
       // mysql2 does not pass an IP address on to Node, which would then verify the certificate for "localhost".
       const stream = Object.assign(socket.connect(address), { _host: address.host })
       const options: mysql.ConnectionOptions = { ...login, ...clientOptions, stream }
+      options.allowPublicKeyRetrieval = url.parameters['allowPublicKeyRetrieval'] === 'true'
       if (requiresTls(url.tls) || (mode !== 'disable' && (await offersTls(socket)))) options.ssl = ssl
       client = await mysql.createConnection(options).catch(rethrow)
       client.on('error', close)
