@@ -53,7 +53,10 @@ test('items report the values that they replace', async () => {
   const replaced = []
   for (const value of [0, 2 ** 52, 5, 5, 5]) replaced.push((await items.put(attempt(), [0, value])).replaced)
   assert.deepEqual(replaced, [[], [0], [2 ** 52], [5], [5]])
-  await items.increase(attempt(), [[1, 8], [0, -8]])
+  await items.increase(attempt(), [
+    [1, 8],
+    [0, -8],
+  ])
   await items.delete(attempt(), 1)
   assert.deepEqual((await items.read(attempt(), false)).items, [[0, -3]])
 })
@@ -117,7 +120,9 @@ test("a missing grant is named before anything is created, and an administrator'
     await assert.rejects(link.setup!(attempt(), 'run:'), new RegExp(`grant the account .*${missing}`))
     assert.deepEqual(await sql('SHOW TABLES'), [])
   }
-  await (await open()).setup!(attempt())
+  await (
+    await open()
+  ).setup!(attempt())
   for (const table of await sql('SHOW TABLES')) await sql(`ALTER TABLE ${table} COMMENT 'firedrill: permanent'`)
   await createUser('least', 'SELECT, INSERT, DELETE')
   const link = await open(server.url('least'))

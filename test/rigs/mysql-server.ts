@@ -20,7 +20,12 @@ ${mysqld} --initialize-insecure && exec ${mysqld} --skip-name-resolve --init-fil
 async function buildImage(): Promise<void> {
   const proxies = ['http_proxy', 'https_proxy', 'no_proxy'].map((name) => `--build-arg=${name}`)
   const options = ['--network=host', '--tag=firedrill-mariadb', ...proxies]
-  const { exitCode, stdout, stderr } = await runProcess(['docker', 'build', ...options, join(checkout, 'examples/mariadb')])
+  const { exitCode, stdout, stderr } = await runProcess([
+    'docker',
+    'build',
+    ...options,
+    join(checkout, 'examples/mariadb'),
+  ])
   assert.equal(exitCode, 0, stdout + stderr)
 }
 
@@ -29,22 +34,37 @@ export async function startMysqlServer() {
   await using resources = new AsyncDisposableStack()
   const { path: folder } = resources.use(mkdtempDisposableSync(join(tmpdir(), 'firedrill-mysql-')))
   const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout own.key -out own.crt'
-  execFileSync('openssl', `${request} -subj /CN=db -addext subjectAltName=IP:127.0.0.1`.split(' '), { cwd: folder, stdio: 'pipe' })
+  execFileSync('openssl', `${request} -subj /CN=db -addext subjectAltName=IP:127.0.0.1`.split(' '), {
+    cwd: folder,
+    stdio: 'pipe',
+  })
   await buildImage()
   const container = await resources
     .use(await Rig.open('mysql'))
     .container('mariadb')
-    .withEnvironment({ MARIADB_DATABASE: 'app', MARIADB_USER: 'app', MARIADB_PASSWORD: password, MARIADB_ROOT_PASSWORD: password })
+    .withEnvironment({
+      MARIADB_DATABASE: 'app',
+      MARIADB_USER: 'app',
+      MARIADB_PASSWORD: password,
+      MARIADB_ROOT_PASSWORD: password,
+    })
     .withEntrypoint(['sh', '-c', `${prefix === undefined ? 'bash /start.sh --ssl' : startMysql} ${tls} --autocommit=0`])
     .withBindMounts(prefix === undefined ? [] : [{ source: prefix, target: '/conda', mode: 'ro' }])
-    .withCopyFilesToContainer(['own.key', 'own.crt'].map((name) => ({ source: join(folder, name), target: `/${name}`, mode: 0o644 })))
+    .withCopyFilesToContainer(
+      ['own.key', 'own.crt'].map((name) => ({ source: join(folder, name), target: `/${name}`, mode: 0o644 })),
+    )
     .withExposedPorts(3306)
     .run()
   const address = await container.at(3306)
   const url = (user = 'root', query = '') => `mysql://${user}:${password}@${address}/app?${query}`
   /** Opens a session as root, and returns a function that runs statements and flattens their rows. */
   async function connect() {
-    const client = await mysql.createConnection({ uri: url(), ssl: { rejectUnauthorized: false }, multipleStatements: true, rowsAsArray: true })
+    const client = await mysql.createConnection({
+      uri: url(),
+      ssl: { rejectUnauthorized: false },
+      multipleStatements: true,
+      rowsAsArray: true,
+    })
     client.on('error', () => {})
     await client.query('SET autocommit = 1')
     return async (text: string) => [(await client.query(text))[0]].flat(2).map(String)

@@ -60,6 +60,10 @@ function rethrow(error: mysql.QueryError): never {
     case 'ER_ACCESS_DENIED_ERROR':
     case 'ER_ACCESS_DENIED_NO_PASSWORD_ERROR':
       throw rejectedLogin(`${message}, or the account requires a client certificate`)
+    case 'PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED':
+      throw new DriverError('this login needs TLS, or allowPublicKeyRetrieval=true in the URL', {
+        cause: 'credentials',
+      })
     case 'ER_DBACCESS_DENIED_ERROR':
       throw missingGrant(message, 'SELECT, INSERT, UPDATE, DELETE, CREATE and DROP on that database')
     case 'ER_TABLEACCESS_DENIED_ERROR':
@@ -178,20 +182,20 @@ export function connectMysql(url: DatabaseUrl, address: DatabaseHost): DatabaseC
   let isGalera = false
   let showsReplication = true
 
+  function release(): void {
+    isBusy = false
+    idle.wake()
+  }
   /** Returns the last result. A connection runs one batch at a time, and a batch that waits has not been sent. */
   async function execute(first: string, attempt: Attempt, statements: string): Promise<Reply> {
     const mayProceed = (): boolean => !isBusy || attempt.remainingMs === 0
     while (!mayProceed()) await idle.until(mayProceed, attempt.remainingMs)
     if (socket.destroyed) throw new Error('the connection was closed')
-    const [results, fields] = await attempt.send(async () => {
-      isBusy = true
-      try {
-        return (await client.query(`${first}; ${statements}`).catch(rethrow)) as unknown as Batch
-      } finally {
-        isBusy = false
-        idle.wake()
-      }
-    })
+    if (isBusy) throw new Error('timeout')
+    isBusy = true
+    let reply: Promise<unknown> = Promise.resolve()
+    const batch = attempt.send(() => (reply = client.query(`${first}; ${statements}`).catch(rethrow)))
+    const [results, fields] = (await batch.finally(() => void reply.then(release, release))) as unknown as Batch
     const [[[node]]] = results
     const last = results.at(-1)
     const columns = fields.at(-1)?.map(({ name }) => name) ?? []

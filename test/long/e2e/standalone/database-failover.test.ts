@@ -33,7 +33,12 @@ const products = {
     url: 'mariadb://root:hunter2@db/notes',
     service: {
       build: join(root, 'examples/mariadb'),
-      environment: { MARIADB_ROOT_PASSWORD: 'hunter2', MARIADB_USER: 'spare', MARIADB_PASSWORD: 'hunter2', MARIADB_DATABASE: 'notes' },
+      environment: {
+        MARIADB_ROOT_PASSWORD: 'hunter2',
+        MARIADB_USER: 'spare',
+        MARIADB_PASSWORD: 'hunter2',
+        MARIADB_DATABASE: 'notes',
+      },
     },
     shell: ['mariadb', '-uspare', '-phunter2', 'notes', '-Ne'],
     keys: ['SELECT * FROM notes'],
