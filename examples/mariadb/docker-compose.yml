@@ -10,16 +10,19 @@ x-mariadb: &mariadb
 services:
   mariadb1:
     <<: *mariadb
+    hostname: mariadb1
     command: --server-id=1 --rpl-semi-sync-slave-enabled=${SEMI_SYNC:-ON}
     volumes: ['mariadb1:/var/lib/mysql', './replication.cnf:/etc/my.cnf:ro']
 
   mariadb2:
     <<: *mariadb
+    hostname: mariadb2
     command: --server-id=2 --rpl-semi-sync-slave-enabled=${SEMI_SYNC:-ON}
     volumes: ['mariadb2:/var/lib/mysql', './replication.cnf:/etc/my.cnf:ro']
 
   mariadb3:
     <<: *mariadb
+    hostname: mariadb3
     command: --server-id=3 --rpl-semi-sync-slave-enabled=${SEMI_SYNC:-ON}
     volumes: ['mariadb3:/var/lib/mysql', './replication.cnf:/etc/my.cnf:ro']
 
