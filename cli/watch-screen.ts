@@ -90,6 +90,7 @@ export class WatchScreen implements DrillLines, Disposable {
 
   #print(atNs: bigint, text: string): void {
     this.#erase()
+    // oxlint-disable-next-line no-restricted-properties -- a time of day for display, not a measurement
     printNotice(`${new Date(Date.now() - sinceMs(atNs, monotonicNs())).toISOString().slice(11)} ${text}`)
   }
 

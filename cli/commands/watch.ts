@@ -143,7 +143,7 @@ async function watch(url: string, options: Options): Promise<void> {
     )
   }
   try {
-    using files = new WatchScreen(folder.files, run.world.redact)
+    using files = new WatchScreen(folder.files, (text) => run.world.redact(text))
     const { recordWatch } = await import('#harness/drill/record-watch.ts')
     await recordWatch({
       world: run.world,

@@ -60,6 +60,7 @@ function isSettled(load: DataSetLoad): boolean {
 /** The record as a kill would leave it. Its load has no areas, because the end is not known. */
 async function initialRecord(options: WatchOptions, load: DataSetLoad, originNs: bigint): Promise<DrillRecord> {
   const { world, runbook, folder, command, operator } = options
+  const { atNs, wallMs } = await world.wan.readClocks()
   return withStackFacts({
     drill: basename(folder.path),
     runbookName: 'watch',
@@ -68,7 +69,7 @@ async function initialRecord(options: WatchOptions, load: DataSetLoad, originNs:
     seed,
     dataSet: load.dataSet.name,
     world: world.name,
-    startedAt: new Date(Date.now() - sinceMs(originNs, monotonicNs())).toISOString(),
+    startedAt: new Date(wallMs - sinceMs(originNs, atNs)).toISOString(),
     environment: await describeEnvironment(world, operator),
     originNs,
     endNs: originNs,
@@ -96,11 +97,8 @@ async function initialRecord(options: WatchOptions, load: DataSetLoad, originNs:
 export async function recordWatch(options: WatchOptions): Promise<void> {
   const { world, runbook, folder, files } = options
   const [drill, file, originNs] = [basename(folder.path), join(folder.path, 'record.json'), monotonicNs()]
-  const collector = new Collector(
-    world,
-    [{ dataSet: dataSetsOf(world.topology)[0], runbook, seed }],
-    files,
-    world.redact,
+  const collector = new Collector(world, [{ dataSet: dataSetsOf(world.topology)[0], runbook, seed }], files, (text) =>
+    world.redact(text),
   )
   const [load] = collector.loads
   await load.writeMarkers(drill)
