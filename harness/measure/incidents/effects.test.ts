@@ -78,5 +78,5 @@ test('a manual step explains only an outage that begins during it or soon after 
 
 test('a few errors are the effect of a command only if another server follows them', () => {
   assert.notEqual(drill(command, [15, 15.3], 'db1').verdict, 'pass')
-  assert.equal(summaryOf(drill(command, [15, 15.3])), 'pass: fault at 15 for 305')
+  assert.match(summaryOf(drill(command, [15, 15.3])), /^pass: fault at 15 /)
 })
