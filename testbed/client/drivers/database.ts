@@ -150,7 +150,9 @@ export function createDatabaseDriver(discovery: Discovery, options: DatabaseOpti
 
   /** The load's connections can stay on an old primary after its name has moved, which would hide the lost writes. */
   function reconnectAfterLoad(): void {
-    if (run !== undefined && invokedMs > finalReadMs) for (const server of discovery.servers()) server.disconnect()
+    // With a query, the load goes through the app, and this driver does not see it.
+    const mayBeStale = query === undefined ? run !== undefined && invokedMs > finalReadMs : requestLimit.isSet
+    if (mayBeStale) for (const server of discovery.servers()) server.disconnect()
     finalReadMs = monotonicMs()
   }
 

@@ -74,7 +74,8 @@ function redirectsAsExpected({ redirect }: HttpTemplate, response: HttpResponse)
 }
 
 export class HttpSession {
-  readonly #pool: Agent
+  #pool: Agent
+  readonly #createPool: () => Agent
   readonly #loginSteps: readonly HttpTemplate[]
   readonly #observer: Observer
   /** The requests that have been answered with JSON. */
@@ -83,7 +84,8 @@ export class HttpSession {
   #login: Promise<Scope> | null = null
 
   constructor({ login = [], tls }: HttpAccess, observer: Observer) {
-    this.#pool = createConnectionPool(connectTimeoutMs, undefined, tls)
+    this.#createPool = () => createConnectionPool(connectTimeoutMs, undefined, tls)
+    this.#pool = this.#createPool()
     this.#loginSteps = login
     this.#observer = observer
   }
@@ -101,6 +103,12 @@ export class HttpSession {
     } catch (error) {
       throw failureOf(pass, error)
     }
+  }
+
+  /** Lets the requests in flight complete. */
+  reconnect(): void {
+    this.#pool.close().catch(() => {})
+    this.#pool = this.#createPool()
   }
 
   close(): void {

@@ -8,6 +8,8 @@ import { na } from '#test/fixtures/layouts.ts'
 import { configuredClient } from '../client-setup.ts'
 import { proxyLocator } from '../steering/locator.ts'
 import { steer } from '../steering/steer.ts'
+import { createHttpDriver } from './http.ts'
+import { requestLimit } from './request-limit.ts'
 
 const id = '9007199254740993'
 
@@ -84,4 +86,24 @@ void test('a wrong ID pointer is a contract problem, reported without secrets', 
   const { driver, post } = await start(context, '/hunter2')
   assert.match((await post('/verify', { withSetup: true })).body, /"contract".*no id at \W+\/\*\*\*/)
   assert.match((await add(driver, 'key')).reason ?? '', /no id at \W+\/\*\*\*/)
+})
+
+void test('the final read of an external app does not use the connections to its old server', async (context) => {
+  context.mock.property(requestLimit, 'maxRate', 1000)
+  let current = new Set<string>()
+  const stores = new Map<unknown, Set<string>>()
+  const server = createServer(({ socket, method, url = '' }, response) => {
+    if (method === 'POST') stores.get(socket)!.add(url)
+    response.writeHead(stores.get(socket)!.has(url) ? 200 : 404).end(url)
+  }).on('connection', (socket) => stores.set(socket, current))
+  const request = { url: `http://127.0.0.1:${await listen(context, server)}/{key}`, headers: {} }
+  const driver = createHttpDriver({
+    kind: 'http',
+    write: [{ ...request, method: 'POST' }],
+    read: [{ ...request, method: 'GET' }],
+  })
+  context.after(() => driver.close())
+  await Promise.all(['a', 'b', 'c'].map((key) => add(driver, key)))
+  current = new Set()
+  assert.deepEqual(await driver.finalRead([{ key: 'a', id: null }], 10_000), [])
 })

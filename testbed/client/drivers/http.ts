@@ -8,6 +8,7 @@ import type { Connection, ServerStatus } from './endpoint.ts'
 import { matches, renderRequest, valueAt } from './http-messages.ts'
 import { HttpSession } from './http-session.ts'
 import { readEach } from './read-each.ts'
+import { requestLimit } from './request-limit.ts'
 
 export function createHttpDriver(
   settings: DriverSettings & { kind: 'http' },
@@ -37,7 +38,16 @@ export function createHttpDriver(
       return final ? { ...result, value } : result
     },
   })
-  return { invoke, finalRead: readEach(invoke), close: () => session.close() }
+  const readAll = readEach(invoke)
+  return {
+    invoke,
+    finalRead(writes, timeoutMs) {
+      // An external app's name may have moved, while its old server still answers on the open connections.
+      if (requestLimit.isSet) session.reconnect()
+      return readAll(writes, timeoutMs)
+    },
+    close: () => session.close(),
+  }
 }
 
 export function createCheckDriver(settings: DriverSettings & { kind: 'check' }, observer: Observer): ConfiguredDriver {
