@@ -154,7 +154,10 @@ export function connectPostgres(url: DatabaseUrl, address: DatabaseHost): Databa
       return { address, standbys } as Peers
     },
     async setup(attempt, prefix) {
-      if (prefix === undefined) return void (await run(attempt, exclusively(createTables)))
+      if (prefix === undefined) {
+        await run(attempt, exclusively(createTables))
+        return
+      }
       for (const table of Object.keys(tables))
         for (const [mark] of await run(attempt, `SELECT ${markOf(table)} WHERE to_regclass('${table}') IS NOT NULL`))
           requireOwnership(`table ${table}`, mark)
