@@ -55,3 +55,9 @@ void test('refuses a high rate, and everything that needs containers', async () 
   assert.match(await problemsOf('exec: { command: ls, in: db }'), /no containers/)
   await assert.rejects(topologyFromOptions({ topology: write('up.yaml', database), set: [] }), /needs containers/)
 })
+
+void test('a TLS mode in the environment is not silently ignored', async (context) => {
+  context.mock.property(process, 'env', { PGSSLMODE: 'verify-full' })
+  await assert.rejects(load(database), /PGSSLMODE/)
+  await load(database.replace('\n', '?sslmode=verify-full'))
+})

@@ -10,6 +10,7 @@ import { lineOfText } from '#protocol/names.ts'
 import { totalRate } from '#protocol/runbook-load.ts'
 import { mergeRunbookDefaults, type RunbookDefaults, runbookDefaultsShape } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
+import { loadHostConfig } from '#runtime/config.ts'
 import { mapStrings } from '#runtime/json-strings.ts'
 import { findSecrets } from '#runtime/secrets.ts'
 
@@ -59,6 +60,8 @@ export function defineExternal(
   const hosts = new Set(sequences.flat().map((request) => new URL(splitUrl(request.url)[0]).host))
   const url = databaseUrlOf(driver)
   const database = url === undefined ? undefined : parseDatabaseUrl(url)
+  if (database?.scheme === 'postgres' && !database.tls.mode && loadHostConfig().environment['PGSSLMODE'])
+    throw new RangeError('PGSSLMODE is set, but only the URL configures TLS; add sslmode to the URL')
   for (const { host, port } of database?.hosts ?? []) hosts.add(`${host}:${port}`)
   const external = {
     driver: driver.kind === 'url' ? database!.scheme : driver.kind,

@@ -10,6 +10,7 @@ import { Pool } from 'pg'
 import { recomputeDrill } from '#harness/drill/recompute.ts'
 import { readJournal } from '#harness/report/past-drill.ts'
 import { repeat } from '#runtime/repeat.ts'
+import { pollFor } from '#runtime/wait.ts'
 import { checkFolder } from '#test/checker/check-record.ts'
 import { cliEntryPoint, firedrill } from '#test/rigs/firedrill.ts'
 import { startPostgresPair } from '#test/rigs/postgres-pair.ts'
@@ -46,9 +47,18 @@ void test('the installed watch agrees with an independent client, without Docker
   const user = process.getuid?.() === 0 ? { uid: nobody, gid: nobody } : undefined
   if (user) await prepare('chown', '-R', `${nobody}`, home)
   await pair.sql('primary', 'SET ROLE app; CREATE TABLE independent ()')
+  const observer = new Pool({ connectionString: pair.url(['primary']) })
   const startedNs = process.hrtime.bigint()
   const options = { ...user, cwd: home, env: { HOME: home, PATH: join(home, 'bin') } }
   using watch = startWatch(['firedrill', 'watch', pair.url(), '--yes', '--rto', '1m'], options)
+  const hasWrite = () =>
+    observer.query('SELECT FROM firedrill_set OFFSET 1').then(
+      ({ rows }) => rows.length > 0,
+      () => false,
+    )
+  assert.ok(await pollFor(hasWrite, 60_000, 50), watch.output())
+  context.diagnostic(`first write stored after ${Number(process.hrtime.bigint() - startedNs) / 1e6} ms`)
+  await observer.end()
   await watch.untilAcked(20)
   await using independent = startIndependentClient(pair)
   await pair.sql('standby', "ALTER SYSTEM SET primary_conninfo = ''")

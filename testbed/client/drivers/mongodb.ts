@@ -75,7 +75,11 @@ async function release(run: Run, attempt: Attempt, prefix: string): Promise<void
   if ((await run(attempt, { find: collection, limit: 2 }))['cursor'].firstBatch.length > 1) return
   // The flag keeps another run from claiming the collection just before it is dropped.
   const { value } = await updateOwner({ mark: ownershipMarks.temporary, runs: [] }, { $set: { isDropping: true } })
-  if (value !== null) await run(attempt, { drop: collection })
+  if (value === null) return
+  await run(attempt, { drop: collection }).catch(async (error: unknown) => {
+    if (error instanceof DriverError) await updateOwner({}, { $unset: { isDropping: 1 } })
+    throw error
+  })
 }
 
 function createClient(url: DatabaseUrl, { host, port }: DatabaseHost, maxPoolSize: number): MongoClient {

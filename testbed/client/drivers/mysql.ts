@@ -135,7 +135,7 @@ function manageTables({ run, write }: Statements, close: () => void): Pick<Datab
   return {
     async setup(attempt, prefix) {
       if (prefix === undefined) return void (await write(attempt, creations.map(([, create]) => create).join('; ')))
-      await withMarks(attempt, async (marks) => {
+      return withMarks(attempt, async (marks) => {
         for (const [table, mark] of marks) requireOwnership(`table ${table}`, mark)
         for (const [table, create] of creations) {
           // REPLACE and DROP VIEW test the grants for the teardown, before there is anything to remove.
