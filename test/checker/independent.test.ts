@@ -14,6 +14,8 @@ void test('the checker imports no product code', () => {
     'files',
     'collected',
     'causes',
+    'effects',
+    'outages',
     'restarts',
     'restored',
     'stuck',
