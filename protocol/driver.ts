@@ -128,6 +128,8 @@ export const finalReadRequest = z.object({
   /** Requests `listed`. */
   prefix: z.string().optional(),
 })
+/** Part of the reason in that 503. */
+export const divergedPrimaries = 'accept writes but have different keys'
 export const finalReadReply = z.object({
   present: z.array(z.string()),
   /** True if the requested `member` does not accept writes. */

@@ -246,8 +246,13 @@ function cleanupHints(journal: Journal): readonly string[] {
     ...(away.length === 0
       ? []
       : [`${away.join(', ')}; once all replicas are streaming, run ./firedrill failback${where}`]),
-    ...(journal.topology.external ? [] : [stillRunningHint(world)]),
+    ...(journal.topology.external ? oldPrimaryHints(journal) : [stillRunningHint(world)]),
   ]
+}
+
+function oldPrimaryHints({ rpo, world }: Journal): readonly string[] {
+  if (!Object.values(rpo).some(({ lostCount }) => lostCount)) return []
+  return [`an old primary keeps its copy of the test data (${world}) until it is rebuilt`]
 }
 
 function approver(options: RunOptions): ConfirmPrompt | null {

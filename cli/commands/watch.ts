@@ -184,6 +184,6 @@ async function finish(run: ExternalRun, folder: string, options: Options, isSame
   await printResult({ journal, folder }, options)
   if (!isVerified(journal))
     printNotice(
-      `the writes could not be verified, so the test data was kept. Once the database is back, run: ${finishCommand(folder)}`,
+      `the writes could not be verified, so the test data was kept. Once the database has one reachable primary, run: ${finishCommand(folder)}`,
     )
 }

@@ -3,7 +3,7 @@ import type { FinalReads } from '#protocol/final-reads.ts'
 import { checkAllStoresRead } from '#harness/measure/verdict/checks.ts'
 import type { FinalState, FinalStateContext } from '#harness/stack.ts'
 import type { DataSet, Member } from '#protocol/data-set.ts'
-import { finalReadReply } from '#protocol/driver.ts'
+import { divergedPrimaries, finalReadReply } from '#protocol/driver.ts'
 import type { Check } from '#protocol/journal.ts'
 import type { Region } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/errors.ts'
@@ -188,6 +188,10 @@ export async function readFinalKeys(
   if (differ(direct)) return { finalReads: { ...reads, ...splitReads(direct, context) }, checks: [checkRead([])] }
   const read = checkRead(errors)
   if (sides && differ(views)) return { finalReads: { ...reads, ...splitReads(views, context) }, checks: [read] }
+  if (world.topology.external && errors.some((error) => error.includes(divergedPrimaries))) {
+    const reason = `split brain: several servers ${divergedPrimaries}`
+    return { finalReads: reads, checks: [read, { name: 'servers agree', kind: 'safety', status: 'fail', reason }] }
+  }
   if (views.length === 0) return { finalReads: reads, checks: [read] }
   if (sides && direct.length < primaries.length && mayBeSuperseded(views[0]!, written))
     return { finalReads: reads, checks: [checkRead([`the driver reads only one of ${primaries.join(' and ')}`])] }

@@ -30,6 +30,9 @@ export const settingsSchema = z.strictObject({
   environment: lineOfText.optional(),
   ...runbookDefaultsShape,
 })
+/** The generic latency limit allows for an emulated WAN on a busy laptop. This one is also that of `watch`. */
+const defaults = mergeRunbookDefaults(genericDefaults, { 'steady-state-hypothesis': { p99: 1000 } })
+
 /** Fewer requests per second would not cover the status checks. */
 const minMaxRate = 10
 
@@ -76,7 +79,7 @@ export function defineExternal(
   const secrets = findSecrets(mapStrings(driver, (text, path) => (path.includes('capture') ? '' : text)))
   const common = { stack: 'external', ...layout, home: layout.regions[0]! }
   return {
-    topology: { ...common, external, defaults: mergeRunbookDefaults(genericDefaults, settings) },
+    topology: { ...common, external, defaults: mergeRunbookDefaults(defaults, settings) },
     driver,
     secrets,
   }

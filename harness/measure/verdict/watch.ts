@@ -21,7 +21,7 @@ export function checkStableRecovery({ record: { runbook }, causes }: Measurement
   for (const [index, { t0Ms, endMs }] of causes.entries()) {
     if (t0Ms - (causes[index - 1]?.endMs ?? -Infinity) >= stableRecoveryMs) fromMs = t0Ms
     else if (endMs - fromMs > (runbook.objectives.rto ?? Infinity)) {
-      const reason = `a series of outages lasted ${formatMs(endMs - fromMs)}, which misses the RTO if one failover caused it; leave 30 s between failovers`
+      const reason = `a series of outages lasted at least ${formatMs(endMs - fromMs)}, which misses the RTO if one failover caused it; leave 30 s between failovers`
       return [{ name: 'stable recovery', kind: 'validity', status: 'unknown', reason }]
     }
   }

@@ -128,3 +128,14 @@ void test('a watch of an HTTP URL shows the outage on a terminal, and records a 
   assert.match(JSON.stringify(tables), /localhost resolves to.*clicked Reboot.*outage begins/)
   assert.ok(rto.restoredMs! > 0, watch.output())
 })
+
+void test('a watch fails if two servers end as primaries with different data', async () => {
+  await using pair = await startPostgresPair()
+  using watch = startWatch([process.execPath, cliEntryPoint, 'watch', pair.url(), '--yes'], { cwd: pair.folder })
+  await watch.untilAcked(5)
+  await pair.run('pg_ctl -D standby promote')
+  await watch.untilAcked(20)
+  watch.child.kill('SIGINT')
+  assert.equal(await watch.exitCode, 1, watch.output())
+  assert.match(watch.output(), /servers agree.*split brain/)
+})

@@ -1,5 +1,5 @@
 // The driver for database URLs. It polls all servers in the background, so no operation waits for an unreachable host.
-import type { Peers } from '#protocol/driver.ts'
+import { divergedPrimaries, type Peers } from '#protocol/driver.ts'
 import type { DatabaseHost } from '#protocol/database-url.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { Attempt, type Handlers, invokeWith } from './attempt.ts'
@@ -228,7 +228,7 @@ export function createDatabaseDriver(discovery: Discovery, options: DatabaseOpti
       )
       const found = results.map((rows) => new Set(rows.map(([key]) => key)))
       if (keys.every((key) => found.every((own) => own.has(key) === found[0]!.has(key)))) return results[0]!
-      throw new Error(`${servers.map(({ name }) => name).join(' and ')} accept writes but have different keys`)
+      throw new Error(`${servers.map(({ name }) => name).join(' and ')} ${divergedPrimaries}`)
     },
     close() {
       timer.stop()

@@ -1,6 +1,7 @@
 // Connections for `mysql:` and `mariadb:` URLs. The tables are those of postgres.ts.
 import { once } from 'node:events'
 import { Socket } from 'node:net'
+import { createConnection } from 'mysql2'
 import mysql from 'mysql2/promise'
 import type { DatabaseHost, DatabaseUrl } from '#protocol/database-url.ts'
 import { requiresTls } from '#protocol/tls-settings.ts'
@@ -232,8 +233,10 @@ export function connectMysql(url: DatabaseUrl, address: DatabaseHost): DatabaseC
       const options: mysql.ConnectionOptions = { ...login, ...clientOptions, stream }
       options.allowPublicKeyRetrieval = url.parameters['allowPublicKeyRetrieval'] === 'true'
       if (requiresTls(url.tls) || (mode !== 'disable' && (await offersTls(socket)))) options.ssl = ssl
-      client = await mysql.createConnection(options).catch(rethrow)
-      client.on('error', close)
+      // The promise API's own factory has no listener for the errors that follow a failed handshake.
+      const connection = createConnection(options).on('error', close)
+      await once(connection, 'connect').catch(rethrow)
+      client = connection.promise()
       const clusters = await query(startSession, new Attempt(connectTimeoutMs))
       isGalera = clusters.some(([name]) => name === 'wsrep_on')
       showsReplication = clusters.length === 0
