@@ -20,6 +20,7 @@ void test('a watch that is killed after a failover is finished with the exact lo
   await watch.untilAcked(30)
   await watch.untilPrinted(/answers.*answers/s)
   await watch.untilAcked(1)
+  await watch.untilComplete()
   watch.child.kill('SIGKILL')
   await watch.exitCode
   const stored = await pair.sql('standby', 'SELECT key FROM firedrill_set')
@@ -31,7 +32,10 @@ void test('a watch that is killed after a failover is finished with the exact lo
   const journal = await readJournal(watch.folder)
   assert.ok(lost.length >= 5)
   assert.deepEqual(new Set(journal.lost['database']?.map(({ id }) => id)), new Set(lost))
-  assert.ok(journal.incidents.some(({ cause }) => cause === 'outage'))
+  assert.ok(
+    journal.incidents.some(({ cause }) => cause === 'outage'),
+    stdout,
+  )
   assert.match(JSON.stringify(journal.tables), /answers.*answers/)
   assert.deepEqual((await checkFolder(watch.folder)).differences, [])
   assert.equal(await pair.sql('standby', "SELECT count(*) FROM pg_class WHERE relname LIKE 'firedrill%'"), '0')

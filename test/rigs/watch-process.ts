@@ -16,10 +16,11 @@ export function startWatch(
   const folder = join(options.cwd, 'drills/latest')
   let output = ''
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += String(chunk)))
-  function acks(): readonly Operation[] {
+  function recorded(): readonly Operation[] {
     const lines = (tryReadFile(join(folder, 'ops.ndjson')) ?? '').split('\n').slice(0, -1)
-    return lines.map((line) => operation.parse(JSON.parse(line))).filter(({ outcome }) => outcome === 'ok')
+    return lines.map((line) => operation.parse(JSON.parse(line)))
   }
+  const acks = () => recorded().filter(({ outcome }) => outcome === 'ok')
   async function until(isReached: () => boolean): Promise<void> {
     await pollFor(async () => child.exitCode !== null || isReached(), 120_000)
     assert.ok(isReached(), output)
@@ -35,6 +36,11 @@ export function startWatch(
     untilAcked(count: number) {
       const nowNs = process.hrtime.bigint()
       return until(() => acks().filter(({ intendedNs }) => BigInt(intendedNs) > nowNs).length >= count)
+    },
+    /** Waits until no earlier operation is still in flight. The load of a killed watch ends at the first that is. */
+    untilComplete() {
+      const last = Math.max(...recorded().map(({ seq }) => seq))
+      return until(() => recorded().filter(({ seq }) => seq <= last).length > last)
     },
     [Symbol.dispose]: () => void child.kill('SIGKILL'),
   }

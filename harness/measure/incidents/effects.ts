@@ -6,7 +6,7 @@ import { outageSpans } from './found-outages.ts'
 import { windowMs } from './service.ts'
 
 /** Without a new server, a shorter outage may be an unrelated error, with the real failover still to come. */
-const minOutageMs = 1000
+export const minOutageMs = 1000
 
 /**
  * Returns the start of the first outage that overlaps the period, which can precede it. Without one, returns when the

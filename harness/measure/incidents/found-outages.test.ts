@@ -128,8 +128,12 @@ void test('an outage whose start was not observed earns no pass', () => {
 void test('outages in quick succession earn no pass if together they exceed the RTO', () => {
   const verdictOf = (fromS: number) =>
     watch([
-      ['down', 10, 11],
+      ['down', 10, 12],
       ['down', fromS, fromS + 1],
     ]).verdict
-  assert.deepEqual([18, 25, 50].map(verdictOf), ['pass', 'unknown', 'pass'])
+  assert.deepEqual([18.5, 25, 50].map(verdictOf), ['pass', 'unknown', 'pass'])
+})
+
+void test('a few errors of one server are no failover, and earn no pass', () => {
+  assert.equal(watch([['down', 10, 10.3]]).verdict, 'unknown')
 })

@@ -2,14 +2,23 @@
 import type { Check } from '#protocol/journal.ts'
 import { formatMs } from '#protocol/values.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
+import { minOutageMs } from '../incidents/effects.ts'
 import { stableRecoveryMs } from '../incidents/service.ts'
 
 /** A shorter pause of the load client only widens the bounds of a time. */
 const maxPauseMs = 1000
 
-export function checkOutageObserved({ record, causes: [first], operations }: MeasurementContext): readonly Check[] {
-  if (!record.runbook.isWatch || (first && first.t0Ms !== operations[0]?.intendedMs)) return []
-  const problem = first ? 'the first outage began before the load' : 'clients noticed no outage'
+function findMissingOutage({ causes, operations }: MeasurementContext): string | null {
+  if (causes.length === 0) return 'clients noticed no outage'
+  if (causes[0]?.t0Ms === operations[0]?.intendedMs) return 'the first outage began before the load'
+  if (causes.some(({ t0Ms, endMs }) => endMs - t0Ms >= minOutageMs)) return null
+  const servers = new Set(operations.flatMap(({ outcome, node }) => (outcome === 'ok' && node ? node : [])))
+  return servers.size > 1 ? null : 'clients noticed neither a second of errors nor a new server'
+}
+
+export function checkOutageObserved(context: MeasurementContext): readonly Check[] {
+  const problem = context.record.runbook.isWatch ? findMissingOutage(context) : null
+  if (problem === null) return []
   const reason = `${problem}, so the recovery cannot be judged; fail over while the watch runs`
   return [{ name: 'outage observed', kind: 'validity', status: 'unknown', reason }]
 }
