@@ -39,7 +39,7 @@ export function startWatch(
     },
     /** Waits until no earlier operation is still in flight. The load of a killed watch ends at the first that is. */
     untilComplete() {
-      const last = Math.max(...recorded().map(({ seq }) => seq))
+      const last = Math.max(...recorded().flatMap(({ seq, probe }) => (probe ? [] : seq)))
       return until(() => recorded().filter(({ seq }) => seq <= last).length > last)
     },
     [Symbol.dispose]: () => void child.kill('SIGKILL'),

@@ -44,7 +44,6 @@ async function loadDatabase(url: DatabaseUrl, poolSize: number): Promise<Databas
       return { connect: (await import('./redis.ts')).connectRedis.bind(null, url), poolSize: 2 }
     case 'etcd':
     default:
-      url.scheme satisfies 'etcd'
       return { connect: (await import('./etcd.ts')).connectEtcd.bind(null, url), poolSize: 1 }
   }
 }
