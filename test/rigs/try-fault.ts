@@ -11,7 +11,7 @@ import type { FaultExample } from '#test/fixtures/fault-examples.ts'
 import { parseFault } from '#chaos/fault-schema.ts'
 import { faultOf } from '#chaos/library.ts'
 import { isMomentary } from '#chaos/fault.ts'
-import { eventually } from './rig.ts'
+import { pollUntil } from '#runtime/wait.ts'
 
 /** A Kafka that lost its disk is filled again before it is healed. */
 const healWithinMs = 120_000
@@ -22,11 +22,8 @@ async function timed<Value>(work: Promise<Value>): Promise<readonly [Value, numb
 }
 
 export async function waitUntilHealthy(world: DockerWorld): Promise<void> {
-  await eventually(
-    'a healthy world',
-    async () => unmetHealthConditions(await readWorldView(ordersView(asReference(world)))).length === 0,
-    120_000,
-  )
+  const unmet = async () => unmetHealthConditions(await readWorldView(ordersView(asReference(world))))
+  assert.deepEqual(await pollUntil(unmet, ({ length }) => length === 0, 120_000, 200), [])
 }
 
 /**

@@ -305,8 +305,8 @@ export class NodeSteps<Signal extends StopSignal> {
   *#locate(): Steps<Signal, void> {
     const state = this.#ports.serverState()
     if (state === 'starting' && this.#search !== null) return
-    if (state !== 'up') yield* this.#revive()
-    else if (this.#role.kind === 'none' && this.#persisted.incomplete === null && this.#search === null) this.#seekEnd()
+    // A rebuild that failed before it marked the node leaves Postgres attached to its source.
+    if (state !== 'up' || (this.#role.kind === 'none' && this.#search === null)) yield* this.#revive()
   }
 
   /** Removes the replication source and ensures that no more WAL arrives. Starts Postgres if it is down. */

@@ -6,11 +6,14 @@ import type { NodeCommands, NodePorts, Steps, StopSignal } from './node-commands
 
 const streamPollMs = 20
 const pollsPerPrimaryCheck = 50
+/** Controllers repeat their command only while a node is not streaming, so a longer pause separates two stalls. */
+const maxPauseMs = 10_000
 
 export class StallDetector<Signal extends StopSignal> {
   readonly #ports: Pick<NodePorts<Signal>, 'isStreaming' | 'nowMs' | 'serverState' | 'streamRejection'>
   readonly #io = createCommandCaller<NodeCommands<Signal>>()
   #sinceMs: number | null = null
+  #checkedMs = 0
   /** A rewound node needs WAL from its source to become consistent, and would wait forever if that WAL was removed. */
   readonly isLeftBehind = (): boolean => isLeftBehind(this.#ports.streamRejection(), this.#ports.nowMs())
 
@@ -28,6 +31,8 @@ export class StallDetector<Signal extends StopSignal> {
     const streaming = this.#ports.isStreaming()
     const primaryIsUp = !streaming && (yield* this.#io('isReachablePrimary', primary, signal))
     const nowMs = this.#ports.nowMs()
+    if (nowMs - this.#checkedMs > maxPauseMs) this.reset()
+    this.#checkedMs = nowMs
     this.#sinceMs = stalledSince(this.#sinceMs, { streaming, primaryIsUp }, nowMs)
     return needsCopy(this.#sinceMs, nowMs) || (primaryIsUp && this.isLeftBehind())
   }
