@@ -12,7 +12,7 @@ import { measure } from '#test/fixtures/measure.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import type { ClientOperation } from '../history/operations.ts'
 
-type Period = readonly [state: 'down' | 'hung' | 'lost', fromS: number, toS: number]
+type Period = readonly [state: 'down' | 'hung' | 'lost' | 'moved', fromS: number, toS: number]
 const { external } = defineExternal('postgres://db', {}).topology
 const area = areaName.parse(plainTopology.regions[0])
 
@@ -32,7 +32,7 @@ function watch(periods: readonly Period[], stalls: readonly Stall[] = []): Journ
       outcome: state === 'down' ? 'failed' : 'ok',
       id: null,
       epoch: null,
-      node: 'db',
+      node: state === 'moved' ? 'db2' : 'db',
     }
   })
   const load = { from: [area], rate: '20/s', reads: 0 }
@@ -69,8 +69,20 @@ void test('each outage of a watch is measured from its first failed operation, w
 })
 
 void test('a hang without an error is an outage until the first ack', () => {
-  const journal = watch([['hung', 10, 12]])
+  const journal = watch([
+    ['hung', 10, 12],
+    ['moved', 12, 80],
+  ])
   assert.deepEqual([journal.verdict, incidentsOf(journal)], ['pass', [[10, 2005, 0]]])
+})
+
+void test('a stall of the only server earns no pass, even if errors follow, but it can fail', () => {
+  const verdictOf = (toS: number) =>
+    watch([
+      ['hung', 10, 13],
+      ['down', 13, toS],
+    ]).verdict
+  assert.deepEqual([13, 15, 25].map(verdictOf), ['unknown', 'unknown', 'fail'])
 })
 
 void test('a brief return of service does not divide an outage, nor do acks that are lost', () => {

@@ -11,9 +11,16 @@ const maxPauseMs = 1000
 function findMissingOutage({ causes, operations }: MeasurementContext): string | null {
   if (causes.length === 0) return 'clients noticed no outage'
   if (causes[0]?.t0Ms === operations[0]?.intendedMs) return 'the first outage began before the load'
-  if (causes.some(({ t0Ms, endMs }) => endMs - t0Ms >= minOutageMs)) return null
   const servers = new Set(operations.flatMap(({ outcome, node }) => (outcome === 'ok' && node ? node : [])))
-  return servers.size > 1 ? null : 'clients noticed neither a second of errors nor a new server'
+  if (servers.size > 1) return null
+  const starts = new Set(causes.flatMap(({ t0Ms, endMs }) => (endMs - t0Ms >= minOutageMs ? t0Ms : [])))
+  if (starts.size === 0) return 'clients noticed neither a second of errors nor a new server'
+  // A server that restarts, or whose successor takes its identity, breaks its connections. One that stalls does not.
+  const isBroken = operations.some(
+    ({ intendedMs, doneMs, outcome }) =>
+      starts.has(intendedMs) && outcome !== 'ok' && doneMs - intendedMs < minOutageMs,
+  )
+  return isBroken || servers.size === 0 ? null : 'one server stalled and then answered again, which shows no failover'
 }
 
 export function checkOutageObserved(context: MeasurementContext): readonly Check[] {
