@@ -2,8 +2,18 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { FinalStateContext } from '#harness/stack.ts'
 import type { Member } from '#protocol/data-set.ts'
+import { divergedPrimaries } from '#protocol/driver.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { readFinalKeys } from './final-keys.ts'
+
+const source = { service: 'client', port: 9000 }
+const progress: FinalStateContext['progress'] = { step: (_title, work) => work(() => {}) }
+const oneWrite = {
+  progress,
+  lostRegions: [],
+  signal: AbortSignal.any([]),
+  operations: [{ kind: 'write', key: 'x', sentNs: '1' }],
+} as unknown as FinalStateContext
 
 /** Each argument lists a region's successive readings, one letter per key. Null is a failed read. */
 async function read(withinMs: number, ...regions: (string | null)[][]): Promise<readonly unknown[]> {
@@ -12,19 +22,7 @@ async function read(withinMs: number, ...regions: (string | null)[][]): Promise<
     return keys == null ? Promise.reject(new Error('unreachable')) : Promise.resolve({ present: keys.split('') })
   }
   const world = { topology: { regions: Object.keys(regions) }, gateway: { control }, sleep: () => Promise.resolve() }
-  const progress: FinalStateContext['progress'] = { step: (_title, work) => work(() => {}) }
-  const context = {
-    progress,
-    lostRegions: [],
-    signal: AbortSignal.any([]),
-    operations: [{ kind: 'write', key: 'x', sentNs: '1' }],
-  }
-  const { finalReads, checks } = await readFinalKeys(
-    world as unknown as RunningWorld,
-    { service: 'client', port: 9000 },
-    context as unknown as FinalStateContext,
-    withinMs,
-  )
+  const { finalReads, checks } = await readFinalKeys(world as unknown as RunningWorld, source, oneWrite, withinMs)
   return [finalReads.primary && [...finalReads.primary.keys].join(''), ...checks.map(({ status }) => status)]
 }
 
@@ -41,6 +39,13 @@ test('an unreadable region is not mistaken for an empty one', async () => {
   assert.deepEqual(await read(-1, ['xy', 'x'], [null, null]), [null, 'unknown'])
 })
 
+test('external servers that both accept writes and have different keys fail a check', async () => {
+  const control = () => Promise.reject(new Error(`one and other ${divergedPrimaries}`))
+  const world = { topology: { regions: ['local'], external: {} }, gateway: { control }, sleep: () => Promise.resolve() }
+  const { checks } = await readFinalKeys(world as unknown as RunningWorld, source, oneWrite, -1)
+  assert.partialDeepStrictEqual(checks, [{ name: 'servers agree', status: 'fail' }])
+})
+
 /** `old` in east and the promoted `new` in west are both primary. `stored` has the rows by member or by region. */
 async function readTwoPrimaries(stored: Record<string, string>) {
   const control = async (host: string, { body }: { body: { member?: string } }) => {
@@ -51,7 +56,6 @@ async function readTwoPrimaries(stored: Record<string, string>) {
   const members = Object.entries({ old: 'east', new: 'west' }).map(
     ([service, site]) => ({ service, site, role: 'primary' }) as Member,
   )
-  const progress: FinalStateContext['progress'] = { step: (_title, work) => work(() => {}) }
   const operations = ['a', 'b', 'c', 'z'].map((key, index) => ({
     kind: 'write',
     key,

@@ -33,6 +33,12 @@ void test('the topology names the hosts, but no password', async () => {
   assert.deepEqual(secrets, ['hunter22'])
 })
 
+void test('a drill has the latency limit of a watch, unless the topology sets one', async () => {
+  const limitOf = async (text: string) => (await load(text)).topology.defaults['steady-state-hypothesis']?.p99
+  assert.equal(await limitOf(database), 1000)
+  assert.equal(await limitOf(`${database}steady-state-hypothesis: { p99: <= 2s }`), 2000)
+})
+
 void test('an operation of several requests lowers the allowed load', async () => {
   const { topology } = await load(
     'external: { check: [get: "https://a.test/", get: "https://b.test/"] }\nmax-rate: 40/s',

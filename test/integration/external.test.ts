@@ -17,6 +17,8 @@ import { eventually } from '#test/rigs/rig.ts'
 import { ExternalRun } from '#cli/external-run.ts'
 import { ensureDashboard } from '#lab/dashboard/address.ts'
 import { defineExternal } from '#stacks/external/definition.ts'
+import { createDriver } from '#testbed/client/drivers/drivers.ts'
+import { requestLimit } from '#testbed/client/drivers/request-limit.ts'
 
 const pair = await startPostgresPair()
 after(() => pair[Symbol.asyncDispose]())
@@ -78,6 +80,14 @@ void test('the final read follows the name, although the old primary still serve
   await once(proxy, 'listening')
   const url = pair.url(['primary']).replace(`:${target}/`, `:${(proxy.address() as AddressInfo).port}/`)
   await using run = await ExternalRun.start(defineExternal(url, {}), 5, confirmed)
+  // An external app's `verify.url` must follow it too.
+  context.mock.property(requestLimit, 'maxRate', 50)
+  const request = { method: 'GET' as const, url: '', headers: {} }
+  const verify = { url, query: 'SELECT inet_server_port()' }
+  const app = await createDriver({ kind: 'http', write: [request], read: [request], verify }, 1)
+  context.after(() => app.close())
+  const readPort = () => eventually('the query', () => app.finalRead([], 30_000).then(Number, () => null))
+  const portBefore = await readPort()
   const post = <Shape extends z.ZodType>(path: string, body: unknown, reply: Shape) =>
     run.world.gateway.control(localClient, { method: 'POST', path, body, reply, timeoutMs: 30_000 })
   await pair.run('pg_ctl -D standby promote')
@@ -85,4 +95,5 @@ void test('the final read follows the name, although the old primary still serve
   target = pair.portOf('standby')
   const read = () => post('/final-read', { writes: [written] }, finalReadReply).catch(() => null)
   assert.deepEqual((await eventually('the final read', read)).present, [])
+  assert.notEqual(await readPort(), portBefore)
 })
