@@ -1,4 +1,4 @@
-# UNTESTED: never run against Patroni. Needs PATRONICTL_CONFIG_FILE, or a default configuration.
+# Needs PATRONICTL_CONFIG_FILE, or a default configuration.
 title: Patroni switchover
 parameters: { cluster: main, leader: db1, candidate: db2 }
 objectives: { rto: 30s, rpo: 0s }
