@@ -11,7 +11,7 @@ import { type Service, targetName } from '#protocol/service.ts'
 import { siteName } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { filterProbePort, type LedgerEntry, linkChange, type LinkChange } from '#protocol/wan.ts'
-import { parseNetwork } from '#runtime/parse-network.ts'
+import { parseAddress } from '#runtime/ipv4-address.ts'
 import { pollFor } from '#runtime/wait.ts'
 import { listServices } from '#world/registry.ts'
 import type { RunningWorld } from '#world/running-world.ts'
@@ -78,8 +78,7 @@ async function survey(world: RunningWorld, spec: FaultSpec, effect: Pick<LinkCha
   const { hosts, wanAddresses } = await world.wan.readSharedNetwork()
   const addressesOf = (service: Service) => hosts.find(({ name }) => name === targetName(service))?.addresses ?? []
   // Subnets do not overlap, so the WAN's address in the same one has the longest common prefix.
-  const distance = (one: string, other: string): number =>
-    (parseNetwork(`${one}/32`).first ^ parseNetwork(`${other}/32`).first) >>> 0
+  const distance = (one: string, other: string): number => (parseAddress(one) ^ parseAddress(other)) >>> 0
   const wanOf = (address: string) => wanAddresses.toSorted((a, b) => distance(a, address) - distance(b, address))[0]
   const pathsOf = ([sender, receiver]: readonly [Service, Service]) =>
     addressesOf(receiver)

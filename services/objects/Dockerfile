@@ -11,7 +11,6 @@ RUN unpack-packages openssl \
 COPY --from=versity /versitygw /usr/local/bin/
 COPY .firedrill/artifacts/objects /firedrill/services/objects
 COPY --from=clock /clock /opt/firedrill-clock
-COPY package.json /firedrill/
 COPY protocol /firedrill/protocol
 COPY runtime /firedrill/runtime
 COPY services/shared /firedrill/services/shared

@@ -14,7 +14,6 @@ COPY services/postgres/postgresql.conf services/postgres/schema.sql services/pos
 RUN setpriv --reuid=postgres --regid=postgres --init-groups sh /etc/firedrill/make-template.sh /var/lib/postgresql/template
 COPY services/postgres/standalone.sh /etc/firedrill/
 COPY --from=clock /clock /opt/firedrill-clock
-COPY package.json /firedrill/
 COPY protocol /firedrill/protocol
 COPY runtime /firedrill/runtime
 COPY services/shared /firedrill/services/shared

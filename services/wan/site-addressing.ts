@@ -2,7 +2,8 @@
 import { z } from 'zod'
 import { ipv4 } from '#testbed/wan/ipv4.ts'
 import { deviceWith, ip } from '#testbed/wan/network.ts'
-import { type Addressing, type Attachment, classOfPair, netNumber, type Router } from '#testbed/wan/addressing.ts'
+import { parseAddress } from '#runtime/ipv4-address.ts'
+import { type Addressing, type Attachment, classOfPair, type Router } from '#testbed/wan/addressing.ts'
 import { jsonText, readVariables, type TestbedConfig } from '#runtime/config.ts'
 import { addressOf, hostTable, siteHosts, type SiteNetworks } from '#services/shared/site-addresses.ts'
 import { type AddressPlan, hostBits, uplinkOctet } from '#protocol/site-networks.ts'
@@ -61,7 +62,7 @@ function hostAddresses(plan: SiteNetworks): ReadonlyMap<string, string> {
 }
 
 function rewritingRouter(table: SharedTable, plan: SiteNetworks): Router {
-  const nets = plan.nets.map(netNumber)
+  const nets = plan.nets.map((prefix) => parseAddress(`${prefix}.0`) >>> 8)
   const classOfOctet = table.sites.flatMap((site) => {
     const classes = new Map(hostsIn(plan, site).map(([, host]) => host))
     return Array.from({ length: 2 ** hostBits }, (_, host) => linkClasses.indexOf(classes.get(host) ?? 'app'))

@@ -1,6 +1,6 @@
 // Gives every container a fixed address on each of the stack's networks. Stated subnets and static addresses are kept.
 import { EnvironmentError } from '#runtime/errors.ts'
-import { parseNetwork } from '#runtime/parse-network.ts'
+import { formatAddress, parseNetwork } from '#runtime/ipv4-address.ts'
 import type { ComposeProject, ComposeService } from './compose-model.ts'
 
 export interface Network {
@@ -13,8 +13,6 @@ export interface Network {
   /** Returns an unused /28, from which Swarm takes one address per host. Call it after the last `allocate`. */
   readonly freeRange: () => string
 }
-
-const formatAddress = (value: number): string => [24, 16, 8, 0].map((shift) => (value >>> shift) & 255).join('.')
 
 /** The networks that a service is attached to. */
 export function attachmentsOf({ networks, network_mode: mode = 'bridge' }: ComposeService): ComposeService['networks'] {
@@ -29,8 +27,8 @@ export function networkNames({ services }: ComposeProject): readonly string[] {
 /** An external network has no subnet in the file, so use the smallest usual one that contains its static addresses. */
 function subnetAround([first, ...rest]: readonly string[]): string | undefined {
   if (first === undefined) return undefined
-  const prefix = (octets: number): string => first.split('.', octets).join('.')
-  return rest.every((each) => each.startsWith(`${prefix(3)}.`)) ? `${prefix(3)}.0/24` : `${prefix(2)}.0.0/16`
+  const around = (address: string, bits: number) => `${formatAddress(parseNetwork(`${address}/${bits}`).first)}/${bits}`
+  return around(first, rest.every((address) => around(address, 24) === around(first, 24)) ? 24 : 16)
 }
 
 /** @param prefixes a free /24 for each of `networkNames`, such as `198.18.0` */

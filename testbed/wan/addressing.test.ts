@@ -6,7 +6,8 @@ import { sharedNetwork } from '#protocol/shared-network.ts'
 import { linkClasses } from '#protocol/sites.ts'
 import { discardPort, filterProbePort } from '#protocol/wan.ts'
 import { createLog } from '#runtime/log.ts'
-import { netNumber, sharedAddressing } from './addressing.ts'
+import { parseAddress } from '#runtime/ipv4-address.ts'
+import { sharedAddressing } from './addressing.ts'
 import { connectTarget } from './connect.ts'
 import { slotBytes } from './delay-queue.ts'
 import { Forwarder } from './forwarder.ts'
@@ -41,8 +42,8 @@ const network = sharedAddressing(addresses)
 function packet(source: string, destination: string): Uint8Array {
   const view = new DataView(new ArrayBuffer(20))
   view.setUint32(0, 0x45000014)
-  view.setUint32(12, netNumber(source))
-  view.setUint32(16, netNumber(destination))
+  view.setUint32(12, parseAddress(source))
+  view.setUint32(16, parseAddress(destination))
   return new Uint8Array(view.buffer)
 }
 

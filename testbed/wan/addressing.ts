@@ -3,6 +3,7 @@ import type { SharedNetwork } from '#protocol/shared-network.ts'
 import { linkClasses, packetClass, type Site } from '#protocol/sites.ts'
 import type { RemoteHost, TransitNetwork } from '#protocol/hosts.ts'
 import type { TestbedConfig } from '#runtime/config.ts'
+import { parseAddress } from '#runtime/ipv4-address.ts'
 import { importStackModule } from '#testbed/stack-module.ts'
 import { ipv4 } from './ipv4.ts'
 import type { SharedTable } from './shared-table.ts'
@@ -32,11 +33,6 @@ export const classOfPair = linkClasses.map((from) =>
   linkClasses.map((to) => linkClasses.indexOf(packetClass(from, to))),
 )
 
-/** The value of an address, or of a prefix such as `198.18.0`. */
-export function netNumber(text: string): number {
-  return text.split('.').reduce((sum, octet) => sum * 256 + Number(octet), 0)
-}
-
 export async function loadAddressing(config: TestbedConfig): Promise<Addressing> {
   if (config.sharedNetwork !== null) return sharedAddressing(config.sharedNetwork)
   if (config.addressingModule === null) throw new Error('set FIREDRILL_SHARED_NETWORK or FIREDRILL_ADDRESSING')
@@ -59,7 +55,7 @@ function lookupRouter(table: SharedTable, { hosts }: SharedNetwork): Router {
     if (host.site === null) continue
     const end = { site: table.sites.indexOf(host.site), linkClass: linkClasses.indexOf(host.class) }
     if (end.site < 0) throw new Error(`host ${host.name} is in site ${host.site}, which is not in the topology`)
-    for (const address of host.addresses) ends.set(netNumber(address), end)
+    for (const address of host.addresses) ends.set(parseAddress(address), end)
   }
   return (view, at) => {
     const from = ends.get(view.getUint32(at + ipv4.source))

@@ -1,7 +1,7 @@
 // Selects packets by address and port, for faults between services. Each filter has a link of its own, which a packet
 // crosses before the link between its sites. The main thread writes the filters, and the data plane reads them.
 import { discardPort, filterProbePort, maxFilterAddresses, type PacketFilter } from '#protocol/wan.ts'
-import { parseNetwork } from '#runtime/parse-network.ts'
+import { parseAddress } from '#runtime/ipv4-address.ts'
 import { ipv4 } from './ipv4.ts'
 
 export const filterCount = 16
@@ -10,7 +10,6 @@ const fields = { isActive: 0, port: 1, probes: 2, traffic: 3, from: 4, to: 4 + m
 const width = fields.to + maxFilterAddresses
 export const filterBytes = filterCount * width * 4
 const tcpAndUdp = [6, 17]
-const valueOf = (address: string): number => parseNetwork(`${address}/32`).first
 
 export class Filter {
   readonly #words: Uint32Array
@@ -22,8 +21,8 @@ export class Filter {
   activate({ from, to, port = 0 }: PacketFilter): void {
     this.#words.fill(0)
     this.#words[fields.port] = port
-    this.#words.set(from.map(valueOf), fields.from)
-    this.#words.set(to.map(valueOf), fields.to)
+    this.#words.set(from.map(parseAddress), fields.from)
+    this.#words.set(to.map(parseAddress), fields.to)
     Atomics.store(this.#words, fields.isActive, 1)
   }
 

@@ -10,7 +10,7 @@ import { a, b, c, standardPlan } from '#test/fixtures/layouts.ts'
 import { createRandom } from '#runtime/random.ts'
 import { siteAddressing } from '#services/wan/site-addressing.ts'
 import { slotBytes } from './delay-queue.ts'
-import { netNumber } from './addressing.ts'
+import { parseAddress } from '#runtime/ipv4-address.ts'
 import { Forwarder, queueLimitBytes } from './forwarder.ts'
 import { addLayers, effectiveSetting, type Layer } from './layers.ts'
 import { createSharedMemory, SharedTable } from './shared-table.ts'
@@ -21,8 +21,7 @@ const nobody = new Set<never>()
 
 /** Returns the address as a 32-bit integer. */
 function addressNumber(viewpoint: Site, site: Site, host: number): number {
-  const octets = addressOf(standardPlan, viewpoint, site, host).split('.')
-  return octets.reduce((sum, octet) => sum * 256 + Number(octet), 0)
+  return parseAddress(addressOf(standardPlan, viewpoint, site, host))
 }
 
 const uplinks = [b, c].map((site) => ({
@@ -123,8 +122,7 @@ void test('packets with an invalid source or destination, or within one site, ar
     const slot = queue.claim()
     queue.view.setUint32(slot * slotBytes, 0x45000014)
     for (const [index, text] of pair.entries()) {
-      const [net, octet] = [text.slice(0, text.lastIndexOf('.')), Number(text.slice(text.lastIndexOf('.') + 1))]
-      queue.view.setUint32(slot * slotBytes + 12 + 4 * index, (netNumber(net) << 8) | octet)
+      queue.view.setUint32(slot * slotBytes + 12 + 4 * index, parseAddress(text))
     }
     bench.forwarder.admit(slot, 20, 0)
   }

@@ -1,5 +1,6 @@
 // Classifies, delays, drops and readdresses packets between sites. It uses no device or clock, so tests can drive it.
-import { type Addressing, netNumber, type Router } from './addressing.ts'
+import { parseAddress } from '#runtime/ipv4-address.ts'
+import type { Addressing, Router } from './addressing.ts'
 import { DelayQueue, slotBytes } from './delay-queue.ts'
 import { ipv4, isIpv4Packet } from './ipv4.ts'
 import {
@@ -60,7 +61,7 @@ export class Forwarder {
     this.#random = random
     this.#route = addressing.createRouter(table)
     for (const [index, { containers }] of table.uplinks.entries())
-      for (const address of containers) this.#uplinkOf.set(netNumber(address), index)
+      for (const address of containers) this.#uplinkOf.set(parseAddress(address), index)
     this.#lastDueMs = new Float64Array(flowCount)
     this.#lastDelayMs = new Float64Array(flowCount)
     this.#sentAtMs = new Float64Array(flowCount + linkCount)

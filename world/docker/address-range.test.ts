@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { array, assert as assertProperty, integer, property, record } from 'fast-check'
-import { type AddressRange, parseNetwork } from '#runtime/parse-network.ts'
+import { type AddressRange, parseNetwork } from '#runtime/ipv4-address.ts'
 import { checkAddressRange, firstFreeRange, networkPrefixes, parseRoutes, requireFreeSubnets } from './address-range.ts'
 import { worldLabel } from './world-containers.ts'
 import type { PreparedWorld } from '../deployment.ts'
@@ -15,7 +15,7 @@ test('parsing a network clears its host bits', () => {
 })
 
 test('rejects invalid networks', () => {
-  for (const text of ['', '198.18.0.0', '198.18.0.256/24', '198.18.0.0/33', 'fe80::/64'])
+  for (const text of ['', '198.18.0.0', '198.18.0.256/24', '198.18.0.0/33', '198.18/15', '198.018.0.0/15', 'fe80::/64'])
     assert.throws(() => parseNetwork(text), RangeError, text)
 })
 

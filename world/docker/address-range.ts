@@ -3,7 +3,7 @@ import { readdir } from 'node:fs/promises'
 import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
 import { EnvironmentError } from '#runtime/errors.ts'
-import { type AddressRange, parseNetwork } from '#runtime/parse-network.ts'
+import { type AddressRange, formatAddress, parseNetwork } from '#runtime/ipv4-address.ts'
 import { tryReadFile } from '#runtime/files.ts'
 import { machineFolder } from '../host/checkout.ts'
 import { tryLock } from '../host/process-lock.ts'
@@ -40,10 +40,9 @@ export function firstFreeRange(
 
 /** The /24 prefixes of a world, the gateway's last: `198.18.0`, `198.18.1`, … */
 export function networkPrefixes(networkCount: number, range: AddressRange): readonly string[] {
-  return Array.from({ length: networkCount + 1 }, (_, index) => {
-    const address = range.first + index * siteSize
-    return [address / 2 ** 24, (address / 2 ** 16) % 256, (address / 2 ** 8) % 256].map(Math.floor).join('.')
-  })
+  return Array.from({ length: networkCount + 1 }, (_, index) =>
+    formatAddress(range.first + index * siteSize).replace(/\.0$/, ''),
+  )
 }
 
 /** Ranges used by Docker networks and by this machine's interfaces and routes. */

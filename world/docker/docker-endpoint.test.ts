@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { loadHostConfig } from '#runtime/config.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
-import { parseNetwork } from '#runtime/parse-network.ts'
+import { parseNetwork } from '#runtime/ipv4-address.ts'
 import { dockerFolder as settingsFolder, findEndpoint, publishAddress } from './docker-endpoint.ts'
 import * as fc from 'fast-check'
 

@@ -1,7 +1,9 @@
 // One connection to a Kafka broker. It uses kafkajs's internal classes, because the public ones retry and reconnect.
-import { createRequire } from 'node:module'
 import { connect } from 'node:net'
 import { connect as connectTls } from 'node:tls'
+import Broker from 'kafkajs/src/broker/index.js'
+import filterAbortedMessages from 'kafkajs/src/consumer/filterAbortedMessages.js'
+import ConnectionPool from 'kafkajs/src/network/connectionPool.js'
 import type { DatabaseHost, DatabaseUrl } from '#protocol/database-url.ts'
 import { requiresTls } from '#protocol/tls-settings.ts'
 import { messageOf } from '#runtime/errors.ts'
@@ -11,12 +13,7 @@ import { DriverError } from './driver.ts'
 import { missingGrant, rejectedLogin } from './ownership.ts'
 import { tlsOptions } from './tls.ts'
 
-const require = createRequire(import.meta.url)
-const Broker = require('kafkajs/src/broker/index.js')
-const ConnectionPool = require('kafkajs/src/network/connectionPool.js')
-export const withoutAborted: (
-  batch: Batch,
-) => Batch['messages'] = require('kafkajs/src/consumer/filterAbortedMessages.js')
+export const withoutAborted: (batch: Batch) => Batch['messages'] = filterAbortedMessages
 
 interface Batch {
   messages: { offset: string; key: Buffer | null; value: Buffer | null; headers: object; isControlRecord: boolean }[]

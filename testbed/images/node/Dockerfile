@@ -1,7 +1,6 @@
 # The testbed's processes that need only Node: the WAN, uplinks, load clients and DNS servers.
 ARG RUNTIME=firedrill-runtime
 FROM ${RUNTIME}
-COPY package.json /firedrill/
 COPY protocol /firedrill/protocol
 COPY runtime /firedrill/runtime
 COPY testbed /firedrill/testbed

@@ -4,7 +4,8 @@ FROM ${DEBIAN}
 WORKDIR /firedrill
 ENV NODE_ENV=production NODE_COMPILE_CACHE=/firedrill/compile-cache
 COPY .firedrill/artifacts/runtime /firedrill
-COPY testbed/images/runtime/fill-compile-cache.ts testbed/images/runtime/package.json /firedrill/build/
+COPY testbed/images/runtime/package.json /firedrill/
+COPY testbed/images/runtime/fill-compile-cache.ts /firedrill/build/
 RUN unpack-packages iproute2 \
  && ln -s /firedrill/node /usr/local/bin/ \
- && node build/fill-compile-cache.ts build/package.json
+ && node build/fill-compile-cache.ts package.json

@@ -6,7 +6,6 @@ RUN unpack-packages --without 'systemd.*|libsystemd-shared' bird2 haproxy tcpdum
  && mkdir -p /run/bird \
  && printf '#!/bin/sh\nexec /usr/bin/tcpdump -Z root "$@"\n' > /usr/local/bin/tcpdump \
  && chmod 755 /usr/local/bin/tcpdump
-COPY package.json /firedrill/
 COPY protocol /firedrill/protocol
 COPY runtime /firedrill/runtime
 COPY testbed/steering /firedrill/testbed/steering

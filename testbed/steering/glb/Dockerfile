@@ -2,7 +2,6 @@
 ARG RUNTIME=firedrill-runtime
 FROM ${RUNTIME}
 RUN unpack-packages haproxy
-COPY package.json /firedrill/
 COPY protocol /firedrill/protocol
 COPY runtime /firedrill/runtime
 COPY testbed/steering/agent.ts testbed/steering/health.ts testbed/steering/hysteresis.ts /firedrill/testbed/steering/

@@ -5,7 +5,6 @@ FROM ${RUNTIME}
 RUN unpack-packages --without 'libpython.*-(stdlib|minimal)' unbound bind9-dnsutils \
  && printf '#!/bin/sh\ncase "$*" in *@*) ;; *) set -- @127.0.0.1 "$@" ;; esac\nexec /usr/bin/dig "$@"\n' >/usr/local/bin/dig \
  && chmod +x /usr/local/bin/dig
-COPY package.json /firedrill/
 COPY protocol /firedrill/protocol
 COPY runtime /firedrill/runtime
 COPY testbed/steering /firedrill/testbed/steering
