@@ -1,7 +1,7 @@
 // A project is a folder with a topology and runbooks, as `init` writes them.
 import { existsSync, globSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
-import { checkout, isInstalled } from '#world/host/checkout.ts'
+import { orShipped } from '#world/host/checkout.ts'
 
 export const topologyName = 'firedrill.yaml'
 export const runbookFolder = 'gamedays'
@@ -15,9 +15,7 @@ export function findUpwards(start: string, names: readonly string[]): string | u
 
 /** @param stated the value of `--topology` */
 export function findTopology(stated: string | undefined): string | undefined {
-  // The documentation names examples by their paths in a clone.
-  if (isInstalled && stated?.startsWith('examples/') && !existsSync(stated)) return join(checkout, '..', stated)
-  if (stated !== undefined) return stated
+  if (stated !== undefined) return orShipped(stated)
   const found = findUpwards('.', [topologyName])
   return found && relative('.', found)
 }

@@ -1,8 +1,8 @@
 // A command that injects faults needs a watchdog that runs the same code and uses the same Docker endpoint.
 import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
-import { join } from 'node:path'
-import { checkout } from '#world/host/checkout.ts'
+import { join, relative } from 'node:path'
+import { checkout, entryPoint, isInstalled } from '#world/host/checkout.ts'
 import type { Engine } from '#world/docker/docker-engine.ts'
 import manifest from '../package.json' with { type: 'json' }
 
@@ -15,12 +15,13 @@ export const watchdogSourcePaths = [
 /** Identifies a watchdog by Docker endpoint and source hash, independently of the install location. */
 export function watchdogIdentity(engine: Engine): string {
   const hash = createHash('sha256')
-  for (const place of watchdogSourcePaths)
-    for (const file of listSourceFiles(place))
-      hash
-        .update(`${file}\n`)
-        .update(readFileSync(join(checkout, file)))
-        .update('\n')
+  // A bundle imports its other files by names that contain their hashes.
+  const bundled = relative(checkout, entryPoint('cli/watchdog-process.ts'))
+  for (const file of isInstalled ? [bundled] : watchdogSourcePaths.flatMap(listSourceFiles))
+    hash
+      .update(`${file}\n`)
+      .update(readFileSync(join(checkout, file)))
+      .update('\n')
   return `watchdog at ${engine.endpoint.host}, code ${hash.digest('hex').slice(0, 12)}`
 }
 

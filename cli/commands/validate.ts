@@ -5,6 +5,7 @@ import { loadTopology, topologyNotes } from '#harness/runbook/topology-file.ts'
 import { loadRunbooks, shippedRunbooks } from '#harness/runbook/validate.ts'
 import { EnvironmentError, environmentExitCode } from '#runtime/errors.ts'
 import { RunbookInvalid } from '#harness/runbook/problems.ts'
+import { orShipped } from '#world/host/checkout.ts'
 import { projectRunbooks, yamlFilesIn } from '../project.ts'
 import { print, printNotice } from '../shared.ts'
 import { addTopologyFile, runbookSettingOption, topologyFromOptions } from '../topology-options.ts'
@@ -56,7 +57,7 @@ async function validateFiles(names: readonly string[], options: ValidateOptions)
     return { validFiles: [options.topology], problems: [] }
   }
   const topology = options.topology === undefined ? undefined : await loadTopology(options.topology)
-  const files = (await Promise.all(names.map(expandFolder))).flat()
+  const files = (await Promise.all(names.map(orShipped).map(expandFolder))).flat()
   const { valid, problems } = await loadRunbooks(files, { ...options, topology, canApprove: true })
   return { validFiles: valid.map(({ file }) => file), problems }
 }

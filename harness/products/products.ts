@@ -6,7 +6,9 @@ import { z } from 'zod'
 import { diagnose } from '#harness/diagnose/diagnose.ts'
 import type { Diagnose } from '#harness/measure/measure.ts'
 import { logPattern } from '#protocol/log-patterns.ts'
+import { checkout } from '#world/host/checkout.ts'
 
+const folder = join(checkout, 'harness/products')
 const pattern = z.string().transform((source) => new RegExp(source, 'm'))
 /** Environment variables of the server, in order of preference. */
 const variables = z.array(z.string())
@@ -35,9 +37,9 @@ let products: ReadonlyMap<string, z.infer<typeof product>> | undefined
 
 function readProducts(): NonNullable<typeof products> {
   products ??= new Map(
-    globSync('*.yaml', { cwd: import.meta.dirname })
+    globSync('*.yaml', { cwd: folder })
       .toSorted()
-      .map((file) => [file, product.parse(parse(readFileSync(join(import.meta.dirname, file), 'utf8')))]),
+      .map((file) => [file, product.parse(parse(readFileSync(join(folder, file), 'utf8')))]),
   )
   return products
 }

@@ -5,6 +5,7 @@ import { basename, join } from 'node:path'
 import { LineCounter } from 'yaml'
 import { toPrintable } from '#protocol/names.ts'
 import { didYouMean } from '#runtime/did-you-mean.ts'
+import { checkout, orShipped } from '#world/host/checkout.ts'
 import { formatLocation, sortByLocation } from './locations.ts'
 import { type Problem, formatProblem, RunbookInvalid } from './problems.ts'
 import { readText, readYaml, toPlain, type YamlKind } from './read-yaml.ts'
@@ -15,10 +16,8 @@ export interface OptionFile extends YamlKind {
   readonly folder: string
 }
 
-const root = join(import.meta.dirname, '..', '..')
-
 export async function shippedNames({ folder }: Pick<OptionFile, 'folder'>): Promise<readonly string[]> {
-  const files = await readdir(join(root, folder))
+  const files = await readdir(join(checkout, folder))
   return files.filter((file) => file.endsWith('.yaml')).map((file) => basename(file, '.yaml'))
 }
 
@@ -31,9 +30,10 @@ export async function readOptionFile(
   kind: OptionFile,
 ): Promise<{ readonly file: string; readonly text: string }> {
   const shipped = `${kind.folder}/${nameOrPath}.yaml`
-  if (/^[\w-]+$/.test(nameOrPath) && existsSync(join(root, shipped)))
-    return { file: shipped, text: await readText(join(root, shipped), kind) }
-  if (existsSync(nameOrPath)) return { file: toPrintable(nameOrPath), text: await readText(nameOrPath, kind) }
+  if (/^[\w-]+$/.test(nameOrPath) && existsSync(join(checkout, shipped)))
+    return { file: shipped, text: await readText(join(checkout, shipped), kind) }
+  const path = orShipped(nameOrPath)
+  if (existsSync(path)) return { file: toPrintable(path), text: await readText(path, kind) }
   const names = await shippedNames(kind)
   throw new RunbookInvalid([
     `${kind.option}: ${JSON.stringify(nameOrPath)} was not found${didYouMean(nameOrPath, names)}. Use one of ${names.join(', ')}, or the path of a YAML file.`,

@@ -6,6 +6,7 @@ import { registeredStacks, stackOf } from '#harness/registry.ts'
 import { electorateOf } from '#protocol/layout.ts'
 import { runbookDefaultsShape } from '#protocol/runbook.ts'
 import { storedTopology, type Topology, type TopologySettings } from '#protocol/topology.ts'
+import { orShipped } from '#world/host/checkout.ts'
 import { refuseOtherFile } from './file-kind.ts'
 import { type OptionFile, parseAndValidate, readOptionFile, shippedNames } from './option-file.ts'
 import { type Problem, problemsOf, RunbookInvalid } from './problems.ts'
@@ -131,7 +132,7 @@ export async function loadTopology(nameOrPath: string): Promise<TopologySettings
   const document = readYaml(file, text, new LineCounter(), kind)
   refuseOtherFile(file, document, 'topology')
   const owner = registeredStacks().find((stack) => stack.load !== undefined && document.has(stack.name))
-  return (await owner?.load?.(nameOrPath, []))?.topology ?? parseTopology(file, text)
+  return (await owner?.load?.(orShipped(nameOrPath), []))?.topology ?? parseTopology(file, text)
 }
 
 /**

@@ -13,6 +13,7 @@ import { memoize } from '#runtime/memoize.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import { faultSchema } from '#chaos/fault-schema.ts'
 import { allLeaves, formatPath, type Path } from '#protocol/runbook-steps.ts'
+import { checkout, orShipped } from '#world/host/checkout.ts'
 import { semanticProblems } from './semantics.ts'
 import {
   declaredNames,
@@ -70,7 +71,7 @@ export interface LoadedRunbook {
   readonly locations?: Readonly<Record<string, string>>
 }
 
-const shippedFolder = join(import.meta.dirname, '..', '..', 'runbooks')
+const shippedFolder = join(checkout, 'runbooks')
 
 /** Names of the built-in runbooks. */
 export async function shippedRunbooks(): Promise<readonly string[]> {
@@ -80,7 +81,8 @@ export async function shippedRunbooks(): Promise<readonly string[]> {
 async function locate(nameOrPath: string): Promise<string> {
   const shipped = join(shippedFolder, `${nameOrPath}.yaml`)
   if (/^[\w-]+$/.test(nameOrPath) && existsSync(shipped)) return shipped
-  if (existsSync(nameOrPath)) return nameOrPath
+  const path = orShipped(nameOrPath)
+  if (existsSync(path)) return path
   if (/[/.]/.test(nameOrPath))
     throw new RunbookInvalid([
       `${toPrintable(nameOrPath)}: no such file. Check the path, or run "./firedrill list" to see the built-in runbooks.`,

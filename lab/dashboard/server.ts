@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { z } from 'zod'
 import { readLiveDrill } from '#harness/drill/live-drill.ts'
 import { bundle } from '#harness/report/bundle.ts'
+import { checkout } from '#world/host/checkout.ts'
 import { checkAccess, type AccessPolicy, reportPath } from './access.ts'
 import { ActionRefused, approvalRequest, drillRequest, moveRequest, type DashboardActions } from './actions.ts'
 import { runbookCatalogue } from './catalogue.ts'
@@ -16,12 +17,13 @@ import { Tickets } from './tickets.ts'
 import type { WorldWatcher } from './watch.ts'
 
 const bodyLimitBytes = 64 * 1024
+const clientFolder = join(checkout, 'lab/dashboard/client')
 /** The only files that the server exposes. */
 const assets = [
-  { path: '/', file: 'index.html', type: 'text/html', load: readFileSync },
-  { path: '/client/icon.svg', file: 'icon.svg', type: 'image/svg+xml', load: readFileSync },
-  { path: '/client/style.css', file: 'style.css', type: 'text/css', load: bundle },
-  { path: '/client/main.ts', file: 'main.ts', type: 'text/javascript', load: bundle },
+  { path: '/', type: 'text/html', load: () => readFileSync(join(clientFolder, 'index.html')) },
+  { path: '/client/icon.svg', type: 'image/svg+xml', load: () => readFileSync(join(clientFolder, 'icon.svg')) },
+  { path: '/client/style.css', type: 'text/css', load: () => bundle('lab/dashboard/client/style.css') },
+  { path: '/client/main.ts', type: 'text/javascript', load: () => bundle('lab/dashboard/client/main.ts') },
 ]
 
 const selfOnly = ["'self'"]
@@ -90,10 +92,8 @@ function addAccessCheck(server: FastifyInstance, policy: () => AccessPolicy): vo
 }
 
 function addPages(server: FastifyInstance, { watch, live, metrics }: ServerDependencies): void {
-  for (const { path, file, type, load } of assets) {
-    const url = new URL(`client/${file}`, import.meta.url)
-    server.get(path, (_incoming, reply) => reply.type(`${type}; charset=utf-8`).send(load(url)))
-  }
+  for (const { path, type, load } of assets)
+    server.get(path, (_incoming, reply) => reply.type(`${type}; charset=utf-8`).send(load()))
   server.get('/metrics', async (_incoming, reply) => {
     const { Registry } = await import('prom-client')
     return reply.type(Registry.PROMETHEUS_CONTENT_TYPE).send(await metrics())

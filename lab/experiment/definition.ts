@@ -5,7 +5,7 @@ import { z } from 'zod'
 import { type OptionFile, parseAndValidate, readOptionFile } from '#harness/runbook/option-file.ts'
 import { problemsOf } from '#harness/runbook/problems.ts'
 import { lineOfText } from '#protocol/names.ts'
-import { checkout, isInstalled } from '#world/host/checkout.ts'
+import { checkout } from '#world/host/checkout.ts'
 import { metrics } from './metrics.ts'
 import { maxRuns } from './statistics.ts'
 
@@ -70,8 +70,7 @@ const kind: OptionFile = {
 /** A path is relative to the experiment or else to firedrill, so that a copy of a built-in experiment works anywhere. */
 function locate(nameOrPath: string, folder: string): string {
   if (!/[/.]/.test(nameOrPath)) return nameOrPath
-  const roots = isInstalled ? [folder, checkout, join(checkout, '..')] : [folder, checkout]
-  const paths = roots.map((root) => resolve(root, nameOrPath))
+  const paths = [folder, checkout].map((root) => resolve(root, nameOrPath))
   return relative('.', paths.find((path) => existsSync(path)) ?? paths[0]!)
 }
 

@@ -13,7 +13,7 @@ export async function prepare(...argv: [string, ...string[]]): Promise<string> {
 
 /** Packs the checkout, and installs `firedrill` and `node` in `home`/bin. */
 export async function installTarball(home: string): Promise<void> {
-  const tarball = await prepare('npm', 'pack', '--silent', '--pack-destination', home)
+  const tarball = await prepare('npm', 'run', '--silent', 'package', '--', home)
   await prepare('npm', 'install', '--global', '--ignore-scripts', '--prefix', home, join(home, tarball))
   // The test's own Node may be in a folder that only root can read.
   cpSync(process.execPath, join(home, 'bin/node'))

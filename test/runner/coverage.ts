@@ -2,7 +2,7 @@
 import { globSync, readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 
-export const notProductCode = ['**/node_modules/**', '**/*.test.ts', 'test/**', 'examples/**', 'drills/**', 'dist/**']
+export const notProductCode = ['**/node_modules/**', '**/*.test.ts', 'test/**', 'examples/**', 'drills/**']
 
 interface FileCoverage {
   readonly path: string

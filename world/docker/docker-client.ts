@@ -1,13 +1,10 @@
 // Wraps the Docker client with a timeout on every request, so that a hung daemon causes an error.
-import { createRequire } from 'node:module'
 import { Readable } from 'node:stream'
 import type { DockerOptions } from 'dockerode'
 import { UserError } from '#runtime/errors.ts'
+import { loadDockerode } from './load-dockerode.cjs'
 import { explainSshError, httpAgentOverSsh, type SshTarget } from './ssh-forward.ts'
 import type Dockerode from 'dockerode'
-
-/** Dockerode is loaded lazily. It accounts for half of the startup time, and many commands do not need it. */
-const require = createRequire(import.meta.url)
 
 /** A Docker request or a command in a container timed out. It may still have taken effect. */
 export class DockerTimeoutError extends UserError {
@@ -55,7 +52,7 @@ export function abortRequests(docker: Dockerode, error: Error): void {
  * only the start of the stream; see `setStreamTimeout`.
  */
 export function createDocker({ ssh, ...options }: ClientOptions, limits = dockerTimeouts): Dockerode {
-  const Docker = require('dockerode') as typeof Dockerode
+  const Docker = loadDockerode()
   // The client fills absent options from DOCKER_* variables, which may describe another engine.
   const unset: object = { host: null, port: null, protocol: 'http', ca: null, cert: null, key: null, timeout: 0 }
   const docker = new Docker({ ...unset, ...options, ...(ssh && { agent: httpAgentOverSsh(ssh) }) })

@@ -1,7 +1,7 @@
 // Locations of firedrill's own files, its state and its caches.
-import { lstatSync } from 'node:fs'
+import { existsSync, lstatSync } from 'node:fs'
 import { homedir, tmpdir, userInfo } from 'node:os'
-import { isAbsolute, join, resolve } from 'node:path'
+import { basename, isAbsolute, join, resolve } from 'node:path'
 import { createHash } from 'node:crypto'
 import { worldName } from '#protocol/names.ts'
 import { loadHostConfig } from '#runtime/config.ts'
@@ -9,10 +9,10 @@ import { makeFolder } from '#runtime/files.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
 import { findEndpoint } from '../docker/docker-endpoint.ts'
 
-/** Root of the source tree: a clone, or `dist/` of an installed package, which may be read-only. */
+/** The root folder: a clone, or an installed package, which may be read-only. */
 export const checkout = resolve(import.meta.dirname, '..', '..')
-/** True in an installed package, which runs compiled JavaScript. A clone runs the TypeScript sources. */
-export const isInstalled = import.meta.filename.endsWith('.js')
+/** True in an installed package, which runs a bundle (packaging/). A clone runs the TypeScript sources. */
+export const isInstalled = import.meta.filename.endsWith('.mjs')
 
 export const stateFolder = writableFolder('XDG_STATE_HOME', '.local/state')
 export const worldsFolder = join(stateFolder, 'worlds')
@@ -36,9 +36,29 @@ function userFolder(variable: string, defaultInHome: string): string {
   return join(isAbsolute(base) ? base : join(homedir(), defaultInHome), 'firedrill')
 }
 
-/** Returns the absolute path that Node can execute for a source file such as `cli/main.ts`. */
-export function entryPoint(source: string): string {
-  return join(checkout, isInstalled ? source.replace(/\.ts$/, '.js') : source)
+/** The programs that run on the host. */
+export const entryPoints = [
+  'cli/main.ts',
+  'cli/host-agent.ts',
+  'cli/watchdog-process.ts',
+  'chaos/watchdog/command-process.ts',
+] as const
+export type EntryPoint = (typeof entryPoints)[number]
+
+/** Returns the absolute path that Node can execute. */
+export function entryPoint(source: EntryPoint): string {
+  return join(checkout, isInstalled ? `dist/host/${basename(source, '.ts')}.mjs` : source)
+}
+
+/**
+ * Resolves a path that the documentation gives relative to a clone, such as `examples/etcd/topology.yaml`, in any
+ * folder. Other paths are returned unchanged.
+ */
+export function orShipped(path: string): string {
+  const [folder] = /^(examples|experiments|runbooks|topologies)(?=\/)/.exec(path) ?? []
+  // A built-in runbook must not stand in for one that is missing from the user's own runbooks/.
+  if (folder === undefined || existsSync(folder === 'examples' ? path : folder)) return path
+  return existsSync(join(checkout, path)) ? join(checkout, path) : path
 }
 
 /** @throws EnvironmentError in an installed package, which lacks the files that a maintainers' command needs */

@@ -2,11 +2,10 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { appendFileSync, closeSync, mkdirSync, openSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { checkout, entryPoint } from './checkout.ts'
+import { checkout, type EntryPoint, entryPoint } from './checkout.ts'
 
 export interface DetachedOptions {
-  /** Source file relative to the checkout, followed by its arguments. */
-  readonly program: readonly [file: string, ...argv: string[]]
+  readonly program: readonly [file: EntryPoint, ...argv: string[]]
   /** Working directory. Default: the checkout. */
   readonly cwd?: string
   /** Node command-line flags. */

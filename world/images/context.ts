@@ -93,7 +93,7 @@ function normalizeHeader(header: Headers): Headers {
   return { ...header, uid: 0, gid: 0, mtime: new Date(0), mode: isExecutable(header.mode) ? 0o755 : 0o644 }
 }
 
-/** Omits tests and the compiled files of an installed package. */
+/** Omits the files that an installed package lacks, so that its images have the same hashes. */
 function filesBelow(root: string, path: string): string[] {
   const absolute = join(root, path)
   if (!existsSync(absolute)) throw new Error(`a Dockerfile copies ${path}, which does not exist in ${root}`)
@@ -101,6 +101,6 @@ function filesBelow(root: string, path: string): string[] {
   return readdirSync(absolute, { withFileTypes: true, recursive: true })
     .filter((entry) => entry.isFile())
     .map((entry) => relative(root, join(entry.parentPath, entry.name)).split(sep).join('/'))
-    .filter((file) => !file.endsWith('.test.ts') && !file.endsWith('.js') && !file.endsWith('/tsconfig.json'))
+    .filter((file) => !file.endsWith('.test.ts') && !file.endsWith('/tsconfig.json'))
     .sort()
 }

@@ -5,8 +5,8 @@ import { renderToString } from 'preact-render-to-string'
 import { bundle } from '../bundle.ts'
 
 export function renderDocument(title: string, ...content: ComponentChild[]): string {
-  const script = bundle(new URL('../browser/main.ts', import.meta.url))
-  const style = bundle(new URL('report.css', import.meta.url))
+  const script = bundle('harness/report/browser/main.ts')
+  const style = bundle('harness/report/ui/report.css')
   // Reports quote untrusted logs. Only our own script may run, and nothing may be loaded or sent.
   const policy = `default-src 'none'; base-uri 'none'; form-action 'none'; style-src 'unsafe-inline'; script-src 'sha256-${hash('sha256', script, 'base64')}'`
   const head = [
