@@ -2,7 +2,6 @@ import { parseArgs } from 'node:util'
 import { CommanderError } from 'commander'
 import { environmentExitCode } from '#runtime/errors.ts'
 import { formatError } from './format-error.ts'
-import { writeJunitError, writeOutput } from './output-file.ts'
 import { createProgram } from './program.ts'
 
 /** Runs one command line (without the program name). A failure prints one line and sets `process.exitCode`. */
@@ -20,6 +19,7 @@ export async function runCommand(argv: readonly string[]): Promise<void> {
     // Commander prints its own errors.
     if (!(error instanceof CommanderError)) process.stderr.write(`firedrill: ${message}\n`)
     if (!['run', 'watch', 'compare', 'report'].includes(argv[0] ?? '')) return
+    const { writeJunitError, writeOutput } = await import('./output-file.ts')
     // Commander stops at the first invalid option, which may precede these.
     const options = { junit: { type: 'string' }, markdown: { type: 'string' } } as const
     const { junit, markdown } = parseArgs({ args: argv, strict: false, options }).values

@@ -8,11 +8,12 @@ import { checkout, entryPoints } from '#world/host/checkout.ts'
 /** It has a binary for each platform, so npm installs it. */
 export const nativeModule = 'fs-native-extensions'
 
-/** Dockerode loads these for BuildKit and SSH. firedrill uses the classic builder and OpenSSH. */
+/** Dockerode's libraries for BuildKit and SSH (firedrill uses the classic builder and OpenSSH), and zod's translations. */
+const unused = /^(@grpc\/.*|protobufjs|ssh2|\.\.\/locales\/index\.js)$/
 const omitUnused: Plugin = {
   name: 'omit-unused',
   setup(plugin) {
-    plugin.onResolve({ filter: /^(@grpc\/.*|protobufjs|ssh2)$/ }, ({ path }) => ({ path, namespace: 'omitted' }))
+    plugin.onResolve({ filter: unused }, ({ path }) => ({ path, namespace: 'omitted' }))
     plugin.onLoad({ filter: /./, namespace: 'omitted' }, () => ({ contents: '' }))
   },
 }

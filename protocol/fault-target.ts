@@ -96,14 +96,15 @@ export function linkEndpointsOf(target: FaultTarget): readonly string[] {
   return 'from' in target ? [...target.from, ...target.to] : []
 }
 
-const oneOf = new Intl.ListFormat('en-GB', { type: 'disjunction' })
+/** The formatter is created on demand, because loading the locale data slows every start. */
+const oneOf = (items: Iterable<string>): string => new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(items)
 
 /** Parses `region X` or a bare region name. @throws RangeError if the layout has no such region */
 export function regionOf(layout: Layout, target: string): Region {
   const name = regionInTarget(target) ?? target
   if (isRegion(layout, name)) return name
   const known = layout.regions.map((region) => `"region ${region}"`)
-  throw new RangeError(`expected ${oneOf.format(known)}, found ${JSON.stringify(target)}`)
+  throw new RangeError(`expected ${oneOf(known)}, found ${JSON.stringify(target)}`)
 }
 
 export const allRegions = 'all regions'

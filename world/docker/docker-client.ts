@@ -2,7 +2,7 @@
 import { Readable } from 'node:stream'
 import type { DockerOptions } from 'dockerode'
 import { UserError } from '#runtime/errors.ts'
-import { loadDockerode } from './load-dockerode.cjs'
+import { loadDockerode } from '../host/lazy-libraries.cjs'
 import { explainSshError, httpAgentOverSsh, type SshTarget } from './ssh-forward.ts'
 import type Dockerode from 'dockerode'
 

@@ -11,10 +11,10 @@ import {
   writeSync,
 } from 'node:fs'
 import { dirname } from 'node:path'
-import { tryLock as lockFile } from 'fs-native-extensions'
 import { z } from 'zod'
 import { pause, pollFor } from '#runtime/wait.ts'
 import { parseJson } from '#runtime/parse-json.ts'
+import { loadFileLocks } from './lazy-libraries.cjs'
 import { tryReadFile } from '#runtime/files.ts'
 
 const ownerShape = z.object({ pid: z.number().int().positive(), doing: z.string(), since: z.string() })
@@ -40,7 +40,7 @@ export async function tryLock(path: string, doing: string): Promise<LockAttempt>
   mkdirSync(dirname(path), { recursive: true })
   const attempt = async (): Promise<LockAttempt | null> => {
     const file = openSync(path, constants.O_RDWR | constants.O_CREAT | constants.O_NOFOLLOW, 0o600)
-    if (lockFile(file) && isAt(path, file)) {
+    if (loadFileLocks().tryLock(file) && isAt(path, file)) {
       writeName(path, file, { pid: process.pid, doing, since: new Date().toISOString() })
       return { taken: true, lock: held(path, file) }
     }
@@ -79,7 +79,7 @@ export async function inspectFileLock(path: string): Promise<FileLockState> {
       return { state: 'free', holder: null }
     }
     try {
-      if (lockFile(file)) {
+      if (loadFileLocks().tryLock(file)) {
         const owner = isAt(path, file) ? readOwner(path) : null
         return owner === null ? { state: 'free', holder: owner } : { state: 'dead', holder: owner }
       }

@@ -1,13 +1,5 @@
 // Displays long-running steps with listr2 on stderr, leaving stdout for results.
-import {
-  type DefaultRenderer,
-  Listr,
-  ListrLogger,
-  type ListrTask,
-  PRESET_TIMER,
-  ProcessOutput,
-  type SimpleRenderer,
-} from 'listr2'
+import type { DefaultRenderer, ListrTask, SimpleRenderer } from 'listr2'
 import { toLogEntry } from '#protocol/names.ts'
 
 export type ProgressCallback = (text: string) => void
@@ -23,6 +15,10 @@ export async function showSteps(
   steps: readonly ProgressStep[],
   options: { readonly concurrent?: boolean; readonly redact?: (text: string) => string } = {},
 ): Promise<void> {
+  // It is slow to load, and many commands show no steps.
+  const { Listr, ListrLogger, PRESET_TIMER, ProcessOutput } = await import('listr2')
+  const errorStreamLogger = <Levels extends string>() =>
+    new ListrLogger<Levels>({ processOutput: new ProcessOutput(process.stderr, process.stderr) })
   const sanitize = (text: string): string => toLogEntry(options.redact?.(text) ?? text)
   const onTerminal = process.stderr.isTTY
   const tasks: ListrTask<object, typeof DefaultRenderer, typeof SimpleRenderer>[] = steps.map((step) => ({
@@ -57,10 +53,6 @@ export async function showSteps(
     fallbackRendererCondition: () => !onTerminal,
     fallbackRendererOptions: { logger: errorStreamLogger(), timer },
   }).run()
-}
-
-function errorStreamLogger<Levels extends string>(): ListrLogger<Levels> {
-  return new ListrLogger<Levels>({ processOutput: new ProcessOutput(process.stderr, process.stderr) })
 }
 
 function seconds(durationMs: number): string {

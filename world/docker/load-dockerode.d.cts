@@ -1,3 +1,0 @@
-import type Dockerode from 'dockerode'
-
-export function loadDockerode(): typeof Dockerode
