@@ -10,6 +10,7 @@ import { bundleBrowserCode, bundleHostCode, nativeModule } from './bundle.ts'
 const imageSources = ['protocol', 'runtime', 'testbed', 'services', 'orchestrator']
 const data = [
   '{runbooks,topologies,experiments,examples,docs,README.md,CHANGELOG.md,LICENSE}',
+  '{action.yml,packaging/action.sh}',
   'cli/init/templates',
   'harness/products/*.yaml',
   'lab/dashboard/client/*.{html,svg}',

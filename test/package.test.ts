@@ -1,38 +1,99 @@
-// Runs the compiled package from under node_modules, where Node refuses to load TypeScript.
+// Runs the bundle from under node_modules, where Node refuses to load TypeScript, and without the clone's libraries.
 import assert from 'node:assert/strict'
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs'
+import { chmodSync, existsSync, globSync, mkdirSync, mkdtempSync, readFileSync } from 'node:fs'
+import { rmSync, statSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { test } from 'node:test'
-import { checkout } from '#world/host/checkout.ts'
+import { after, before, test } from 'node:test'
 import { runProcess } from '#runtime/child-process.ts'
-import { compilePackage } from '../packaging/compile.ts'
+import { checkout } from '#world/host/checkout.ts'
+import { artifactPattern, hashContext, readContext } from '#world/images/context.ts'
+import { nativeModule } from '../packaging/bundle.ts'
+import { stagePackage } from '../packaging/package.ts'
 
-void test('the installed package works from another folder and uses the XDG directories', async (context) => {
-  const cwd = mkdtempSync(join(tmpdir(), 'firedrill-package-'))
-  context.after(() => rmSync(cwd, { recursive: true }))
-  const installed = join(cwd, 'node_modules', 'firedrill')
-  mkdirSync(installed, { recursive: true })
-  compilePackage(installed)
-  symlinkSync(join(checkout, 'node_modules'), join(installed, 'node_modules'))
-  const environment = { ...process.env, HOME: cwd, XDG_STATE_HOME: join(cwd, 'state'), XDG_CACHE_HOME: 'relative' }
-  const node = async (exitCode: number, ...argv: string[]): Promise<string> => {
-    const result = await runProcess([process.execPath, ...argv], { cwd, environment })
-    assert.equal(result.exitCode, exitCode, result.stderr)
-    return result.stdout + result.stderr
+const home = mkdtempSync(join(tmpdir(), 'firedrill-package-'))
+const installed = join(home, 'node_modules/firedrill')
+let bundled: readonly string[] = []
+
+before(async () => {
+  bundled = await stagePackage(installed)
+  symlinkSync(join(checkout, 'node_modules', nativeModule), join(home, 'node_modules', nativeModule))
+})
+after(() => rmSync(home, { recursive: true }))
+
+const read = (root: string, file: string): string => readFileSync(join(root, file), 'utf8')
+
+async function firedrill(exitCode: number, line: string, cwd = home): Promise<string> {
+  const environment = { ...process.env, HOME: cwd, XDG_CACHE_HOME: 'relative', NODE_COMPILE_CACHE: undefined }
+  const argv = [process.execPath, join(installed, 'firedrill'), ...line.split(' ')] as const
+  const result = await runProcess(argv, { cwd, environment })
+  assert.equal(result.exitCode, exitCode, result.stderr)
+  return result.stdout + result.stderr
+}
+
+void test('the package works in any folder, with the paths that the documentation gives', async () => {
+  assert.doesNotMatch(await firedrill(0, '--help'), /\.\/firedrill/)
+  await firedrill(0, 'init')
+  await firedrill(0, 'validate gamedays region-loss runbooks/region-loss.yaml --topology topologies/standard.yaml')
+  await firedrill(0, 'run examples/game-days/aws-rds.yaml --topology examples/game-days/topology.yaml --dry-run')
+  assert.match(await firedrill(3, 'test'), /not available in an installed package/)
+})
+
+void test("a built-in runbook does not stand in for one that is missing from the user's folder", async () => {
+  mkdirSync(join(home, 'own/runbooks'), { recursive: true })
+  assert.match(await firedrill(3, 'validate runbooks/region-loss.yaml', join(home, 'own')), /no such file/)
+})
+
+void test('compiled code is cached only where no other user can replace it', async () => {
+  const cache = '.cache/firedrill/compile-cache'
+  await firedrill(0, 'validate --schema')
+  assert.equal(statSync(join(home, cache)).mode & 0o777, 0o700)
+  assert.notDeepEqual(globSync('*/*', { cwd: join(home, cache) }), [])
+  const shared = join(home, 'shared')
+  mkdirSync(shared)
+  chmodSync(shared, 0o777)
+  await firedrill(0, 'validate --schema', shared)
+  assert.equal(existsSync(join(shared, cache)), false)
+})
+
+void test('the package builds the same images as the clone', () => {
+  const dockerfiles = globSync('{services,testbed}/**/Dockerfile', { cwd: checkout })
+  assert.notDeepEqual(dockerfiles, [])
+  for (const dockerfile of dockerfiles) {
+    const context = readContext(checkout, dockerfile)
+    const sources = context.sources.filter((source) => !artifactPattern.test(source))
+    const hashIn = (root: string): string => hashContext(root, '', { ...context, sources }, [])
+    assert.equal(hashIn(installed), hashIn(checkout), dockerfile)
   }
-  const firedrill = join(installed, 'dist', 'firedrill.js')
+})
 
-  assert.doesNotMatch(await node(0, firedrill, '--help'), /\.\/firedrill/)
-  await node(0, firedrill, 'init')
-  await node(0, firedrill, 'validate', 'gamedays', 'region-loss')
-  assert.match(await node(3, firedrill, 'test'), /not available in an installed package/)
-  const printPage = 'require(process.argv[1]).renderDocument("x")'
-  const page = await node(0, '-p', printPage, join(installed, 'dist/harness/report/ui/document.js'))
-  assert.match(page, /\.uplot[^]*customElements\.define/)
-  const printFolders = 'const paths = require(process.argv[1]); paths.stateFolder + " " + paths.artifactsFolder'
-  assert.equal(
-    await node(0, '-p', printFolders, join(installed, 'dist/world/host/checkout.js')),
-    `${cwd}/state/firedrill ${cwd}/.cache/firedrill/artifacts\n`,
+void test('no bundled module finds files or libraries relative to its own source', () => {
+  const own = new Set(bundled.filter((file) => !/^(node_modules\/|omitted:)/.test(file)))
+  const relative = [...own].filter((file) => /import\.meta|createRequire/.test(read(checkout, file)))
+  // These three are written for both layouts.
+  assert.deepEqual(relative.toSorted(), ['cli/agent-process.ts', 'harness/report/bundle.ts', 'world/host/checkout.ts'])
+})
+
+void test('the package has neither tests nor the sources of the host, and has the licenses of its libraries', () => {
+  assert.deepEqual(globSync(['**/*.test.ts', '{cli,harness,lab,stacks,world,chaos}/**/*.ts'], { cwd: installed }), [])
+  assert.doesNotMatch(bundled.join('\n'), /^test\/|\/simulation\//m)
+  const licenses = read(installed, 'THIRD-PARTY-LICENSES.txt')
+  for (const name of ['zod', 'uplot', '@fastify/helmet'])
+    assert.match(licenses, new RegExp(`^=+ ${name} .*\n\n[^=]*Permission is hereby granted`, 'm'))
+})
+
+// Somebody else may own the name on npm.
+void test('nothing tells users to install firedrill by name from npm', () => {
+  const byName = /\b(npx|bunx|(npm|pnpm|yarn|bun)( global)? (i|install|add|exec|x|dlx))( +-\S+)* +firedrill(?![\w./-])/
+  for (const line of ['npx firedrill run', 'npm i -g firedrill', 'npm install --global firedrill@latest'])
+    assert.match(line, byName)
+  const files = globSync(['**/*.{md,ts,yml,yaml,sh}', 'firedrill', '.github/**/*.yml'], {
+    cwd: checkout,
+    exclude: ['node_modules', 'drills', 'test'],
+  })
+  assert.ok(files.includes('README.md'))
+  assert.deepEqual(
+    files.filter((file) => byName.test(read(checkout, file))),
+    [],
   )
 })

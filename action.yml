@@ -1,0 +1,43 @@
+name: firedrill
+description: Run failover drills and post their results to the job summary. Fails unless every drill passes.
+inputs:
+  arguments:
+    description: Arguments of `firedrill run`, one per line and without quotes. By default, it runs the runbooks in gamedays/.
+    default: ''
+  working-directory:
+    description: The folder that contains firedrill.yaml.
+    default: .
+  artifact-name:
+    description: The name of the uploaded results. It must be unique in a workflow run.
+    default: drill-report
+outputs:
+  verdict:
+    description: pass, fail, unknown or error.
+    value: ${{ steps.drill.outputs.verdict }}
+  results:
+    description: The folder with the reports and junit.xml.
+    value: ${{ steps.drill.outputs.results }}
+runs:
+  using: composite
+  steps:
+    # Inputs reach the shell only as environment variables, so they cannot inject commands.
+    - id: drill
+      shell: bash
+      working-directory: ${{ inputs.working-directory }}
+      env:
+        ARGUMENTS: ${{ inputs.arguments }}
+      run: '"$GITHUB_ACTION_PATH/packaging/action.sh"'
+    - if: always() && steps.drill.outputs.world != ''
+      # There is no world after invalid input, or after a drill of a real environment.
+      continue-on-error: true
+      shell: bash
+      env:
+        WORLD: ${{ steps.drill.outputs.world }}
+      run: '"$GITHUB_ACTION_PATH/firedrill" down --world "$WORLD"'
+    - if: always() && steps.drill.outputs.results != ''
+      uses: actions/upload-artifact@v5
+      with:
+        name: ${{ inputs.artifact-name }}
+        path: |
+          ${{ steps.drill.outputs.results }}
+          !${{ steps.drill.outputs.results }}/latest

@@ -1,0 +1,41 @@
+#!/bin/bash
+# The main step of action.yml. $GITHUB_ACTION_PATH is a clone or an installed package; both have ./firedrill.
+set -euo pipefail
+
+# A new folder and world, so that no earlier result is reported and no other job's world is removed.
+results=$(mktemp -d "$RUNNER_TEMP/firedrill-XXXXXXXX")
+world=$(basename "$results" | tr '[:upper:]' '[:lower:]')
+printf 'results=%s\nworld=%s\n' "$results" "$world" >>"$GITHUB_OUTPUT"
+
+arguments=()
+while read -r line; do
+  [ -z "$line" ] || arguments+=("$line")
+done <<<"$ARGUMENTS"
+
+status=0
+"$GITHUB_ACTION_PATH/firedrill" run "${arguments[@]}" --yes --no-dashboard \
+  --world "$world" --out "$results" --junit "$results/junit.xml" </dev/null || status=$?
+
+# An experiment's report summarizes its drills.
+shopt -s nullglob
+reports=("$results"/experiments/*/report.md)
+[ ${#reports[@]} -gt 0 ] || mapfile -t reports < <(find "$results" -name report.md | sort)
+
+# --dry-run and --help succeed without a drill.
+[ ${#reports[@]} -gt 0 ] || status=3
+case $status in
+  0) verdict=pass ;;
+  1) verdict=fail ;;
+  2) verdict=unknown ;;
+  *) verdict=error ;;
+esac
+echo "verdict=$verdict" >>"$GITHUB_OUTPUT"
+
+{
+  [ "$verdict" != error ] || printf '### ERROR firedrill did not finish; see the log of this step\n\n'
+  for report in "${reports[@]}"; do
+    cat "$report"
+    echo
+  done
+} >>"$GITHUB_STEP_SUMMARY"
+exit "$status"
