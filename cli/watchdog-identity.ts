@@ -15,7 +15,7 @@ export const watchdogSourcePaths = [
 /** Identifies a watchdog by Docker endpoint and source hash, independently of the install location. */
 export function watchdogIdentity(engine: Engine): string {
   const hash = createHash('sha256')
-  // A bundle imports its other files by names that contain their hashes.
+  // In an installed package, this file names the bundle by its hash.
   const bundled = relative(checkout, entryPoint('cli/watchdog-process.ts'))
   for (const file of isInstalled ? [bundled] : watchdogSourcePaths.flatMap(listSourceFiles))
     hash

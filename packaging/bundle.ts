@@ -1,7 +1,9 @@
 // Bundles the code that runs on the host and in the browser into a package's dist/ folder.
-import { mkdirSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
-import { build, type BuildOptions, type Plugin } from 'esbuild'
+import { hash } from 'node:crypto'
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
+import { isBuiltin } from 'node:module'
+import { basename, dirname, join } from 'node:path'
+import { build, type BuildOptions, type Plugin, transform } from 'esbuild'
 import { browserEntries, browserOptions, bundledFile } from '#harness/report/bundle.ts'
 import { checkout, entryPoints } from '#world/host/checkout.ts'
 
@@ -10,48 +12,69 @@ export const nativeModule = 'fs-native-extensions'
 
 /** Dockerode's libraries for BuildKit and SSH (firedrill uses the classic builder and OpenSSH), and zod's translations. */
 const unused = /^(@grpc\/.*|protobufjs|ssh2|\.\.\/locales\/index\.js)$/
-const omitUnused: Plugin = {
-  name: 'omit-unused',
+
+/** Empties the unused modules, and loads each of Node's modules only when the code that imports it first runs. */
+const replaceModules: Plugin = {
+  name: 'replace-modules',
   setup(plugin) {
-    plugin.onResolve({ filter: unused }, ({ path }) => ({ path, namespace: 'omitted' }))
-    plugin.onLoad({ filter: /./, namespace: 'omitted' }, () => ({ contents: '' }))
+    plugin.onResolve({ filter: unused }, ({ path }) => ({ path, namespace: 'replaced' }))
+    plugin.onResolve({ filter: /^[a-z]/ }, ({ path, kind }) =>
+      isBuiltin(path) && kind !== 'require-call' ? { path, namespace: 'replaced' } : null,
+    )
+    plugin.onLoad({ filter: /./, namespace: 'replaced' }, ({ path }) => ({
+      contents: isBuiltin(path) ? `module.exports = process.getBuiltinModule('${path}')` : '',
+    }))
   },
 }
 
-/** @returns the bundled files */
-async function write(options: BuildOptions): Promise<readonly string[]> {
-  const result = await build({ ...options, absWorkingDir: checkout, metafile: true, write: false })
-  for (const { path, text } of result.outputFiles) {
-    mkdirSync(dirname(path), { recursive: true })
-    // Hints name the installed command instead of a clone's launcher.
-    writeFileSync(path, text.replaceAll(/(?<!\.)\.\/firedrill(?![\w-]|\.\w)/g, 'firedrill'))
-  }
-  return Object.values(result.metafile.outputs).flatMap(({ inputs }) => Object.keys(inputs))
+async function bundle(options: BuildOptions): Promise<{ readonly text: string; readonly inputs: readonly string[] }> {
+  const { outputFiles, metafile } = await build({ ...options, absWorkingDir: checkout, metafile: true, write: false })
+  // Hints name the installed command instead of a clone's launcher.
+  const text = outputFiles[0]!.text.replaceAll(/(?<!\.)\.\/firedrill(?![\w-]|\.\w)/g, 'firedrill')
+  return { text, inputs: Object.keys(Object.values(metafile.outputs)[0]!.inputs) }
 }
 
-/** Each `import()` becomes a file of its own, so a command loads only the libraries that it uses. */
-export function bundleHostCode(root: string): Promise<readonly string[]> {
-  return write({
-    entryPoints: [...entryPoints],
-    // Two levels below the root, like world/host/checkout.ts.
-    outdir: join(root, 'dist/host'),
-    entryNames: '[name]',
-    outExtension: { '.js': '.mjs' },
+function write(file: string, text: string): void {
+  mkdirSync(dirname(file), { recursive: true })
+  writeFileSync(file, text)
+}
+
+/**
+ * Writes one function for load.cjs to call. A module in it runs only when it is imported, as in a clone.
+ * @returns the bundled files
+ */
+export async function bundleHostCode(root: string): Promise<readonly string[]> {
+  const programs = entryPoints.map((source) => ({ source, name: basename(source, '.ts') }))
+  const imports = programs.map(({ source, name }) => `if (programName === '${name}') await import('./${source}')`)
+  const { text, inputs } = await bundle({
+    stdin: { contents: imports.join('\n'), resolveDir: checkout },
     bundle: true,
-    splitting: true,
+    // CommonJS has no top-level await.
     format: 'esm',
+    define: { 'import.meta': 'importMeta' },
     platform: 'node',
-    target: 'node24',
     external: [nativeModule, '#test/*'],
-    plugins: [omitUnused],
-    // CommonJS libraries require Node's modules.
-    banner: { js: "const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);" },
+    plugins: [replaceModules],
   })
+  // Every process reads the whole file. Names and short lines are kept for stack traces.
+  const { code } = await transform(text, { minifyWhitespace: true, lineLimit: 200, legalComments: 'none' })
+  const script = `(async (require, importMeta, programName) => { 'use strict';\n${code}})`
+  // Two levels below the root, like world/host/checkout.ts.
+  const folder = join(root, 'dist/host')
+  const file = `bundle-${hash('sha256', script).slice(0, 16)}.js`
+  write(join(folder, file), script)
+  cpSync(join(checkout, 'packaging/load.cjs'), join(folder, 'load.cjs'))
+  for (const { name } of programs) write(join(folder, `${name}.cjs`), `require('./load.cjs')('${file}', __filename)\n`)
+  writeFileSync(join(root, 'firedrill'), "#!/usr/bin/env node\nrequire('./dist/host/main.cjs')\n", { mode: 0o755 })
+  return inputs
 }
 
+/** @returns the bundled files */
 export async function bundleBrowserCode(root: string): Promise<readonly string[]> {
-  const bundles = browserEntries.map((entry) =>
-    write({ ...browserOptions, entryPoints: [entry], outfile: join(root, bundledFile(entry)) }),
-  )
+  const bundles = browserEntries.map(async (entry) => {
+    const { text, inputs } = await bundle({ ...browserOptions, entryPoints: [entry] })
+    write(join(root, bundledFile(entry)), text)
+    return inputs
+  })
   return (await Promise.all(bundles)).flat()
 }

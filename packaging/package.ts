@@ -38,7 +38,6 @@ export async function stagePackage(folder: string): Promise<readonly string[]> {
   const filter = (path: string): boolean => !omitted.test(relative(checkout, path))
   for (const path of globSync([...imageSources, ...data], { cwd: checkout }))
     cpSync(join(checkout, path), join(folder, path), { recursive: true, filter })
-  cpSync(join(checkout, 'packaging/firedrill.cjs'), join(folder, 'firedrill'))
   const inputs = (await Promise.all([bundleHostCode(folder), bundleBrowserCode(folder)])).flat()
   writeFileSync(join(folder, 'THIRD-PARTY-LICENSES.txt'), licensesOf(inputs))
   const { name, version, description, license, engines, repository } = readManifest('.')

@@ -24,7 +24,7 @@ after(() => rmSync(home, { recursive: true }))
 const read = (root: string, file: string): string => readFileSync(join(root, file), 'utf8')
 
 async function firedrill(exitCode: number, line: string, cwd = home): Promise<string> {
-  const environment = { ...process.env, HOME: cwd, XDG_CACHE_HOME: 'relative', NODE_COMPILE_CACHE: undefined }
+  const environment = { ...process.env, HOME: cwd, XDG_CACHE_HOME: 'relative' }
   const argv = [process.execPath, join(installed, 'firedrill'), ...line.split(' ')] as const
   const result = await runProcess(argv, { cwd, environment })
   assert.equal(result.exitCode, exitCode, result.stderr)
@@ -35,7 +35,7 @@ void test('the package works in any folder, with the paths that the documentatio
   assert.doesNotMatch(await firedrill(0, '--help'), /\.\/firedrill/)
   await firedrill(0, 'init')
   await firedrill(0, 'validate gamedays region-loss runbooks/region-loss.yaml --topology topologies/standard.yaml')
-  await firedrill(0, 'run examples/game-days/aws-rds.yaml --topology examples/game-days/topology.yaml --dry-run')
+  await firedrill(0, 'run examples/lose-the-primary.yaml --dry-run')
   assert.match(await firedrill(3, 'test'), /not available in an installed package/)
 })
 
@@ -68,7 +68,7 @@ void test('the package builds the same images as the clone', () => {
 })
 
 void test('no bundled module finds files or libraries relative to its own source', () => {
-  const own = new Set(bundled.filter((file) => !/^(node_modules\/|omitted:)/.test(file)))
+  const own = new Set(bundled.filter((file) => !/^(node_modules\/|replaced:|<stdin>)/.test(file)))
   const relative = [...own].filter((file) => /import\.meta|createRequire/.test(read(checkout, file)))
   // These three are written for both layouts.
   assert.deepEqual(relative.toSorted(), ['cli/agent-process.ts', 'harness/report/bundle.ts', 'world/host/checkout.ts'])

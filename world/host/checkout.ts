@@ -12,7 +12,7 @@ import { findEndpoint } from '../docker/docker-endpoint.ts'
 /** The root folder: a clone, or an installed package, which may be read-only. */
 export const checkout = resolve(import.meta.dirname, '..', '..')
 /** True in an installed package, which runs a bundle (packaging/). A clone runs the TypeScript sources. */
-export const isInstalled = import.meta.filename.endsWith('.mjs')
+export const isInstalled = import.meta.filename.endsWith('.cjs')
 
 export const stateFolder = writableFolder('XDG_STATE_HOME', '.local/state')
 export const worldsFolder = join(stateFolder, 'worlds')
@@ -47,7 +47,7 @@ export type EntryPoint = (typeof entryPoints)[number]
 
 /** Returns the absolute path that Node can execute. */
 export function entryPoint(source: EntryPoint): string {
-  return join(checkout, isInstalled ? `dist/host/${basename(source, '.ts')}.mjs` : source)
+  return join(checkout, isInstalled ? `dist/host/${basename(source, '.ts')}.cjs` : source)
 }
 
 /**
