@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ConcurrencyLimiter } from './concurrency-limiter.ts'
+import { writeLimits } from './region-app.ts'
 
 test('a released slot goes to the oldest waiter', async () => {
   const limiter = new ConcurrencyLimiter({ maxConcurrent: 1, burst: 1, growMs: 1, maxQueued: 2 })
@@ -58,4 +59,14 @@ test('writes up to the recent peak are admitted immediately', async () => {
   assert.ok((await all()) >= 39)
   for (let left = 4; left > 0; left -= 1) limiter.leave()
   assert.ok((await all()) < 19)
+})
+
+test("a switchover's backlog opens few connections while it waits 0.5 s for the first commit", async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  const limiter = new ConcurrencyLimiter(writeLimits)
+  const refusals = Promise.all(Array.from({ length: 50 }, () => limiter.enter(1000)))
+  for (let ms = 0; ms < 500; ms += 1) t.mock.timers.tick(1)
+  limiter.rejectQueued('the test has ended')
+  const admitted = (await refusals).filter((refusal) => refusal === null).length
+  assert.ok(admitted <= 1.5 * writeLimits.burst, `${admitted} writes were admitted`)
 })

@@ -23,8 +23,11 @@ export interface ReadResponse {
   readonly maxAgeS: number
 }
 
-/** At about 90 ms per commit, 40 slots sustain 400 writes/s, or absorb a 0.8 s stall at 50 writes/s. */
-const writeLimits = { maxConcurrent: 40, burst: 12, growMs: 20, maxQueued: 200 }
+/**
+ * At about 90 ms per commit, 12 slots sustain 130 writes/s and 40 slots 400. Each further slot makes the app open a
+ * database connection, which costs as much CPU as several writes. Faster growth therefore slows a backlog down.
+ */
+export const writeLimits = { maxConcurrent: 40, burst: 12, growMs: 100, maxQueued: 200 }
 /** Maximum queueing time, long enough to absorb a load spike or a brief link stall. */
 const queueMs = 1000
 const readTimeoutMs = 1000

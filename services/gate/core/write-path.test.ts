@@ -54,8 +54,8 @@ function setUp(answers: WriteAttempt[], isReady = true) {
     path,
     world,
     wake,
-    pass: async () =>
-      (await runProcedure(path.pass('a-write', 0), commands as CommandHandlers<GateCommands<string>>)).status,
+    pass: async (holdMs = 0) =>
+      (await runProcedure(path.pass('a-write', holdMs), commands as CommandHandlers<GateCommands<string>>)).status,
   }
 }
 
@@ -86,6 +86,17 @@ test('a region that was not ready recently rejects writes without waiting', asyn
   const { pass, world } = setUp([untouched], false)
   assert.equal(await pass(), 503)
   assert.equal(world.tries, 1)
+})
+
+test('forwarded writes that wait for the promotion share their polls of Postgres', async (t) => {
+  t.mock.method(performance, 'now', () => 0)
+  const { pass, wake, world } = setUp([], false)
+  const statuses = Promise.all(Array.from({ length: 30 }, () => pass(1000)))
+  await new Promise(setImmediate)
+  world.isReady = true
+  wake()
+  assert.deepEqual(new Set(await statuses), new Set([201]))
+  assert.equal(world.looks, 1)
 })
 
 test('a drain is cleared when a later epoch supersedes it', () => {

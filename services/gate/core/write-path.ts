@@ -58,6 +58,7 @@ export class WritePath<Write> {
   #drain: Drain | null = null
   #movedUntilMs = 0
   #lastReadyMs = Number.NEGATIVE_INFINITY
+  #nextPollMs = Number.NEGATIVE_INFINITY
 
   constructor(facts: WritePathContext<Write>) {
     this.#facts = facts
@@ -129,7 +130,11 @@ export class WritePath<Write> {
     const mayGo = (): boolean => this.route().kind === 'open' && (isReady() || isPromoted())
     // Send writes right after the promotion. Waiting inside Postgres, they commit as soon as the quorum forms.
     while (!mayGo() && nowMs() < endMs) {
-      yield* poll()
+      // If every waiting write polled, the gate and Postgres would be busy throughout the promotion.
+      if (nowMs() >= this.#nextPollMs) {
+        this.#nextPollMs = nowMs() + pollIntervalMs
+        yield* poll()
+      }
       yield* this.#io('until', mayGo, Math.min(pollIntervalMs, endMs - nowMs()))
     }
     const route = this.route()
