@@ -1,7 +1,7 @@
 // Supervises the Postgres process. Always starts it as a standby, and reports state changes immediately.
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { rm, writeFile } from 'node:fs/promises'
+import { readFile, rm, writeFile } from 'node:fs/promises'
 import { type ConnectionTarget, Session } from '#services/shared/clients/postgres.ts'
 import type { Log } from '#runtime/log.ts'
 import { pause, pollFor } from '#runtime/wait.ts'
@@ -20,6 +20,12 @@ export function postgresAccount(): Account {
 /** Access over the Unix socket. */
 export function localTarget({ port }: Cluster, applicationName: string): ConnectionTarget {
   return { host: paths.sockets, port, user: 'agent', database: 'firedrill', connectTimeoutMs: 2000, applicationName }
+}
+
+/** Reads the server's status first, as pg_ctl does. Each rejected connection forks a backend, which slows recovery. */
+async function openIfReady(cluster: Cluster): Promise<Session | null> {
+  const status = await readFile(`${cluster.data}/postmaster.pid`, 'utf8')
+  return /^ready *$/m.test(status) ? Session.open(localTarget(cluster, 'agent')) : null
 }
 
 /**
@@ -107,13 +113,12 @@ export class PostgresServer {
       if (shouldGiveUp())
         throw new Error('Postgres cannot reach consistency: its source no longer has the required WAL')
       if (this.#child === null) throw new Error('Postgres exited during startup; see its log for the cause')
-      try {
-        const session = await Session.open(localTarget(this.#cluster, 'agent'))
+      const session = await openIfReady(this.#cluster).catch(() => null)
+      if (session !== null) {
         if (this.#child !== null) this.#become('up')
         return session
-      } catch {
-        await pause(20)
       }
+      await pause(20)
     }
   }
 

@@ -9,9 +9,11 @@ sockets=$(mktemp -d)
   --builtin-locale=C.UTF-8 --locale=C.UTF-8 --data-checksums --wal-segsize=1 --no-sync --no-instructions
 # Keep the settings outside the data directory, so that pg_rewind and base backups cannot overwrite them.
 : > "$template/postgresql.conf"
+# Keep no old WAL, because pg_rewind would copy it across the WAN.
 "$bin/pg_ctl" --pgdata="$template" --wait --silent \
   --options="--config-file=/etc/firedrill/postgresql.conf -c data_directory=$template -c hba_file=$template/pg_hba.conf \
-    -c ident_file=$template/pg_ident.conf -c listen_addresses= -c unix_socket_directories=$sockets -c fsync=off" start
+    -c ident_file=$template/pg_ident.conf -c listen_addresses= -c unix_socket_directories=$sockets -c fsync=off \
+    -c wal_keep_size=0 -c wal_recycle=off" start
 "$bin/psql" --host="$sockets" --username=agent --dbname=postgres --quiet --set=ON_ERROR_STOP=1 \
   --file=/etc/firedrill/schema.sql
 "$bin/pg_ctl" --pgdata="$template" --wait --silent --mode=fast stop

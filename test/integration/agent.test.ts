@@ -71,6 +71,7 @@ void test('rule 1: after a promise, a node receives no WAL and confirms no commi
   )
   const fromA = await promiseWithPosition(a, epoch)
   assert.equal((await a.status()).state, 'standby')
+  assert.doesNotMatch(await a.log(), /the database system is (starting up|not yet accepting)/, 'a backend was wasted')
   assert.doesNotMatch(await waiting, /INSERT/)
   assert.ok(fromB.position !== null)
   assert.ok(lsnToBigInt(fromA.position.lsn) > lsnToBigInt(fromB.position.lsn))
