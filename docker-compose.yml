@@ -306,7 +306,7 @@ services:
   app-a:
     <<: *container
     image: 'firedrill-services:latest'
-    cpu_shares: 2048
+    cpu_shares: 8192
     command: [ node, '--max-semi-space-size=4', services/shop/main.ts ]
     environment:
       <<: [ *settings, *node-tuning, *nets, *clock ]
@@ -424,7 +424,7 @@ services:
   app-b:
     <<: *container
     image: 'firedrill-services:latest'
-    cpu_shares: 2048
+    cpu_shares: 8192
     command: [ node, '--max-semi-space-size=4', services/shop/main.ts ]
     environment:
       <<: [ *settings, *node-tuning, *nets, *clock ]
@@ -542,7 +542,7 @@ services:
   app-c:
     <<: *container
     image: 'firedrill-services:latest'
-    cpu_shares: 2048
+    cpu_shares: 8192
     command: [ node, '--max-semi-space-size=4', services/shop/main.ts ]
     environment:
       <<: [ *settings, *node-tuning, *nets, *clock ]

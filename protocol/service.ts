@@ -105,6 +105,8 @@ export interface Service extends Target {
   readonly hasVolume?: boolean
   /** Set if its region can be the primary, and elect one, without it. */
   readonly isAuxiliary?: true
+  /** Set if a restarted region waits longest for it. It must have a low priority, which it keeps while it starts. */
+  readonly isSlowToStart?: true
   /** Set if it answers GET /clock on the control port, which verifies a pause independently of Docker. */
   readonly hasControlApi?: true
   readonly clock?: SkewableClock | undefined

@@ -85,7 +85,7 @@ void test('the priority is restored after a failed start, and by repeating an in
 const db = { site: plainTopology.home, service: 'db1' }
 const pod = { ...db, service: 'pod-db1' }
 
-/** A foreign container with its pod. They have no `update`, so changing their CPU shares throws. */
+/** A foreign container with its pod. */
 function podWorld(
   states: Record<string, string>,
   podExitCode = 0,
@@ -125,6 +125,7 @@ function podWorld(
         }
       },
       start: async () => change('start', id, 'running'),
+      update: async ({ CpuShares }: { CpuShares: number }) => calls.push(`${CpuShares === spareCpuShares ? 'spare' : 'normal'} ${id}`),
       stop: async () => change('stop', id, 'exited'),
       kill: async () => {
         if (states[id] !== 'running') throw Object.assign(new Error('not running'), { statusCode: 409 })
@@ -147,6 +148,16 @@ function podWorld(
   })
   return { world, calls }
 }
+
+void test('Kafka starts first and at its own priority, unless clients wait for the other containers', async () => {
+  const callsOf = async (priority: 'spare' | 'normal'): Promise<readonly string[]> => {
+    const { world, calls } = podWorld({ gate: 'exited', kafka: 'exited' }, 0, referenceTopology.parse({}), a)
+    await world.start([gate, { ...gate, service: 'kafka' }], priority)
+    return calls.filter((call) => !call.startsWith('normal'))
+  }
+  assert.deepEqual(await callsOf('spare'), ['start kafka', 'spare gate', 'start gate'])
+  assert.deepEqual(await callsOf('normal'), ['start gate', 'start kafka'])
+})
 
 void test('a container starts only after its pod has routes', async () => {
   const { world, calls } = podWorld({ db1: 'exited', 'pod-db1': 'exited' })

@@ -194,20 +194,22 @@ export class DockerWorld implements RunningWorld {
   }
 
   private async startInOrder(services: readonly Service[], priority: StartPriority): Promise<void> {
-    const booting: Service[] = []
+    const booting = new Set<Service>()
+    // Unless clients wait for the others, slow starters go first, so that their timers run while the others use the CPU.
+    const early = new Set(services.filter(({ isSlowToStart }) => isSlowToStart && priority === 'spare'))
     try {
       // One at a time: the work of dockerd and of the checks cannot be given a lower priority.
-      for (const service of services) {
+      for (const service of new Set([...early, ...services])) {
         const { Running, Restarting } = await this.stateOf(service)
         if (Running && !Restarting) continue
         // Docker's restart policy may wait up to a minute before its next attempt.
         if (Restarting) await this.stop([service])
-        if (priority === 'spare') await this.setPriority(service, 'spare')
+        if (priority === 'spare' && !early.has(service)) await this.setPriority(service, 'spare')
         await this.launch(service)
-        booting.push(service)
+        booting.add(service)
       }
       const deadlineMs = performance.now() + listenTimeoutMs
-      for (const service of booting) {
+      for (const service of services.filter((each) => booting.has(each))) {
         await this.untilListening(service, deadlineMs)
         await this.setPriority(service, 'normal')
       }

@@ -21,25 +21,26 @@ export interface ReferenceService extends SiteService {
 /** A delay in these would be measured as network latency or detected as a failure. */
 const critical = cpuShares.client
 const { serving } = cpuShares
+/** Every write passes through the single thread of one gate and one app. With less, they cannot clear a switchover's backlog. */
+const writePath = 2 * critical
 /** No client waits for these. */
 const background = 512
 
-type HostFacts = Pick<Service, 'isAuxiliary' | 'hasControlApi'>
+type HostFacts = Pick<Service, 'isAuxiliary' | 'isSlowToStart' | 'hasControlApi'>
 
-/** In start order; Kafka takes longest. A host without `role` has the role of its region. */
+/** In start order. A host without `role` has the role of its region. */
 export const hosts: Readonly<Record<Host, HostFacts & { port: number; cpuShares: number; role?: FailoverRole }>> = {
   etcd: { port: servicePorts.etcd, cpuShares: critical, role: 'quorum-member' },
   // Critical for the agent, which runs Postgres and bulk copies at a lower priority inside the container.
   postgres: { port: ports.control, cpuShares: critical, hasControlApi: true },
   controller: { port: ports.control, cpuShares: critical, role: 'arbiter', hasControlApi: true },
   redis: { port: servicePorts.redis, cpuShares: serving, isAuxiliary: true },
-  app: { port: ports.app, cpuShares: serving },
-  // Every write passes through one gate's single thread. With less, it cannot clear the backlog that a switchover leaves.
-  gate: { port: ports.control, cpuShares: 2 * critical, hasControlApi: true },
+  app: { port: ports.app, cpuShares: writePath },
+  gate: { port: ports.control, cpuShares: writePath, hasControlApi: true },
   bridge: { port: ports.control, cpuShares: background, hasControlApi: true, isAuxiliary: true },
   objects: { port: ports.control, cpuShares: serving / 2, hasControlApi: true, isAuxiliary: true },
   client: { port: ports.control, cpuShares: critical, role: 'client' },
-  kafka: { port: servicePorts.kafka, cpuShares: background, isAuxiliary: true },
+  kafka: { port: servicePorts.kafka, cpuShares: background, isAuxiliary: true, isSlowToStart: true },
 }
 
 /** `postgres` is the agent. Bridges and object stores are not timed, because they run at low priority by design. */
