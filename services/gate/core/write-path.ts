@@ -135,7 +135,7 @@ export class WritePath<Write> {
         this.#nextPollMs = nowMs() + pollIntervalMs
         yield* poll()
       }
-      yield* this.#io('until', mayGo, Math.min(pollIntervalMs, endMs - nowMs()))
+      yield* this.#io('until', mayGo, Math.min(pollIntervalMs, Math.ceil(endMs - nowMs())))
     }
     const route = this.route()
     if (route.kind !== 'open')
