@@ -125,7 +125,8 @@ function podWorld(
         }
       },
       start: async () => change('start', id, 'running'),
-      update: async ({ CpuShares }: { CpuShares: number }) => calls.push(`${CpuShares === spareCpuShares ? 'spare' : 'normal'} ${id}`),
+      update: async ({ CpuShares }: { CpuShares: number }) =>
+        calls.push(`${CpuShares === spareCpuShares ? 'spare' : 'normal'} ${id}`),
       stop: async () => change('stop', id, 'exited'),
       kill: async () => {
         if (states[id] !== 'running') throw Object.assign(new Error('not running'), { statusCode: 409 })
@@ -149,7 +150,7 @@ function podWorld(
   return { world, calls }
 }
 
-void test('Kafka starts first and at its own priority, unless clients wait for the other containers', async () => {
+void test('containers start together and Kafka keeps its priority, unless clients wait for them', async () => {
   const callsOf = async (priority: 'spare' | 'normal'): Promise<readonly string[]> => {
     const { world, calls } = podWorld({ gate: 'exited', kafka: 'exited' }, 0, referenceTopology.parse({}), a)
     await world.start([gate, { ...gate, service: 'kafka' }], priority)

@@ -195,19 +195,23 @@ export class DockerWorld implements RunningWorld {
 
   private async startInOrder(services: readonly Service[], priority: StartPriority): Promise<void> {
     const booting = new Set<Service>()
-    // Unless clients wait for the others, slow starters go first, so that their timers run while the others use the CPU.
-    const early = new Set(services.filter(({ isSlowToStart }) => isSlowToStart && priority === 'spare'))
+    const launchIfStopped = async (service: Service): Promise<void> => {
+      const { Running, Restarting } = await this.stateOf(service)
+      if (Running && !Restarting) return
+      // Docker's restart policy may wait up to a minute before its next attempt.
+      if (Restarting) await this.stop([service])
+      if (priority === 'spare' && !service.isSlowToStart) await this.setPriority(service, 'spare')
+      await this.launch(service)
+      booting.add(service)
+    }
+    // Containers with a low priority can start together. A user's containers may depend on their order.
+    const together = services.filter(
+      ({ cpuShares, sharesNetworkWith }) =>
+        priority === 'spare' && cpuShares !== undefined && sharesNetworkWith === undefined,
+    )
     try {
-      // One at a time: the work of dockerd and of the checks cannot be given a lower priority.
-      for (const service of new Set([...early, ...services])) {
-        const { Running, Restarting } = await this.stateOf(service)
-        if (Running && !Restarting) continue
-        // Docker's restart policy may wait up to a minute before its next attempt.
-        if (Restarting) await this.stop([service])
-        if (priority === 'spare' && !early.has(service)) await this.setPriority(service, 'spare')
-        await this.launch(service)
-        booting.add(service)
-      }
+      await settleAllOrThrow(together.map(launchIfStopped))
+      for (const service of services) if (!together.includes(service)) await launchIfStopped(service)
       const deadlineMs = performance.now() + listenTimeoutMs
       for (const service of services.filter((each) => booting.has(each))) {
         await this.untilListening(service, deadlineMs)
