@@ -194,20 +194,26 @@ export class DockerWorld implements RunningWorld {
   }
 
   private async startInOrder(services: readonly Service[], priority: StartPriority): Promise<void> {
-    const booting: Service[] = []
+    const booting = new Set<Service>()
+    const launchIfStopped = async (service: Service): Promise<void> => {
+      const { Running, Restarting } = await this.stateOf(service)
+      if (Running && !Restarting) return
+      // Docker's restart policy may wait up to a minute before its next attempt.
+      if (Restarting) await this.stop([service])
+      if (priority === 'spare' && !service.isSlowToStart) await this.setPriority(service, 'spare')
+      await this.launch(service)
+      booting.add(service)
+    }
+    // Containers with a low priority can start together. A user's containers may depend on their order.
+    const together = services.filter(
+      ({ cpuShares, sharesNetworkWith }) =>
+        priority === 'spare' && cpuShares !== undefined && sharesNetworkWith === undefined,
+    )
     try {
-      // One at a time: the work of dockerd and of the checks cannot be given a lower priority.
-      for (const service of services) {
-        const { Running, Restarting } = await this.stateOf(service)
-        if (Running && !Restarting) continue
-        // Docker's restart policy may wait up to a minute before its next attempt.
-        if (Restarting) await this.stop([service])
-        if (priority === 'spare') await this.setPriority(service, 'spare')
-        await this.launch(service)
-        booting.push(service)
-      }
+      await settleAllOrThrow(together.map(launchIfStopped))
+      for (const service of services) if (!together.includes(service)) await launchIfStopped(service)
       const deadlineMs = performance.now() + listenTimeoutMs
-      for (const service of booting) {
+      for (const service of services.filter((each) => booting.has(each))) {
         await this.untilListening(service, deadlineMs)
         await this.setPriority(service, 'normal')
       }
