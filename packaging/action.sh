@@ -7,13 +7,13 @@ results=$(mktemp -d "$RUNNER_TEMP/firedrill-XXXXXXXX")
 world=$(basename "$results" | tr '[:upper:]' '[:lower:]')
 printf 'results=%s\nworld=%s\n' "$results" "$world" >>"$GITHUB_OUTPUT"
 
-arguments=()
+argv=()
 while read -r line; do
-  [ -z "$line" ] || arguments+=("$line")
+  [ -z "$line" ] || argv+=("$line")
 done <<<"$ARGUMENTS"
 
 status=0
-"$GITHUB_ACTION_PATH/firedrill" run "${arguments[@]}" --yes --no-dashboard \
+"$GITHUB_ACTION_PATH/firedrill" run "${argv[@]}" --yes --no-dashboard \
   --world "$world" --out "$results" --junit "$results/junit.xml" </dev/null || status=$?
 
 # An experiment's report summarizes its drills.

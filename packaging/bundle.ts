@@ -53,12 +53,16 @@ export async function bundleHostCode(root: string): Promise<readonly string[]> {
     format: 'esm',
     define: { 'import.meta': 'importMeta' },
     platform: 'node',
+    // Libraries name their errors after their classes.
+    keepNames: true,
     external: [nativeModule, '#test/*'],
     plugins: [replaceModules],
   })
   // Every process reads the whole file. Names and short lines are kept for stack traces.
   const { code } = await transform(text, { minifyWhitespace: true, lineLimit: 200, legalComments: 'none' })
-  const script = `(async (require, importMeta, programName) => { 'use strict';\n${code}})`
+  // esbuild leaves non-ASCII characters in regular expressions, which would double the text's size in memory.
+  const ascii = code.replaceAll(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`)
+  const script = `(async (require, importMeta, programName) => { 'use strict';\n${ascii}})`
   // Two levels below the root, like world/host/checkout.ts.
   const folder = join(root, 'dist/host')
   const file = `bundle-${hash('sha256', script).slice(0, 16)}.js`
