@@ -10,6 +10,7 @@ import {
   rmSync,
   statSync,
   symlinkSync,
+  writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -63,6 +64,12 @@ void test('compiled code is cached only where no other user can replace it', asy
   chmodSync(shared, 0o777)
   await firedrill(0, 'validate --schema', shared)
   assert.equal(existsSync(join(shared, cache)), false)
+})
+
+void test('a program that waits forever does not exit with success', async () => {
+  writeFileSync(join(installed, 'dist/host/stalls.js'), '(() => new Promise(() => {}))')
+  const script = "require('./dist/host/load.cjs')('stalls.js', 'stalls.cjs')"
+  assert.equal((await runProcess([process.execPath, '--eval', script], { cwd: installed })).exitCode, 13)
 })
 
 void test('the package builds the same images as the clone', () => {
