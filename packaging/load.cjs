@@ -2,7 +2,7 @@
 // which is nearly all of a bundle, so this file saves V8's code when a command has finished.
 const { existsSync, mkdirSync, readFileSync, renameSync, statSync, writeFileSync } = require('node:fs')
 const { homedir } = require('node:os')
-const { basename, dirname, isAbsolute, join } = require('node:path')
+const path = require('node:path')
 const { constants, Script } = require('node:vm')
 
 if (Number.parseInt(process.versions.node) < 24) {
@@ -22,24 +22,24 @@ function attempt(work) {
 function findCacheFile(bundle) {
   // oxlint-disable-next-line node/no-process-env -- the configuration is in the bundle
   const stated = process.env.XDG_CACHE_HOME || ''
-  const caches = isAbsolute(stated) ? stated : join(homedir(), '.cache')
-  const { uid, mode } = statSync(existsSync(caches) ? caches : dirname(caches))
+  const caches = path.isAbsolute(stated) ? stated : path.join(homedir(), '.cache')
+  const { uid, mode } = statSync(existsSync(caches) ? caches : path.dirname(caches))
   // The cached code is run, so no other user may be able to replace it.
   if (uid !== process.getuid() || (mode & 0o022) !== 0) return undefined
-  return join(caches, 'firedrill/compile-cache', bundle, `command-${encodeURIComponent(process.argv[2])}`)
+  return path.join(caches, 'firedrill/compile-cache', bundle, `command-${encodeURIComponent(process.argv[2])}`)
 }
 
 function save(script, file) {
-  mkdirSync(dirname(file), { recursive: true, mode: 0o700 })
+  mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 })
   writeFileSync(`${file}.${process.pid}`, script.createCachedData())
   renameSync(`${file}.${process.pid}`, file)
 }
 
 /** @param bundle its file name, which contains its hash @param entry the path of the file that Node started */
 module.exports = function load(bundle, entry) {
-  const program = basename(entry, '.cjs')
+  const program = path.basename(entry, '.cjs')
   const cacheFile = program === 'main' ? attempt(() => findCacheFile(bundle)) : undefined
-  const filename = join(__dirname, bundle)
+  const filename = path.join(__dirname, bundle)
   const script = new Script(readFileSync(filename, 'utf8'), {
     filename,
     cachedData: attempt(() => readFileSync(cacheFile)),

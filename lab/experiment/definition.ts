@@ -1,6 +1,6 @@
 // The definition of an experiment: a YAML file, or its equivalent from the options of `run`.
 import { existsSync } from 'node:fs'
-import { dirname, join, parse, relative, resolve } from 'node:path'
+import { dirname, parse, relative, resolve } from 'node:path'
 import { z } from 'zod'
 import { type OptionFile, parseAndValidate, readOptionFile } from '#harness/runbook/option-file.ts'
 import { problemsOf } from '#harness/runbook/problems.ts'
