@@ -266,7 +266,7 @@ services:
     stop_grace_period: '5s'
     mem_limit: '2048m'
     image: 'firedrill-postgres:latest'
-    cpu_shares: 4096
+    cpu_shares: 8192
     shm_size: '128m'
     cap_add: [ CHOWN, DAC_OVERRIDE, FOWNER, KILL, NET_ADMIN, SETGID, SETUID ]
     sysctls: *wal-sysctls
@@ -306,7 +306,7 @@ services:
   app-a:
     <<: *container
     image: 'firedrill-services:latest'
-    cpu_shares: 8192
+    cpu_shares: 4096
     command: [ node, '--max-semi-space-size=4', services/shop/main.ts ]
     environment:
       <<: [ *settings, *node-tuning, *nets, *clock ]
@@ -384,7 +384,7 @@ services:
     stop_grace_period: '5s'
     mem_limit: '2048m'
     image: 'firedrill-postgres:latest'
-    cpu_shares: 4096
+    cpu_shares: 8192
     shm_size: '128m'
     cap_add: [ CHOWN, DAC_OVERRIDE, FOWNER, KILL, NET_ADMIN, SETGID, SETUID ]
     sysctls: *wal-sysctls
@@ -424,7 +424,7 @@ services:
   app-b:
     <<: *container
     image: 'firedrill-services:latest'
-    cpu_shares: 8192
+    cpu_shares: 4096
     command: [ node, '--max-semi-space-size=4', services/shop/main.ts ]
     environment:
       <<: [ *settings, *node-tuning, *nets, *clock ]
@@ -502,7 +502,7 @@ services:
     stop_grace_period: '5s'
     mem_limit: '2048m'
     image: 'firedrill-postgres:latest'
-    cpu_shares: 4096
+    cpu_shares: 8192
     shm_size: '128m'
     cap_add: [ CHOWN, DAC_OVERRIDE, FOWNER, KILL, NET_ADMIN, SETGID, SETUID ]
     sysctls: *wal-sysctls
@@ -542,7 +542,7 @@ services:
   app-c:
     <<: *container
     image: 'firedrill-services:latest'
-    cpu_shares: 8192
+    cpu_shares: 4096
     command: [ node, '--max-semi-space-size=4', services/shop/main.ts ]
     environment:
       <<: [ *settings, *node-tuning, *nets, *clock ]

@@ -21,8 +21,8 @@ export interface ReferenceService extends SiteService {
 /** A delay in these would be measured as network latency or detected as a failure. */
 const critical = cpuShares.client
 const { serving } = cpuShares
-/** Every write passes through the single thread of one gate and one app. With less, they cannot clear a switchover's backlog. */
-const writePath = 2 * critical
+/** With less, a new primary's gate and Postgres cannot clear the backlog that a switchover leaves. */
+const bottleneck = 2 * critical
 /** No client waits for these. */
 const background = 512
 
@@ -31,12 +31,12 @@ type HostFacts = Pick<Service, 'isAuxiliary' | 'isSlowToStart' | 'hasControlApi'
 /** In start order. A host without `role` has the role of its region. */
 export const hosts: Readonly<Record<Host, HostFacts & { port: number; cpuShares: number; role?: FailoverRole }>> = {
   etcd: { port: servicePorts.etcd, cpuShares: critical, role: 'quorum-member' },
-  // Critical for the agent, which runs Postgres and bulk copies at a lower priority inside the container.
-  postgres: { port: ports.control, cpuShares: critical, hasControlApi: true },
+  // Inside the container, the agent runs Postgres and bulk copies at a lower priority than its own.
+  postgres: { port: ports.control, cpuShares: bottleneck, hasControlApi: true },
   controller: { port: ports.control, cpuShares: critical, role: 'arbiter', hasControlApi: true },
   redis: { port: servicePorts.redis, cpuShares: serving, isAuxiliary: true },
-  app: { port: ports.app, cpuShares: writePath },
-  gate: { port: ports.control, cpuShares: writePath, hasControlApi: true },
+  app: { port: ports.app, cpuShares: critical },
+  gate: { port: ports.control, cpuShares: bottleneck, hasControlApi: true },
   bridge: { port: ports.control, cpuShares: background, hasControlApi: true, isAuxiliary: true },
   objects: { port: ports.control, cpuShares: serving / 2, hasControlApi: true, isAuxiliary: true },
   client: { port: ports.control, cpuShares: critical, role: 'client' },
