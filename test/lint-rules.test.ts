@@ -43,7 +43,7 @@ const forbidden: readonly (readonly [string, string, string?])[] = [
   ['orchestrator/controller/core', "import '#orchestrator/controller/calls.ts'"],
   ['orchestrator/controller/core', "import '../../calls.ts'"],
   ['services/bridge/core', "import '../../copier.ts'"],
-  ['stacks/reference/simulation', "import '#orchestrator/agent/node.ts'"],
+  ['test/simulate', "import '#orchestrator/agent/node.ts'"],
   ['testbed', "import '#services/gate/app.ts'"],
   ...['world', 'chaos', 'harness', 'harness/drill', 'harness/workloads'].flatMap((folder) =>
     ['#stacks/compose/stack.ts', '../../stacks/reference/stack.ts', '#services/shared/reference/epoch.ts'].map(

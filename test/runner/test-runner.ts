@@ -126,9 +126,9 @@ async function* eventsOf(
   for (const [name, count] of totals) yield diagnostic(`${name} ${count}`)
 }
 
-/** Batches by top-level folder, except that the large harness/ and stacks/ are split by area. */
+/** Batches by top-level folder, except that the large harness/ and stacks/ are split by area, and the simulator runs apart. */
 function batchOf(file: string): string {
-  const [folder = ''] = /^(?:harness\/|stacks\/(?:reference\/)?)?[^/]+/.exec(dirname(file)) ?? []
+  const [folder = ''] = /^test\/simulate|^(?:harness\/|stacks\/(?:reference\/)?)?[^/]+/.exec(dirname(file)) ?? []
   return folder.replaceAll('/', '-')
 }
 

@@ -2,12 +2,12 @@
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import type { generateSchedule } from '#stacks/reference/simulation/generate-schedule.ts'
-import type { Schedule } from '#stacks/reference/simulation/schedule.ts'
-import type { runSchedule, ScheduleOutcome } from '#stacks/reference/simulation/run.ts'
-import { type FailingSeed, searchInWorker, type SearchOptions } from '#stacks/reference/simulation/search.ts'
-import { withMutatedCopy } from '#stacks/reference/simulation/mutations/copy.ts'
-import type { Mutation } from '#stacks/reference/simulation/mutations/mutation.ts'
+import type { generateSchedule } from './generate-schedule.ts'
+import type { Schedule } from './schedule.ts'
+import type { runSchedule, ScheduleOutcome } from './run.ts'
+import { type FailingSeed, searchInWorker, type SearchOptions } from './search.ts'
+import { withMutatedCopy } from './mutations/copy.ts'
+import type { Mutation } from './mutations/mutation.ts'
 
 export interface MutationSearchResult {
   readonly mutation: Mutation
@@ -48,7 +48,7 @@ async function searchCopy(
   workers: number,
   signal?: AbortSignal,
 ): Promise<FailingSeed | null> {
-  const script = pathToFileURL(join(folder, 'stacks/reference/simulation/search.ts'))
+  const script = pathToFileURL(join(folder, 'test/simulate/search.ts'))
   const options: SearchOptions = { ...scheduleOptions, firstSeed, schedules: maxSchedules, maxViolations: 1 }
   const firstFound = new Int32Array(new SharedArrayBuffer(4 * workers)).fill(maxSchedules)
   const shares = Array.from({ length: workers }, (_, offset) => ({ options, offset, stride: workers, firstFound }))
@@ -67,7 +67,7 @@ export async function replayMutated(
 ): Promise<ScheduleOutcome> {
   return await withMutatedCopy(mutation, async (folder) => {
     const load = async (file: string): Promise<unknown> =>
-      await import(pathToFileURL(join(folder, 'stacks/reference/simulation', file)).href)
+      await import(pathToFileURL(join(folder, 'test/simulate', file)).href)
     const generator = (await load('schedule.ts')) as { readonly generateSchedule: typeof generateSchedule }
     const running = (await load('run.ts')) as { readonly runSchedule: typeof runSchedule }
     const schedule = generator.generateSchedule(seed, mutation.scheduleOptions)

@@ -1,9 +1,9 @@
 // Mutation testing: removes one safety rule at a time from a copy of the code, and searches for an invariant violation.
 import { EnvironmentError } from '#runtime/errors.ts'
 import { type MutationSearchResult, replayMutated, searchMutation } from './hunt.ts'
-import { mutations } from '#stacks/reference/simulation/mutations/list.ts'
-import { filesOf, type Mutation } from '#stacks/reference/simulation/mutations/mutation.ts'
-import { invariants } from '#stacks/reference/simulation/violation.ts'
+import { mutations } from './mutations/list.ts'
+import { filesOf, type Mutation } from './mutations/mutation.ts'
+import { invariants } from './violation.ts'
 import { createInterruptSignal, print, printNotice } from '#cli/shared.ts'
 import { printSchedule, printScheduleOutcome } from './transcript.ts'
 

@@ -1,6 +1,6 @@
-import type { Schedule } from '#stacks/reference/simulation/schedule.ts'
-import type { ScheduleOutcome } from '#stacks/reference/simulation/run.ts'
-import { invariants } from '#stacks/reference/simulation/violation.ts'
+import type { Schedule } from './schedule.ts'
+import type { ScheduleOutcome } from './run.ts'
+import { invariants } from './violation.ts'
 import { print } from '#cli/shared.ts'
 
 export function printSchedule({ faults, ...settings }: Schedule): void {

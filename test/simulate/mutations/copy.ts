@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { type Mutation, applyPatch } from './mutation.ts'
 
-export const root = fileURLToPath(new URL('../../../..', import.meta.url))
+export const root = fileURLToPath(new URL('../../..', import.meta.url))
 
 /** Includes `package.json`, so that subpath imports such as #protocol resolve inside the copy. */
 const parts = [
@@ -17,7 +17,7 @@ const parts = [
   'services/gate/core',
   'services/bridge/core',
   'services/objects/core',
-  'stacks/reference/simulation',
+  'test/simulate',
 ]
 
 /** @returns the patched files, by name */

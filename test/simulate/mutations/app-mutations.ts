@@ -3,7 +3,7 @@ import { type Mutation, quorumOfThree } from './mutation.ts'
 
 const async = { regionCount: 3, commit: 'async' } as const
 /** These mutations patch the app model to violate the contract in docs/how-to/bring-your-own-app.md. */
-const shop = 'stacks/reference/simulation/models/shop.ts'
+const shop = 'test/simulate/models/shop.ts'
 const beforeCommit = '    process.after(random.between(0, maxPauseMs), () => transaction.commit(ended))\n'
 
 export const appMutations: readonly Mutation[] = [
@@ -76,7 +76,7 @@ ${beforeCommit}`,
     breaks: "docs/explanation/safety.md, commit: async: a permit's time is monotonic",
     patches: [
       {
-        file: 'stacks/reference/simulation/clocks.ts',
+        file: 'test/simulate/clocks.ts',
         before: 'nowMs * this.rate(site)\n',
         after: 'nowMs * this.rate(site) + (this.#jumps[site] ?? 0)\n',
       },
@@ -123,7 +123,7 @@ ${beforeCommit}`,
     breaks: 'docs/explanation/safety.md, commit: async: only a confirmed fence counts',
     patches: [
       {
-        file: 'stacks/reference/simulation/models/fence-device.ts',
+        file: 'test/simulate/models/fence-device.ts',
         before: "if (kind === 'fence') this.#cut(region, epoch, network)\n      else this.clear(region, network)",
         after: "if (kind === 'unfence') this.clear(region, network)",
       },

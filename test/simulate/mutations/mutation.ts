@@ -31,7 +31,7 @@ export const decisionsFile = 'orchestrator/agent/core/decisions.ts'
 export const nodeStepsFile = 'orchestrator/agent/core/node-steps.ts'
 export const evidenceFile = 'orchestrator/controller/core/evidence.ts'
 
-/** The files that a mutation patches. Those under `stacks/reference/simulation/` model the environment rather than production code. */
+/** The files that a mutation patches. Those under `test/simulate/` model the environment rather than production code. */
 export function filesOf({ patches }: Mutation): readonly string[] {
   return [...new Set(patches.map((each) => each.file))]
 }

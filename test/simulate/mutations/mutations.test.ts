@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import { suite, test } from 'node:test'
 import { invariants } from '../violation.ts'
 import { patchedFiles, withMutatedCopy } from './copy.ts'
-import { searchMutation } from '#test/simulate/hunt.ts'
+import { searchMutation } from '../hunt.ts'
 import { mutations } from './list.ts'
 import { filesOf, type Mutation, applyPatch } from './mutation.ts'
 
@@ -32,9 +32,7 @@ suite('mutations', () => {
   })
 
   test('all except the environment mutations patch production code', () => {
-    const others = mutations.filter((each) =>
-      filesOf(each).some((file) => file.startsWith('stacks/reference/simulation/')),
-    )
+    const others = mutations.filter((each) => filesOf(each).some((file) => file.startsWith('test/simulate/')))
     assert.deepEqual(new Set(others.map((each) => each.name)), new Set(environmentMutations))
   })
 

@@ -52,7 +52,7 @@ export const promiseMutations: readonly Mutation[] = [
     breaks: 'docs/explanation/safety.md, step 3: a promise survives a restart',
     patches: [
       {
-        file: 'stacks/reference/simulation/models/disk.ts',
+        file: 'test/simulate/models/disk.ts',
         before: 'return this.#state',
         after: 'return { ...this.#state, promised: 0 }',
       },
