@@ -68,7 +68,7 @@ export async function replayMutated(
   return await withMutatedCopy(mutation, async (folder) => {
     const load = async (file: string): Promise<unknown> =>
       await import(pathToFileURL(join(folder, 'test/simulate', file)).href)
-    const generator = (await load('schedule.ts')) as { readonly generateSchedule: typeof generateSchedule }
+    const generator = (await load('generate-schedule.ts')) as { readonly generateSchedule: typeof generateSchedule }
     const running = (await load('run.ts')) as { readonly runSchedule: typeof runSchedule }
     const schedule = generator.generateSchedule(seed, mutation.scheduleOptions)
     onSchedule(schedule)

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import { suite, test } from 'node:test'
 import { invariants } from '../violation.ts'
 import { patchedFiles, withMutatedCopy } from './copy.ts'
-import { searchMutation } from '../hunt.ts'
+import { replayMutated, searchMutation } from '../hunt.ts'
 import { mutations } from './list.ts'
 import { filesOf, type Mutation, applyPatch } from './mutation.ts'
 
@@ -63,4 +63,14 @@ suite('mutations', () => {
       const { found, isNamed } = await searchMutation(mutation, maxSchedules, { workers: 1 })
       assert.ok(isNamed, `expected ${mutation.namedBy.join(' or ')}, but found ${JSON.stringify(found)}`)
     })
+
+  test('the seed that detects a mutation replays the violation', async () => {
+    const mutation = mutations.find(({ name }) => name === 'sets-shrink')
+    assert.ok(mutation)
+    const { found } = await searchMutation(mutation, maxSchedules, { workers: 1 })
+    assert.ok(found)
+    const ignore = (): void => undefined
+    const { violation } = await replayMutated(mutation, found.seed, ignore, ignore)
+    assert.deepEqual(violation, found.violation)
+  })
 })
