@@ -32,7 +32,7 @@ export function checkStoresAgree(
     const isPlausible = store !== 'postgres' && differing > 0 && differing <= gone.size * compared.length
     return isPlausible && each.orders.every((id) => gone.has(id))
   }
-  const states = agreement.map((each) => (isExplained(each) ? 'pass' : agreementOf(topology, each)))
+  const states = agreement.map((each) => agreementOf(topology, isExplained(each) ? { ...each, differing: 0 } : each))
   const absent = storesIn(topology, storeNames).filter((store) => agreement.every((each) => each.store !== store))
   if (absent.length > 0) states.push('unknown')
   const status = (['fail', 'unknown', 'pass'] as const).find((each) => states.includes(each)) ?? 'unknown'
