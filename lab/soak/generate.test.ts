@@ -89,3 +89,8 @@ void test('a stack without a profile is targeted by role, with its own limits', 
     [120_000, 2000],
   )
 })
+
+void test('a soak requires an RPO of zero only where the topology promises it', () => {
+  assert.equal(generateSoak(planOf({})).runbook.objectives.rpo, 0)
+  assert.equal(generateSoak(planOf({ commit: 'async' })).runbook.objectives.rpo, undefined)
+})

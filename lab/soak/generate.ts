@@ -8,7 +8,7 @@ import { EnvironmentError } from '#runtime/errors.ts'
 import type { GeneratedFault, StepInput } from '#protocol/fuzz.ts'
 import { scalesStandbys } from '#world/registry.ts'
 import { withRoleTarget } from '../fuzz/faults.ts'
-import { type CompleteProfile, fuzzProfileOf, generateFault, longRunHypothesis } from '../fuzz/profile.ts'
+import { type CompleteProfile, fuzzCriteria, fuzzProfileOf, generateFault, longRunHypothesis } from '../fuzz/profile.ts'
 import { renderRunbook } from '../fuzz/schedule.ts'
 
 export interface SoakPlan {
@@ -48,6 +48,7 @@ export function generateSoak(plan: SoakPlan): GeneratedSoak {
     title: `Soak of seed ${plan.seed}: ${formatExactMs(plan.mtbfMs)} between faults and ${formatExactMs(plan.mttrMs)} to heal, on average`,
     topology: plan.stated,
     load: { rate: `${plan.rate}/s`, reads: 0.3 },
+    objectives: fuzzCriteria(topology).objectives,
     'steady-state-hypothesis': longRunHypothesis(topology),
     method: generateMethod(plan),
   }

@@ -129,3 +129,15 @@ void test('only a safety check fails a soak, in any data set and even after an i
   )
   assert.deepEqual([both.verdict, both.violations], ['fail', ['stock: no split brain: planted']])
 })
+
+void test('a soak whose data could not be read back does not pass, even if the stack has no safety checks', () => {
+  for (const status of ['unknown', 'fail'] as const) {
+    const checks = [{ name: 'every store was read', kind: 'validity', status, reason: 'no primary' } as const]
+    assert.match(screenOf(journalOf([], { checks })), /^unknown: every store was read: no primary\nUNKNOWN/m)
+  }
+})
+
+void test('a soak fails if it misses the RPO that the topology promises', () => {
+  const rpo = { ...good.objectives[0]!, name: 'rpo', measured: '3 lost', status: 'missed' } as const
+  assert.match(screenOf(journalOf([], { objectives: [rpo] })), /^violation: rpo: 3 lost\nFAIL/m)
+})

@@ -2,6 +2,7 @@
 import { type Check, dataSetJournals, type Journal, type Verdict } from '#protocol/journal.ts'
 import { longestOutages, type RankedOutage } from '../fuzz/longest-outages.ts'
 import { computeSoakMetrics, isUnknown, type SoakMetrics, type UnknownSoakMetric } from './metrics.ts'
+import { everyStoreRead } from '#harness/measure/verdict/checks.ts'
 
 export interface SoakResult {
   readonly schemaVersion: 1
@@ -13,7 +14,7 @@ export interface SoakResult {
   readonly thresholds: Journal['thresholds']
   readonly dataSets: Readonly<Record<string, SoakMetrics | UnknownSoakMetric>>
   readonly longestOutages: readonly RankedOutage[]
-  /** One message per failed safety check. */
+  /** One message per failed safety check or missed RPO. */
   readonly violations: readonly string[]
   /** Reasons why the result is inconclusive. */
   readonly unknown: readonly string[]
@@ -27,17 +28,24 @@ export function evaluateSoak(journal: Journal, slo: number): SoakResult {
     name: own.dataSet,
     of: journal.dataSets === undefined ? '' : `${own.dataSet}: `,
     checks: own.checks,
+    objectives: own.objectives,
     metrics: computeSoakMetrics(own, slo),
   }))
   const describeChecks = (predicate: (check: Check) => boolean): readonly string[] =>
     parts.flatMap(({ of, checks }) => checks.filter(predicate).map(({ name, reason }) => `${of}${name}: ${reason}`))
   // These must pass even during outages. The others concern availability, which a soak only measures.
   const isSafetyCheck = ({ kind }: Check): boolean => kind === 'safety'
-  const violations = describeChecks((each) => isSafetyCheck(each) && each.status === 'fail')
+  const violations = describeChecks((check) => isSafetyCheck(check) && check.status === 'fail')
+  for (const { of, objectives } of parts)
+    for (const { name, status, measured } of objectives)
+      if (name === 'rpo' && status === 'missed') violations.push(`${of}${name}: ${measured}`)
+  // Without the final reads, a stack may have no safety check that could fail.
+  const isDoubt = (check: Check): boolean =>
+    isSafetyCheck(check) ? check.status === 'unknown' : check.name === everyStoreRead && check.status !== 'pass'
   const unknown = [
     ...(journal.interruption === null ? [] : [`the soak ended early: ${journal.interruption}`]),
     ...parts.flatMap(({ of, metrics }) => reasonsIn(metrics).map((reason) => `${of}${reason}`)),
-    ...describeChecks((each) => isSafetyCheck(each) && each.status === 'unknown'),
+    ...describeChecks(isDoubt),
   ]
   return {
     schemaVersion: 1,
@@ -50,7 +58,8 @@ export function evaluateSoak(journal: Journal, slo: number): SoakResult {
     violations,
     unknown,
     notes: describeChecks(
-      (each) => !isSafetyCheck(each) && each.status !== 'pass' && each.reason !== journal.interruption,
+      (check) =>
+        !isSafetyCheck(check) && !isDoubt(check) && check.status !== 'pass' && check.reason !== journal.interruption,
     ),
   }
 }
