@@ -31,7 +31,7 @@ export function evaluateSoak(journal: Journal, slo: number): SoakResult {
     objectives: own.objectives,
     metrics: computeSoakMetrics(own, slo),
   }))
-  const describeChecks = (predicate: (check: Check) => boolean): readonly string[] =>
+  const describeChecks = (predicate: (check: Check) => boolean): string[] =>
     parts.flatMap(({ of, checks }) => checks.filter(predicate).map(({ name, reason }) => `${of}${name}: ${reason}`))
   // These must pass even during outages. The others concern availability, which a soak only measures.
   const isSafetyCheck = ({ kind }: Check): boolean => kind === 'safety'
