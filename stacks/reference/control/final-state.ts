@@ -4,10 +4,7 @@ import type { FinalStateReader } from '#harness/plugin.ts'
 import { storeNames } from '#services/shared/reference/stores.ts'
 import { includesTarget } from '#protocol/service.ts'
 import { lastAcceptedLossEpoch } from '../analysis/accepted-loss.ts'
-import { storesForEntity } from '../final-reads/entity.ts'
-import { FinalStores } from '../final-reads/final-reads.ts'
-import { orderEntity, readOrders } from '../final-reads/orders.ts'
-import { prepareReaders } from '../final-reads/readers.ts'
+import { FinalStores, readBaseline } from '../final-reads/final-reads.ts'
 import { currentPrimary } from './conditions.ts'
 import type { DataSetView } from './data-set-view.ts'
 import { readDormantTargets, withoutDormant } from './sizes.ts'
@@ -16,10 +13,8 @@ import { readWorldView } from './view-world.ts'
 /** @throws Error if a store does not respond */
 export async function prepareFinalReads(view: DataSetView): Promise<FinalStateReader> {
   const { world, dataSet, topology } = view
-  const readers = await prepareReaders(
-    storesForEntity(view, orderEntity, await readDormantTargets(world)),
-    topology.home,
-  )
+  const awake = withoutDormant(topology, await readDormantTargets(world))
+  const baseline = await readBaseline({ ...view, topology: awake }, topology.home)
   return async ({ drill, operations, lostRegions, events, progress, signal, isInterrupted, failureOf }) => {
     const snapshot = await readWorldView(view)
     const lost = lostRegions.flatMap((site) => storeNames.map((service) => ({ site, service })))
@@ -27,14 +22,13 @@ export async function prepareFinalReads(view: DataSetView): Promise<FinalStateRe
     const running = (await world.containers()).filter(({ state }) => state === 'running').map(({ site }) => site)
     const acked = operations.filter(({ kind, outcome }) => kind === 'write' && outcome === 'ok')
     await using stores = new FinalStores({
-      view: storesForEntity(view, orderEntity, dormant),
+      view: { ...view, topology: withoutDormant(topology, dormant) },
       drill,
       primary: currentPrimary(snapshot),
       live: dataSet.replicas.filter(
         (site) => running.includes(site) && !includesTarget(dormant, { site, service: 'postgres' }),
       ),
-      finalRead: readOrders,
-      readers,
+      baseline,
       acceptedLossEpoch: lastAcceptedLossEpoch({ events }),
       ackedIds: [...new Set(acked.flatMap(({ id }) => id ?? []))],
       withinMs: 30_000,

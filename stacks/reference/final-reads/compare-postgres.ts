@@ -38,7 +38,7 @@ async function compareTables(comparing: ComparisonOptions, compared: ComparisonP
   compared.regions = sessions.map(({ region }) => region).toSorted()
   if (sessions.length < 2) return
   const settle = createRecheck(settleWithinMs, signal, note)
-  for (const table of comparedTables(view.entity)) {
+  for (const table of comparedTables) {
     const copies = sessions.map((postgres): TableCopy =>
       postgresTableCopy(table, postgres.region, (text, values) => queryWithRetry(comparing, postgres, text, values)),
     )

@@ -1,205 +1,146 @@
-// Verifies that each region's Redis projection has exactly the writes in the primary's Postgres, with the same values.
+// Verifies that each region's Redis projection has exactly the orders in the primary's Postgres, with the same values.
 import { z } from 'zod'
 import type { Region } from '#protocol/sites.ts'
 import { parseJson } from '#runtime/parse-json.ts'
-import type { StoreAgreement } from '../analysis/evidence.ts'
+import { type Order, order } from '#services/shared/reference/order.ts'
 import {
   type ComparisonOptions,
   type ComparisonProgress,
   noPrimaryMessage,
   queryWithRetry,
   readWithRetry,
-  runComparison,
 } from './comparison.ts'
 import { truncateValue } from './differences.ts'
-import type { Entity, EntityRow } from './entity.ts'
 import { LazySession } from './lazy-session.ts'
 import { RegionRedis } from './redis.ts'
-import { RegionPostgres, type Row } from './region-postgres.ts'
-import { createRecheck, type Recheck } from './settling.ts'
+import { RegionPostgres } from './region-postgres.ts'
+import { createRecheck } from './settling.ts'
 
 const rowsAtATime = 2000
-
-interface RedisComparisonOptions extends ComparisonOptions {
-  /** Writes that were already in some Redis, but not in Postgres, before the drill. */
-  readonly unstoredBefore: ReadonlySet<string>
-}
+/** In the order of the projection's fields, so that a string comparison is usually enough. */
+const columns = 'customer, item, quantity, id, region, epoch::integer AS epoch, created_at AS "createdAt"'
 
 interface Place {
   readonly region: Region
   readonly id: string
 }
 
-/** One write as stored in Postgres and as projected in Redis; null where it is absent. */
+/** One order as stored in Postgres and as projected in Redis; null where it is absent. */
 interface Pair extends Place {
   readonly stored: string | null
   readonly projected: string | null
 }
 
-/** @param full the error message if a Redis is out of memory; otherwise null */
-export async function compareRedis(comparing: RedisComparisonOptions, full: string | null): Promise<StoreAgreement> {
-  return runComparison('redis', comparing, async (compared) => {
-    if (full !== null) throw new Error(full)
-    if (comparing.primary === null) throw new Error(noPrimaryMessage)
-    await using open = new AsyncDisposableStack()
-    const postgres = open.use(new RegionPostgres(comparing.view, comparing.primary))
-    const redises = new Map(
-      comparing.live.map((region) => [
-        region,
-        open.use(new LazySession(() => RegionRedis.open(comparing.view, region))),
-      ]),
-    )
-    await new Projections(comparing, postgres, redises, compared).compare()
-  })
-}
+/**
+ * @param orphans orders that were already in some Redis, but not in Postgres, before the drill
+ * @throws Error if a store cannot be read
+ */
+export async function compareRedis(
+  comparing: ComparisonOptions,
+  orphans: ReadonlySet<string>,
+  compared: ComparisonProgress,
+): Promise<void> {
+  const { view, primary, live, acceptedLossEpoch, settleWithinMs, signal, note } = comparing
+  if (primary === null) throw new Error(noPrimaryMessage)
+  await using open = new AsyncDisposableStack()
+  const postgres = open.use(new RegionPostgres(view, primary))
+  const sessions = new Map(
+    live.map((region) => [region, open.use(new LazySession(() => RegionRedis.open(view, region)))]),
+  )
+  const settle = createRecheck(settleWithinMs, signal, note)
 
-class Projections {
-  readonly #comparing: RedisComparisonOptions
-  readonly #entity: Entity
-  readonly #postgres: RegionPostgres
-  readonly #redises: ReadonlyMap<Region, LazySession<RegionRedis>>
-  readonly #compared: ComparisonProgress
-  readonly #settle: Recheck
-  /** Number of Postgres writes found in each region's Redis. */
-  readonly #found = new Map<Region, number>()
-
-  constructor(
-    comparing: RedisComparisonOptions,
-    postgres: RegionPostgres,
-    redises: ReadonlyMap<Region, LazySession<RegionRedis>>,
-    compared: ComparisonProgress,
-  ) {
-    this.#comparing = comparing
-    this.#entity = comparing.view.entity
-    this.#postgres = postgres
-    this.#redises = redises
-    this.#compared = compared
-    this.#settle = createRecheck(comparing.settleWithinMs, comparing.signal, comparing.note)
+  function ask<Answer>(region: Region, work: (redis: RegionRedis) => Promise<Answer>): Promise<Answer> {
+    return readWithRetry(comparing, `Redis of ${region}`, () => sessions.get(region)!.use(work))
   }
 
-  async compare(): Promise<void> {
-    const regions = [...this.#redises.keys()]
-    this.#compared.regions = regions
-    for (let after: string | null = null; ;) {
-      const stored: ReadonlyMap<string, string> = await this.#storedAfter(after)
-      const pairs = (await Promise.all(regions.map((region) => this.#pairsOf(region, stored)))).flat()
-      for (const { region, projected } of pairs)
-        if (projected !== null) this.#found.set(region, (this.#found.get(region) ?? 0) + 1)
-      await this.#judge(pairs)
-      this.#compared.rows += stored.size
-      this.#comparing.note(`Redis: ${this.#compared.rows} writes compared`)
-      if (stored.size < rowsAtATime) break
-      after = [...stored.keys()].at(-1) ?? null
-    }
-    for (const region of regions) await this.#judgeExtras(region)
+  async function selectOrders(condition: string, values: readonly unknown[]): Promise<ReadonlyMap<string, string>> {
+    const rows = await queryWithRetry(comparing, postgres, `SELECT ${columns} FROM orders WHERE ${condition}`, values)
+    return new Map(rows.map((row) => [String(row['id']), JSON.stringify(row)]))
   }
 
-  async #judge(pairs: readonly Pair[]): Promise<void> {
-    const isDifferent = (pair: Pair): boolean => differs(this.#entity, pair)
-    const left = await this.#settle(pairs.filter(isDifferent), async (differing) =>
-      (await this.#refreshAndRethrow(differing)).filter(isDifferent),
-    )
-    for (const pair of left) this.#compared.differences.add(() => this.#sentenceOf(pair), pair.id)
+  function findOrders(ids: readonly string[]): Promise<ReadonlyMap<string, string>> {
+    return selectOrders('id = ANY($1::uuid[])', [ids.filter((id) => z.uuid().safeParse(id).success)])
   }
 
-  /** Finds projections without a Postgres row. Skips the search unless the counts show that some exist. */
-  async #judgeExtras(region: Region): Promise<void> {
-    const count = await this.#ask(region, async (redis) => {
-      let count = 0
-      for await (const ids of redis.everyProjected()) count += ids.length
-      return count
-    })
-    if (count <= (this.#found.get(region) ?? 0)) return
-    const extras = await this.#ask(region, async (redis) => {
-      const extras = new Set<string>()
-      for await (const ids of redis.everyProjected()) {
-        const stored = await this.#storedOf(ids)
-        for (const id of ids) if (!stored.has(id)) extras.add(id)
-      }
-      return extras
-    })
-    const pairs = await this.#refreshAndRethrow([...extras].map((id) => ({ region, id })))
-    const own = pairs.filter((each) => each.stored !== null || !this.#isKnownLost(each))
-    this.#compared.rows += own.length
-    await this.#judge(own)
+  async function pairsOf(region: Region, ids: readonly string[], stored: ReadonlyMap<string, string>): Promise<Pair[]> {
+    const texts = await ask(region, (redis) => redis.projected(ids))
+    return ids.map((id, index) => ({ region, id, stored: stored.get(id) ?? null, projected: texts[index] ?? null }))
   }
 
-  #isKnownLost({ id, projected }: Pair): boolean {
-    const { unstoredBefore, acceptedLossEpoch } = this.#comparing
-    const epoch = projected === null ? null : (parseEntity(this.#entity, projected)?.epoch ?? null)
-    return unstoredBefore.has(id) || (epoch !== null && epoch < acceptedLossEpoch)
-  }
-
-  async #refreshAndRethrow(places: readonly Place[]): Promise<readonly Pair[]> {
-    const stored = await this.#storedOf([...new Set(places.map(({ id }) => id))])
+  async function readPairs(places: readonly Place[]): Promise<Pair[]> {
+    const idsOf = (some: readonly Place[]): string[] => some.map(({ id }) => id)
+    const stored = await findOrders([...new Set(idsOf(places))])
     const byRegion = [...Map.groupBy(places, ({ region }) => region)]
-    const pairs = byRegion.map(([region, each]) =>
-      this.#pairsOf(region, new Map(each.map(({ id }) => [id, stored.get(id) ?? null]))),
-    )
-    return (await Promise.all(pairs)).flat()
+    return (await Promise.all(byRegion.map(([region, own]) => pairsOf(region, idsOf(own), stored)))).flat()
   }
 
-  async #pairsOf(region: Region, stored: ReadonlyMap<string, string | null>): Promise<readonly Pair[]> {
-    const texts = await this.#ask(region, (redis) => redis.projected([...stored.keys()]))
-    return [...stored].map(([id, text], index) => ({ region, id, stored: text, projected: texts[index] ?? null }))
+  async function judge(pairs: readonly Pair[]): Promise<void> {
+    const left = await settle(pairs.filter(differs), async (differing) => (await readPairs(differing)).filter(differs))
+    for (const pair of left) compared.differences.add(() => describePair(pair, postgres.region), pair.id)
   }
 
-  async #storedAfter(after: string | null): Promise<ReadonlyMap<string, string>> {
-    const where = after === null ? '' : 'WHERE id > $1::uuid'
-    const text = `SELECT ${this.#entity.columns} FROM ${this.#entity.table} ${where} ORDER BY id LIMIT ${rowsAtATime}`
-    return projectionsOf(await queryWithRetry(this.#comparing, this.#postgres, text, after === null ? [] : [after]))
+  function isKnownLost({ id, stored, projected }: Pair): boolean {
+    return stored === null && (orphans.has(id) || (parseOrder(projected)?.epoch ?? Infinity) < acceptedLossEpoch)
   }
 
-  async #storedOf(ids: readonly string[]): Promise<ReadonlyMap<string, string>> {
-    const text = `SELECT ${this.#entity.columns} FROM ${this.#entity.table} WHERE id = ANY($1::uuid[])`
-    const known = ids.filter((id) => z.uuid().safeParse(id).success)
-    return projectionsOf(await queryWithRetry(this.#comparing, this.#postgres, text, [known]))
+  /** Finds projections without a Postgres row. Skips the search unless Redis has more than the `matched` ones. */
+  async function judgeExtras(region: Region, matched: number): Promise<void> {
+    if ((await ask(region, (redis) => redis.countProjected())) <= matched) return
+    const extras = await ask(region, async (redis) => {
+      const unstored = new Set<string>()
+      for await (const ids of redis.everyProjected()) {
+        const stored = await findOrders(ids)
+        for (const id of ids) if (!stored.has(id)) unstored.add(id)
+      }
+      return [...unstored].map((id) => ({ region, id }))
+    })
+    const own = (await readPairs(extras)).filter((pair) => !isKnownLost(pair))
+    compared.rows += own.length
+    await judge(own)
   }
 
-  async #ask<Answer>(region: Region, work: (redis: RegionRedis) => Promise<Answer>): Promise<Answer> {
-    const lazySession = this.#redises.get(region)
-    if (lazySession === undefined) throw new Error(`no session is open for Redis in region ${region}`)
-    return readWithRetry(this.#comparing, `Redis of ${region}`, () => lazySession.use(work))
-  }
-
-  #sentenceOf({ region, id, stored, projected }: Pair): string {
-    const named = `${this.#entity.noun} ${id}`
-    const primary = this.#postgres.region
-    if (projected === null) return `${named}: missing in Redis of ${region}, present in Postgres of ${primary}`
-    if (stored === null) return `${named}: missing in Postgres of ${primary}, present in Redis of ${region}`
-    const differing = differingFields(parseEntity(this.#entity, projected), parseEntity(this.#entity, stored)).map(
-      ([field, left, right]) => `${field} is ${left} in Redis of ${region}, ${right} in Postgres of ${primary}`,
-    )
-    if (differing.length > 0) return `${named}: ${differing.join('; ')}`
-    return `${named}: invalid projection in Redis of ${region}: ${truncateValue(projected)}`
-  }
+  compared.regions = live
+  const matched = new Map<Region, number>()
+  let ids: readonly string[] = []
+  do {
+    const condition = `$1::uuid IS NULL OR id > $1 ORDER BY id LIMIT ${rowsAtATime}`
+    const stored = await selectOrders(condition, [ids.at(-1) ?? null])
+    ids = [...stored.keys()]
+    const pairs = (await Promise.all(live.map((region) => pairsOf(region, ids, stored)))).flat()
+    for (const { region, projected } of pairs)
+      if (projected !== null) matched.set(region, (matched.get(region) ?? 0) + 1)
+    await judge(pairs)
+    compared.rows += stored.size
+    note(`Redis: ${compared.rows} writes compared`)
+  } while (ids.length === rowsAtATime)
+  for (const region of live) await judgeExtras(region, matched.get(region) ?? 0)
 }
 
-function differs(entity: Entity, { stored, projected }: Pair): boolean {
+function differs({ stored, projected }: Pair): boolean {
   if (stored === projected) return false
-  if (stored === null || projected === null) return true
-  const [left, right] = [parseEntity(entity, stored), parseEntity(entity, projected)]
+  const [left, right] = [parseOrder(stored), parseOrder(projected)]
   return left === null || right === null || differingFields(left, right).length > 0
 }
 
-/** Returns [field name, left value as JSON, right value as JSON] for each field that differs. */
-function differingFields(
-  left: EntityRow | null,
-  right: EntityRow | null,
-): readonly (readonly [string, string, string])[] {
-  if (left === null || right === null) return []
+function differingFields(left: Order, right: Order): (keyof Order)[] {
+  return order.keyof().options.filter((field) => left[field] !== right[field])
+}
+
+function describePair({ region, id, stored, projected }: Pair, primary: Region): string {
+  if (projected === null) return `order ${id}: missing in Redis of ${region}, present in Postgres of ${primary}`
+  if (stored === null) return `order ${id}: missing in Postgres of ${primary}, present in Redis of ${region}`
+  const [left, right] = [parseOrder(projected), parseOrder(stored)]
+  if (left === null || right === null)
+    return `order ${id}: invalid projection in Redis of ${region}: ${truncateValue(projected)}`
   const format = (value: unknown): string => truncateValue(JSON.stringify(value ?? null))
-  return Object.keys({ ...left, ...right })
-    .filter((field) => left[field] !== right[field])
-    .map((field) => [field, format(left[field]), format(right[field])])
+  const fields = differingFields(left, right).map(
+    (field) =>
+      `${field} is ${format(left[field])} in Redis of ${region}, ${format(right[field])} in Postgres of ${primary}`,
+  )
+  return `order ${id}: ${fields.join('; ')}`
 }
 
-/** Returns null if the text does not match the entity's schema. */
-function parseEntity({ shape }: Entity, text: string): EntityRow | null {
-  return shape.safeParse(parseJson(text)).data ?? null
-}
-
-/** Serializes rows as the projection does, so that a string comparison is usually enough. */
-function projectionsOf(rows: readonly Row[]): ReadonlyMap<string, string> {
-  return new Map(rows.map((row) => [String(row['id']), JSON.stringify(row)]))
+/** Returns null if the text is missing or is not an order. */
+function parseOrder(text: string | null): Order | null {
+  return order.safeParse(parseJson(text)).data ?? null
 }

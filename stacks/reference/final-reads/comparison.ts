@@ -8,10 +8,10 @@ import { Interrupted, retryUntilSuccess, throwIfInterrupted } from '#runtime/wai
 import type { StoreAgreement } from '../analysis/evidence.ts'
 import { Differences } from './differences.ts'
 import type { RegionPostgres, Row } from './region-postgres.ts'
-import type { EntityStores } from './entity.ts'
+import type { DataSetView } from '../control/data-set-view.ts'
 
 export interface ComparisonOptions {
-  readonly view: EntityStores
+  readonly view: DataSetView
   readonly primary: Region | null
   readonly live: readonly Region[]
   /** Latest epoch in which an operator accepted data loss, so writes from earlier epochs may be missing; 0 if never. */

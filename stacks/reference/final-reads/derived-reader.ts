@@ -1,14 +1,14 @@
-// Interface for reading a derived store (Kafka, Redis, object store) in every live region before and after a drill.
+// Interface for reading a derived store (Kafka, Redis, object store) in every live region after a drill.
 import type { Region } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { Interrupted } from '#runtime/wait.ts'
 import type { StoreContents } from '#protocol/final-reads.ts'
 import type { StoreAgreement } from '../analysis/evidence.ts'
 import type { ComparisonOptions } from './comparison.ts'
-import type { EntityStores } from './entity.ts'
+import type { DataSetView } from '../control/data-set-view.ts'
 
 export interface StoreReadRequest {
-  readonly view: EntityStores
+  readonly view: DataSetView
   readonly primary: Region | null
   readonly live: readonly Region[]
   /** Writes to wait for. */
@@ -29,7 +29,7 @@ export interface StoreReadResult {
 /** The store is too full to accept the missing writes. This capacity limit does not count as a drill failure. */
 export class StoreFull extends Error {}
 
-export interface DerivedReader extends AsyncDisposable {
+export interface DerivedReader {
   /** @throws Interrupted, StoreFull, or Error if a region's store cannot be read */
   read(wanted: StoreReadRequest, note: (text: string) => void): Promise<StoreReadResult>
   /**
@@ -39,16 +39,10 @@ export interface DerivedReader extends AsyncDisposable {
   compare(comparing: ComparisonOptions, unread: string | null): Promise<StoreAgreement>
 }
 
-/**
- * Records a store's state before a drill, so that data from earlier drills can be excluded.
- * @returns a factory for the reader to use after the drill
- * @throws Error if the store does not respond in one of `regions`
- */
-export type PrepareReader = (
-  view: EntityStores,
-  primary: Region,
-  regions: readonly Region[],
-) => Promise<() => DerivedReader>
+/** A progress message; empty if no write is pending. */
+export function describePending(store: string, pendingIds: readonly string[]): readonly string[] {
+  return pendingIds.length === 0 ? [] : [`${store}: ${pendingIds.length} acked writes have not arrived yet`]
+}
 
 /** Prefixes any error with the region's name. */
 export async function withRegionInError<Result>(region: Region, request: Promise<Result>): Promise<Result> {

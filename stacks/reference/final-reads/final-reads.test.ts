@@ -6,33 +6,13 @@ import { messageOf } from '#runtime/errors.ts'
 import type { Failure } from '#runtime/failure.ts'
 import { a, b, c, ordersDataSet } from '#test/fixtures/layouts.ts'
 import { checkAllStoresRead } from '#harness/measure/verdict/checks.ts'
-import { orderEntity, readOrders } from './orders.ts'
 import { awaitedWriteIds, type FinalReadOptions, FinalStores } from './final-reads.ts'
-import { KafkaFinalReads } from './kafka-reads.ts'
-import { PendingWrites } from './outstanding.ts'
-import { ObjectReads } from './object-reads.ts'
-import { RedisFinalReads } from './redis-reads.ts'
-import type { EntityStores } from './entity.ts'
+import type { DataSetView } from '../control/data-set-view.ts'
 import { fakeSecrets } from '#test/fixtures/fake-world.ts'
 
 void test('events of orders lost in Postgres are not awaited, unless Postgres was not read', () => {
   assert.deepEqual(awaitedWriteIds(['one', 'lost', 'two'], new Set(['two', 'one', 'unacked'])), ['one', 'two'])
   assert.deepEqual(awaitedWriteIds(['one', 'lost'], null), ['one', 'lost'])
-})
-
-void test('only orders that have not been found yet are queried again', () => {
-  const outstanding = new PendingWrites(['one', 'two', 'three'])
-  const queried: string[] = []
-  const poll = (present: ReadonlySet<string>): void =>
-    outstanding.found((id) => {
-      queried.push(id)
-      return present.has(id)
-    })
-  poll(new Set(['one', 'three']))
-  assert.deepEqual(outstanding.missing('Redis of b'), ['Redis of b: 1 of 3 acked writes have not arrived yet'])
-  poll(new Set(['two']))
-  assert.deepEqual(queried, ['one', 'two', 'three', 'two'])
-  assert.deepEqual([outstanding.left, outstanding.missing('Redis of b')], [[], []])
 })
 
 void test('an unread store fails the drill, or makes it unknown if excused or interrupted', () => {
@@ -60,22 +40,17 @@ const silent = {
     throw new Error('no agent')
   },
   dataSet: ordersDataSet,
-  entity: orderEntity,
+
   topology: standardLayout,
-} as unknown as EntityStores
+} as unknown as DataSetView
 
 function storesOf(options: Pick<FinalReadOptions, 'primary' | 'live'>): FinalStores {
   const signal = new AbortController().signal
   const times = { withinMs: 0, settleWithinMs: 0 }
   return new FinalStores({
-    finalRead: readOrders,
     view: silent,
     drill: 'd',
-    readers: {
-      kafka: () => new KafkaFinalReads(new Map()),
-      redis: () => new RedisFinalReads(new Set()),
-      objects: () => new ObjectReads(),
-    },
+    baseline: { topicEnds: new Map(), orphans: new Set() },
     acceptedLossEpoch: 0,
     ackedIds: ['one'],
     signal,

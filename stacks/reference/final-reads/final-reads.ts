@@ -1,13 +1,7 @@
 // Reads every store in every live region after a drill, waiting up to 30 s for missing writes, and then compares the
 // stores across regions.
 import { regionsWith, storesIn } from '#services/shared/reference/hosts.ts'
-import {
-  type DerivedStore,
-  derivedStores,
-  mapStores,
-  storeLabels,
-  type StoreName,
-} from '#services/shared/reference/stores.ts'
+import { type DerivedStore, derivedStores, storeLabels, type StoreName } from '#services/shared/reference/stores.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { FinalReads } from '#protocol/final-reads.ts'
 import type { Failure } from '#runtime/failure.ts'
@@ -16,24 +10,38 @@ import type { StoreAgreement } from '../analysis/evidence.ts'
 import { comparePostgres } from './compare-postgres.ts'
 import { type ComparisonOptions, describeDownRegions, noPrimaryMessage } from './comparison.ts'
 import { type DerivedReader, StoreFull, type StoreReadRequest, type StoreReadResult } from './derived-reader.ts'
-import type { EntityStores } from './entity.ts'
-import type { Readers } from './readers.ts'
-import { RegionPostgres } from './region-postgres.ts'
+import type { DataSetView } from '../control/data-set-view.ts'
+import { RegionPostgres, type Row } from './region-postgres.ts'
+import { topicEnd, type TopicEnd } from './kafka.ts'
+import { KafkaFinalReads } from './kafka-reads.ts'
+import { ObjectReads } from './object-reads.ts'
+import { findOrphanedProjections, RedisFinalReads } from './redis-reads.ts'
 
-/**
- * Workload-specific query for the IDs and idempotency keys of a drill's writes on the final primary.
- * @param drill the prefix of the drill's idempotency keys
- * @throws Error if Postgres does not respond; the caller retries
- */
-export type FinalRead = (postgres: RegionPostgres, drill: string) => Promise<NonNullable<FinalReads['primary']>>
+const rowsAtATime = 10_000
+
+/** The state of the stores before a drill, so that data from earlier drills can be excluded. */
+export interface Baseline {
+  readonly topicEnds: ReadonlyMap<Region, TopicEnd>
+  readonly orphans: ReadonlySet<string>
+}
+
+/** @throws Error if a store does not respond */
+export async function readBaseline(view: DataSetView, primary: Region): Promise<Baseline> {
+  const ends = regionsWith(view.topology, 'kafka').map(
+    async (region) => [region, await topicEnd(view, region)] as const,
+  )
+  const findingOrphans = findOrphanedProjections(view, primary, regionsWith(view.topology, 'redis'))
+  const [orphans, ...topicEnds] = await Promise.all([findingOrphans, ...ends])
+  return { topicEnds: new Map(topicEnds), orphans }
+}
 
 export interface FinalReadOptions {
-  readonly view: EntityStores
+  readonly view: DataSetView
   readonly drill: string
   readonly primary: Region | null
   readonly live: readonly Region[]
-  readonly finalRead: FinalRead
-  readonly readers: Readers
+
+  readonly baseline: Baseline
   /** Latest epoch in which an operator accepted data loss; 0 if never. */
   readonly acceptedLossEpoch: number
   readonly ackedIds: readonly string[]
@@ -59,7 +67,9 @@ export class FinalStores implements AsyncDisposable {
 
   constructor(options: FinalReadOptions) {
     this.#options = options
-    this.#derived = mapStores(derivedStores, (store) => this.#open.use(options.readers[store]()))
+    const { topicEnds, orphans } = options.baseline
+    const kafka = this.#open.use(new KafkaFinalReads(topicEnds))
+    this.#derived = { kafka, redis: new RedisFinalReads(orphans), objects: new ObjectReads() }
   }
 
   /** Read failures; empty if every store in every region was read. */
@@ -79,11 +89,7 @@ export class FinalStores implements AsyncDisposable {
     // Retry, because after a long outage the app may occupy all Postgres connections. Idle ones close after 20 s.
     const postgres = await this.#attempt('postgres', async () => {
       if (primary === null) throw new Error(noPrimaryMessage)
-      const read = async (): ReturnType<FinalRead> => {
-        await using session = new RegionPostgres(view, primary)
-        return await this.#options.finalRead(session, drill)
-      }
-      return retryUntilSuccess(read, withinMs, { signal, note })
+      return retryUntilSuccess(() => readOrders(view, primary, drill), withinMs, { signal, note })
     })
     if (live.length === 0) return { primary: postgres, derived: {} }
     const awaitedIds = awaitedWriteIds(ackedIds, postgres?.ids ?? null)
@@ -151,13 +157,30 @@ export class FinalStores implements AsyncDisposable {
   }
 }
 
+/** Reads the IDs and idempotency keys of a drill's orders. @throws Error if Postgres does not respond */
+async function readOrders(view: DataSetView, primary: Region, drill: string): Promise<FinalReads['primary']> {
+  await using postgres = new RegionPostgres(view, primary)
+  const [ids, keys] = [new Set<string>(), new Set<string>()]
+  const text = `SELECT id::text AS id, idempotency_key AS key FROM orders
+    WHERE starts_with(idempotency_key, $1) AND ($2::uuid IS NULL OR id > $2) ORDER BY orders.id LIMIT ${rowsAtATime}`
+  let rows: readonly Row[] = []
+  do {
+    rows = await postgres.query(text, [`${drill}-`, rows.at(-1)?.['id'] ?? null])
+    for (const { id, key } of rows) {
+      ids.add(String(id))
+      keys.add(String(key))
+    }
+  } while (rows.length === rowsAtATime)
+  return { ids, keys }
+}
+
 /**
  * Counts the events of these writes that are still in the outbox, and thus delayed rather than lost.
  * @throws Error if the query fails
  */
-async function unsentEvents(view: EntityStores, primary: Region, writeIds: readonly string[]): Promise<number> {
+async function unsentEvents(view: DataSetView, primary: Region, writeIds: readonly string[]): Promise<number> {
   await using postgres = new RegionPostgres(view, primary)
-  const text = `SELECT count(*)::integer AS count FROM outbox WHERE ${view.entity.outboxColumn} = ANY($1::uuid[])`
+  const text = 'SELECT count(*)::integer AS count FROM outbox WHERE order_id = ANY($1::uuid[])'
   const [row] = await postgres.query(text, [writeIds])
   return Number(row?.['count'])
 }

@@ -2,8 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { eventHeaders } from '#services/shared/bridge.ts'
 import { a } from '#test/fixtures/layouts.ts'
-import { orderEntity } from './orders.ts'
-import type { EntityStores } from './entity.ts'
+import type { DataSetView } from '../control/data-set-view.ts'
 import { EventTable } from './event-table.ts'
 import { KafkaReader } from './kafka.ts'
 import { LazySession } from './lazy-session.ts'
@@ -19,7 +18,7 @@ void test('an attachment event is recorded but does not count as the event of it
     fetch: async () => [{ partition: 0, records, nextOffset: 2, endOffset: 2 }],
   }
   context.mock.method(LazySession.prototype, 'use', (work: (opened: object) => Promise<void>) => work({ session }))
-  const view = { entity: orderEntity } as EntityStores
+  const view = {} as DataSetView
   const reader = new KafkaReader(view, a, { topicId: '', offsets: new Map() }, new EventTable([a]))
   await reader.readToEnd()
   assert.deepEqual([[...reader.writeIds], reader.eventIds], [['whole'], ['placed', 'added']])

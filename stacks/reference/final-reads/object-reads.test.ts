@@ -6,7 +6,7 @@ import { findAttachmentsRequest } from '#services/shared/reference/attachments.t
 import { standardLayout } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import { a, b, c, ordersDataSet } from '#test/fixtures/layouts.ts'
-import type { EntityStores } from './entity.ts'
+import type { DataSetView } from '../control/data-set-view.ts'
 import { ObjectReads } from './object-reads.ts'
 import { RegionPostgres } from './region-postgres.ts'
 
@@ -35,7 +35,7 @@ async function readIn(context: TestContext, scenario: Scenario) {
     return findAttachmentsRequest.parse(body).wanted.filter(({ orderId }) => orderId === kept || presentIn.some(isOf))
   }
   const topology = { ...standardLayout, attachments: true }
-  const view = { world: { gateway: { control } }, dataSet: ordersDataSet, topology } as unknown as EntityStores
+  const view = { world: { gateway: { control } }, dataSet: ordersDataSet, topology } as unknown as DataSetView
   const common = { view, primary: a, live, signal: new AbortController().signal }
   const note = (text: string): void => assert.fail(`unexpected wait: ${text}`)
   const reads = new ObjectReads()

@@ -12,13 +12,7 @@ import type { DataSetView } from '../control/data-set-view.ts'
 import { queryObjectStore, readObjectStoreStatus } from '../control/object-stores.ts'
 import type { StoreAgreement } from '../analysis/evidence.ts'
 import { type ComparisonOptions, noPrimaryMessage, runComparison } from './comparison.ts'
-import {
-  type DerivedReader,
-  type PrepareReader,
-  type StoreReadRequest,
-  type StoreReadResult,
-  withRegionInError,
-} from './derived-reader.ts'
+import { type DerivedReader, type StoreReadRequest, type StoreReadResult, withRegionInError } from './derived-reader.ts'
 import { RegionPostgres } from './region-postgres.ts'
 
 const batchSize = 500
@@ -55,9 +49,6 @@ async function awaitsCopies(view: DataSetView, region: Region, live: readonly Re
   const isFilling = live.some((other) => other !== region && !caughtUpWith.includes(other))
   return isFilling || Object.values(behindMs).some((ms) => ms > 0)
 }
-
-/** No baseline is needed, because only the drill's own attachments are read. */
-export const prepareObjects: PrepareReader = () => Promise.resolve(() => new ObjectReads())
 
 export class ObjectReads implements DerivedReader {
   #rows: readonly Attachment[] = []
@@ -113,6 +104,4 @@ export class ObjectReads implements DerivedReader {
         )
     })
   }
-
-  async [Symbol.asyncDispose](): Promise<void> {}
 }

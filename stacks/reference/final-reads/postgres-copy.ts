@@ -1,7 +1,6 @@
 // SQL implementation of `TableCopy`. Each statement reads one primary-key range, so that it finishes before a standby
 // would cancel it for a recovery conflict.
 import type { Region } from '#protocol/sites.ts'
-import type { Entity } from './entity.ts'
 import type { Row } from './region-postgres.ts'
 import type { KeyRange, Rows, TableCopy } from './table-comparison.ts'
 
@@ -12,8 +11,8 @@ export interface Table {
 }
 
 /** Tables that a drill can change. Excludes the probe table, whose single row changes constantly and is never read. */
-export const comparedTables = (entity: Entity): readonly Table[] => [
-  { name: entity.table, key: 'id', type: 'uuid' },
+export const comparedTables: readonly Table[] = [
+  { name: 'orders', key: 'id', type: 'uuid' },
   { name: 'attachments', key: 'order_id', type: 'uuid' },
   { name: 'items', key: 'id', type: 'bigint' },
   { name: 'item_writes', key: 'id', type: 'uuid' },

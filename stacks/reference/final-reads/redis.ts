@@ -3,7 +3,7 @@ import { Redis } from 'ioredis'
 import { redisKeys } from '#services/shared/reference/order.ts'
 import type { Region } from '#protocol/sites.ts'
 import { servicePorts } from '#services/shared/ports.ts'
-import type { Entity, EntityStores } from './entity.ts'
+import type { DataSetView } from '../control/data-set-view.ts'
 
 export interface AppliedEventCounts {
   readonly count: number
@@ -11,6 +11,7 @@ export interface AppliedEventCounts {
 }
 
 const batchSize = 1000
+const prefix = redisKeys.projection('')
 
 // One call for a batch: a call for each key would cost the harness ten times as much.
 const eachKey = (command: string): string => `
@@ -18,21 +19,21 @@ local found = {}
 for at, key in ipairs(KEYS) do found[at] = ${command} end
 return found`
 const presentScript = eachKey(`redis.call('EXISTS', key)`)
-const projectedScript = eachKey(`redis.call('HGET', key, ARGV[1])`)
+const projectedScript = eachKey(`redis.call('HGET', key, 'order')`)
 
 /** Every method rejects if Redis is unreachable. The caller must then open a new session. */
 export class RegionRedis implements AsyncDisposable {
   readonly #redis: Redis
-  readonly #projection: Entity['projection']
+
   readonly #close: () => Promise<void>
 
-  private constructor(redis: Redis, { projection }: Entity, close: () => Promise<void>) {
+  private constructor(redis: Redis, close: () => Promise<void>) {
     this.#redis = redis
-    this.#projection = projection
+
     this.#close = close
   }
 
-  static async open({ dataSet, entity, world }: EntityStores, region: Region): Promise<RegionRedis> {
+  static async open({ dataSet, world }: DataSetView, region: Region): Promise<RegionRedis> {
     const forward = await world.gateway.forward(`redis.${region}`, servicePorts.redis)
     const redis = new Redis({
       host: '127.0.0.1',
@@ -46,7 +47,7 @@ export class RegionRedis implements AsyncDisposable {
     })
     // The calls below report errors. Without a listener, ioredis would also print them.
     redis.on('error', () => {})
-    const session = new RegionRedis(redis, entity, () => forward.close())
+    const session = new RegionRedis(redis, () => forward.close())
     try {
       await redis.connect()
       return session
@@ -69,11 +70,10 @@ export class RegionRedis implements AsyncDisposable {
   }
 
   async #each(ids: readonly string[], script: string): Promise<readonly unknown[]> {
-    const { prefix, field } = this.#projection
     const answers: unknown[] = []
     for (let from = 0; from < ids.length; from += batchSize) {
       const keys = ids.slice(from, from + batchSize).map((id) => prefix + id)
-      for (const answer of (await this.#redis.eval(script, keys.length, ...keys, field)) as readonly unknown[])
+      for (const answer of (await this.#redis.eval(script, keys.length, ...keys)) as readonly unknown[])
         answers.push(answer)
     }
     return answers
@@ -81,13 +81,18 @@ export class RegionRedis implements AsyncDisposable {
 
   /** Yields the IDs of all projected writes in batches. SCAN may return duplicates. */
   async *everyProjected(): AsyncGenerator<readonly string[]> {
-    const { prefix } = this.#projection
     let cursor = '0'
     do {
       const [next, keys] = await this.#redis.scan(cursor, 'MATCH', `${prefix}*`, 'COUNT', batchSize)
       yield keys.map((key) => key.slice(prefix.length))
       cursor = next
     } while (cursor !== '0')
+  }
+
+  async countProjected(): Promise<number> {
+    let count = 0
+    for await (const ids of this.everyProjected()) count += ids.length
+    return count
   }
 
   async applied(): Promise<AppliedEventCounts> {

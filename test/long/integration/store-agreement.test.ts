@@ -3,11 +3,14 @@ import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { after, before, beforeEach, describe, test } from 'node:test'
 import { Redis } from 'ioredis'
-import { z } from 'zod'
-import { orderEntity, readOrders } from '#stacks/reference/final-reads/orders.ts'
-import { type FinalReadOptions, FinalStores } from '#stacks/reference/final-reads/final-reads.ts'
-import type { EntityStores } from '#stacks/reference/final-reads/entity.ts'
-import { findOrphanedProjections } from '#stacks/reference/final-reads/unstored.ts'
+import {
+  type Baseline,
+  type FinalReadOptions,
+  FinalStores,
+  readBaseline,
+} from '#stacks/reference/final-reads/final-reads.ts'
+import type { DataSetView } from '#stacks/reference/control/data-set-view.ts'
+import { findOrphanedProjections } from '#stacks/reference/final-reads/redis-reads.ts'
 import type { StoreAgreement } from '#stacks/reference/analysis/evidence.ts'
 import { partitionOf } from '#services/shared/reference/bus.ts'
 import { standardLayout, valueForSite } from '#protocol/layout.ts'
@@ -15,8 +18,6 @@ import { ordersTopic, redisKeys } from '#services/shared/reference/order.ts'
 import { eventHeaders } from '#services/shared/bridge.ts'
 import type { Region } from '#protocol/sites.ts'
 import { messageOf } from '#runtime/errors.ts'
-import { prepareReaders, type Readers } from '#stacks/reference/final-reads/readers.ts'
-import { RedisFinalReads } from '#stacks/reference/final-reads/redis-reads.ts'
 import { a, b, ordersDataSet } from '#test/fixtures/layouts.ts'
 import { eventOf, KafkaContainer, PostgresContainer, RedisContainer } from '#test/rigs/bus-rig.ts'
 import { fakeSecrets } from '#test/fixtures/fake-world.ts'
@@ -37,8 +38,8 @@ describe('the stores of two regions', () => {
   let redis: TwoOf<RedisContainer>
   let kafka: TwoOf<KafkaContainer>
   let raw: TwoOf<Redis>
-  let view: EntityStores
-  let readers: Readers
+  let view: DataSetView
+  let baseline: Baseline
   let ids: string[]
   const both = [a, b]
 
@@ -73,8 +74,7 @@ describe('the stores of two regions', () => {
       control,
       topology: standardLayout,
       dataSet: ordersDataSet,
-      entity: orderEntity,
-    } as unknown as EntityStores
+    } as unknown as DataSetView
   })
 
   after(async () => {
@@ -107,18 +107,17 @@ describe('the stores of two regions', () => {
       await project(region, ids)
     }
     await Promise.all(both.map((region) => valueForSite(kafka, region).publish(a, 1, ['before'], { atATime: 1 })))
-    readers = await prepareReaders({ ...view, topology: { ...view.topology, regions: [...both] } }, a)
+    baseline = await readBaseline({ ...view, topology: { ...view.topology, regions: [...both] } }, a)
     for (const region of both) await valueForSite(kafka, region).publish(a, 1, ids, { atATime: 300 })
   })
 
   function finalStores(changes: Partial<FinalReadOptions> = {}): FinalStores {
     return new FinalStores({
-      finalRead: readOrders,
       view,
       drill: 'drill',
       primary: a,
       live: both,
-      readers,
+      baseline,
       acceptedLossEpoch: 0,
       ackedIds: ids,
       withinMs: 300,
@@ -134,7 +133,7 @@ describe('the stores of two regions', () => {
     acceptedLossEpoch = 0,
   ): Promise<Record<StoreAgreement['store'], StoreAgreement>> {
     await using stores = finalStores({
-      readers: { ...readers, redis: () => new RedisFinalReads(unstoredBefore) },
+      baseline: { ...baseline, orphans: unstoredBefore },
       acceptedLossEpoch,
     })
     const reads = await stores.read(() => {})
@@ -196,29 +195,6 @@ describe('the stores of two regions', () => {
         `order ${stranger}: missing in Postgres of a, present in Redis of b`,
         'order no id: missing in Postgres of a, present in Redis of a',
       ].toSorted(),
-    )
-  })
-
-  test('a workload with its own table and projections is compared on those', async () => {
-    const entity = {
-      ...orderEntity,
-      noun: 'ticket',
-      table: 'tickets',
-      columns: 'id, seat, epoch',
-      shape: z.object({ id: z.uuid(), seat: z.number(), epoch: z.number() }),
-      projection: { prefix: 'ticket:', field: 'json' },
-    }
-    for (const [seat, region] of both.entries()) {
-      await sql(
-        region,
-        `CREATE TABLE tickets AS SELECT '${at(0)}'::uuid AS id, ${seat} AS seat, 1 AS epoch; GRANT SELECT ON tickets TO PUBLIC`,
-      )
-      await valueForSite(raw, region).hset(`ticket:${at(0)}`, 'json', JSON.stringify({ id: at(0), seat, epoch: 1 }))
-    }
-    await using stores = finalStores({ view: { ...view, entity } })
-    assert.deepEqual(
-      (await stores.compare(() => {})).flatMap(({ differences }) => differences),
-      [`tickets ${at(0)}: seat is 0 in a and 1 in b`, `ticket ${at(0)}: seat is 1 in Redis of b, 0 in Postgres of a`],
     )
   })
 

@@ -4,8 +4,6 @@ import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { after, before, describe, test } from 'node:test'
 import { asReference, ordersView } from '#stacks/reference/control/data-set-view.ts'
-import { storesForEntity } from '#stacks/reference/final-reads/entity.ts'
-import { orderEntity } from '#stacks/reference/final-reads/orders.ts'
 import { healFault, injectFault, proveFault } from '#chaos/inject.ts'
 import { parseFault } from '#chaos/fault-schema.ts'
 import { manualDrill } from '#protocol/wan.ts'
@@ -65,7 +63,7 @@ describe('store faults', () => {
     for (const region of regions) {
       const fromTheStart = { topicId: '', offsets: new Map<number, number>() }
       await using kafka = new KafkaReader(
-        storesForEntity(ordersView(asReference(world)), orderEntity),
+        ordersView(asReference(world)),
         region,
         fromTheStart,
         new EventTable([region]),
