@@ -1,24 +1,30 @@
 // Builds the dashboard's one-line status summary.
-import { siteEntries } from '#protocol/layout.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { StackState } from '#protocol/stack-state.ts'
-import type { RegionStatus, WorldStatus } from './status.ts'
-
-/** Lag below this is normal and is not reported. */
-const smallLagBytes = 1_048_576
+import {
+  isDormant,
+  isFenced,
+  lagBytesOf,
+  postgresState,
+  smallLagBytes,
+  upstreamOf,
+  type WorldStatus,
+} from './status.ts'
 
 export function headlineOf(state: WorldStatus): StackState['headline'] {
   const { epoch } = state
   if (epoch === null) return { tone: 'unknown', text: 'No region is primary', detail: 'no controller reports an epoch' }
-  const regions = siteEntries(state.regions)
-  const moving = regions.find(([, { controller }]) => controller.busy !== null)
-  if (moving !== undefined || epoch.state !== 'active') {
-    const [region, { controller }] = moving ?? [null, { controller: null }]
-    const move = controller?.busy ?? 'move'
-    const detail =
-      region === null ? `epoch ${epoch.number} is claimed` : `by controller ${region}, epoch ${epoch.number}`
-    return { tone: 'moving', text: `A ${move} is under way`, detail }
+  for (const region of state.topology.regions) {
+    const move = state.controllers[region]?.move
+    if (move)
+      return {
+        tone: 'moving',
+        text: `A ${move.kind} is under way`,
+        detail: `by controller ${region}, epoch ${epoch.epoch}`,
+      }
   }
+  if (epoch.state !== 'active')
+    return { tone: 'moving', text: 'A move is under way', detail: `epoch ${epoch.epoch} is claimed` }
   const primary = epoch.primary
   const troubles = troublesOf(state, primary)
   const text = describePrimaries(state, primary)
@@ -38,56 +44,47 @@ function describePrimaries({ dataSets, topology }: WorldStatus, primary: Region 
   return away.length === 0 ? where : `${where}, ${`${list.format(away)} away from home`.trimStart()}`
 }
 
-function describeServing(state: WorldStatus): string {
-  const regions = siteEntries(state.regions)
-  const dormant = regions.filter(([, { containers }]) => containers.some((each) => each.state === 'dormant'))
-  if (dormant.length > 0) return `dormant: ${dormant.map(([region]) => region).join(', ')}`
-  return regions.length === 1 ? 'the region is serving' : `all ${spellNumber(regions.length)} regions are serving`
+function describeServing({ topology: { regions }, containersIn }: WorldStatus): string {
+  const dormant = regions.filter((region) => containersIn(region).some(isDormant))
+  if (dormant.length > 0) return `dormant: ${dormant.join(', ')}`
+  return regions.length === 1 ? 'the region is serving' : `all ${regions.length} regions are serving`
 }
 
 function troublesOf(state: WorldStatus, primary: Region | null): readonly string[] {
-  const app = primary === null ? undefined : state.regions[primary]?.app
-  const writes = app?.writes === 'not-ready' ? [`no writes: ${app.why ?? 'not ready'}`] : []
-  const regions = siteEntries(state.regions).flatMap(([region, each]) =>
-    regionTroubles(region, each, region === primary),
-  )
-  const dataSets = Object.entries(state.dataSets).flatMap(([name, { takesWrites }], place) =>
-    place === 0 || takesWrites ? [] : [`no writes of ${name}`],
-  )
-  return [...writes, ...dataSets, ...regions, ...witnessTroubles(state.witness)]
+  const troubles: string[] = []
+  const app = primary === null ? null : state.apps[primary]
+  if (app && app.writes.status !== 200) troubles.push(`no writes: ${app.writes.reason}`)
+  for (const [name, { takesWrites }] of Object.entries(state.dataSets).slice(1))
+    if (!takesWrites) troubles.push(`no writes of ${name}`)
+  const regions = state.topology.regions.flatMap((region) => regionTroubles(state, region, region === primary))
+  return [...troubles, ...regions, ...witnessTroubles(state)]
 }
 
-function witnessTroubles(witness: WorldStatus['witness']): readonly string[] {
+/** Example: `etcd.b, gate.b exited`. */
+function describeStopped({ containersIn }: WorldStatus, site: Region): string | null {
+  const stopped = containersIn(site).filter(({ state }) => state !== 'running' && state !== 'dormant')
+  return stopped[0] ? `${stopped.map(({ service }) => `${service}.${site}`).join(', ')} ${stopped[0].state}` : null
+}
+
+function witnessTroubles(state: WorldStatus): readonly string[] {
+  const { witness } = state.topology
   if (witness === null) return []
-  const stopped = witness.containers.filter((each) => each.state !== 'running')
-  const names = stopped.map(({ service }) => `${service}.${witness.name}`)
-  if (stopped.length > 0) return [`witness ${witness.name}: ${names.join(', ')} ${stopped[0]?.state}`]
-  return witness.controller.etcd === 'unreachable' ? [`witness ${witness.name} cannot reach etcd`] : []
+  const stopped = describeStopped(state, witness)
+  if (stopped !== null) return [`witness ${witness}: ${stopped}`]
+  return state.controllers[witness]?.etcd.reachable === false ? [`witness ${witness} cannot reach etcd`] : []
 }
 
-function regionTroubles(
-  region: Region,
-  { containers, postgres, controller, fenced }: RegionStatus,
-  isPrimary: boolean,
-): readonly string[] {
-  const stopped = containers.filter(({ state }) => state !== 'running' && state !== 'dormant')
+function regionTroubles(status: WorldStatus, region: Region, isPrimary: boolean): readonly string[] {
+  const containers = status.containersIn(region)
   if (containers.length > 0 && containers.every(({ state }) => state !== 'running')) return [`region ${region} is down`]
-  const lag = postgres.lagBytes ?? 0
-  const unfollowing = postgres.state === 'primary' ? 'also claims to be primary' : 'is not replicating'
-  return [
-    ...(fenced ? [`${region} is fenced off`] : []),
-    ...(stopped.length > 0
-      ? [`${stopped.map((each) => `${each.service}.${region}`).join(', ')} ${stopped[0]?.state ?? 'down'}`]
-      : []),
-    ...(controller.etcd === 'unreachable' ? [`${region} cannot reach etcd`] : []),
-    ...(!isPrimary && postgres.answers && postgres.following === null ? [`${region} ${unfollowing}`] : []),
-    ...(lag > smallLagBytes ? [`${region} lags ${(lag / 1_048_576).toFixed(1)} MiB`] : []),
-  ]
-}
-
-const words = ['no', 'one', 'two', 'three', 'four', 'five', 'six', 'seven', 'eight']
-
-/** Spells out counts up to eight (0 is `no`), and uses digits for larger ones. */
-export function spellNumber(count: number): string {
-  return words[count] ?? String(count)
+  const troubles = isFenced(status, region) ? [`${region} is fenced off`] : []
+  const stopped = describeStopped(status, region)
+  if (stopped !== null) troubles.push(stopped)
+  if (status.controllers[region]?.etcd.reachable === false) troubles.push(`${region} cannot reach etcd`)
+  const unfollowing = postgresState(status, region) === 'primary' ? 'also claims to be primary' : 'is not replicating'
+  if (!isPrimary && status.agents[region] && upstreamOf(status, region) === null)
+    troubles.push(`${region} ${unfollowing}`)
+  const lag = lagBytesOf(status, region) ?? 0
+  if (lag > smallLagBytes) troubles.push(`${region} lags ${(lag / 1_048_576).toFixed(1)} MiB`)
+  return troubles
 }

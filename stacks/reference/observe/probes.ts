@@ -16,7 +16,7 @@ import { objectReplicationLagMs } from '../control/object-stores.ts'
 import { queryAgent, queryController } from '../control/view-world.ts'
 import { readRecoveryWindows, type StoreWindow } from '../control/recovery-windows.ts'
 
-interface AppObservation {
+export interface AppObservation {
   readonly reads: { readonly status: number; readonly reason: string }
   readonly writes: { readonly status: number; readonly reason: string }
   readonly isPermitted: boolean
