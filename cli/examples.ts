@@ -15,7 +15,7 @@ export const helpExamples: Readonly<Record<string, readonly string[]>> = {
   report: [
     'report --verbose',
     'report latest --recompute',
-    'report --history region-loss',
+    'report --compare',
     'report --compare region-loss region-partition',
   ],
   compare: ['compare timeouts.yaml --runs 5', 'compare stacks examples/etcd/topology.yaml examples/patroni/async.yaml'],

@@ -118,7 +118,7 @@ const harmless = fc.oneof(
   anyText.map((name) => ['run', '--dry-run', '--', name]),
   anyText.map((name) => ['validate', '--', name]),
   anyText.map((name) => ['report', '--', name]),
-  anyText.map((name) => ['report', '--history', '--', name]),
+  anyText.map((name) => ['report', '--compare', '--', name]),
   fc.tuple(anyText, anyText).map((names) => ['compare', '--', ...names]),
 )
 

@@ -5,10 +5,8 @@ import { findDrill, reportDrill } from '#harness/report/past-drill.ts'
 import { exitCodes } from '#protocol/journal.ts'
 import { EnvironmentError, messageOf, UserError } from '#runtime/errors.ts'
 import { renderJunit } from '#lab/experiment/render.ts'
-import { isStoredResult, readResult, type Result, runOf } from '#lab/experiment/result.ts'
-import { allDrills, findDuplicateGroups, findGroup, integrityWarnings } from '#harness/report/find-drills.ts'
-import { defaultColumns } from '#lab/experiment/definition.ts'
-import { historiesOf, renderHistoryText } from '#harness/report/history.ts'
+import { isStoredResult, readResult, type Result } from '#lab/experiment/result.ts'
+import { allDrills, findDuplicateGroups, findGroup } from '#harness/report/find-drills.ts'
 import { recomputeSoak, soakText } from '#lab/soak/soak-folder.ts'
 import { renderSoak } from '#lab/soak/format.ts'
 import { recomputeDrill } from '#harness/drill/recompute.ts'
@@ -16,13 +14,14 @@ import { outOption, type OutOptions } from '../out-option.ts'
 import { parseSlo, print, printNotice } from '../shared.ts'
 import { printExperiment } from '../print-experiment.ts'
 import { writeOutput } from '../output-file.ts'
+import { resultOfDrills } from '#lab/experiment/stored-drills.ts'
 
 interface ReportOptions extends OutOptions {
   readonly verbose?: true
   readonly json?: true
   readonly markdown?: true
   readonly recompute?: true
-  readonly history?: true
+
   readonly compare?: true
   readonly soak?: true
   /** 0..1. */
@@ -41,10 +40,11 @@ export function registerReport(program: Command): void {
     .option('-v, --verbose', 'print all results instead of the summary')
     .addOption(outOption())
     .option('--json', 'print the results as JSON; with --recompute, the recomputed journal')
-    .addOption(new Option('--markdown', 'print the results as Markdown').conflicts(['json', 'history', 'soak']))
+    .addOption(new Option('--markdown', 'print the results as Markdown').conflicts(['json', 'soak']))
     .option('--recompute', 'recompute the results from the raw files and compare them with journal.json')
-    .addOption(modeOption('history', 'show MTTR, RTO and RPO across all drills, or those of the named runbook'))
-    .addOption(modeOption('compare', 'compare groups of drills; each is a drill, runbook, glob or NAME=drill,drill'))
+    .addOption(
+      modeOption('compare', 'summarize and compare drills, runbooks, globs or NAME=drill,drill (default: all)'),
+    )
     .addOption(modeOption('soak', "recompute a soak test's availability from its files"))
     .option('--slo <percent>', 'with --soak: use another availability objective', parseSlo)
     .option('--junit <file>', 'with an experiment or --compare: write a JUnit file')
@@ -57,7 +57,7 @@ export function registerReport(program: Command): void {
 
 /** Creates an option that selects another kind of report than that of one drill. */
 function modeOption(name: string, description: string): Option {
-  const exclusive = ['history', 'compare', 'soak', 'recompute', 'verbose']
+  const exclusive = ['compare', 'soak', 'recompute', 'verbose']
   return new Option(`--${name}`, description).conflicts(exclusive.filter((other) => other !== name))
 }
 
@@ -70,55 +70,26 @@ async function report(names: readonly string[], options: ReportOptions): Promise
   if (name !== undefined && isStoredResult(name)) return showExperiment(await readResult(name), options)
   if (options.junit !== undefined)
     throw new EnvironmentError('--junit applies only to an experiment or --compare; for a drill, specify it with run')
-  if (options.history === true) return showHistory(name, options)
+
   if (options.soak === true) return showSoak(name, options)
   return showDrill(name, options).catch(explainDamagedFiles)
 }
 
 async function showExperiment(result: Result, options: ReportOptions): Promise<void> {
-  if (options.history ?? options.soak ?? options.recompute)
-    throw new EnvironmentError(
-      '--history, --soak and --recompute do not apply to an experiment; specify one of its drills',
-    )
+  if (options.soak ?? options.recompute)
+    throw new EnvironmentError('--soak and --recompute do not apply to an experiment; specify one of its drills')
   if (options.json === true) printExperiment(result, 'json')
   else printExperiment(result, options.markdown === true ? 'markdown' : 'text')
   if (options.junit !== undefined) await writeOutput('--junit', options.junit, renderJunit(result))
 }
 
-/** Treats each group of stored drills as a variant. Drills of different stacks are not one distribution. */
-async function groupDrills(selectors: readonly string[], drillsFolder: string): Promise<Result> {
-  if (selectors.length === 0)
-    throw new EnvironmentError('specify the drills to compare; ./firedrill report --history lists them')
+async function groupDrills(names: readonly string[], drillsFolder: string): Promise<Result> {
+  const selectors = names.length > 0 ? names : ['all=*']
   const all = await allDrills(drillsFolder, printNotice)
   const groups = await Promise.all(selectors.map((selector) => findGroup(selector, drillsFolder, all, printNotice)))
   const same = findDuplicateGroups(groups)
   if (same !== null) throw new EnvironmentError(`${same.join(' and ')} select the same drills; specify different ones`)
-  const runbook = 'drills'
-  const series = groups.flatMap(({ name, drills, changed }) =>
-    [...Map.groupBy(drills, ({ stack }) => stack.label)].map(([label, own]) => {
-      const runs = own.map((journal) => runOf(journal))
-      return { variant: `${name} (${label})`, runbook, notes: [...changed], planned: runs.length, runs }
-    }),
-  )
-  const notes = ['These drills did not alternate, and their settings may differ']
-  const tables = [{ runbook, columns: defaultColumns }]
-  return { title: 'Stored drills', startedAt: new Date().toISOString(), tables, notes, series }
-}
-
-async function showHistory(runbook: string | undefined, options: ReportOptions): Promise<void> {
-  const drillsFolder = options.out
-  const all = [...(await allDrills(drillsFolder, printNotice))]
-  const selected = runbook === undefined ? all : all.filter(([, journal]) => journal.runbook === runbook)
-  const found = selected.map(([, journal]) => journal)
-  if (found.length === 0)
-    throw new EnvironmentError(
-      `no finished drills${runbook === undefined ? '' : ` of ${runbook}`} in ${drillsFolder}; run a drill first, or choose another folder with --out`,
-    )
-  const changed = (await Promise.all(selected.map(([name]) => integrityWarnings(join(drillsFolder, name))))).flat()
-  const histories = historiesOf(found)
-  if (options.json !== true) return print(renderHistoryText(histories, changed))
-  print(JSON.stringify(histories, null, 2))
-  for (const warning of changed) printNotice(warning)
+  return resultOfDrills(groups)
 }
 
 async function showSoak(drill: string | undefined, { out, slo, json }: ReportOptions): Promise<void> {

@@ -7,7 +7,7 @@ import { EnvironmentError } from '#runtime/errors.ts'
 import { checkManifest } from '#harness/record/drill-manifest.ts'
 import { readJournal } from './past-drill.ts'
 
-interface DrillGroup {
+export interface DrillGroup {
   readonly name: string
   readonly drills: readonly Journal[]
   /** One warning for each file that was modified after its drill. */
