@@ -1,5 +1,5 @@
 // Access control for the dashboard. It can inject faults, so requests need its token and must not come from another origin.
-import { createHash, timingSafeEqual } from 'node:crypto'
+import { sameText } from '#runtime/control-listener.ts'
 
 export interface AccessRequest {
   readonly method: string
@@ -20,12 +20,6 @@ export interface AccessPolicy {
 export type Access = { readonly allowed: true } | { readonly allowed: false; readonly reason: string }
 
 export const reportPath = '/report.html'
-
-/** Compares digests, so that the comparison takes constant time even if the lengths differ. */
-function isToken(candidate: string, token: string): boolean {
-  const digest = (text: string): Buffer => createHash('sha256').update(text).digest()
-  return timingSafeEqual(digest(candidate), digest(token))
-}
 
 function header(request: AccessRequest, name: string): string {
   const value = request.headers[name]
@@ -57,5 +51,5 @@ export function checkAccess(request: AccessRequest, { port, token, pages, takeTi
   if (reads && path === reportPath && ticket !== null && takeTicket(ticket)) return { allowed: true }
   const bearer = /^Bearer (.+)$/.exec(header(request, 'authorization'))?.[1]
   if (bearer === undefined) return refuse('the dashboard token is missing')
-  return isToken(bearer, token) ? { allowed: true } : refuse('the dashboard token is invalid')
+  return sameText(bearer, token) ? { allowed: true } : refuse('the dashboard token is invalid')
 }

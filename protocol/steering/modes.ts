@@ -22,8 +22,6 @@ interface Mode {
   readonly area: Part
   /** The container in each region. */
   readonly region?: Part
-  /** The service that checks the regions' health. */
-  readonly checker: string
   readonly canShiftTraffic: boolean
 }
 
@@ -44,10 +42,10 @@ const router = part('router', 'anycast', 'anycast/router.ts', routing)
 const edge = { ...part('edge', 'anycast', 'anycast/edge.ts', routing), sharesNetworkWith: 'client' }
 
 export const modes: Readonly<Record<SteeringMode, Mode>> = {
-  glb: { area: glb, checker: 'glb', canShiftTraffic: true },
-  dns: { area: resolver, region: dns, checker: 'dns', canShiftTraffic: true },
-  anycast: { area: edge, region: router, checker: 'router', canShiftTraffic: false },
-  'anycast-glb': { area: edge, region: router, checker: 'router', canShiftTraffic: true },
+  glb: { area: glb, canShiftTraffic: true },
+  dns: { area: resolver, region: dns, canShiftTraffic: true },
+  anycast: { area: edge, region: router, canShiftTraffic: false },
+  'anycast-glb': { area: edge, region: router, canShiftTraffic: true },
 }
 
 /** At most one per site, to be started after the site's load client. Empty without steering. */

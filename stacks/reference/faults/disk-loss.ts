@@ -38,7 +38,7 @@ async function isBack(
 
 export const referenceDiskLoss: Fault<ReferenceTopology> = {
   ...diskLoss,
-  isHealed: storeLoss({ checkRecovered: isBack }).isHealed,
+  isHealed: storeLoss(isBack).isHealed,
   validate(topology, { target }) {
     const lost = parseOrDefault(() => servicesOf(topology, target), []).filter(({ service }) => service === 'etcd')
     if (lost.length > 1) {

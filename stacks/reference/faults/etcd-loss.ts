@@ -13,10 +13,6 @@ const requestTimeoutMs = 2000
 /** Electing a new leader takes 1 to 2 s, and longer on a busy machine. */
 const electionWithinMs = 15_000
 
-function regionsOf(topology: ReferenceTopology, target: string): readonly Region[] {
-  return regionsDependingOn(topology, servicesOf(topology, target))
-}
-
 /** Returns the leader ID that a member reports: null if it has no leader, undefined if it does not respond. */
 async function queryLeader(world: ReferenceWorld, region: Region): Promise<string | null | undefined> {
   const forward = await world.gateway.forward(`etcd.${region}`, servicePorts.etcd)
@@ -63,14 +59,14 @@ export async function checkMemberRecovered(
 }
 
 export const etcdLoss: Fault<ReferenceTopology> = {
-  ...storeLoss({ checkRecovered: (world, { site }, running) => checkMemberRecovered(world, site as Region, running) }),
+  ...storeLoss((world, { site }, running) => checkMemberRecovered(world, site as Region, running)),
   kind: 'etcd-loss',
   target: servicesTarget(['etcd'], '"etcd.b"'),
   examples: [{ target: 'etcd.b' }],
   summary: 'kill etcd members; healing restarts them with their data',
 
   async prove(world, entry) {
-    const lost = regionsOf(world.topology, entry.target)
+    const lost = regionsDependingOn(world.topology, servicesOf(world.topology, entry.target))
     for (const region of lost)
       if ((await queryLeader(world, region)) !== undefined)
         throw new FaultUnproven(`etcd.${region} still responds after being killed`)

@@ -56,7 +56,7 @@ export function checkBrokerRecovered(
   })
 }
 
-const brokerLoss = storeLoss({ checkRecovered: checkBrokerRecovered })
+const brokerLoss = storeLoss(checkBrokerRecovered)
 
 const options = {
   data: z

@@ -13,7 +13,6 @@ import { ordersTopic } from '#services/shared/reference/order.ts'
 import type { LinkClass, Region } from '#protocol/sites.ts'
 import { type KafkaSession, withTopicPrefix } from '#services/shared/clients/kafka.ts'
 import { type Target, targetName } from '#protocol/service.ts'
-import type { LedgerEntry } from '#protocol/wan.ts'
 import { regionsDependingOn } from '#protocol/fault-target.ts'
 import {
   claimOn,
@@ -93,18 +92,11 @@ export async function reachableRegions(
   return otherElectors(world.topology, region).filter((other) => !fenced.includes(other) && !isCut(other))
 }
 
-interface StoreLoss {
-  /** Returns evidence that the restarted container has recovered; null until then. */
-  readonly checkRecovered: (
-    world: ReferenceWorld,
-    target: Target,
-    running: ReadonlySet<string>,
-    entry: LedgerEntry,
-  ) => Promise<string | null>
-}
+/** Returns evidence that the restarted container has recovered; null until then. */
+type RecoveryCheck = (world: ReferenceWorld, target: Target, running: ReadonlySet<string>) => Promise<string | null>
 
 /** The behavior of a fault that kills stores, and restarts them in its heal. */
-export function storeLoss({ checkRecovered }: StoreLoss) {
+export function storeLoss(checkRecovered: RecoveryCheck) {
   return {
     affectedRegions: (topology, target) => regionsDependingOn(topology, servicesOf(topology, target)),
     claims: (topology, target) => servicesOf(topology, target).map(claimOn('dead')),
@@ -124,7 +116,7 @@ export function storeLoss({ checkRecovered }: StoreLoss) {
       const running = await runningContainerNames(world)
       const targets = servicesOf(world.topology, entry.target)
       const evidence = unclaimedTargets(targets, 'dead', claimOwners).map((target) =>
-        checkRecovered(world, target, running, entry).catch(() => null),
+        checkRecovered(world, target, running).catch(() => null),
       )
       return describeRecovery(await Promise.all(evidence), targets, 'dead', claimOwners)
     },
