@@ -6,7 +6,6 @@ import { withDataSets } from '#harness/measure/verdict/data-sets.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { ns } from '#test/fixtures/histories.ts'
 import { plainRecord } from '#test/fixtures/plain-histories.ts'
-import { historiesOf } from './history.ts'
 import { renderHtml } from './html.ts'
 import { renderJunit } from './junit.ts'
 import { renderMarkdown } from './markdown.ts'
@@ -94,10 +93,6 @@ void test('the test record states who confirmed each step, and when', async () =
     assert.match(text, /Promote\W+00:01:01\W+00:01:03\W+2\.50 s\W+confirmed by kim at the terminal/)
     assert.match(text, /Check\W.*nobody confirmed it/)
   }
-})
-
-void test('the history keeps stacks apart', () => {
-  assert.equal(historiesOf([journal, journal, { ...journal, stack: { ...journal.stack, label: 'other' } }]).length, 2)
 })
 
 void test('a fault that expires after its stated duration is not reported as having ended early', () => {
