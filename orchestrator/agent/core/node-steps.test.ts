@@ -23,8 +23,13 @@ async function startFollower() {
     isReachablePrimary: () => true,
     until: () => settled(),
   }
-  const run = <Result>(steps: Steps<AbortSignal, Result>) =>
-    runProcedure(steps, commands as CommandHandlers<NodeCommands<AbortSignal>>).finally(settled)
+  const run = async <Result>(steps: Steps<AbortSignal, Result>) => {
+    try {
+      return await runProcedure(steps, commands as CommandHandlers<NodeCommands<AbortSignal>>)
+    } finally {
+      await settled()
+    }
+  }
   const ports: NodePorts<AbortSignal> = {
     regions: [a, b, c],
     region: b,
