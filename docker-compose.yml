@@ -294,7 +294,7 @@ services:
   redis-a:
     <<: *container
     image: 'firedrill-redis:latest'
-    cpu_shares: 2048
+    cpu_shares: 2700
     environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: a }
     extra_hosts: *hosts-a
     dns: [ '198.18.0.15' ]
@@ -306,7 +306,7 @@ services:
   app-a:
     <<: *container
     image: 'firedrill-services:latest'
-    cpu_shares: 2048
+    cpu_shares: 2700
     command: [ node, '--max-semi-space-size=4', services/shop/main.ts ]
     environment:
       <<: [ *settings, *node-tuning, *nets, *clock ]
@@ -412,7 +412,7 @@ services:
   redis-b:
     <<: *container
     image: 'firedrill-redis:latest'
-    cpu_shares: 2048
+    cpu_shares: 2700
     environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: b }
     extra_hosts: *hosts-b
     dns: [ '198.18.1.31' ]
@@ -424,7 +424,7 @@ services:
   app-b:
     <<: *container
     image: 'firedrill-services:latest'
-    cpu_shares: 2048
+    cpu_shares: 2700
     command: [ node, '--max-semi-space-size=4', services/shop/main.ts ]
     environment:
       <<: [ *settings, *node-tuning, *nets, *clock ]
@@ -530,7 +530,7 @@ services:
   redis-c:
     <<: *container
     image: 'firedrill-redis:latest'
-    cpu_shares: 2048
+    cpu_shares: 2700
     environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: c }
     extra_hosts: *hosts-c
     dns: [ '198.18.2.47' ]
@@ -542,7 +542,7 @@ services:
   app-c:
     <<: *container
     image: 'firedrill-services:latest'
-    cpu_shares: 2048
+    cpu_shares: 2700
     command: [ node, '--max-semi-space-size=4', services/shop/main.ts ]
     environment:
       <<: [ *settings, *node-tuning, *nets, *clock ]

@@ -6,8 +6,11 @@ import type { Service } from './service.ts'
 /** The memory limit of firedrill's own containers, unless they state another. */
 export const defaultMemoryMiB = 512
 
-/** CPU priorities, as Docker's `cpu_shares`. An ordinary process has 1024. A delay in the first two would be measured as network latency. */
-export const cpuShares = { wan: 8192, client: 4096, serving: 2048 } as const
+/**
+ * CPU priorities, as Docker's `cpu_shares`. An ordinary process has 1024. A delay in the first two would be measured as network latency.
+ * Under cgroup v2, runc before 1.3.2 ranks fewer than 2600 shares below an ordinary process (opencontainers/runc issue 4772).
+ */
+export const cpuShares = { wan: 8192, client: 4096, serving: 2700 } as const
 
 /** Parses a Compose byte value such as `512m` or `1.5GB`. Returns NaN for anything else. */
 export function parseBytes(value: unknown): number {

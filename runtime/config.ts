@@ -140,6 +140,10 @@ export async function loadSecrets(config: Pick<TestbedConfig, 'secretsFile'>): P
 
 const oneLine = z.string().regex(/^\P{Cc}+$/u, 'expected text without control characters')
 
+const imagePrefix = z
+  .string()
+  .regex(/^[a-z\d][\w.-]*(:\d+)?(\/[a-z\d][a-z\d_.-]*)*$/, 'expected an image prefix such as registry.example/team')
+
 const hostEnvironment = z.object({
   DOCKER_HOST: oneLine.optional(),
   DOCKER_CONTEXT: oneLine.optional(),
@@ -149,6 +153,10 @@ const hostEnvironment = z.object({
   DOCKER_TLS_VERIFY: z.string().optional(),
   /** Overrides the base image of all containers. */
   FIREDRILL_BASE: oneLine.optional(),
+  /** A mirror of Docker Hub. */
+  FIREDRILL_MIRROR: imagePrefix.optional(),
+  /** The location of firedrill's own published images. */
+  FIREDRILL_REGISTRY: imagePrefix.optional(),
   /** The address range from which world networks are allocated. */
   FIREDRILL_NETWORK_BASE: z
     .cidrv4('expected a network such as 198.18.0.0/15')
@@ -176,6 +184,8 @@ export type HostConfig = Readonly<{
   dockerCertificates: string | null
   dockerVerifiesTls: boolean
   base: string | null
+  mirror: string | null
+  registry: string | null
   networkBase: string
   host: string | null
   port: number | null
@@ -194,6 +204,8 @@ export function loadHostConfig(source: Readonly<Record<string, string | undefine
     dockerCertificates: value.DOCKER_CERT_PATH ?? null,
     dockerVerifiesTls: value.DOCKER_TLS_VERIFY !== undefined,
     base: value.FIREDRILL_BASE ?? null,
+    mirror: value.FIREDRILL_MIRROR ?? null,
+    registry: value.FIREDRILL_REGISTRY ?? null,
     networkBase: value.FIREDRILL_NETWORK_BASE,
     host: value.FIREDRILL_HOST ?? null,
     port: value.FIREDRILL_PORT ?? null,

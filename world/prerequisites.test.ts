@@ -6,7 +6,8 @@ import { topologyWith, wideLayout } from '#test/fixtures/layouts.ts'
 import { checkHostResources } from './prerequisites.ts'
 
 const gibibyte = 2 ** 30
-const engine = { memoryBytes: 8 * gibibyte, cpus: 4, machine: 'elsewhere', rootFolder: '/' }
+const product = { name: 'Docker Engine', hasOwnMachine: false, caveat: null } as const
+const engine = { product, memoryBytes: 8 * gibibyte, cpus: 4, machine: 'elsewhere', rootFolder: '/' }
 const problems = (...args: Parameters<typeof checkHostResources>): readonly string[] =>
   checkHostResources(...args).flatMap(({ verdict, what }) => (verdict === 'problem' ? [what] : []))
 

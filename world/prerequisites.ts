@@ -7,7 +7,9 @@ import type { HostConfig } from '#runtime/config.ts'
 import { checkAddressRange, freeRangeHint } from './docker/address-range.ts'
 import { findCompose } from './docker/compose.ts'
 import { type Engine, probeEngine } from './docker/docker-engine.ts'
-import { canInstallPackages, findProgram } from './docker/docker-set-up.ts'
+import { resizeHint } from './docker/docker-product.ts'
+import { canInstallPackages } from './docker/docker-set-up.ts'
+import { installHint } from './host/platform.ts'
 import { requiredImages } from './images/build-images.ts'
 import { imageId } from './images/base.ts'
 import { listWorlds } from './docker/world-containers.ts'
@@ -68,11 +70,12 @@ export async function checkPrerequisites(config: HostConfig, topology: Topology)
   return findings
 }
 
-type Machine = Pick<Engine, 'memoryBytes' | 'cpus' | 'machine' | 'rootFolder'>
+type Machine = Pick<Engine, 'memoryBytes' | 'cpus' | 'machine' | 'rootFolder' | 'product'>
 
 /** The resources that Docker will have once it is installed on this machine. */
 function futureEngine(): Machine {
-  return { memoryBytes: totalmem(), cpus: availableParallelism(), machine: hostname(), rootFolder: '/var/lib' }
+  const product = { name: 'Docker Engine', hasOwnMachine: false, caveat: null } as const
+  return { product, memoryBytes: totalmem(), cpus: availableParallelism(), machine: hostname(), rootFolder: '/var/lib' }
 }
 
 /**
@@ -86,17 +89,16 @@ export function checkHostResources(
   hasImages: boolean,
   host: HostFacts = thisHost(engine),
 ): readonly Finding[] {
-  const memory = engine.memoryBytes > 0 ? engine.memoryBytes : totalmem()
   const disk = host.freeDiskBytes
   const neededDisk = hasImages ? neededDiskBytes.running : neededDiskBytes.building
   return [
     finding(
       engine.cpus >= 2 ? 'ok' : 'warning',
       `${engine.cpus} CPUs for containers`,
-      engine.cpus >= 2 ? null : 'give Docker at least 2 CPUs, or CPU contention will distort the results',
+      engine.cpus >= 2 ? null : `CPU contention will distort the results; ${resizeHint(engine.product, 'cpu', 2)}`,
     ),
     // With `hosts`, swarm/assign-hosts.ts checks each host's memory.
-    ...(topology.hosts === undefined ? [checkMemory(memory, topology)] : []),
+    ...(topology.hosts === undefined ? [checkMemory(engine, topology)] : []),
     ...(disk === null ? [] : [checkCapacity('disk', disk, neededDisk, 'docker system df; docker image prune')]),
     ...(host.lacksTun
       ? [finding('problem', '/dev/net/tun is missing, and the WAN requires it', 'sudo modprobe tun')]
@@ -123,7 +125,7 @@ function engineFindings({ product, version, endpoint }: Engine): readonly Findin
   return product.caveat === null ? [found] : [found, finding('warning', `${product.name}: ${product.caveat}`)]
 }
 
-export function checkMemory(memoryBytes: number, topology: Topology, sites = topology.regions, isHub = true): Finding {
+export function checkMemory(engine: Machine, topology: Topology, sites = topology.regions, isHub = true): Finding {
   let processBytes = (isHub ? testbedMemoryGiB : remoteMemoryGiB) * gibibyte
   for (const service of listServices(topology)) {
     const region = topology.regions.find((name) => name === service.site)
@@ -131,7 +133,9 @@ export function checkMemory(memoryBytes: number, topology: Topology, sites = top
     if (!isLocal) continue
     processBytes += Math.ceil((service.memoryGiB ?? 0) * gibibyte)
   }
-  return checkCapacity('memory for containers', memoryBytes, processBytes, 'give Docker or the machine more memory')
+  // A virtual machine needs some memory for itself.
+  const fix = resizeHint(engine.product, 'memory', Math.ceil(processBytes / gibibyte) + 1)
+  return checkCapacity('memory for containers', engine.memoryBytes || totalmem(), processBytes, fix)
 }
 
 function checkCapacity(resource: string, availableBytes: number, neededBytes: number, fix: string): Finding {
@@ -179,8 +183,6 @@ function imageFinding(topology: Topology, missing: readonly string[]): Finding {
 
 async function composeFinding(config: HostConfig): Promise<Finding> {
   const compose = await findCompose(config)
-  if (compose !== null) return finding('ok', `${compose.command.join(' ')} ${compose.version}`)
-  const fix =
-    findProgram('apt-get') === null ? 'see docs.docker.com/compose/install' : 'sudo apt-get install docker-compose'
-  return finding(canInstallPackages() ? 'warning' : 'problem', 'docker compose is missing', fix)
+  if ('command' in compose) return finding('ok', `${compose.command.join(' ')} ${compose.version}`)
+  return finding(compose.isInstallable ? 'warning' : 'problem', compose.reason, installHint('compose'))
 }

@@ -5,7 +5,8 @@ import { pollFor, retryUntilSuccess } from '#runtime/wait.ts'
 import { wanTarget } from '#protocol/service.ts'
 import type { DockerWorld } from './docker/docker-world.ts'
 
-const answersWithinMs = 5000
+/** Colima forwards a new port after up to 5 s (abiosoft/colima issue 71). */
+const answersWithinMs = 20_000
 const pollIntervalMs = 200
 const listensWithinMs = 60_000
 /** Matches the gateway's socket on any address in /proc/net/tcp. Ports are hexadecimal, and state 0A is LISTEN. */

@@ -8,7 +8,7 @@ FROM ${VERSITY} AS versity
 FROM ${RUNTIME}
 RUN unpack-packages openssl \
  && install -d -o nobody /var/lib/firedrill/objects
-COPY --from=versity /versitygw /usr/local/bin/
+COPY --from=versity /usr/local/bin/versitygw /usr/local/bin/
 COPY .firedrill/artifacts/objects /firedrill/services/objects
 COPY --from=clock /clock /opt/firedrill-clock
 COPY package.json /firedrill/

@@ -1,5 +1,6 @@
-# Compiles Versity S3 Gateway from the Go module proxy, verified against the checksum database. The object store image
-# copies only the binary, so the CA bundle used for the download is not part of any image that runs.
+# Published as versity/versitygw:v1.8.0
+# If that pull fails, this compiles Versity S3 Gateway from the Go module proxy, verified against the checksum database.
+# The object store image copies only the static binary, so the CA bundle is not part of any image that runs.
 ARG DEBIAN=firedrill-debian
 FROM ${DEBIAN} AS compiler
 LABEL firedrill.stage=compiler
@@ -13,4 +14,4 @@ RUN unpack-packages --without 'golang.*-src' golang-go \
  && rm -rf /root/go /root/.cache /usr/lib/go-*
 
 FROM scratch
-COPY --from=compiler /build/versitygw /versitygw
+COPY --from=compiler /build/versitygw /usr/local/bin/versitygw

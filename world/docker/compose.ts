@@ -6,8 +6,9 @@ import { lastLines, type ProcessResult, runProcess } from '#runtime/child-proces
 import { EnvironmentError } from '#runtime/errors.ts'
 import type { ComposeFile } from '#protocol/compose-file.ts'
 import { worldFolder } from '../host/checkout.ts'
+import { dockerPackages, installHint } from '../host/platform.ts'
 import { cgroupParentFor } from './cpu-shares.ts'
-import { canInstallPackages, findProgram, installPackages } from './docker-set-up.ts'
+import { canInstallPackages, installPackages } from './docker-set-up.ts'
 import { type Endpoint, publishAddress } from './docker-endpoint.ts'
 import type { Engine } from './docker-engine.ts'
 import { composeYaml } from './compose-yaml.ts'
@@ -19,30 +20,38 @@ export interface Compose {
   readonly version: string
 }
 
-/** Returns null if compose is not installed. */
-export async function findCompose(config: HostConfig): Promise<Compose | null> {
-  for (const command of [['docker', 'compose'], ['docker-compose']] as const) {
-    const ended = await runProcess([...command, 'version', '--short'], { environment: config.environment })
-    const version = ended.stdout.trim()
-    if (ended.exitCode === 0 && /^v?\d+\.\d+/.test(version)) return { command: [...command], version }
-  }
-  return null
+export interface ComposeProblem {
+  readonly reason: string
+  /** True if Compose is missing, as opposed to broken, and firedrill can install it. */
+  readonly isInstallable: boolean
 }
 
-/** @throws EnvironmentError if compose is missing and cannot be installed */
-export async function ensureCompose(config: HostConfig, log: (line: string) => void): Promise<Compose> {
-  const found = await findCompose(config)
-  if (found !== null) return found
-  if (canInstallPackages()) {
-    await installPackages(['docker-compose'], log)
-    const installed = await findCompose(config)
-    if (installed !== null) return installed
+const programNotFound = 127
+
+export async function findCompose({ environment }: HostConfig): Promise<Compose | ComposeProblem> {
+  const failures: string[] = []
+  for (const command of [['docker', 'compose'], ['docker-compose']] as const) {
+    const { exitCode, stdout, stderr } = await runProcess([...command, 'version', '--short'], { environment })
+    const version = stdout.trim()
+    if (exitCode === 0 && /^\S+$/.test(version)) return { command: [...command], version }
+    // Without the plug-in, the docker CLI rejects the command or its option.
+    const isMissing = exitCode === programNotFound || /unknown (flag|command)|not a docker command/.test(stderr)
+    if (!isMissing)
+      failures.push(`${command.join(' ')} fails: ${lastLines(stdout + stderr, 1) || `exit code ${exitCode}`}`)
   }
-  throw new EnvironmentError(
-    findProgram('apt-get') === null
-      ? 'docker compose is missing; see docs.docker.com/compose/install'
-      : 'docker compose is missing; install it: sudo apt-get install docker-compose',
-  )
+  if (failures.length > 0) return { reason: failures.join('; '), isInstallable: false }
+  return { reason: 'docker compose is missing', isInstallable: canInstallPackages() }
+}
+
+/** @throws EnvironmentError if compose is broken, or missing and cannot be installed */
+export async function ensureCompose(config: HostConfig, log: (line: string) => void): Promise<Compose> {
+  let found = await findCompose(config)
+  if ('reason' in found && found.isInstallable) {
+    await installPackages(dockerPackages()?.compose ?? [], log)
+    found = await findCompose(config)
+  }
+  if ('reason' in found) throw new EnvironmentError(`${found.reason}; ${installHint('compose')}`)
+  return found
 }
 
 /** Returns the first of `firedrill-NAME`, `firedrill-NAME-2`, ... that has no leftover Docker network. */
@@ -78,8 +87,6 @@ export async function composeEnvironment(
   }
 }
 
-const programNotFound = 127
-
 /** An object, so that unit tests can replace its method. */
 export const composeCli = {
   /**
@@ -109,8 +116,10 @@ export const composeCli = {
     // `findCompose` would double the time of Compose 1.29.
     const plugin = await runProcess(['docker', 'compose', 'version', '--short'], { environment })
     const result = await run(plugin.exitCode === 0 ? ['docker', 'compose'] : ['docker-compose'])
-    if (result.exitCode !== programNotFound) return result
-    return run((await ensureCompose(host, (line) => process.stderr.write(`firedrill: ${line}\n`))).command)
+    if (result.exitCode === 0) return result
+    // The files are at fault only if Compose itself works.
+    const { command } = await ensureCompose(host, (line) => process.stderr.write(`firedrill: ${line}\n`))
+    return result.exitCode === programNotFound ? run(command) : result
   },
 }
 

@@ -3,6 +3,7 @@ import type Dockerode from 'dockerode'
 import type { HostConfig } from '#runtime/config.ts'
 import { withTimeout } from '#runtime/wait.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
+import { installHint, startHint } from '../host/platform.ts'
 import { createDocker } from './docker-client.ts'
 import { type Endpoint, findEndpoint } from './docker-endpoint.ts'
 import { type DockerProduct, identifyProduct } from './docker-product.ts'
@@ -155,26 +156,16 @@ export function diagnoseConnectionError(
     return {
       state: 'missing',
       reason: `Docker is missing (nothing is listening at ${endpoint.host})`,
-      fix: installHint(),
+      fix: installHint('engine'),
     }
   if (isSilent)
     return {
       state: local ? 'stopped' : 'unusable',
-      reason: `${where} (context ${endpoint.context}) is not responding`,
+      reason: `${where} (context ${endpoint.context}) is not responding: ${error.message}`,
       fix: local ? startHint() : 'start it, or choose another context from: docker context ls',
     }
   const flag = ['default', 'DOCKER_HOST'].includes(endpoint.context) ? '' : ` --context ${endpoint.context}`
   const isUnverified = /CERT|SIGNATURE/.test(error.code ?? '')
   const hint = isUnverified ? 'fix the certificates, which firedrill always verifies' : `see: docker${flag} info`
   return { state: 'unusable', reason: `${where} failed: ${error.message.trim()}`, fix: hint }
-}
-
-function installHint(): string {
-  if (process.platform === 'darwin') return 'install Docker Desktop or colima: brew install --cask docker'
-  return 'install it: sudo apt-get install docker.io docker-compose (Debian, Ubuntu), else see docs.docker.com/engine/install'
-}
-
-function startHint(): string {
-  if (process.platform === 'darwin') return 'start Docker Desktop: open -a Docker'
-  return 'start it: sudo systemctl start docker (or sudo service docker start)'
 }

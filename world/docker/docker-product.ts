@@ -29,6 +29,13 @@ export interface DockerProduct {
 
 const virtualMachineCaveat = 'worlds are limited to the memory and CPUs of its virtual machine'
 
+export function resizeHint({ name }: DockerProduct, resource: 'memory' | 'cpu', amount: number): string {
+  if (name === 'Colima') return `colima stop && colima start --${resource} ${amount}`
+  const size = resource === 'memory' ? `${amount} GiB of memory` : `${amount} CPUs`
+  if (name === 'Docker Desktop') return `give Docker ${size} in Settings > Resources, or on Windows in .wslconfig`
+  return `give Docker or the machine at least ${size}`
+}
+
 export function identifyProduct(facts: ProductFacts): DockerProduct {
   const { host, components, operatingSystem, machine, rootFolder, securityOptions } = facts
   if (components.some((each) => each.startsWith('Podman')))

@@ -8,6 +8,7 @@ import { lastLines, runProcess } from '#runtime/child-process.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
 import { tryReadFile } from '#runtime/files.ts'
 import { stateFolder } from '../host/checkout.ts'
+import { aptInstall, dockerPackages } from '../host/platform.ts'
 
 const pidFile = '/var/run/docker.pid'
 const answerTimeoutMs = 60_000
@@ -30,7 +31,7 @@ export function isDockerInstalled(): boolean {
 }
 
 export function canInstallPackages(): boolean {
-  return process.platform === 'linux' && process.getuid?.() === 0 && findProgram('apt-get') !== null
+  return process.getuid?.() === 0 && dockerPackages()?.installer === aptInstall
 }
 
 /**
@@ -38,7 +39,7 @@ export function canInstallPackages(): boolean {
  * @throws EnvironmentError with the last line of apt-get's error output
  */
 export async function installPackages(names: readonly string[], log: (line: string) => void): Promise<void> {
-  log(`installing system packages: ${names.join(', ')}`)
+  log(`installing system packages with apt-get: ${names.join(', ')}`)
   const startedMs = performance.now()
   const environment = { ...loadHostConfig().environment, DEBIAN_FRONTEND: 'noninteractive' }
   for (const argv of [
@@ -56,8 +57,10 @@ export async function installPackages(names: readonly string[], log: (line: stri
 
 /** Returns false unless running as root on Debian or Ubuntu. */
 export async function installDocker(log: (line: string) => void): Promise<boolean> {
-  if (!canInstallPackages()) return false
-  await installPackages(['docker.io', 'docker-compose', 'mmdebstrap', 'iptables', 'ca-certificates'], log)
+  const packages = dockerPackages()
+  if (packages === null || !canInstallPackages()) return false
+  log('Docker is missing, so firedrill will install it and start its daemon, which keeps running afterwards')
+  await installPackages([...packages.engine, ...packages.compose, 'mmdebstrap', 'iptables', 'ca-certificates'], log)
   return true
 }
 

@@ -1,10 +1,10 @@
 // Provides the base image: FIREDRILL_BASE if set, else Debian's slim image, else one built locally with mmdebstrap.
 import { spawn } from 'node:child_process'
-import type { HostConfig } from '#runtime/config.ts'
 import { lastLines } from '#runtime/child-process.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
 import { followProgress, ignoreStatus } from '../docker/docker-client.ts'
 import { canInstallPackages, findProgram, installPackages } from '../docker/docker-set-up.ts'
+import { hubReference, pullImage, type PullRequest } from './pull.ts'
 import type Dockerode from 'dockerode'
 
 const pulledBase = 'debian:trixie-slim'
@@ -16,19 +16,17 @@ const asDebiansImage = [
   '--customize-hook=rm -rf "$1"/usr/share/locale/* "$1"/usr/share/man/*/* "$1"/usr/share/doc/*/*.gz',
   `--customize-hook=echo 'APT::Keep-Downloaded-Packages "false"; Dir::Cache::srcpkgcache ""; Dir::Cache::pkgcache "";' > "$1/etc/apt/apt.conf.d/docker-clean"`,
 ]
-const firstResponseTimeoutMs = 15_000
 /** Without root, mmdebstrap needs newuidmap to map subordinate user IDs; see user_namespaces(7). */
 const withoutRoot =
-  'install the tools for a rootless build (sudo apt-get install mmdebstrap uidmap), run ./firedrill up --build-only once with sudo'
-const orNamed = 'or set FIREDRILL_BASE to a Debian trixie image'
+  'install the tools for a rootless build (sudo apt-get install mmdebstrap uidmap) or run ./firedrill up --build-only once with sudo'
+const alternatives = 'set FIREDRILL_MIRROR to a mirror of Docker Hub, or set FIREDRILL_BASE to a Debian trixie image'
 
-interface BaseRequest {
+interface BaseRequest extends PullRequest {
   readonly docker: Dockerode
   /** Docker's architecture: `amd64`, `arm64`. */
   readonly arch: string
-  readonly config: HostConfig
-  readonly note: (text: string) => void
-  readonly signal: AbortSignal
+  /** Shows a message for longer than `note` does, and also without a terminal. */
+  readonly announce: (text: string) => void
 }
 
 /**
@@ -38,19 +36,24 @@ interface BaseRequest {
 export async function ensureBaseImage(request: BaseRequest): Promise<string> {
   const { docker, config } = request
   if (config.base !== null) {
-    if ((await imageId(docker, config.base)) === null && !(await pull(request, config.base)))
-      throw new EnvironmentError(`FIREDRILL_BASE=${config.base}: the image does not exist locally and cannot be pulled`)
+    const failure = (await imageId(docker, config.base)) === null ? await pullImage(request, config.base) : null
+    if (failure !== null) throw new EnvironmentError(`${failure}; correct FIREDRILL_BASE, or run docker login`)
     return checkArchitecture(request, config.base)
   }
-  for (const each of [pulledBase, builtBase])
+  const published = hubReference(config, pulledBase)
+  for (const each of [published, pulledBase, builtBase])
     if ((await imageId(docker, each)) !== null) return checkArchitecture(request, each)
-  if (await pull(request, pulledBase)) return checkArchitecture(request, pulledBase)
-  await bootstrap(request)
+  const failure = await pullImage(request, published)
+  if (failure === null) return checkArchitecture(request, published)
+  await bootstrap(request, failure)
   return checkArchitecture(request, builtBase)
 }
 
 /** Returns the image ID. An image for another architecture would fail later in the build with an obscure error. */
-async function checkArchitecture({ docker, arch }: BaseRequest, reference: string): Promise<string> {
+export async function checkArchitecture(
+  { docker, arch }: Pick<BaseRequest, 'docker' | 'arch'>,
+  reference: string,
+): Promise<string> {
   const { Id: id, Architecture: actual } = await docker.getImage(reference).inspect()
   if (actual === arch) return id
   throw new EnvironmentError(
@@ -63,35 +66,13 @@ export async function imageId(docker: Dockerode, reference: string): Promise<str
   return image?.Id ?? null
 }
 
-/** Returns false if the pull fails or the registry does not respond in time. */
-async function pull({ docker, note, signal }: BaseRequest, reference: string): Promise<boolean> {
-  note(`pulling ${reference}`)
-  const silence = new AbortController()
-  const timer = setTimeout(() => silence.abort(new Error('no response from the registry')), firstResponseTimeoutMs)
-  const ended = AbortSignal.any([signal, silence.signal])
-  try {
-    const stream = await docker.pull(reference, { abortSignal: ended })
-    const onEvent = ({ status = '' }: { readonly status?: string }): void => {
-      clearTimeout(timer)
-      note(status)
-    }
-    await followProgress(docker, stream, { activity: `pulling ${reference}`, signal: ended, onEvent })
-    return true
-  } catch {
-    signal.throwIfAborted()
-    return false
-  } finally {
-    clearTimeout(timer)
-  }
-}
-
-async function bootstrap({ docker, note, signal }: BaseRequest): Promise<void> {
+async function bootstrap({ docker, note, announce, signal }: BaseRequest, pullFailure: string): Promise<void> {
   if (findProgram('mmdebstrap') === null) {
-    if (!canInstallPackages())
-      throw new EnvironmentError(`could not pull ${pulledBase}; to build it locally, ${withoutRoot}, ${orNamed}`)
-    await installPackages(['mmdebstrap'], note)
+    const local = findProgram('apt-get') === null ? '' : `. To build it locally instead, ${withoutRoot}`
+    if (!canInstallPackages()) throw new EnvironmentError(`${pullFailure}; run docker login, ${alternatives}${local}`)
+    await installPackages(['mmdebstrap'], announce)
   }
-  note('building Debian trixie with mmdebstrap')
+  announce(`${pullFailure}; building it with mmdebstrap`)
   const argv = ['--variant=minbase', '--aptopt=Acquire::Retries "3"', ...asDebiansImage, 'trixie', '-']
   const child = spawn('mmdebstrap', argv, { stdio: ['ignore', 'pipe', 'pipe'], signal })
   let stderr = ''
@@ -116,7 +97,7 @@ async function bootstrap({ docker, note, signal }: BaseRequest): Promise<void> {
     if ((await ended) !== 0 || id === null) {
       const advice = process.getuid?.() === 0 ? "check that Debian's packages can be reached" : withoutRoot
       throw new EnvironmentError(
-        `could not pull ${pulledBase}, and mmdebstrap failed: ${lastLines(stderr, 1)}; ${advice}, ${orNamed}`,
+        `${pullFailure}, and mmdebstrap failed: ${lastLines(stderr, 1)}; ${advice}, ${alternatives}`,
       )
     }
     const [repo = '', tag = ''] = builtBase.split(':')

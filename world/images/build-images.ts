@@ -11,9 +11,10 @@ import type { Engine } from '../docker/docker-engine.ts'
 import { type FileLockOwner, waitForLock } from '../host/process-lock.ts'
 import { type ProgressCallback, showSteps } from '../host/progress.ts'
 import { ensureArtifact } from './artifacts.ts'
-import { ensureBaseImage, imageId } from './base.ts'
+import { checkArchitecture, ensureBaseImage, imageId } from './base.ts'
 import { findBuildProxies } from './build-proxies.ts'
 import { artifactPattern, artifactsOf, type BuildContext, hashContext, packContext, readContext } from './context.ts'
+import { hubReference, pullImage } from './pull.ts'
 
 /** The folder NAME that contains a Dockerfile becomes the image firedrill-NAME. */
 const dockerfiles = new Map(
@@ -40,10 +41,16 @@ export function requiredImages(names: readonly string[]): readonly string[] {
 export const imageNames = requiredImages([...dockerfiles.keys()].toSorted())
 
 /** Covers the sources of all images, whether or not they are built, because the tag must not depend on the topology. */
-function sourceTag(nodeContent: string): string {
+function sourceTag(extra: readonly string[], files: readonly string[] = []): string {
   const copied = imageNames.flatMap((name) => contextOf(name).sources)
-  const sources = [...new Set(copied)].filter((source) => !artifactPattern.test(source))
-  return hashContext(checkout, artifactsFolder, { ...contextOf('node'), sources }, [nodeContent]).slice(0, 12)
+  const sources = [...new Set([...copied, ...files])].filter((source) => !artifactPattern.test(source))
+  return hashContext(checkout, artifactsFolder, { ...contextOf('node'), sources }, extra).slice(0, 12)
+}
+
+/** The tag of the images in FIREDRILL_REGISTRY. It depends on neither the architecture nor the base image. */
+export function publishedTag(): string {
+  const locks = globSync('{services,testbed}/**/{jars.lock,package-lock.json}', { cwd: checkout })
+  return `source-${sourceTag([], [...dockerfiles.values(), ...locks].toSorted())}`
 }
 
 const contentLabel = 'firedrill.content'
@@ -77,13 +84,15 @@ export async function buildImages(
   }
 }
 
-type Image = Readonly<{ id: string; content: string; built: boolean }>
+type Image = Readonly<{ id: string; content: string; origin: 'built' | 'pulled' | 'up to date' }>
 
 class ImageBuild {
   private readonly engine: Engine
   private readonly config: HostConfig
   private readonly signal: AbortSignal
   private base: Promise<string> | null = null
+  /** Null after a failed pull, because each further attempt could wait for a timeout. */
+  private registry: string | null
   private readonly artifacts = new Map<string, Promise<void>>()
   private readonly results = new Map<string, Promise<Image>>()
 
@@ -91,6 +100,8 @@ class ImageBuild {
     this.engine = engine
     this.config = config
     this.signal = signal
+    // Published images would not be based on FIREDRILL_BASE.
+    this.registry = config.base === null ? config.registry : null
   }
 
   async run(names: readonly string[]): Promise<BuiltImages> {
@@ -98,44 +109,69 @@ class ImageBuild {
       names.map((name) => ({
         title: `image ${name}`,
         work: async (note, rename) => {
-          const { built } = await this.image(name, note)
-          rename(`image ${name}: ${built ? 'built' : 'up to date'}`)
+          const announce = (text: string): void => rename(`image ${name}: ${text}`)
+          announce((await this.image(name, note, announce)).origin)
         },
       })),
       { concurrent: true },
     )
     const results = await Promise.all(names.map(async (name) => ({ name, ...(await this.image(name, () => {})) })))
-    const tag = sourceTag((await this.image('node', () => {})).content)
+    const tag = sourceTag([(await this.image('node', () => {})).content])
     for (const { name, id } of results) {
       const image = this.engine.docker.getImage(id)
       for (const each of ['latest', tag]) await image.tag({ repo: `firedrill-${name}`, tag: each })
     }
-    return { tag, images: results.map(({ name, id, built }) => ({ name, id, built })) }
+    return { tag, images: results.map(({ name, id, origin }) => ({ name, id, built: origin === 'built' })) }
   }
 
-  private image(name: string, note: ProgressCallback): Promise<Image> {
-    const result = this.results.get(name) ?? this.make(name, note)
+  private image(name: string, note: ProgressCallback, announce = note): Promise<Image> {
+    const result = this.results.get(name) ?? this.make(name, note, announce)
     this.results.set(name, result)
     return result
   }
 
-  private async make(name: string, note: ProgressCallback): Promise<Image> {
+  private async make(name: string, note: ProgressCallback, announce: ProgressCallback): Promise<Image> {
     const context = contextOf(name)
     const bases = context.bases.map(async (parent) => {
-      return [parent, await (parent === 'BASE' ? this.baseId(note) : this.ownId(parent, note))] as const
+      return [parent, await (parent === 'BASE' ? this.baseId(note, announce) : this.ownId(parent, note))] as const
     })
     const bringing = artifactsOf(context).map((artifact) => this.artifact(artifact, note))
     const [found] = await Promise.all([Promise.all(bases), ...bringing])
     const parents = Object.fromEntries(found)
     const content = hashContext(checkout, artifactsFolder, context, [this.engine.arch, JSON.stringify(parents)])
     const present = await imageId(this.engine.docker, contentReference(name, content))
-    if (present !== null) return { id: present, content, built: false }
+    if (present !== null) return { id: present, content, origin: 'up to date' }
+    const pulled = await this.pull(name, content, note, announce)
+    if (pulled !== null) return { id: pulled, content, origin: 'pulled' }
     const id = await this.build(name, context, parents, content, note)
-    return { id, content, built: true }
+    return { id, content, origin: 'built' }
   }
 
-  private baseId(note: ProgressCallback): Promise<string> {
-    this.base ??= ensureBaseImage({ ...this.engine, config: this.config, note, signal: this.signal })
+  /** Gives a published image the tag that a build would. Returns its ID, or null if the image must be built. */
+  private async pull(name: string, content: string, note: ProgressCallback, announce: ProgressCallback) {
+    const { engine, config, registry, signal } = this
+    const { published } = contextOf(name)
+    const own = registry === null ? [] : [`${registry}/firedrill-${name}:${publishedTag()}`]
+    for (const reference of published === undefined ? own : [...own, hubReference(config, published)]) {
+      const isLocal = (await imageId(engine.docker, reference)) !== null
+      const failure = isLocal ? null : await pullImage({ ...engine, config, note, signal }, reference)
+      if (failure !== null) {
+        this.registry = null
+        announce(`${failure}; building it instead`)
+        continue
+      }
+      const id = await checkArchitecture(engine, reference)
+      const [repo = '', tag = ''] = contentReference(name, content).split(':')
+      await engine.docker.getImage(id).tag({ repo, tag })
+      // An image with a foreign tag is never removed as old.
+      if (!isLocal) await engine.docker.getImage(reference).remove()
+      return id
+    }
+    return null
+  }
+
+  private baseId(note: ProgressCallback, announce: ProgressCallback): Promise<string> {
+    this.base ??= ensureBaseImage({ ...this.engine, config: this.config, note, announce, signal: this.signal })
     return this.base
   }
 

@@ -11,6 +11,8 @@ export interface BuildContext {
   readonly sources: readonly string[]
   /** Its build arguments. Each names a parent image: `BASE`, or one of ours in capitals, such as `RUNTIME`. */
   readonly bases: readonly string[]
+  /** From a line `# Published as IMAGE`: a Docker Hub image that can replace the build. */
+  readonly published?: string | undefined
 }
 
 /** File in an artifact's folder with the hash of the artifact's inputs. It represents the artifact in an image's hash. */
@@ -35,7 +37,8 @@ export function readContext(root: string, dockerfile: string): BuildContext {
     const operands = words.slice(1).filter((word) => !word.startsWith('--'))
     for (const source of operands.slice(0, -1)) sources.add(source.replace(/^\.?\//, '').replace(/\/$/, ''))
   }
-  return { dockerfile, sources: [...sources].sort(), bases: [...bases] }
+  const published = /^# Published as (\S+)$/m.exec(text)?.[1]
+  return { dockerfile, sources: [...sources].sort(), bases: [...bases], published }
 }
 
 /** Names of the artifacts that must exist before the build. */

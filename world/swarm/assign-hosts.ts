@@ -40,7 +40,7 @@ export function assignHosts(topology: Topology, hub: Host, contexts: readonly Ho
   const findings = [hub, ...remotes].flatMap((host) =>
     [
       ...(setting === 'auto' || remotes.length > 0 ? checkHost(host, hub, nodes) : []),
-      checkMemory(host.engine.memoryBytes, topology, sites.get(host) ?? [], host === hub),
+      checkMemory(host.engine, topology, sites.get(host) ?? [], host === hub),
       ...(host === hub ? [] : faultFindings(host.engine).filter(({ verdict }) => verdict !== 'ok')),
     ].map((each) => ({ ...each, what: `host ${host.name}: ${each.what}` })),
   )

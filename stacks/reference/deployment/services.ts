@@ -37,7 +37,7 @@ export const hosts: Readonly<Record<Host, HostFacts & { port: number; cpuShares:
   // Every write passes through one gate's single thread. With less, it cannot clear the backlog that a switchover leaves.
   gate: { port: ports.control, cpuShares: 2 * critical, hasControlApi: true },
   bridge: { port: ports.control, cpuShares: background, hasControlApi: true, isAuxiliary: true },
-  objects: { port: ports.control, cpuShares: serving / 2, hasControlApi: true, isAuxiliary: true },
+  objects: { port: ports.control, cpuShares: 2 * background, hasControlApi: true, isAuxiliary: true },
   client: { port: ports.control, cpuShares: critical, role: 'client' },
   kafka: { port: servicePorts.kafka, cpuShares: background, isAuxiliary: true },
 }
