@@ -10,6 +10,8 @@ import { dockerAt, readHost, requireHost } from './swarm/host-client.ts'
 import { hasStatus } from './docker/docker-client.ts'
 import { thawWorld } from './disks/docker-disks.ts'
 
+/** Docker may still be processing requests that compose sent before it was interrupted. */
+export const interruptedSettleMs = 2000
 const removalTimeoutMs = 60_000
 /** How long after the last removal to wait for Docker to notice that a network is unused. */
 const stuckAfterMs = 5000

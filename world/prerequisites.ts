@@ -119,10 +119,10 @@ function thisHost({ machine, rootFolder }: Machine): HostFacts {
   return { freeDiskBytes: bavail * bsize, lacksTun: !existsSync('/dev/net/tun') }
 }
 
-function engineFindings({ product, version, endpoint }: Engine): readonly Finding[] {
+function engineFindings({ product, version, endpoint, details }: Engine): readonly Finding[] {
   const description = `${product.name} ${version} at ${endpoint.host} (context ${endpoint.context}), ports published on ${endpoint.publishedAt}`
-  const found: Finding = finding('ok', description)
-  return product.caveat === null ? [found] : [found, finding('warning', `${product.name}: ${product.caveat}`)]
+  const found = [finding('ok', description), finding('ok', details)]
+  return product.caveat === null ? found : [...found, finding('warning', `${product.name}: ${product.caveat}`)]
 }
 
 export function checkMemory(engine: Machine, topology: Topology, sites = topology.regions, isHub = true): Finding {

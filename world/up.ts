@@ -24,7 +24,7 @@ import type { Engine } from './docker/docker-engine.ts'
 import { type DockerWorld, openWorldOn } from './docker/docker-world.ts'
 import { readContainerOutput } from './docker/docker-output.ts'
 import type { WorldLock } from './locks/world-lock.ts'
-import { removeWorld } from './down.ts'
+import { interruptedSettleMs, removeWorld } from './down.ts'
 import { checkHostResources, missingImages } from './prerequisites.ts'
 import { withIssuedSecrets } from './redact.ts'
 import {
@@ -51,9 +51,6 @@ import { precheck, prepareInputs, type WorldInputs } from './prepare.ts'
 import { waitForWorld } from './ready.ts'
 import type Dockerode from 'dockerode'
 import { diskKeeper } from '#protocol/disks.ts'
-
-/** Docker may still be processing requests that compose sent before it was interrupted. */
-const interruptedSettleMs = 2000
 
 export interface UpOptions {
   readonly engine: Engine

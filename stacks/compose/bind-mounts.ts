@@ -112,6 +112,18 @@ export function supportsSubpath(engineVersion: string, composeVersion: string): 
   return compare(engineVersion, '26') >= 0 && compare(composeVersion.replace(/^v/, ''), '2.35') >= 0
 }
 
+/** Mounts the copy of `path` from the volume `copies`, whose full name is `volume`. @param root see `Copies` */
+export function mountOfCopy(root: string | null, volume: string, path: string, target: string, isReadOnly: boolean) {
+  if (root !== null) return `${root}/volumes/${volume}/_data${path}:${target}:${isReadOnly ? 'ro' : 'rw'}`
+  return {
+    type: 'volume',
+    source: 'copies',
+    target,
+    read_only: isReadOnly,
+    volume: { subpath: path.slice(1), nocopy: true },
+  } as const
+}
+
 /** The size and modification time of every copied file, so that an edited configuration makes a world out of date. */
 export function mountedFileVersions(mounts: readonly CopiedMount[], emptied: readonly string[]): readonly string[] {
   return [...new Set(mounts.map(({ path }) => path))]

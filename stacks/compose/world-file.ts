@@ -12,7 +12,7 @@ import { escapeDollars } from '#runtime/json-strings.ts'
 import { lowPorts } from '#protocol/steering/modes.ts'
 import { attachmentsOf, type Network, planNetworks } from './addresses.ts'
 import { type DatabaseInterface, podVariables, relaySettings } from './database/containers.ts'
-import { type Copies, copiesFolder } from './bind-mounts.ts'
+import { type Copies, copiesFolder, mountOfCopy } from './bind-mounts.ts'
 import { type ComposeProject, type ComposeService, composeService, type Mount } from './compose-model.ts'
 import type { Definition } from './definition.ts'
 import { internetAccessOf } from './permissions.ts'
@@ -282,14 +282,7 @@ class WorldFile {
       this.#seeds[source] = path
       return { type: 'volume', source, target, read_only: isReadOnly, volume: { nocopy: true } }
     }
-    if (root !== null) return `${root}/volumes/${this.#copiesVolume}/_data${path}:${target}:${isReadOnly ? 'ro' : 'rw'}`
-    return {
-      type: 'volume',
-      source: 'copies',
-      target,
-      read_only: isReadOnly,
-      volume: { subpath: path.slice(1), nocopy: true },
-    }
+    return mountOfCopy(root, this.#copiesVolume, path, target, isReadOnly)
   }
 
   /** Every volume, whether named, external or anonymous, becomes a new, labeled volume of the world. */

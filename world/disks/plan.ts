@@ -58,7 +58,7 @@ function planDisks(topology: Topology, file: StackComposeFile): readonly Planned
 export function withDisks(topology: Topology, allocation: WorldAllocation, stated: StackComposeFile): StackComposeFile {
   const { seeds, ...file } = stated
   if (topology.disks === undefined) return file
-  const { world, creationId } = allocation
+  const { world } = allocation
   const disks = planDisks(topology, stated)
   const labels = { failover_role: diskKeeper.role }
   const volumes: Record<string, ComposeEntry> = {
@@ -69,10 +69,20 @@ export function withDisks(topology: Topology, allocation: WorldAllocation, state
     const options = volumeOptions('${FIREDRILL_DOCKER_ROOT}', world, name)
     volumes[name] = { ...volumes[name], name: volumeName(world, name), driver_opts: options }
   }
+  const keeper = keeperEntry(allocation, topology.disks, disks, seeds)
+  return { ...file, volumes, services: { ...file.services, [composeKey(diskKeeper)]: keeper } }
+}
+
+export function keeperEntry(
+  { world, creationId }: WorldAllocation,
+  diskBytes: number,
+  disks: readonly PlannedDisk[],
+  seeds?: StackComposeFile['seeds'],
+) {
   const names = [selfTestDisk, ...disks.map(({ name }) => name)]
   const keeper = {
     command: escapeDollars(['firedrill-disks', 'keep', ...names.map((name) => `${name}:${seeds?.paths[name] ?? ''}`)]),
-    environment: { FIREDRILL_WORLD: world, FIREDRILL_CREATION_ID: creationId, FIREDRILL_DISK_BYTES: topology.disks },
+    environment: { FIREDRILL_WORLD: world, FIREDRILL_CREATION_ID: creationId, FIREDRILL_DISK_BYTES: diskBytes },
     labels: { [planLabel]: JSON.stringify(disks) },
     network_mode: 'none',
     // DAC_OVERRIDE reads the seeds. Loop devices have the major number 7.
@@ -82,5 +92,5 @@ export function withDisks(topology: Topology, allocation: WorldAllocation, state
     volumes: ['disk-images:/images'],
   }
   if (seeds !== undefined) keeper.volumes.push(`${seeds.volume}:/seeds:ro`)
-  return { ...file, volumes, services: { ...file.services, [composeKey(diskKeeper)]: keeper } }
+  return keeper
 }

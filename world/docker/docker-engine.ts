@@ -27,6 +27,8 @@ export interface Engine {
   readonly rootFolder: string
   /** `cgroupfs`, `systemd` or `none`. */
   readonly cgroupDriver: string
+  /** The operating system, kernel, cgroups, storage driver and runtime, for a bug report. */
+  readonly details: string
   readonly unsupportedFaults: readonly UnsupportedFault[]
 }
 
@@ -55,6 +57,8 @@ interface Info extends EngineInfo {
   readonly SecurityOptions?: readonly string[]
   readonly MemTotal?: number
   readonly NCPU?: number
+  readonly Driver?: string
+  readonly CgroupVersion?: string
 }
 
 /** Checks whether Docker is usable, without installing or starting it. */
@@ -100,12 +104,19 @@ export async function probeEngine(config: HostConfig): Promise<EngineState> {
         machine: info.Name ?? '',
         rootFolder: info.DockerRootDir ?? '',
         cgroupDriver: info.CgroupDriver ?? 'none',
+        details: describeEngine(version, info),
         unsupportedFaults: unsupportedFaults(info),
       },
     }
   } catch (error) {
     return diagnoseConnectionError(error as NodeJS.ErrnoException, endpoint)
   }
+}
+
+function describeEngine({ Arch, Components = [] }: Dockerode.DockerVersion, info: Info): string {
+  const runc = Components.find(({ Name }) => Name === 'runc')?.Version ?? 'not used'
+  const cgroups = `cgroup v${info.CgroupVersion} (${info.CgroupDriver})`
+  return `${info.OperatingSystem} on ${Arch}, Linux ${info.KernelVersion}, ${cgroups}, storage ${info.Driver}, runc ${runc}`
 }
 
 /**

@@ -29,7 +29,7 @@ export const tagLabel = 'firedrill.tag'
 export const prefixesLabel = 'firedrill.prefixes'
 
 /** For firedrill's own images. Only a runaway process reaches the limits. */
-const containerDefaults = {
+export const containerDefaults = {
   init: true,
   restart: 'no',
   stop_grace_period: '2s',
@@ -63,6 +63,14 @@ function worldEnvironment(topology: Topology, world: string): Variables {
     NO_PROXY: '*',
     no_proxy: '*',
   }
+}
+
+/** Root for its tunnel, routes and addresses; DAC_OVERRIDE to write to the stack's volumes; NET_RAW for gratuitous ARP. */
+export const wanPrivileges = {
+  user: 'root',
+  cap_add: ['DAC_OVERRIDE', 'NET_ADMIN', 'NET_RAW'],
+  devices: ['/dev/net/tun:/dev/net/tun'],
+  sysctls: wanSysctls,
 }
 
 const clientSettings = { command: ['node', 'testbed/client/main.ts'], mem_limit: '1g', cpu_shares: cpuShares.client }
@@ -137,11 +145,7 @@ export function worldComposeFile(
     image: `firedrill-node:${tag}`,
     command: ['node', 'testbed/wan/main.ts'],
     cpu_shares: cpuShares.wan,
-    // Root for its tunnel, routes and addresses; DAC_OVERRIDE to write to the stack's volumes; NET_RAW for gratuitous ARP.
-    user: 'root',
-    cap_add: ['DAC_OVERRIDE', 'NET_ADMIN', 'NET_RAW'],
-    devices: ['/dev/net/tun:/dev/net/tun'],
-    sysctls: wanSysctls,
+    ...wanPrivileges,
     ports: [`\${FIREDRILL_PUBLISH:-127.0.0.1}:\${FIREDRILL_PORT:-${port ?? ''}}:${ports.gateway}`],
     ...added,
     environment: { ...settings, ...nodeTuning, ...added.environment, ...secretsVariable(stack.secrets) },
