@@ -48,3 +48,9 @@ test('reports each unmet prerequisite with a fix', () => {
   )
   assert.ok(findings.every(({ fix }) => fix !== null))
 })
+
+test("gives the command that enlarges Colima's default VM", () => {
+  const colima = { ...engine, memoryBytes: 1.9 * gibibyte, product: { ...product, name: 'Colima' } } as const
+  const problem = checkHostResources(colima, topologyWith(standardLayout), true).find(({ fix }) => fix !== null)
+  assert.equal(problem?.fix, 'colima stop && colima start --memory 4')
+})

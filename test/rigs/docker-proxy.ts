@@ -1,4 +1,4 @@
-// Simulates the loss of Docker for a single process.
+// Simulates the loss of Docker, or a faulty one, for a single process.
 import { once } from 'node:events'
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { loadHostConfig } from '#runtime/config.ts'
@@ -10,7 +10,7 @@ export class DockerProxy {
   readonly #server: Server
   readonly #sockets = new Set<Socket>()
 
-  private constructor(path: string) {
+  private constructor(path: string, edit: (request: string) => string) {
     this.path = path
     this.#server = createServer({ allowHalfOpen: true }, (socket) => {
       const docker = connect({ path: findEndpoint(loadHostConfig()).options.socketPath ?? '', allowHalfOpen: true })
@@ -20,13 +20,16 @@ export class DockerProxy {
       ] as const) {
         this.#sockets.add(from)
         from.on('error', () => to.destroy())
-        from.pipe(to)
       }
+      docker.pipe(socket)
+      socket.on('data', (chunk: Buffer) => docker.write(edit(chunk.toString('latin1')), 'latin1'))
+      socket.on('end', () => docker.end())
     })
   }
 
-  static async open(path: string): Promise<DockerProxy> {
-    const proxy = new DockerProxy(path)
+  /** @param edit changes each chunk that a client sends */
+  static async open(path: string, edit = (request: string): string => request): Promise<DockerProxy> {
+    const proxy = new DockerProxy(path, edit)
     proxy.#server.listen(path)
     await once(proxy.#server, 'listening')
     return proxy

@@ -18,30 +18,12 @@ user_config=${DOCKER_CONFIG:-$HOME/.docker}
 export DOCKER_CONFIG=$run/docker PATH=$run/bin:$PATH:/usr/sbin
 unset DOCKER_HOST DOCKER_CONTEXT
 
+source "${0%/*}/namespaces.sh"
+
 fail() { echo "swarm rig: $*" >&2; exit 1; }
 address() { echo "$net.${1#lab-}"; }
 hub() { docker -H $hub_socket "$@"; }
 router() { nsenter --net=/run/netns/$name "$@"; }
-
-wait_for() {
-  local deadline=$((SECONDS + 90))
-  until "$@" &>/dev/null; do
-    ((SECONDS < deadline)) || fail "timed out waiting for \"$*\". See the logs in $state."
-    sleep 0.2
-  done
-}
-
-# Background processes are marked in their environment, so a stale PID file never identifies another process.
-launch() { SWARM_RIG_PROCESS=$run/$1 setsid -f sh -c 'echo $$ >"$SWARM_RIG_PROCESS.pid"; exec "$@"' sh "${@:2}" </dev/null &>>"$state/$1.log"; }
-is_running() { [[ -f $run/$1.pid ]] && grep -qszxF "SWARM_RIG_PROCESS=$run/$1" "/proc/$(<"$run/$1.pid")/environ"; }
-has_exited() { ! is_running "$1"; }
-init_pid() { pgrep -P "$(<"$run/$1.pid")"; }
-
-on_host() {
-  is_running "$1" || fail "$1 is powered off. Run \"start $1\" first."
-  nsenter --target "$(init_pid "$1")" --all "${@:2}"
-}
-start_daemon() { on_host "$1" setsid -f "${@:2}" </dev/null &>>"$state/$1.log"; }
 
 # Usage: filter add|remove MATCH...
 filter() {
@@ -65,34 +47,6 @@ link set $2 up
 route add $net.0/30 via $gateway
 END
 }
-
-# Runs as PID 1 of a host's new namespaces.
-boot() {
-  hostname "$1"
-  ip link set lo up
-  mount -t tmpfs -o mode=755 tmpfs /run
-  mkdir -m 755 /run/{sshd,rig,cgroup}
-  mount --bind "$run" /run/rig
-  # A new sysfs lists this host's network devices, but lacks the control groups.
-  mount --rbind /sys/fs/cgroup /run/cgroup
-  mount -t sysfs sysfs /sys
-  mount --move /run/cgroup /sys/fs/cgroup
-  # Docker 20.10 derives the engine ID from a file in /etc/docker.
-  for path in /var/lib/docker /etc/docker; do
-    mkdir -p "$state/$1$path" $path
-    mount --bind "$state/$1$path" $path
-  done
-  cd /
-  IFS=: read -ra hidden <"$run/hidden"
-  for path in "${hidden[@]}"; do
-    [[ ! -d $path ]] || mount -t tmpfs tmpfs "$path"
-  done
-  mount --make-rshared /
-  touch /run/booted
-  # The kernel reaps the children of a process that ignores SIGCHLD.
-  exec env --ignore-signal=CHLD sleep infinity
-}
-has_booted() { test -e "/proc/$(init_pid "$1")/root/run/booted"; }
 
 start_docker() {
   local listen=(-H unix:///var/run/docker.sock)
@@ -126,13 +80,7 @@ power_off() {
   is_running "$1" || return 0
   # The link goes first, so that peers receive no FIN or RST.
   router ip link delete "$1" || true
-  kill -KILL "$(init_pid "$1")"
-  # With cgroup v1, a paused container cannot exit until it is thawed.
-  for file in /sys/fs/cgroup/freezer/{"$name-$1"/,}*/freezer.state; do
-    if [[ -d $state/$1/var/lib/docker/containers/$(basename "${file%/*}") ]]; then echo THAWED >"$file" || true; fi
-  done
-  wait_for has_exited "$1"
-  find /sys/fs/cgroup -depth -type d -path "*/$name-$1*" -delete 2>/dev/null || true
+  kill_host "$1"
 }
 
 set_delay() {
@@ -235,11 +183,7 @@ up() {
   echo "$PATH" >"$run/path"
   echo "$SWARM_RIG_HIDE" >"$run/hidden"
   echo "${SWARM_RIG_CLOCK_OFFSET:-1000}" >"$run/clock-offset"
-  cat >"$run/containerd.toml" <<END
-version = 2
-root = "/var/lib/docker/containerd"
-disabled_plugins = ["io.containerd.grpc.v1.cri"]
-END
+  configure_containerd
   configure_ssh
   create_contexts
   create_router
