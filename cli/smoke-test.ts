@@ -164,7 +164,8 @@ async function tryPause(trial: Trial): Promise<void> {
   const readSeconds = async () => (await readContainerOutput(pod)).match(/^[\d.]+/gm)?.map(Number) ?? []
   const before = await pollFor(async () => (await readSeconds()).at(-1) ?? null, limitMs)
   await freeze(pod)
-  await pause(pauseMs, trial.signal).finally(() => thaw(pod))
+  await pause(pauseMs)
+  await thaw(pod)
   const hasGap = async (): Promise<boolean> =>
     (await readSeconds())
       .filter((seconds) => seconds >= (before ?? 0))

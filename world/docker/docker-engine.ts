@@ -113,10 +113,10 @@ export async function probeEngine(config: HostConfig): Promise<EngineState> {
   }
 }
 
-function describeEngine({ Arch, Components = [] }: Dockerode.DockerVersion, info: Info): string {
-  const runc = Components.find(({ Name }) => Name === 'runc')?.Version ?? 'not used'
+function describeEngine(version: Dockerode.DockerVersion, info: Info): string {
+  const runc = (version.Components ?? []).find(({ Name }) => Name === 'runc')?.Version ?? 'not used'
   const cgroups = `cgroup v${info.CgroupVersion} (${info.CgroupDriver})`
-  return `${info.OperatingSystem} on ${Arch}, Linux ${info.KernelVersion}, ${cgroups}, storage ${info.Driver}, runc ${runc}`
+  return `${info.OperatingSystem} on ${version.Arch}, Linux ${info.KernelVersion}, ${cgroups}, storage ${info.Driver}, runc ${runc}`
 }
 
 /**
