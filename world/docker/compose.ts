@@ -199,6 +199,7 @@ function explain(output: string, world: string): string {
     return 'the address range is in use by another Docker network; run the same command again, or set FIREDRILL_NETWORK_BASE to a free network'
   if (/no space left on device/i.test(output))
     return 'the disk is full (no space left on device); free some space (see docker system df)'
-  const message = output.split('\n').findLast((line) => /error/i.test(line)) ?? lastLines(output, 1)
+  // Compose 1.29 ends with a summary that omits the cause.
+  const message = output.split('\n').findLast((line) => /(?<!Encountered )error/i.test(line)) ?? lastLines(output, 1)
   return `compose could not start world ${world}: ${message.trim()}`
 }
