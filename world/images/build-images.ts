@@ -1,6 +1,7 @@
 // Builds a world's images through the Docker API. Builds independent images in parallel and skips unchanged ones.
 import { globSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import { toLogEntry } from '#protocol/names.ts'
 import type { HostConfig } from '#runtime/config.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
 import { lastLines } from '#runtime/child-process.ts'
@@ -109,8 +110,13 @@ class ImageBuild {
       names.map((name) => ({
         title: `image ${name}`,
         work: async (note, rename) => {
-          const announce = (text: string): void => rename(`image ${name}: ${text}`)
-          announce((await this.image(name, note, announce)).origin)
+          const announce = (text: string): void => {
+            // Without a terminal, a title is printed only when its step ends.
+            if (process.stderr.isTTY) rename(`image ${name}: ${text}`)
+            else process.stderr.write(`firedrill: image ${name}: ${toLogEntry(text)}\n`)
+          }
+          const { origin } = await this.image(name, note, announce)
+          rename(`image ${name}: ${origin}`)
         },
       })),
       { concurrent: true },
