@@ -294,7 +294,7 @@ services:
   redis-a:
     <<: *container
     image: 'firedrill-redis:latest'
-    cpu_shares: 2048
+    cpu_shares: 2700
     environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: a }
     extra_hosts: *hosts-a
     dns: [ '198.18.0.15' ]
@@ -412,7 +412,7 @@ services:
   redis-b:
     <<: *container
     image: 'firedrill-redis:latest'
-    cpu_shares: 2048
+    cpu_shares: 2700
     environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: b }
     extra_hosts: *hosts-b
     dns: [ '198.18.1.31' ]
@@ -530,7 +530,7 @@ services:
   redis-c:
     <<: *container
     image: 'firedrill-redis:latest'
-    cpu_shares: 2048
+    cpu_shares: 2700
     environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: c }
     extra_hosts: *hosts-c
     dns: [ '198.18.2.47' ]

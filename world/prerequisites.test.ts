@@ -6,7 +6,8 @@ import { topologyWith, wideLayout } from '#test/fixtures/layouts.ts'
 import { checkHostResources } from './prerequisites.ts'
 
 const gibibyte = 2 ** 30
-const engine = { memoryBytes: 8 * gibibyte, cpus: 4, machine: 'elsewhere', rootFolder: '/' }
+const product = { name: 'Docker Engine', hasOwnMachine: false, caveat: null } as const
+const engine = { product, memoryBytes: 8 * gibibyte, cpus: 4, machine: 'elsewhere', rootFolder: '/' }
 const problems = (...args: Parameters<typeof checkHostResources>): readonly string[] =>
   checkHostResources(...args).flatMap(({ verdict, what }) => (verdict === 'problem' ? [what] : []))
 
@@ -46,4 +47,10 @@ test('reports each unmet prerequisite with a fix', () => {
     ],
   )
   assert.ok(findings.every(({ fix }) => fix !== null))
+})
+
+test("gives the command that enlarges Colima's default VM", () => {
+  const colima = { ...engine, memoryBytes: 1.9 * gibibyte, product: { ...product, name: 'Colima' } } as const
+  const problem = checkHostResources(colima, topologyWith(standardLayout), true).find(({ fix }) => fix !== null)
+  assert.equal(problem?.fix, 'colima stop && colima start --memory 4')
 })

@@ -38,7 +38,7 @@ export const hosts: Readonly<Record<Host, HostFacts & { port: number; cpuShares:
   app: { port: ports.app, cpuShares: critical },
   gate: { port: ports.control, cpuShares: bottleneck, hasControlApi: true },
   bridge: { port: ports.control, cpuShares: background, hasControlApi: true, isAuxiliary: true },
-  objects: { port: ports.control, cpuShares: serving / 2, hasControlApi: true, isAuxiliary: true },
+  objects: { port: ports.control, cpuShares: 2 * background, hasControlApi: true, isAuxiliary: true },
   client: { port: ports.control, cpuShares: critical, role: 'client' },
   kafka: { port: servicePorts.kafka, cpuShares: background, isAuxiliary: true, isSlowToStart: true },
 }
