@@ -1,4 +1,4 @@
-// The CPU and memory that a stack declares for normal operation (docs/explanation/cost.md).
+// The CPU and memory that a stack declares for normal operation (docs/learn/patterns.md).
 import type { Capacity } from '#protocol/stack-facts.ts'
 import { electorateOf, type Layout, mapSites } from './layout.ts'
 import type { Service } from './service.ts'

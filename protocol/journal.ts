@@ -242,7 +242,7 @@ export const incidentCauses = [
 ] as const
 export type IncidentCause = (typeof incidentCauses)[number]
 
-/** The client impact of consecutive faults, an operator command or an unexplained outage (docs/reference/measuring.md). */
+/** The client impact of consecutive faults, an operator command or an unexplained outage (contributing/measuring.md). */
 export const incident = z.object({
   /** Unique in the drill: fault ids joined by `+`, `failback`, `failback-2`, `unexplained-1`. */
   id: z.string(),

@@ -28,7 +28,7 @@ export function includesTarget(targets: readonly Target[], { site, service }: Ta
 
 /** Describes a container that preloads the library of `clock-skew`. */
 interface SkewableClock {
-  /** Set if the program must not be starved of CPU when its clock jumps (docs/decisions/013). */
+  /** Set if the program must not be starved of CPU when its clock jumps (contributing/decisions/013). */
   readonly isSensitive?: true
 }
 
@@ -83,7 +83,7 @@ export interface Service extends Target {
   readonly atStandby?: readonly ('dead' | 'cpu' | 'memory')[]
   /** True if it is created with the world, but runs only after a `start` step. */
   readonly isDormant?: boolean | undefined
-  /** Its resources in normal operation (docs/explanation/cost.md). Null if they count, but are not declared. */
+  /** Its resources in normal operation (docs/learn/patterns.md). Null if they count, but are not declared. */
   readonly reserved?: Resources | null | undefined
   /** True for a proxy or app that the workload does not pass through. */
   readonly isBypassed?: boolean

@@ -150,7 +150,7 @@ void test('the index lists every page', () => {
 void test('the README and the tutorial quote valid example runbooks', async () => {
   for (const [page, example] of [
     ['README.md', 'examples/lose-the-primary.yaml'],
-    ['docs/tutorial-regions.md', 'examples/slow-replication.yaml'],
+    ['docs/learn/lose-a-region.md', 'examples/slow-replication.yaml'],
   ] as const) {
     assert.ok(read(page).includes(read(example)), `${page} differs from ${example}`)
     await loadRunbook(join(checkout, example), { set: [], canApprove: false })

@@ -1,5 +1,5 @@
 // Computes a drill's journal as a pure function of its record. Each stage has a folder here and a section in
-// docs/reference/measuring.md.
+// contributing/measuring.md.
 import type { Diagnosis } from '#protocol/diagnosis.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { buildHistory, type History } from './history/history.ts'

@@ -1,5 +1,5 @@
 // Rejects objectives and abort conditions that the drill cannot measure, for example because the load is too low.
-// The metrics are defined in docs/reference/measuring.md.
+// The metrics are defined in contributing/measuring.md.
 import type { Objectives, Runbook } from '#protocol/runbook.ts'
 import { expectedOperations } from '#protocol/runbook-load.ts'
 import { formatExactMs, formatMs, maxAreaRate, maxDrillMs, maxTotalRate } from '#protocol/values.ts'

@@ -111,7 +111,7 @@ function brokenConnections({ brokenConnections: count, routeMoved }: SteeringCha
 
 type Capacity = Readonly<{ cpus: number; memoryBytes: number }>
 
-/** One unit is one core with 4 GiB (docs/explanation/cost.md). */
+/** One unit is one core with 4 GiB (docs/learn/patterns.md). */
 const costOf = ({ cpus, memoryBytes }: Capacity): number => (cpus + memoryBytes / 2 ** 32) / 2
 
 function reserved(sites: 'all' | 'standbys', amountOf: (capacity: Capacity) => number): Measure {

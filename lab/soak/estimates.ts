@@ -1,4 +1,4 @@
-// MTBF, MTTR and availability with 95 % confidence intervals that are valid for small samples. See docs/how-to/soak.md.
+// MTBF, MTTR and availability with 95 % confidence intervals that are valid for small samples. See docs/how-to/fuzz.md.
 import { gammaQuantile, gammaRatioQuantile } from './quantiles.ts'
 
 /** Probability in each tail of a 95 % interval. */

@@ -82,7 +82,7 @@ export function renderSoak(soak: SoakResult): string {
     ]),
     ...formatLongestOutages(soak.longestOutages),
     `Service is down while any client area misses success >= ${formatExactPercent(successRate)}, p99 <= ${formatMs(p99Ms)}.`,
-    'The intervals assume independent, exponential up and down times (docs/how-to/soak.md).',
+    'The intervals assume independent, exponential up and down times (docs/how-to/fuzz.md).',
     '',
     ...soak.notes.map((each) => `note: ${each}`),
     ...soak.unknown.map((each) => `unknown: ${each}`),

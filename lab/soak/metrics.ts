@@ -1,4 +1,4 @@
-// Computes a soak's metrics from its journal. See docs/how-to/soak.md for the definitions.
+// Computes a soak's metrics from its journal. See docs/how-to/fuzz.md for the definitions.
 import { sinceMs } from '#protocol/nanoseconds.ts'
 import { countUnsuccessfulRequests, type Journal } from '#protocol/journal.ts'
 import { unknownReason } from '#harness/report/format-metrics.ts'

@@ -1,4 +1,4 @@
-// Interpretation of the app's responses to writes (docs/how-to/bring-your-own-app.md, rule 6).
+// Interpretation of the app's responses to writes (docs/learn/app-contract.md, rule 6).
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseWriteResponse } from './region-app.ts'

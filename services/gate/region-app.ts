@@ -1,4 +1,4 @@
-// HTTP client for the local app. docs/how-to/bring-your-own-app.md defines the meaning of the app's responses.
+// HTTP client for the local app. docs/learn/app-contract.md defines the meaning of the app's responses.
 import type { IncomingHttpHeaders } from 'node:http'
 import { z } from 'zod'
 import { orderReply } from '#services/shared/reference/order.ts'
@@ -112,7 +112,7 @@ export function parseWriteResponse(status: number, text: string): AppWriteResult
   if (status !== 200 && status !== 201) return { kind: 'unanswered', reason: parseReason(text) }
   const reply = orderReply.safeParse(parseJson(text))
   if (reply.success) return { kind: 'committed', status, reply: reply.data }
-  const expected = 'expected JSON with id, epoch and region (docs/how-to/bring-your-own-app.md, rule 3)'
+  const expected = 'expected JSON with id, epoch and region (docs/learn/app-contract.md, rule 3)'
   return {
     kind: 'unanswered',
     reason: `the app returned status ${status} with an invalid body: ${expected}, found ${text.slice(0, 100)}`,

@@ -34,7 +34,7 @@ RETURN pg_advisory_lock(1718186597, 1);
 CREATE FUNCTION firedrill.release_writes() RETURNS boolean LANGUAGE sql
 RETURN pg_advisory_unlock(1718186597, 1);
 
--- Every write transaction of the app must call this first (docs/how-to/bring-your-own-app.md). It fails if the region may
+-- Every write transaction of the app must call this first (docs/learn/app-contract.md). It fails if the region may
 -- not write. Otherwise it returns the epoch and makes COMMIT wait for replication, regardless of session settings and
 -- even if the transaction is a retry that changes no rows.
 CREATE FUNCTION firedrill.begin_write(OUT epoch bigint, OUT region text) LANGUAGE plpgsql AS $$
@@ -94,7 +94,7 @@ CREATE TABLE orders (
 -- Supports the query for a customer's total.
 CREATE INDEX ON orders (customer);
 
--- The content is in the object stores, under a key built from these columns (docs/decisions/016). There is no foreign key
+-- The content is in the object stores, under a key built from these columns (contributing/decisions/016). There is no foreign key
 -- to orders, so that orders restored after an accidental delete still have their attachments.
 CREATE TABLE attachments (
   order_id uuid PRIMARY KEY,

@@ -1,5 +1,5 @@
 // The order service: an ordinary web service that is unaware of regions. It depends only on firedrill's begin_write()
-// function and the outbox table. Any program that follows docs/how-to/bring-your-own-app.md can replace it.
+// function and the outbox table. Any program that follows docs/learn/app-contract.md can replace it.
 import fastify, { type FastifyInstance } from 'fastify'
 import { z } from 'zod'
 import {

@@ -1,4 +1,4 @@
-// The `topology` block of the multi-writer stack. docs/reference/multi-writer.md describes each key.
+// The `topology` block of the multi-writer stack. docs/learn/multi-writer.md describes each key.
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { z } from 'zod'

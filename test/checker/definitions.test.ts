@@ -1,4 +1,4 @@
-// Tests each definition in docs/reference/measuring.md on examples small enough to verify by hand. Times in ms.
+// Tests each definition in contributing/measuring.md on examples small enough to verify by hand. Times in ms.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { causesOf, type Cause } from './causes.ts'

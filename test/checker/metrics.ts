@@ -1,4 +1,4 @@
-// Computes a drill's metrics from its files, using only the definitions in docs/reference/measuring.md.
+// Computes a drill's metrics from its files, using only the definitions in contributing/measuring.md.
 import { firstBreakdown, isExplained } from './breakdowns.ts'
 import { cutOffTimes } from './cut-off.ts'
 import { errorRateOf } from './error-rate.ts'

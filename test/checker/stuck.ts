@@ -1,4 +1,4 @@
-// The rules under "Stuck clients" in docs/reference/measuring.md. Operations are those of one area, in scheduled order.
+// The rules under "Stuck clients" in contributing/measuring.md. Operations are those of one area, in scheduled order.
 import type { Cause } from './causes.ts'
 import { hasEpochs, type DrillFiles, type Op } from './files.ts'
 import type { RecoveryResult, Thresholds } from './restored.ts'

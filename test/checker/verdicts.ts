@@ -1,5 +1,5 @@
 // Audits the verdicts that could hide a failure: an RTO or error rate reported as met, and a missed time attributed to CPU starvation.
-// These are necessary conditions from docs/reference/measuring.md. They use the journal's times, which journal-metrics.ts verifies.
+// These are necessary conditions from contributing/measuring.md. They use the journal's times, which journal-metrics.ts verifies.
 import { z } from 'zod'
 import { trafficSteps } from './causes.ts'
 import type { Span } from './collected.ts'

@@ -1,4 +1,4 @@
-// Tests the agent against real Postgres: the node-side rules of docs/explanation/safety.md and two failure scenarios
+// Tests the agent against real Postgres: the node-side rules of contributing/safety.md and two failure scenarios
 // observed in practice. The tests share one set of nodes and run in order.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'

@@ -46,7 +46,7 @@ const view = (of: EpochRecord | null, agents: ObservedRoles['agents']): Observed
 })
 
 test('the reference page lists exactly the roles in the code', () => {
-  const page = readFileSync(join(checkout, 'docs/reference/failover-roles.md'), 'utf8')
+  const page = readFileSync(join(checkout, 'contributing/failover-roles.md'), 'utf8')
   const table = page.slice(page.indexOf('| value |'), page.indexOf('## What'))
   const listed = [...table.matchAll(/^\| `([\w-]+)` \|/gm)].map((match) => match[1])
   assert.deepEqual(listed, [...failoverRoles])

@@ -107,7 +107,7 @@ const operationsOf = (generated: readonly { readonly at: number; readonly took: 
     outcome: each.ok ? 'ok' : 'failed',
   }))
 
-/** Literal implementation of the definition in docs/reference/measuring.md. */
+/** Literal implementation of the definition in contributing/measuring.md. */
 function windowAfter(
   operations: readonly ClientOperation[],
   afterMs: number,

@@ -1,4 +1,4 @@
-// Judges how an app recovered from each emulated database failover (docs/reference/measuring.md#app-recovery).
+// Judges how an app recovered from each emulated database failover (contributing/measuring.md#app-recovery).
 import type { ResultTable } from '#protocol/consistency.ts'
 import type { FaultRecord, ObjectiveResult } from '#protocol/journal.ts'
 import { sinceMs } from '#protocol/nanoseconds.ts'

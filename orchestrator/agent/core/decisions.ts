@@ -1,4 +1,4 @@
-// Pure rules for handling promise, promote and follow commands (steps 3 to 6 of docs/explanation/safety.md).
+// Pure rules for handling promise, promote and follow commands (steps 3 to 6 of contributing/safety.md).
 // The caller makes one decision at a time under a lock, and persists the result before responding.
 import { compareLsns, lsnFromBigInt, lsnToBigInt, type History } from '#services/shared/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'

@@ -48,7 +48,7 @@ export function lossWindowEndMs(state: State, region: Region | null, now: number
 }
 
 /**
- * Applies the detection rules of docs/explanation/protocol.md to the primary and the leader. Null if both seem healthy.
+ * Applies the detection rules of contributing/protocol.md to the primary and the leader. Null if both seem healthy.
  */
 export function detectFailure(state: State, now: number): Suspicion | null {
   const record = state.record?.record ?? null

@@ -17,7 +17,7 @@ export type ForwardResult =
   | { readonly kind: 'refused' }
   | { readonly kind: 'lost' }
 
-/** Result of sending a write to the local app. docs/how-to/bring-your-own-app.md defines the app's responses. */
+/** Result of sending a write to the local app. docs/learn/app-contract.md defines the app's responses. */
 export type AppWriteResult =
   /** The app is at its concurrency limit and the write was not sent. A retry would only lengthen the queue. */
   | { readonly kind: 'full'; readonly reason: string }

@@ -1,4 +1,4 @@
-// The messages between consumer groups and their sink. See docs/explanation/event-delivery.md.
+// The messages between consumer groups and their sink. See contributing/event-delivery.md.
 import { z } from 'zod'
 import { type Layout, remoteAreasOf } from '#protocol/layout.ts'
 

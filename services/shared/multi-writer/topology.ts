@@ -1,4 +1,4 @@
-// The settings of the multi-writer stack. docs/reference/multi-writer.md describes them.
+// The settings of the multi-writer stack. docs/learn/multi-writer.md describes them.
 import type { StatedSteering } from '#protocol/steering/settings.ts'
 import type { Topology } from '#protocol/topology.ts'
 

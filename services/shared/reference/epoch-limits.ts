@@ -1,4 +1,4 @@
-// Limits on the epochs in messages (docs/explanation/threat-model.md).
+// Limits on the epochs in messages (contributing/threat-model.md).
 import { z } from 'zod'
 
 /**

@@ -1,4 +1,4 @@
-// The agent's API for point-in-time restores (docs/how-to/restore.md). Each request starts a temporary Postgres instance
+// The agent's API for point-in-time restores (docs/learn/restore.md). Each request starts a temporary Postgres instance
 // and removes it before the response. It is cancelled if the caller disconnects, and returns 409 on any failure.
 import { z } from 'zod'
 import { regionName } from '#protocol/sites.ts'

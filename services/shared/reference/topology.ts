@@ -22,7 +22,7 @@ export const commitModes = ['quorum', 'async'] as const
 export type CommitMode = (typeof commitModes)[number]
 export const fencePaths = ['in-band', 'out-of-band'] as const
 
-/** Whether the two-region protocol applies, in which the primary may commit alone after a failure (docs/decisions/008). */
+/** Whether the two-region protocol applies, in which the primary may commit alone after a failure (contributing/decisions/008). */
 export function isPair(regions: readonly Region[], commit: CommitMode): boolean {
   return commit === 'quorum' && regions.length === 2
 }
@@ -95,7 +95,7 @@ export const referenceTopology = z.strictObject({
     .default(null)
     .meta({
       description:
-        'The Docker image of your own app, which replaces the built-in order service. See docs/how-to/bring-your-own-app.md.',
+        'The Docker image of your own app, which replaces the built-in order service. See docs/learn/app-contract.md.',
     }),
   'max-loss': durationWithin(maxLossMs).prefault('5s').meta({
     description:

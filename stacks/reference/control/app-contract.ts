@@ -1,4 +1,4 @@
-// Checks a user-supplied app against the contract in docs/how-to/bring-your-own-app.md when a world is created.
+// Checks a user-supplied app against the contract in docs/learn/app-contract.md when a world is created.
 import { randomUUID } from 'node:crypto'
 import { order, orderReply, type OrderReply } from '#services/shared/reference/order.ts'
 import { otherRegions } from '#protocol/layout.ts'
@@ -11,7 +11,7 @@ import { currentPrimary } from './conditions.ts'
 import { ordersView, type ReferenceWorld } from './data-set-view.ts'
 import { readWorldView } from './view-world.ts'
 
-const page = 'docs/how-to/bring-your-own-app.md'
+const page = 'docs/learn/app-contract.md'
 const listensWithinMs = 30_000
 /** Electing the first primary can take almost a minute on a slow machine. */
 const writableWithinMs = 120_000

@@ -1,4 +1,4 @@
-// Restores rows, or a whole data set that has lost its disks. See docs/how-to/restore.md.
+// Restores rows, or a whole data set that has lost its disks. See docs/learn/restore.md.
 import {
   pendingRestore,
   type PendingRestore,

@@ -96,7 +96,7 @@ function metricsEndpoints(topology: ReferenceTopology, site: Site, service: Host
   })
 }
 
-/** The values of `roleLabel`. See docs/reference/failover-roles.md. */
+/** The values of `roleLabel`. See contributing/failover-roles.md. */
 export const failoverRoles = [
   'primary',
   'standby',

@@ -1,4 +1,4 @@
-// The watchdog executes the provisioner's requests, because containers have no access to Docker (docs/decisions/014).
+// The watchdog executes the provisioner's requests, because containers have no access to Docker (contributing/decisions/014).
 import { z } from 'zod'
 import { pollFor } from '#runtime/wait.ts'
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'

@@ -1,4 +1,4 @@
-// The safety invariants of docs/explanation/safety.md, each checked at the very step that could break it.
+// The safety invariants of contributing/safety.md, each checked at the very step that could break it.
 import type { Effect } from '#orchestrator/controller/core/effects.ts'
 import type { MoveGoal } from '#orchestrator/controller/core/state.ts'
 import type { EpochRecord } from '#services/shared/reference/epoch.ts'

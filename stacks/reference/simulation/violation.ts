@@ -1,4 +1,4 @@
-// The invariants that the simulator checks. docs/explanation/safety.md explains how the protocol maintains each.
+// The invariants that the simulator checks. contributing/safety.md explains how the protocol maintains each.
 
 export const invariants = {
   'epoch-order': 'No write sent after the first ack of an epoch is acked under a lower epoch',

@@ -1,4 +1,4 @@
-// Model of an app that follows the contract in docs/how-to/bring-your-own-app.md, like services/shop/shop.ts: it uses one
+// Model of an app that follows the contract in docs/learn/app-contract.md, like services/shop/shop.ts: it uses one
 // transaction per write and responds after COMMIT.
 import type { Region } from '#protocol/sites.ts'
 import type { CommitMode } from '#services/shared/reference/topology.ts'

@@ -2,7 +2,7 @@
 import { type Mutation, quorumOfThree } from './mutation.ts'
 
 const async = { regionCount: 3, commit: 'async' } as const
-/** These mutations patch the app model to violate the contract in docs/how-to/bring-your-own-app.md. */
+/** These mutations patch the app model to violate the contract in docs/learn/app-contract.md. */
 const shop = 'stacks/reference/simulation/models/shop.ts'
 const beforeCommit = '    process.after(random.between(0, maxPauseMs), () => transaction.commit(ended))\n'
 
@@ -10,7 +10,7 @@ export const appMutations: readonly Mutation[] = [
   {
     name: 'retry-sees-row',
     what: 'A retry is acknowledged as soon as its row is visible.',
-    breaks: 'docs/explanation/safety.md, step 8: a retry of an unknown write makes a quorum commit of its own',
+    breaks: 'contributing/safety.md, step 8: a retry of an unknown write makes a quorum commit of its own',
     patches: [
       {
         file: shop,
@@ -29,7 +29,7 @@ ${beforeCommit}`,
   {
     name: 'retry-after-first-commit',
     what: "A retry is acknowledged as soon as its row and the epoch's first commit are visible.",
-    breaks: 'docs/explanation/safety.md, step 8: a retry of an unknown write makes a quorum commit of its own',
+    breaks: 'contributing/safety.md, step 8: a retry of an unknown write makes a quorum commit of its own',
     patches: [
       {
         file: shop,
@@ -48,7 +48,7 @@ ${beforeCommit}`,
   {
     name: 'unconfirmed-acked',
     what: 'A commit whose wait for the standbys was cancelled is acknowledged.',
-    breaks: 'docs/explanation/safety.md, step 8: only a commit with its quorum is acked',
+    breaks: 'contributing/safety.md, step 8: only a commit with its quorum is acked',
     patches: [{ file: shop, before: "end === 'confirmed'", after: "end !== 'broken'" }],
     // A deposed primary has no quorum, so without this rule it also acknowledges writes in its old epoch.
     namedBy: ['no-loss', 'epoch-order'],
@@ -57,7 +57,7 @@ ${beforeCommit}`,
   {
     name: 'permit-across-machines',
     what: "The gate compares its own clock with a permit expiry from the controller's clock.",
-    breaks: 'docs/explanation/safety.md, commit: async: no monotonic clocks of two machines are compared',
+    breaks: 'contributing/safety.md, commit: async: no monotonic clocks of two machines are compared',
     patches: [
       {
         file: 'orchestrator/controller/core/leader.ts',
@@ -73,7 +73,7 @@ ${beforeCommit}`,
   {
     name: 'wall-clock',
     what: 'Permits and leases are measured by the wall clock, which can be set.',
-    breaks: "docs/explanation/safety.md, commit: async: a permit's time is monotonic",
+    breaks: "contributing/safety.md, commit: async: a permit's time is monotonic",
     patches: [
       {
         file: 'stacks/reference/simulation/clocks.ts',
@@ -88,7 +88,7 @@ ${beforeCommit}`,
   {
     name: 'steered-before-promoted',
     what: 'The write region is published before the node is promoted.',
-    breaks: 'docs/explanation/safety.md, step 7: nothing is steered before the first commit',
+    breaks: 'contributing/safety.md, step 7: nothing is steered before the first commit',
     patches: [
       {
         file: 'orchestrator/controller/core/fencing.ts',
@@ -110,7 +110,7 @@ ${beforeCommit}`,
   {
     name: 'heard-alone',
     what: 'A controller estimates data loss without the WAL positions that other controllers received.',
-    breaks: 'docs/explanation/safety.md, commit: async: the loss estimate uses reports from all reachable controllers',
+    breaks: 'contributing/safety.md, commit: async: the loss estimate uses reports from all reachable controllers',
     patches: [
       { file: 'orchestrator/controller/core/self-report.ts', before: 'walReportOf(state, now)', after: 'null' },
     ],
@@ -120,7 +120,7 @@ ${beforeCommit}`,
   {
     name: 'fence-says-yes',
     what: 'The fence device confirms a cut that it has not made.',
-    breaks: 'docs/explanation/safety.md, commit: async: only a confirmed fence counts',
+    breaks: 'contributing/safety.md, commit: async: only a confirmed fence counts',
     patches: [
       {
         file: 'stacks/reference/simulation/models/fence-device.ts',
@@ -134,7 +134,7 @@ ${beforeCommit}`,
   {
     name: 'outbox-local',
     what: 'An outbox row is deleted as soon as the local Kafka has its event.',
-    breaks: 'docs/explanation/safety.md, step 9: a row is deleted only after every bridge has copied its event',
+    breaks: 'contributing/safety.md, step 9: a row is deleted only after every bridge has copied its event',
     patches: [
       {
         file: 'services/gate/core/confirmations.ts',
@@ -148,7 +148,7 @@ ${beforeCommit}`,
   {
     name: 'unconfirmed-sent',
     what: 'An event is published as soon as its order is visible, even without a quorum.',
-    breaks: 'docs/explanation/safety.md, step 9: an event is published only after a quorum has its row',
+    breaks: 'contributing/safety.md, step 9: an event is published only after a quorum has its row',
     patches: [
       {
         file: 'services/gate/core/relay-steps.ts',
@@ -162,7 +162,7 @@ ${beforeCommit}`,
   {
     name: 'own-not-brought-back',
     what: 'A lost Kafka is refilled without the events that originated in its own region.',
-    breaks: 'docs/explanation/safety.md, step 9: a lost Kafka is filled from the others',
+    breaks: 'contributing/safety.md, step 9: a lost Kafka is filled from the others',
     patches: [
       {
         file: 'services/bridge/core/copy-rules.ts',
@@ -176,7 +176,7 @@ ${beforeCommit}`,
   {
     name: 'copies-not-refilled',
     what: "A lost Kafka is filled without the other regions' partitions of copies.",
-    breaks: 'docs/explanation/safety.md, step 9: a lost Kafka is filled from the others',
+    breaks: 'contributing/safety.md, step 9: a lost Kafka is filled from the others',
     patches: [
       {
         file: 'services/bridge/core/copy-rules.ts',

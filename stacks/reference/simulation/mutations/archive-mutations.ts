@@ -2,7 +2,7 @@
 import { cold, type Mutation } from './mutation.ts'
 
 const lineage = 'services/objects/core/lineage.ts'
-const common = { breaks: 'docs/explanation/backups.md', scheduleOptions: cold }
+const common = { breaks: 'contributing/backups.md', scheduleOptions: cold }
 
 export const archiveMutations: readonly Mutation[] = [
   {

@@ -7,7 +7,7 @@ export const promiseMutations: readonly Mutation[] = [
   {
     name: 'position-by-lsn',
     what: 'The node with the greatest LSN is promoted, regardless of the epoch of its last record.',
-    breaks: 'docs/explanation/safety.md, step 4: positions are compared by epoch, then by LSN',
+    breaks: 'contributing/safety.md, step 4: positions are compared by epoch, then by LSN',
     patches: [
       {
         file: 'services/shared/reference/epoch.ts',
@@ -21,7 +21,7 @@ export const promiseMutations: readonly Mutation[] = [
   {
     name: 'position-by-timeline',
     what: 'A position uses the epoch in which the node follows, even if it has no WAL of that epoch.',
-    breaks: 'docs/explanation/safety.md, step 4: positions are compared by epoch, then by LSN',
+    breaks: 'contributing/safety.md, step 4: positions are compared by epoch, then by LSN',
     patches: [
       {
         file: history,
@@ -35,7 +35,7 @@ export const promiseMutations: readonly Mutation[] = [
   {
     name: 'follow-by-timeline',
     what: 'Histories are compared by length instead of by epochs and start LSNs.',
-    breaks: 'docs/explanation/safety.md, step 6: a history is proven by epochs, not by timeline ids',
+    breaks: 'contributing/safety.md, step 6: a history is proven by epochs, not by timeline ids',
     patches: [
       {
         file: history,
@@ -49,7 +49,7 @@ export const promiseMutations: readonly Mutation[] = [
   {
     name: 'promise-forgotten',
     what: 'A node forgets its promise when it restarts.',
-    breaks: 'docs/explanation/safety.md, step 3: a promise survives a restart',
+    breaks: 'contributing/safety.md, step 3: a promise survives a restart',
     patches: [
       {
         file: 'stacks/reference/simulation/models/disk.ts',
@@ -63,7 +63,7 @@ export const promiseMutations: readonly Mutation[] = [
   {
     name: 'promise-unsaved',
     what: 'A promise is acknowledged before it is on disk.',
-    breaks: 'docs/explanation/safety.md, step 3: a promise survives a restart',
+    breaks: 'contributing/safety.md, step 3: a promise survives a restart',
     patches: [
       {
         file: nodeStepsFile,
@@ -78,7 +78,7 @@ export const promiseMutations: readonly Mutation[] = [
   {
     name: 'one-promise',
     what: 'A single promise is enough for a promotion.',
-    breaks: 'docs/explanation/safety.md, step 4: promises come from a majority',
+    breaks: 'contributing/safety.md, step 4: promises come from a majority',
     patches: [
       {
         file: evidenceFile,
@@ -92,7 +92,7 @@ export const promiseMutations: readonly Mutation[] = [
   {
     name: 'last-primary-alone',
     what: 'The last known primary is promoted before all other nodes have reported the epochs that they started.',
-    breaks: 'docs/explanation/safety.md, step 4: the last primary alone is enough only once every node has promised',
+    breaks: 'contributing/safety.md, step 4: the last primary alone is enough only once every node has promised',
     patches: [{ file: evidenceFile, before: 'begun[region] ?? Number.POSITIVE_INFINITY', after: 'begun[region] ?? 0' }],
     namedBy: ['no-loss'],
     scheduleOptions: quorumOfThree,
@@ -100,7 +100,7 @@ export const promiseMutations: readonly Mutation[] = [
   {
     name: 'standbys-only',
     what: "The old primary's promise never counts.",
-    breaks: "docs/explanation/safety.md, step 4: the old primary's own promise counts",
+    breaks: "contributing/safety.md, step 4: the old primary's own promise counts",
     patches: [
       {
         file: 'orchestrator/controller/core/fencing.ts',
@@ -114,7 +114,7 @@ export const promiseMutations: readonly Mutation[] = [
   {
     name: 'promotion-unchecked',
     what: 'A node lets itself be promoted under an epoch below the one that it has promised.',
-    breaks: 'docs/explanation/safety.md, step 5: the node itself checks its promotion',
+    breaks: 'contributing/safety.md, step 5: the node itself checks its promotion',
     patches: [
       {
         file: decisionsFile,
@@ -128,7 +128,7 @@ export const promiseMutations: readonly Mutation[] = [
   {
     name: 'late-follow',
     what: 'A node accepts a follow command for an epoch below the one that it has promised.',
-    breaks: 'docs/explanation/safety.md, step 6: a command below the promise is refused',
+    breaks: 'contributing/safety.md, step 6: a command below the promise is refused',
     patches: [
       {
         file: decisionsFile,
@@ -148,7 +148,7 @@ export const promiseMutations: readonly Mutation[] = [
   {
     name: 'follow-without-promise',
     what: 'A node follows in a higher epoch without raising its promise to it.',
-    breaks: 'docs/explanation/safety.md, step 6: a node that follows adopts the epoch first',
+    breaks: 'contributing/safety.md, step 6: a node that follows adopts the epoch first',
     patches: [
       {
         file: decisionsFile,
@@ -163,7 +163,7 @@ export const promiseMutations: readonly Mutation[] = [
   {
     name: 'epoch-resumed',
     what: 'A restarted controller resumes the epoch that it claimed before the restart.',
-    breaks: 'docs/explanation/safety.md, step 2: only the run that won an epoch acts under it',
+    breaks: 'contributing/safety.md, step 2: only the run that won an epoch acts under it',
     patches: [
       {
         file: 'orchestrator/controller/core/step.ts',
@@ -202,7 +202,7 @@ import { beginFencing, requestPromises, `,
   {
     name: 'removed-wal-awaited',
     what: 'A rewound node waits for WAL that its source has removed.',
-    breaks: 'docs/explanation/safety.md, step 6: a rewound node that can get no WAL is copied',
+    breaks: 'contributing/safety.md, step 6: a rewound node that can get no WAL is copied',
     patches: [
       {
         file: decisionsFile,
@@ -216,7 +216,7 @@ import { beginFencing, requestPromises, `,
   {
     name: 'no-rewind',
     what: 'A node whose WAL has diverged from the primary is attached without a rewind.',
-    breaks: 'docs/explanation/safety.md, step 6: a diverged node is rewound or copied',
+    breaks: 'contributing/safety.md, step 6: a diverged node is rewound or copied',
     patches: [
       {
         file: decisionsFile,
@@ -231,7 +231,7 @@ import { beginFencing, requestPromises, `,
   {
     name: 'incomplete-counts',
     what: 'The promise of a node that is being rewound counts in a majority.',
-    breaks: 'docs/explanation/safety.md, step 3: an incomplete copy does not count',
+    breaks: 'contributing/safety.md, step 3: an incomplete copy does not count',
     patches: [
       {
         file: evidenceFile,
@@ -246,7 +246,7 @@ import { beginFencing, requestPromises, `,
   {
     name: 'sets-shrink',
     what: 'A primary drops its synchronous standbys after one second without a confirmation.',
-    breaks: 'docs/explanation/safety.md, step 6: a primary always lists all nodes as synchronous standbys',
+    breaks: 'contributing/safety.md, step 6: a primary always lists all nodes as synchronous standbys',
     patches: [
       {
         file: nodeStepsFile,
@@ -286,7 +286,7 @@ import { beginFencing, requestPromises, `,
   {
     name: 'tail-not-exported',
     what: 'A rewind discards transactions without exporting them.',
-    breaks: 'docs/explanation/safety.md, step 6: divergent WAL is exported before a rewind',
+    breaks: 'contributing/safety.md, step 6: divergent WAL is exported before a rewind',
     patches: [{ file: decisionsFile, before: '    ...tail,\n', after: '' }],
     namedBy: ['exported'],
     scheduleOptions: quorumOfThree,
