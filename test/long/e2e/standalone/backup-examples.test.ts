@@ -1,4 +1,4 @@
-// Runs examples/backups. The pitfall empty-dump is the negative control.
+// Runs examples/backups, except pg-dump, which guides.test.ts runs. The pitfall empty-dump is the negative control.
 import assert from 'node:assert/strict'
 import { afterEach, test } from 'node:test'
 import { journal as journalShape } from '#protocol/journal.ts'
@@ -10,7 +10,6 @@ const world = testWorldName('backup-examples')
 afterEach(() => firedrill('down', '--world', world))
 
 const examples = [
-  ['pg-dump', 'restore'],
   ['pgbackrest', 'restore'],
   ['pgbackrest', 'cold-standby'],
   ['pilot-light', 'failover'],
