@@ -1,20 +1,29 @@
-// Checks the documentation against the code: commands, links, example runbooks and generated pages.
+// Checks the documentation against the code: commands, links, YAML examples and generated pages.
 import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { type Command, CommanderError } from 'commander'
+import { Ajv } from 'ajv'
 import GithubSlugger from 'github-slugger'
 import { parse } from 'shell-quote'
+import { parse as parseYaml } from 'yaml'
 import { createProgram } from '#cli/program.ts'
-import { loadRunbook } from '#harness/runbook/validate.ts'
+import { experimentFile } from '#lab/experiment/definition.ts'
+import { topologySchema } from '#stacks/compose/topology-schema.ts'
+import { settingsSchema as externalSchema } from '#stacks/external/definition.ts'
 import { checkout } from '#world/host/checkout.ts'
+import runbookSchema from '../runbooks/runbook.schema.json' with { type: 'json' }
+import { applyDiff, codeBlocks, missingLines, stepsOf } from './guide.ts'
 import { referencePages } from './reference-pages.ts'
 import { withResultTables } from './result-tables.ts'
 
-const pages = globSync(['*.md', '{docs,runbooks,examples}/**/*.md', 'cli/init/templates/*.yml'], { cwd: checkout })
+const pages = globSync(['*.md', '{docs,contributing,runbooks,examples,stacks}/**/*.md', 'cli/init/templates/*.yml'], {
+  cwd: checkout,
+})
 const read = (file: string): string => readFileSync(join(checkout, file), 'utf8')
+const userPages = pages.filter((page) => page.startsWith('docs/'))
 const codeBlock = /^ *```[^]*?^ *```/gm
 const codeSpan = /`([^`]+)`/g
 
@@ -80,6 +89,24 @@ function brokenLinks(page: string, text: string): readonly string[] {
   })
 }
 
+const isRunbook = new Ajv({ strict: false, allErrors: true }).compile(runbookSchema)
+
+/** Completes an excerpt of a runbook or a topology, and checks it against its schema. */
+function yamlProblem(text: string): string | null {
+  const value = parseYaml(text) as Record<string, unknown> | unknown[]
+  // GitHub workflows and Prometheus's configuration.
+  if (/\b(uses|scrape_configs):/.test(text)) return null
+  const excerpt = Array.isArray(value) ? { method: value } : value
+  if (Object.keys(excerpt).some((key) => ['method', 'load', 'abort-when'].includes(key)))
+    return isRunbook({ title: 'A drill', load: { rate: '50/s' }, method: [{ hold: '5s' }], ...excerpt })
+      ? null
+      : JSON.stringify(isRunbook.errors)
+  if ('tables' in excerpt) return experimentFile.safeParse(excerpt).error?.message ?? null
+  if ('external' in excerpt) return externalSchema.safeParse(excerpt).error?.message ?? null
+  const topology = { compose: 'compose.yaml', regions: { local: ['db'] }, workload: 'redis://db', ...excerpt }
+  return topologySchema(topology.workload).safeParse(topology).error?.message ?? null
+}
+
 void test('the generated references are current (regenerate with `npm run docs`)', async (context) => {
   for (const [name, text] of Object.entries(await referencePages()))
     context.assert.fileSnapshot(text, join(checkout, 'docs', 'reference', name), { serializers: [String] })
@@ -139,32 +166,61 @@ void test('planted errors in commands and links are found', async () => {
   ])
 })
 
-void test('the index lists every page', () => {
-  const files = globSync('**/*.md', { cwd: join(checkout, 'docs'), exclude: ['decisions', 'README.md'] })
+void test('the shipped pages link to no page for contributors', () => {
+  const shipped = pages.filter((page) => /^(docs|runbooks|examples)\//.test(page))
   assert.deepEqual(
-    files.filter((file) => !read('docs/README.md').includes(`(${file})`)),
+    shipped.filter((page) => /\]\((\.\.\/)+(contributing\/|HACKING|ARCHITECTURE)/.test(read(page))),
     [],
   )
 })
 
-void test('the README and the tutorial quote valid example runbooks', async () => {
-  for (const [page, example] of [
-    ['README.md', 'examples/lose-the-primary.yaml'],
-    ['docs/learn/lose-a-region.md', 'examples/slow-replication.yaml'],
-  ] as const) {
-    assert.ok(read(page).includes(read(example)), `${page} differs from ${example}`)
-    await loadRunbook(join(checkout, example), { set: [], canApprove: false })
-  }
+for (const folder of ['docs', 'contributing'])
+  void test(`the index of ${folder} lists every page`, () => {
+    const files = globSync('**/*.md', { cwd: join(checkout, folder), exclude: ['decisions', 'README.md'] })
+    assert.deepEqual(
+      files.filter((file) => !read(`${folder}/README.md`).includes(`(${file})`)),
+      [],
+    )
+  })
+
+void test('every YAML example matches its schema', () => {
+  const examples = userPages.flatMap((page) => codeBlocks(read(page)).filter(({ language }) => language === 'yaml'))
+  assert.ok(examples.length > 20)
+  assert.deepEqual(
+    examples.flatMap(({ text }) => (yamlProblem(text) === null ? [] : `${text}${yamlProblem(text)}`)),
+    [],
+  )
+  for (const planted of ['- hodl: 5s', 'load: { rate: fast }', 'job: [a]', 'workload: { write: {} }', 'external: 1'])
+    assert.notEqual(yamlProblem(planted), null, planted)
 })
 
-void test('the README and the tutorial quote the fix of the example app', () => {
-  const broken = read('examples/apps/node-postgres/pool.cjs').split('\n')
-  const fixed = read('examples/apps/node-postgres/fixed/pool.cjs').split('\n')
-  const added = fixed.filter((line) => !broken.includes(line)).map((line) => `+${line}`)
-  assert.equal(added.length, 2)
-  for (const page of ['README.md', 'docs/tutorial.md']) assert.ok(read(page).includes(added.join('\n')), page)
+void test('the reference mentions every key of a topology', () => {
+  const page = read('docs/reference/compose-stacks.md')
+  assert.deepEqual(
+    Object.keys(topologySchema('').shape).filter((key) => !page.includes(`\`${key}\``)),
+    [],
+  )
 })
 
-void test('the README has at most 900 words', () => {
-  assert.ok(read('README.md').split(/\s+/).length <= 900)
+void test("the tutorial's change is the fix of the example app", () => {
+  const diff = stepsOf(read('docs/tutorial.md')).find((step) => step.kind === 'diff')
+  assert.equal(diff?.kind, 'diff')
+  assert.equal(
+    applyDiff(read('examples/apps/node-postgres/pool.cjs'), diff.text),
+    read('examples/apps/node-postgres/fixed/pool.cjs'),
+  )
+})
+
+void test("a guide's output may differ only in its times, nonzero losses and omissions", () => {
+  const printed = 'FAIL  Lose a region (seed 1)\n  RPO   3 lost, 709 ms'
+  assert.deepEqual(missingLines(['FAIL Lose a region …', 'RPO 17 lost, 1.20 s'], printed), [])
+  const wrong = ['PASS …', 'FAIL Lose a region', 'RPO 0 lost…']
+  assert.deepEqual(missingLines(wrong, printed), wrong)
+})
+
+void test('the README has fewer than 900 words, and docs/ at most 40,000', () => {
+  const countWords = (page: string): number => read(page).match(/\S+/g)?.length ?? 0
+  assert.ok(countWords('README.md') < 900)
+  const total = userPages.reduce((sum, page) => sum + countWords(page), 0)
+  assert.ok(total <= 40_000, `docs/ has ${total} words`)
 })

@@ -4,10 +4,16 @@ export type GuideStep =
   | { readonly kind: 'command'; readonly command: string; readonly output: readonly string[] }
   | { readonly kind: 'file' | 'diff'; readonly path: string; readonly text: string }
 
-export function codeBlocks(markdown: string): readonly { language: string; path?: string; text: string }[] {
+interface CodeBlock {
+  readonly language: string
+  readonly path: string | undefined
+  readonly text: string
+}
+
+export function codeBlocks(markdown: string): readonly CodeBlock[] {
   return [...markdown.matchAll(/^```(\w+)(?: file=(\S+))?\n([^]*?)^```/gm)].map(([, language, path, text]) => ({
     language: language!,
-    path: path!,
+    path,
     text: text!,
   }))
 }

@@ -8,13 +8,6 @@ import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import type { Browser, Page } from 'playwright-core'
 import { readLiveDrill } from '#harness/drill/live-drill.ts'
-import {
-  isCold,
-  type PatternName,
-  patternNames,
-  patterns,
-  defaultPattern,
-} from '#services/shared/reference/patterns/patterns.ts'
 import { checkout, stateFolder } from '#world/host/checkout.ts'
 import { openChromium } from './rigs/chromium.ts'
 import { dashboardUrl } from './rigs/dashboard-url.ts'
@@ -26,15 +19,11 @@ const slowMs = 300_000
 const variants = [
   { name: '1280-light', width: 1280, colorScheme: 'light' },
   { name: '1280-dark', width: 1280, colorScheme: 'dark' },
-  { name: '390-light', width: 390, colorScheme: 'light' },
 ] as const
-type Variant = (typeof variants)[number]
-const light = variants.filter(({ colorScheme }) => colorScheme === 'light')
-const wide = variants.filter(({ width }) => width === 1280)
 
 /** Reuses one page for all variants, because several pages would take CPU time from the world. */
-async function takeAll(page: Page, baseName: string, height: number, wanted: readonly Variant[] = wide): Promise<void> {
-  for (const { name, width, colorScheme } of wanted) {
+async function takeAll(page: Page, baseName: string, height: number): Promise<void> {
+  for (const { name, width, colorScheme } of variants) {
     await page.setViewportSize({ width, height })
     await page.emulateMedia({ colorScheme })
     await page.screenshot({ path: join(folder, `${baseName}-${name}.png`) })
@@ -42,8 +31,8 @@ async function takeAll(page: Page, baseName: string, height: number, wanted: rea
 }
 
 /** The dashboard of a new world. */
-async function openDashboard(browser: Browser, ...options: readonly string[]): Promise<Page> {
-  const up = await firedrill('up', '--world', world, ...options)
+async function openDashboard(browser: Browser): Promise<Page> {
+  const up = await firedrill('up', '--world', world)
   assert.equal(up.exitCode, 0, up.stderr)
   const page = await browser.newPage({ viewport: { width: 1280, height: 1250 } })
   await page.goto(dashboardUrl(world))
@@ -77,48 +66,6 @@ async function takeDashboardAndReport(browser: Browser): Promise<void> {
   await takeAll(page, 'report', 900)
 }
 
-/** Uses a low rate, because each data set gets the full load. */
-async function takeDataSets(browser: Browser): Promise<void> {
-  const page = await openDashboard(browser, '--topology', 'two-data-sets')
-  const little = ['--set', 'load.rate=10/s', '--set', 'objectives={ rpo: 0s }']
-  const drill = firedrill('run', 'region-loss', '--world', world, ...little)
-  await untilMoved(page)
-  await page.locator('[data-set="orders"][data-primary]:not([data-primary="a"])').waitFor({ timeout: slowMs })
-  await page.locator('#data-sets').screenshot({ path: join(folder, 'data-sets-dashboard.png') })
-  await page.goto('about:blank')
-  const { exitCode, stdout } = await drill
-  assert.equal(exitCode, 0, stdout)
-  await page.goto(dashboardUrl(world))
-  await page.locator('[data-result="stock"]').waitFor({ timeout: slowMs })
-  await page.locator('#drill').screenshot({ path: join(folder, 'data-sets-result.png') })
-  await page.goto(pathToFileURL(join(checkout, 'drills', 'latest', 'report.html')).href)
-  await page.locator('#data-sets').screenshot({ path: join(folder, 'data-sets-report.png') })
-}
-
-/** The dashboard at rest, and the report of a short region loss. */
-async function takePattern(browser: Browser, pattern: PatternName): Promise<void> {
-  const page = await openDashboard(browser, '--set', `topology.pattern=${pattern}`)
-  // Wait until every dashboard poll has returned.
-  if (patterns[pattern].usersHaveHomes === true) await page.locator('[data-set]').first().waitFor({ timeout: slowMs })
-  const loaded = { hasText: /bit\/s/, hasNotText: /→ \?|does not answer/ }
-  await page.locator('body:has(.headline.calm) .column').filter(loaded).waitFor({ timeout: slowMs })
-  await takeAll(page, `${pattern}-dashboard`, 1000, light)
-  await page.goto('about:blank')
-  const short = [
-    'load.rate=15/s',
-    `objectives={ rpo: ${isCold(pattern) ? 5 : 0}s }`,
-    'method[0].hold=10s',
-    'method[4].hold=5s',
-  ]
-  // A warm standby is shown with its climb to full size.
-  const isWarm = pattern === 'warm-standby'
-  const argv = isWarm ? ['slow-scale-up'] : ['region-loss', ...short.flatMap((each) => ['--set', each])]
-  const drill = await firedrill('run', ...argv, '--world', world)
-  assert.equal(drill.exitCode, 0, drill.stdout + drill.stderr)
-  await page.goto(pathToFileURL(join(checkout, 'drills', 'latest', 'report.html')).href)
-  await takeAll(page, `${pattern}-report`, 900, light)
-}
-
 /** Captures the plot of the latest `compare KIND`. */
 async function takePlot(kind: string, browser: Browser): Promise<void> {
   const all = join(checkout, 'drills', 'experiments')
@@ -135,7 +82,7 @@ async function takePlot(kind: string, browser: Browser): Promise<void> {
     .screenshot({ path: join(folder, `${kind}-plot.png`) })
 }
 
-/** Records the README's runbook as an animated SVG. */
+/** Records a short drill as an animated SVG. */
 async function recordDrill(): Promise<void> {
   const up = await firedrill('up', '--world', world)
   assert.equal(up.exitCode, 0, up.stderr)
@@ -161,10 +108,7 @@ async function recordDrill(): Promise<void> {
 const takers: Record<string, (browser: Browser) => Promise<void>> = {
   recording: recordDrill,
   default: takeDashboardAndReport,
-  'data-sets': takeDataSets,
 }
-for (const pattern of patternNames)
-  if (pattern !== defaultPattern) takers[pattern] = (each) => takePattern(each, pattern)
 for (const kind of ['patterns', 'strategies', 'steering']) takers[`${kind}-plot`] = (browser) => takePlot(kind, browser)
 
 const [only] = process.argv.slice(2)

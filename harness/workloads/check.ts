@@ -1,4 +1,4 @@
-// Checks the history of a shared workload. docs/reference/workloads.md defines the results.
+// Checks the history of a shared workload. contributing/workloads.md defines the results.
 import {
   type Anomaly,
   type AnomalyKind,

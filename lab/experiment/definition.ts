@@ -46,7 +46,7 @@ const timeName = z.enum(Object.keys(metrics).filter((name) => metrics[name]!.uni
 /** Two metrics of the first table's runs. */
 export const scatter = z.strictObject({ x: timeName, y: metricName })
 
-const experimentFile = z.strictObject({
+export const experimentFile = z.strictObject({
   title: lineOfText,
   runs: z.int().min(1).max(maxRuns).default(1),
   topology: z.string().optional(),

@@ -14,7 +14,7 @@ import { createDrillMetrics, readPastDrills } from './drills.ts'
 import { type ExpositionSource, mergeExpositions } from './exposition.ts'
 
 const timeoutMs = 2500
-/** This plus `timeoutMs` must stay below the 5 s scrape interval in docs/reference/worlds.md. */
+/** This plus `timeoutMs` must stay below the 5 s scrape interval in docs/reference/metrics.md. */
 const dormantWithinMs = 2000
 
 type MetricSource = Target & MetricsEndpoint

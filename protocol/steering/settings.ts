@@ -1,4 +1,4 @@
-// The `steering` setting of a topology. docs/reference/steering.md describes each key.
+// The `steering` setting of a topology. docs/reference/steering.md describes it.
 import { z } from 'zod'
 import { areaName, regionName } from '../sites.ts'
 import { durationWithin } from '../values.ts'

@@ -1,4 +1,4 @@
-// Checks docs/reference/worlds.md and the Grafana dashboard against the metrics defined in the code.
+// Checks docs/reference/metrics.md and the Grafana dashboard against the metrics defined in the code.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
