@@ -96,13 +96,14 @@ function yamlProblem(text: string): string | null {
   const value = parseYaml(text) as Record<string, unknown> | unknown[]
   // GitHub workflows and Prometheus's configuration.
   if (/\b(uses|scrape_configs):/.test(text)) return null
-  const excerpt = Array.isArray(value) ? { method: value } : value
+  const excerpt: Record<string, unknown> = Array.isArray(value) ? { method: value } : value
   if (Object.keys(excerpt).some((key) => ['method', 'load', 'abort-when'].includes(key)))
     return isRunbook({ title: 'A drill', load: { rate: '50/s' }, method: [{ hold: '5s' }], ...excerpt })
       ? null
       : JSON.stringify(isRunbook.errors)
   if ('tables' in excerpt) return experimentFile.safeParse(excerpt).error?.message ?? null
-  if ('external' in excerpt) return externalSchema.safeParse(excerpt).error?.message ?? null
+  const { external, ...settings } = excerpt
+  if (external !== undefined) return externalSchema.safeParse(settings).error?.message ?? null
   const topology = { compose: 'compose.yaml', regions: { local: ['db'] }, workload: 'redis://db', ...excerpt }
   return topologySchema(topology.workload).safeParse(topology).error?.message ?? null
 }
@@ -190,7 +191,13 @@ void test('every YAML example matches its schema', () => {
     examples.flatMap(({ text }) => (yamlProblem(text) === null ? [] : `${text}${yamlProblem(text)}`)),
     [],
   )
-  for (const planted of ['- hodl: 5s', 'load: { rate: fast }', 'job: [a]', 'workload: { write: {} }', 'external: 1'])
+  for (const planted of [
+    '- hodl: 5s',
+    'load: { rate: fast }',
+    'job: [a]',
+    'workload: { write: {} }',
+    '{ external: x, rate: 1 }',
+  ])
     assert.notEqual(yamlProblem(planted), null, planted)
 })
 

@@ -42,6 +42,7 @@ async function giveToUser(path: string): Promise<void> {
 async function follow(context: TestContext, page: string, folder: string, reader: Reader = {}): Promise<void> {
   const steps = stepsOf(readFileSync(join(installed, 'docs', page), 'utf8'))
   assert.ok(steps.some((step) => step.kind === 'command' && /^firedrill (run|watch)/.test(step.command)))
+  const missing: string[] = []
   let cwd = join(home, folder)
   mkdirSync(cwd, { recursive: true })
   for (const step of steps) {
@@ -52,18 +53,19 @@ async function follow(context: TestContext, page: string, folder: string, reader
       writeFileSync(path, step.kind === 'diff' ? applyDiff(readFileSync(path, 'utf8'), step.text) : step.text)
       continue
     }
-    const movesOn = step.command.startsWith('cd ')
+    const changesFolder = step.command.startsWith('cd ')
     const filesBefore = projectFiles(cwd)
-    using session = start(movesOn ? `${step.command} && pwd` : step.command, cwd, reader.variables)
+    using session = start(changesFolder ? `${step.command} && pwd` : step.command, cwd, reader.variables)
     await reader.during?.(session)
     const exitCode = await session.exitCode
     const transcript = `$ ${step.command}\n${session.output()}`
     context.diagnostic(transcript)
     assert.equal(exitCode, exitCodeOf(step.output), transcript)
-    assert.deepEqual(missingLines(step.output, session.output()), [], transcript)
+    missing.push(...missingLines(step.output, session.output()))
     for (const [path, text] of filesBefore) assert.equal(readFileSync(join(cwd, path), 'utf8'), text, path)
-    if (movesOn) cwd = session.output().trim()
+    if (changesFolder) cwd = session.output().trim()
   }
+  assert.deepEqual(missing, [])
 }
 
 /** The user's files by path, which no command may change. */
