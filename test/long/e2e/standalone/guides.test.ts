@@ -27,12 +27,18 @@ function start(command: string, cwd: string, variables: Reader['variables'] = {}
   const dockerGroup = statSync('/var/run/docker.sock').gid
   const asNobody = isRoot ? ['setpriv', '--reuid=nobody', '--regid=nogroup', `--groups=${dockerGroup}`] : []
   const inherited = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(XDG|npm)_/.test(name)))
-  const env = { ...inherited, ...variables, HOME: home, PATH: `${home}/bin:${process.env['PATH']}` }
+  const env = {
+    ...inherited,
+    ...variables,
+    HOME: home,
+    npm_config_prefix: home,
+    PATH: `${home}/bin:${process.env['PATH']}`,
+  }
   // The test has its own world, and no terminal to confirm a watch in.
   const line = command
     .replace(/^firedrill (run|up|down|try-workload)\b/, `$& --world ${world}`)
     .replace(/^firedrill watch/, '$& --yes')
-  return startWatch(['env', ...asNobody, `npm_config_prefix=${home}`, 'bash', '-c', line], { cwd, env })
+  return startWatch(['env', ...asNobody, 'bash', '-c', line], { cwd, env })
 }
 
 async function giveToUser(path: string): Promise<void> {
