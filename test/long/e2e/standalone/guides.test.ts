@@ -4,7 +4,7 @@ import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSyn
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { after, afterEach, before, test, type TestContext } from 'node:test'
-import { applyDiff, exitCodeOf, missingLines, stepsOf } from '#test/guide.ts'
+import { applyDiff, codeBlocks, exitCodeOf, type GuideStep, missingLines, stepsOf } from '#test/guide.ts'
 import { startPostgresPair } from '#test/rigs/postgres-pair.ts'
 import { installTarball, prepare } from '#test/rigs/tarball.ts'
 import { startWatch } from '#test/rigs/watch-process.ts'
@@ -45,8 +45,14 @@ async function giveToUser(path: string): Promise<void> {
   if (isRoot) await prepare('chown', '-R', 'nobody:nogroup', path)
 }
 
-async function follow(context: TestContext, page: string, folder: string, reader: Reader = {}): Promise<void> {
-  const steps = stepsOf(readFileSync(join(installed, 'docs', page), 'utf8'))
+const read = (page: string): string => readFileSync(join(installed, 'docs', page), 'utf8')
+
+async function follow(
+  context: TestContext,
+  steps: readonly GuideStep[],
+  folder: string,
+  reader: Reader = {},
+): Promise<void> {
   assert.ok(steps.some((step) => step.kind === 'command' && /^firedrill (run|watch)/.test(step.command)))
   const missing: string[] = []
   let cwd = join(home, folder)
@@ -76,7 +82,7 @@ async function follow(context: TestContext, page: string, folder: string, reader
 
 /** The user's files by path, which no command may change. */
 function projectFiles(folder: string): ReadonlyMap<string, string> {
-  const paths = globSync(['.env', '**/*'], { cwd: folder, exclude: ['drills'] })
+  const paths = globSync(['.env', '**/*'], { cwd: folder, exclude: ['drills', 'results'] })
   const files = paths.filter((path) => statSync(join(folder, path)).isFile())
   return new Map(files.map((path) => [path, readFileSync(join(folder, path), 'utf8')]))
 }
@@ -90,15 +96,25 @@ before(async () => {
 afterEach(() => start('firedrill down', home).exitCode)
 after(() => rmSync(home, { recursive: true }))
 
-void test('the tutorial', (context) => follow(context, 'tutorial.md', 'anywhere'))
-void test('your app', (context) => follow(context, 'how-to/your-app.md', 'examples/apps/sqlalchemy'))
-void test('your cluster', (context) => follow(context, 'how-to/your-cluster.md', 'examples/sentinel'))
-void test('your backups', (context) => follow(context, 'how-to/your-backups.md', 'examples/backups/pg-dump'))
-void test('lose a region', (context) => follow(context, 'learn/lose-a-region.md', 'empty'))
+void test('the tutorial', (context) => follow(context, stepsOf(read('tutorial.md')), 'anywhere'))
+void test('your app', (context) => follow(context, stepsOf(read('how-to/your-app.md')), 'examples/apps/sqlalchemy'))
+void test('your cluster', (context) => follow(context, stepsOf(read('how-to/your-cluster.md')), 'examples/sentinel'))
+void test('your backups', (context) =>
+  follow(context, stepsOf(read('how-to/your-backups.md')), 'examples/backups/pg-dump'))
+void test('lose a region', (context) => follow(context, stepsOf(read('learn/lose-a-region.md')), 'empty'))
+
+void test('CI, in the project of the backup guide', async (context) => {
+  const files = stepsOf(read('how-to/your-backups.md')).filter(({ kind }) => kind === 'file')
+  const commands = codeBlocks(read('how-to/ci.md'))
+    .flatMap(({ language, text }) => (language === 'sh' ? (text.match(/^firedrill .*/gm) ?? []) : []))
+    .map((command): GuideStep => ({ kind: 'command', command, output: [] }))
+  await follow(context, [...files, ...commands], 'examples/backups/pg-dump')
+  assert.match(readFileSync(join(home, 'examples/backups/pg-dump/results/junit.xml'), 'utf8'), /failures="0"/)
+})
 
 void test('a real environment', async (context) => {
   await using pair = await startPostgresPair()
-  await follow(context, 'how-to/real-environment.md', 'real', {
+  await follow(context, stepsOf(read('how-to/real-environment.md')), 'real', {
     variables: { DATABASE_URL: pair.url() },
     async during(watch) {
       await watch.untilPrinted(/watching/)
