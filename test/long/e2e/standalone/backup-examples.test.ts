@@ -1,4 +1,4 @@
-// Runs examples/backups, except pg-dump, which guides.test.ts runs. The pitfall empty-dump is the negative control.
+// Runs examples/backups, except pg-dump, which its guide runs. The pitfall empty-dump is the negative control.
 import assert from 'node:assert/strict'
 import { afterEach, test } from 'node:test'
 import { journal as journalShape } from '#protocol/journal.ts'

@@ -3,9 +3,8 @@ import assert from 'node:assert/strict'
 import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { after, afterEach, before, test, type TestContext } from 'node:test'
-import { applyDiff, codeBlocks, exitCodeOf, type GuideStep, missingLines, stepsOf } from '#test/guide.ts'
-import { startPostgresPair } from '#test/rigs/postgres-pair.ts'
+import { after, afterEach, before, type TestContext } from 'node:test'
+import { applyDiff, exitCodeOf, type GuideStep, missingLines } from '#test/guide.ts'
 import { installTarball, prepare } from '#test/rigs/tarball.ts'
 import { startWatch } from '#test/rigs/watch-process.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
@@ -18,7 +17,7 @@ interface Reader {
   readonly during?: (session: Session) => Promise<void>
 }
 
-const home = mkdtempSync(join(tmpdir(), 'firedrill-guides-'))
+export const home = mkdtempSync(join(tmpdir(), 'firedrill-guides-'))
 const installed = join(home, 'lib/node_modules/firedrill')
 const world = testWorldName('guides')
 const isRoot = process.getuid?.() === 0
@@ -45,9 +44,9 @@ async function giveToUser(path: string): Promise<void> {
   if (isRoot) await prepare('chown', '-R', 'nobody:nogroup', path)
 }
 
-const read = (page: string): string => readFileSync(join(installed, 'docs', page), 'utf8')
+export const read = (page: string): string => readFileSync(join(installed, 'docs', page), 'utf8')
 
-async function follow(
+export async function follow(
   context: TestContext,
   steps: readonly GuideStep[],
   folder: string,
@@ -87,43 +86,14 @@ function projectFiles(folder: string): ReadonlyMap<string, string> {
   return new Map(files.map((path) => [path, readFileSync(join(folder, path), 'utf8')]))
 }
 
-before(async () => {
-  await installTarball(home)
-  cpSync(join(installed, 'examples'), join(home, 'examples'), { recursive: true })
-  await giveToUser(home)
-})
-
-afterEach(() => start('firedrill down', home).exitCode)
-after(() => rmSync(home, { recursive: true }))
-
-void test('the tutorial', (context) => follow(context, stepsOf(read('tutorial.md')), 'anywhere'))
-void test('your app', (context) => follow(context, stepsOf(read('how-to/your-app.md')), 'examples/apps/sqlalchemy'))
-void test('your cluster', (context) => follow(context, stepsOf(read('how-to/your-cluster.md')), 'examples/sentinel'))
-void test('your backups', (context) =>
-  follow(context, stepsOf(read('how-to/your-backups.md')), 'examples/backups/pg-dump'))
-void test('lose a region', (context) => follow(context, stepsOf(read('learn/lose-a-region.md')), 'empty'))
-
-void test('CI, in the project of the backup guide', async (context) => {
-  const files = stepsOf(read('how-to/your-backups.md')).filter(({ kind }) => kind === 'file')
-  const commands = codeBlocks(read('how-to/ci.md'))
-    .flatMap(({ language, text }) => (language === 'sh' ? (text.match(/^firedrill .*/gm) ?? []) : []))
-    .map((command): GuideStep => ({ kind: 'command', command, output: [] }))
-  await follow(context, [...files, ...commands], 'examples/backups/pg-dump')
-  assert.match(readFileSync(join(home, 'examples/backups/pg-dump/results/junit.xml'), 'utf8'), /failures="0"/)
-})
-
-void test('a real environment', async (context) => {
-  await using pair = await startPostgresPair()
-  await follow(context, stepsOf(read('how-to/real-environment.md')), 'real', {
-    variables: { DATABASE_URL: pair.url() },
-    async during(watch) {
-      await watch.untilPrinted(/watching/)
-      await watch.untilAcked(100)
-      await pair.run('pg_ctl -D primary stop -m fast')
-      await watch.untilPrinted(/DOWN/)
-      await pair.run('pg_ctl -D standby promote')
-      await watch.untilAcked(100)
-      watch.child.kill('SIGINT')
-    },
+/** Registers the hooks that install the package and clean up. */
+export function setUpGuides(): void {
+  before(async () => {
+    await installTarball(home)
+    cpSync(join(installed, 'examples'), join(home, 'examples'), { recursive: true })
+    await giveToUser(home)
   })
-})
+
+  afterEach(() => start('firedrill down', home).exitCode)
+  after(() => rmSync(home, { recursive: true }))
+}

@@ -1,0 +1,8 @@
+import { test } from 'node:test'
+import { stepsOf } from '#test/guide.ts'
+import { follow, read, setUpGuides } from '#test/rigs/guides.ts'
+
+setUpGuides()
+
+void test('the tutorial', (context) => follow(context, stepsOf(read('tutorial.md')), 'anywhere'))
+void test('your app', (context) => follow(context, stepsOf(read('how-to/your-app.md')), 'examples/apps/sqlalchemy'))
