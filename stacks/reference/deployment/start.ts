@@ -8,8 +8,9 @@ import { containersOf } from './compose-entries.ts'
  * Starts Kafka first, because it takes longest. Starts the controllers last and together: they would fail over from a home
  * region that is still starting, and the world would then have to fail back.
  */
-export async function startInOrder({ world, up, signal }: StartContext<ReferenceTopology>): Promise<void> {
-  await up({ start: false })
+export async function startInOrder(context: StartContext<ReferenceTopology>): Promise<void> {
+  const { world, signal } = context
+  await context.up({ start: false })
   const { slow, controllers, others } = Object.groupBy(containersOf(world.topology), ({ service, isSlowToStart }) => {
     if (service === 'controller') return 'controllers'
     return isSlowToStart ? 'slow' : 'others'

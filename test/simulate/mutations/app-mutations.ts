@@ -2,7 +2,7 @@
 import { type Mutation, quorumOfThree } from './mutation.ts'
 
 const async = { regionCount: 3, commit: 'async' } as const
-/** These mutations patch the app model to violate the contract in docs/how-to/bring-your-own-app.md. */
+/** These mutations patch the app model to violate the contract in docs/learn/app-contract.md. */
 const shop = 'test/simulate/models/shop.ts'
 const beforeCommit = '    process.after(random.between(0, maxPauseMs), () => transaction.commit(ended))\n'
 
