@@ -4,7 +4,6 @@ import type { Stack } from '#harness/plugin.ts'
 import { memoize } from '#runtime/memoize.ts'
 import { referenceEntries, sizedServices } from './deployment/compose-entries.ts'
 import { settingsOf } from './deployment/settings.ts'
-import { startInOrder } from './deployment/start.ts'
 import { describeReference } from './description.ts'
 import { referenceFaultHooks } from './faults/hooks.ts'
 import { referenceFuzzProfile } from './lab/fuzz-profile.ts'
@@ -26,10 +25,7 @@ import { readStandbyRegions } from './control/sizes.ts'
 export const referenceStack: Stack<ReferenceTopology> = {
   name: 'reference',
   services: memoize(sizedServices),
-  prepare: async (topology) => ({
-    composeFile: (allocation) => referenceEntries(topology, allocation),
-    start: startInOrder,
-  }),
+  prepare: async (topology) => ({ composeFile: (allocation) => referenceEntries(topology, allocation) }),
   // Modules that only some commands need are imported on demand, to keep the watchdog small.
   waitUntilReady: async (world, options) =>
     (await import('./control/readiness.ts')).waitUntilWorldReady(world, options),
