@@ -152,5 +152,5 @@ test('an unreachable Docker daemon is reported with a fix', async () => {
     environment: { ...process.env, DOCKER_HOST: 'unix:///nonexistent/docker.sock' },
   })
   assert.equal(ended.exitCode, 3)
-  assert.match(ended.stderr, /Docker at unix:\/\/\/nonexistent\/docker\.sock .* is not responding; /)
+  assert.match(ended.stderr, /Docker at unix:\/\/\/nonexistent\/docker\.sock .* is not responding: .*ENOENT.*; /)
 })

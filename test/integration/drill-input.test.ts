@@ -185,7 +185,7 @@ describe('a machine that is not ready for a drill', () => {
     const environment = { DOCKER_HOST: `unix://${folder}/none.sock` }
     assertRefused(
       await firedrill(['run', 'region-loss', '--world', 'test-none'], { environment }),
-      /is not responding; start it/,
+      /is not responding: .*ENOENT.*; start it/,
     )
   })
 

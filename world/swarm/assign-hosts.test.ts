@@ -9,7 +9,8 @@ import { assignHosts, type Host, type SwarmNode } from './assign-hosts.ts'
 
 function host(name: string, NodeID = name, changes: object = {}): Host {
   const endpoint = { host: `ssh://${name}`, certificates: null, options: {} }
-  const engine = { endpoint, arch: 'amd64', memoryBytes: 2 ** 33, unsupportedFaults: [], ...changes }
+  const product = { name: 'Docker Engine' }
+  const engine = { endpoint, product, arch: 'amd64', memoryBytes: 2 ** 33, unsupportedFaults: [], ...changes }
   const swarm = { NodeID, NodeAddr: '192.0.2.1', ControlAvailable: NodeID === 'hub', Cluster: { DataPathPort: 7777 } }
   return { name, engine: engine as unknown as Engine, swarm }
 }
