@@ -15,7 +15,7 @@ const data = [
   'harness/products/*.yaml',
   'lab/dashboard/client/*.{html,svg}',
 ]
-const omitted = /\.test\.ts$|\/(tsconfig\.json|node_modules|drills)$|^docs\/(pictures|decisions|results)$/
+const omitted = /\.test\.ts$|\/(tsconfig\.json|node_modules|drills)$|^docs\/(pictures|results)$/
 
 const readManifest = (folder: string) => JSON.parse(readFileSync(join(checkout, folder, 'package.json'), 'utf8'))
 

@@ -2,7 +2,7 @@
 // `npm run pictures NAME` takes one. The `recording` set needs the program termtosvg.
 import { execFile } from 'node:child_process'
 import assert from 'node:assert/strict'
-import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
@@ -66,22 +66,6 @@ async function takeDashboardAndReport(browser: Browser): Promise<void> {
   await takeAll(page, 'report', 900)
 }
 
-/** Captures the plot of the latest `compare KIND`. */
-async function takePlot(kind: string, browser: Browser): Promise<void> {
-  const all = join(checkout, 'drills', 'experiments')
-  const latest = globSync(`*-${kind}-*/report.html`, { cwd: all }).toSorted().at(-1)
-  if (latest === undefined) {
-    process.stderr.write(`${kind}-plot was skipped because there is no comparison; run ./firedrill compare ${kind}\n`)
-    return
-  }
-  const page = await browser.newPage({ viewport: { width: 1280, height: 900 } })
-  await page.goto(pathToFileURL(join(all, latest)).href)
-  await page
-    .locator('.plot')
-    .first()
-    .screenshot({ path: join(folder, `${kind}-plot.png`) })
-}
-
 /** Records a short drill as an animated SVG. */
 async function recordDrill(): Promise<void> {
   const up = await firedrill('up', '--world', world)
@@ -109,7 +93,6 @@ const takers: Record<string, (browser: Browser) => Promise<void>> = {
   recording: recordDrill,
   default: takeDashboardAndReport,
 }
-for (const kind of ['patterns', 'strategies', 'steering']) takers[`${kind}-plot`] = (browser) => takePlot(kind, browser)
 
 const [only] = process.argv.slice(2)
 assert.ok(
