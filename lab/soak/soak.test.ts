@@ -130,11 +130,17 @@ void test('only a safety check fails a soak, in any data set and even after an i
   assert.deepEqual([both.verdict, both.violations], ['fail', ['stock: no split brain: planted']])
 })
 
-void test('a soak whose data could not be read back does not pass, even if the stack has no safety checks', () => {
-  for (const status of ['unknown', 'fail'] as const) {
-    const checks = [{ name: 'every store was read', kind: 'validity', status, reason: 'no primary' } as const]
-    assert.match(screenOf(journalOf([], { checks })), /^unknown: every store was read: no primary\nUNKNOWN/m)
-  }
+void test('a soak that cannot be trusted does not pass, even if the stack has no safety checks', () => {
+  for (const name of ['every store was read', 'data on real disks', 'faults active until healed'])
+    for (const status of ['unknown', 'fail'] as const) {
+      const checks = [{ name, kind: 'validity', status, reason: 'planted' } as const]
+      assert.match(screenOf(journalOf([], { checks })), new RegExp(`^unknown: ${name}: planted\nUNKNOWN`, 'm'))
+    }
+})
+
+void test('a soak does not pass if the RPO that the topology promises is unknown', () => {
+  const rpo = { ...good.objectives[0]!, name: 'rpo', measured: 'unknown: planted', status: 'unknown' } as const
+  assert.match(screenOf(journalOf([], { objectives: [rpo] })), /^unknown: rpo: .*planted\nUNKNOWN/m)
 })
 
 void test('a soak fails if it misses the RPO that the topology promises', () => {

@@ -1,8 +1,7 @@
 // Builds the contents of soak.json: the metrics of each data set and the safety verdict.
-import { type Check, dataSetJournals, type Journal, type Verdict } from '#protocol/journal.ts'
+import { type Check, dataSetJournals, type Journal, type ObjectiveResult, type Verdict } from '#protocol/journal.ts'
 import { longestOutages, type RankedOutage } from '../fuzz/longest-outages.ts'
 import { computeSoakMetrics, isUnknown, type SoakMetrics, type UnknownSoakMetric } from './metrics.ts'
-import { everyStoreRead } from '#harness/measure/verdict/checks.ts'
 
 export interface SoakResult {
   readonly schemaVersion: 1
@@ -18,7 +17,7 @@ export interface SoakResult {
   readonly violations: readonly string[]
   /** Reasons why the result is inconclusive. */
   readonly unknown: readonly string[]
-  /** Other checks that did not pass. They do not affect the verdict. */
+  /** Liveness checks that did not pass. They do not affect the verdict. */
   readonly notes: readonly string[]
 }
 
@@ -33,19 +32,22 @@ export function evaluateSoak(journal: Journal, slo: number): SoakResult {
   }))
   const describeChecks = (predicate: (check: Check) => boolean): string[] =>
     parts.flatMap(({ of, checks }) => checks.filter(predicate).map(({ name, reason }) => `${of}${name}: ${reason}`))
-  // These must pass even during outages. The others concern availability, which a soak only measures.
-  const isSafetyCheck = ({ kind }: Check): boolean => kind === 'safety'
-  const violations = describeChecks((check) => isSafetyCheck(check) && check.status === 'fail')
-  for (const { of, objectives } of parts)
-    for (const { name, status, measured } of objectives)
-      if (name === 'rpo' && status === 'missed') violations.push(`${of}${name}: ${measured}`)
-  // Without the final reads, a stack may have no safety check that could fail.
-  const isDoubt = (check: Check): boolean =>
-    isSafetyCheck(check) ? check.status === 'unknown' : check.name === everyStoreRead && check.status !== 'pass'
+  const describeObjectives = (wanted: ObjectiveResult['status']): string[] =>
+    parts.flatMap(({ of, objectives }) =>
+      objectives
+        .filter(({ name, status }) => name === 'rpo' && status === wanted)
+        .map(({ name, measured }) => `${of}${name}: ${measured}`),
+    )
+  // Liveness checks concern availability, which a soak only measures.
+  const isViolation = ({ kind, status }: Check): boolean => kind === 'safety' && status === 'fail'
+  const isOpen = (check: Check): boolean =>
+    check.status !== 'pass' && !isViolation(check) && check.reason !== journal.interruption
+  const violations = [...describeChecks(isViolation), ...describeObjectives('missed')]
   const unknown = [
     ...(journal.interruption === null ? [] : [`the soak ended early: ${journal.interruption}`]),
     ...parts.flatMap(({ of, metrics }) => reasonsIn(metrics).map((reason) => `${of}${reason}`)),
-    ...describeChecks(isDoubt),
+    ...describeChecks((check) => isOpen(check) && check.kind !== 'liveness'),
+    ...describeObjectives('unknown'),
   ]
   return {
     schemaVersion: 1,
@@ -57,10 +59,7 @@ export function evaluateSoak(journal: Journal, slo: number): SoakResult {
     longestOutages: longestOutages([['', journal]]),
     violations,
     unknown,
-    notes: describeChecks(
-      (check) =>
-        !isSafetyCheck(check) && !isDoubt(check) && check.status !== 'pass' && check.reason !== journal.interruption,
-    ),
+    notes: describeChecks((check) => isOpen(check) && check.kind === 'liveness'),
   }
 }
 
