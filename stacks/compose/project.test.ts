@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { threeDatabases, writeProject } from '#test/fixtures/compose-project.ts'
@@ -51,6 +52,18 @@ test("builds an image that is a tag of another service's build", async (context)
   const { definition, project, host } = await resolveWith(context, printing('build: { tags: [absent] }'))
   const { services } = await obtainImages(definition, project, host)
   assert.equal(services['db2']?.reference, services['db1']?.reference)
+})
+
+test("a build neither moves the user's tags nor exports to the user's cache", async (context) => {
+  const build = 'build: { context: /app, tags: [absent], cache_to: ["type=registry,ref=shared"] }'
+  const { definition, project, host } = await resolveWith(context, printing(build))
+  const builds: unknown[] = []
+  const runCompose = async (argv: readonly string[]) => {
+    builds.push(JSON.parse(readFileSync(argv[argv.indexOf('-f') + 1]!, 'utf8')).services.image.build)
+    return printing('')
+  }
+  await obtainImages(definition, project, { ...host, runCompose })
+  assert.deepEqual(builds, [{ context: '/app' }])
 })
 
 test('refuses an image with a reserved label', async (context) => {

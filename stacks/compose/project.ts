@@ -90,7 +90,8 @@ export async function obtainImages(
         : `firedrill-build/stack:${hash('sha256', JSON.stringify(build)).slice(0, 12)}`
     if (!exists && !built.has(reference)) {
       const [action, path] = [build === undefined ? 'pull' : 'build', join(folder.path, 'compose.json')]
-      const only = { image: reference, platform, build: build && { ...build, tags: undefined } }
+      // These two settings would write to the user's own images, files or registry.
+      const only = { image: reference, platform, build: build && { ...build, tags: undefined, cache_to: undefined } }
       await writeFile(path, JSON.stringify(escapeDollars({ services: { image: only }, secrets: project.secrets })))
       const work = async (note: (text: string) => void): Promise<void> => {
         const { exitCode, stdout, stderr } = await runCompose(
