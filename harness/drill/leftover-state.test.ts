@@ -20,6 +20,7 @@ const script = 'rollback=[{ exec: { in: redis.a, command: redis-cli config set m
 for (const [stack, name, set, leavesState] of [
   ['standard', 'region-loss', [], false],
   ['standard', 'region-loss', [script], true],
+  ['standard', 'region-loss', ['method=[{ manual: Switch over }, { hold: 10s }]'], true],
   ['multi-writer', 'region-loss', [], false],
   ['multi-writer', 'write-order', [], true],
   ['examples/etcd/topology.yaml', 'region-loss', [], true],

@@ -20,10 +20,10 @@ async function hasFile(world: RunningWorld, file: string): Promise<boolean> {
 function leavesState(runbook: Runbook): boolean {
   // Only a user's containers need pods. Any fault can move their primary or leave a pool stuck, and nothing resets them.
   const runsUserImages = listServices(runbook.topology).some(({ kind }) => kind === 'pod')
-  return allLeaves(runbook).some(({ step: { fault, exec, http, skipped } }) => {
+  return allLeaves(runbook).some(({ step: { fault, exec, manual, start, http, skipped } }) => {
     if (skipped !== undefined) return false
     if (fault !== undefined) return runsUserImages || faultOf(runbook.topology, fault.kind).outlastsHeal === true
-    return exec !== undefined || (http !== undefined && http.method !== 'GET')
+    return (exec ?? manual ?? start) !== undefined || (http !== undefined && http.method !== 'GET')
   })
 }
 
