@@ -41,7 +41,10 @@ export function registerHeal(parent: Command): void {
 async function heal(fault: string | undefined, options: HealOptions, command: Command): Promise<void> {
   if (fault !== undefined && options.all === true)
     throw new EnvironmentError(`specify either the fault ${fault} or --all, not both`)
-  if (command.getOptionValueSource('world') !== 'cli' && (await healAbandonedFaults(fault))) return
+  if (command.getOptionValueSource('world') !== 'cli' && (await healAbandonedFaults(fault))) {
+    if (fault === undefined) printNotice('to heal a world as well, run ./firedrill fault heal --world NAME')
+    return
+  }
   if (fault !== undefined) {
     const engine = await requireEngine(hostConfig())
     await ensureWanRunning(engine, options.world)
