@@ -46,18 +46,19 @@ export const driverCommandPort = 9100
 /** etcd's consistency levels. A member serves `serializable` reads from its own data, even without a leader. */
 export const etcdLevels = ['linearizable', 'serializable'] as const
 
-const servers = z.array(z.object({ service: z.string(), url: z.string() }))
+const server = z.object({ service: z.string(), url: z.string() })
 
 /** A load client reads these as JSON from FIREDRILL_CLIENT. They contain passwords. */
 export const clientSettings = z.object({
   driver: driverSettings,
   /**
    * The database servers in the client's own region, whose roles it polls. `url` has one host. With a database scheme,
-   * the server is queried; with `http:`, status 200 means primary and any other status means standby.
+   * the server is queried; with `http:`, status 200 means primary and any other status means standby. A standby is
+   * healthy only if `standbyUrl` returns 200.
    */
-  members: servers,
+  members: z.array(server.extend({ standbyUrl: z.string().optional() })),
   /** With a database URL as the driver or in `verify`, the servers of all regions. Their URLs bypass proxies. */
-  replicas: servers,
+  replicas: z.array(server),
   /** The URL of the managed database. */
   database: z.string().optional(),
   /** The member at each IP address and host name that has only one. */

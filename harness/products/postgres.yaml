@@ -40,4 +40,4 @@ init:
   no-password: '\btrust\b|ALLOW_EMPTY_PASSWORD=yes'
   port: '(?:^PGPORT=|^POSTGRESQL_PORT_NUMBER=|^(?:postgres )?-p |-c port=)(\d+)'
   proxy-ports: [5432, 6432, 5000, 9999]
-  primary: "{ http: ':8008/primary' } # with Patroni"
+  primary: "{ http: ':8008/primary', standby: ':8008/replica' } # with Patroni"

@@ -214,6 +214,15 @@ test('probes a stated member on the port that the URL gives for its alias', asyn
   assert.match(JSON.stringify((await loadDefinition(join(folder, 'topology.yaml'), {})).clients), /@db3:5433/)
 })
 
+test('probes a member at the stated paths for a primary and a standby', async (context) => {
+  const primary = "primary: { http: ':8008/primary', standby: ':8008/replica' }"
+  const folder = writeProject(context, topology('db3/app', `db3/app\n${primary}`))
+  const { clients } = await loadDefinition(join(folder, 'topology.yaml'), {})
+  assert.deepEqual(Object.values(clients)[0]?.members, [
+    { service: 'db1', url: 'http://db1:8008/primary', standbyUrl: 'http://db1:8008/replica' },
+  ])
+})
+
 test("gives the clients the contents of a URL's TLS files, without the CA's key", async (context) => {
   const [ca, key] = ['CERTIFICATE', 'PRIVATE KEY'].map((kind) => `-----BEGIN ${kind}-----\na+b=\n-----END ${kind}-----`)
   const cert = `${key}\n${ca}`

@@ -24,6 +24,7 @@ const permissions = [
 export type Permission = (typeof permissions)[number]
 
 const names = z.array(z.string())
+const portAndPath = z.string().regex(/^:\d+\//, 'expected a port and a path, such as ":8008/primary"')
 const argv = z.array(scalar).min(1, 'expected a program and its arguments')
 
 const commandWorkload = z
@@ -77,7 +78,7 @@ export function topologySchema(workload: unknown) {
       .union(
         [
           z.literal('none'),
-          z.strictObject({ http: z.string().regex(/^:\d+\//, 'expected a port and a path, such as ":8008/primary"') }),
+          z.strictObject({ http: portAndPath, standby: portAndPath.optional() }),
           z.strictObject({ exec: argv }),
         ],
         {

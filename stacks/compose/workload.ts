@@ -232,21 +232,24 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
     reject(file, ['dormant'], 'every database member is dormant, so the workload cannot start. Remove the primary.')
   const roleProbe: ComposeTopology['roleProbe'] =
     primary === 'none' ? 'none' : primary !== undefined && 'exec' in primary ? 'exec' : 'client'
-  const probeUrl = ({ instance: { networkOwner: host }, port }: Member): string =>
+  const probeOf = ({ instance: { networkOwner: host }, port }: Member) =>
     typeof primary === 'object' && 'http' in primary
-      ? `http://${host}${primary.http}`
-      : memberUrl(managed?.clientUrl ?? url ?? '', host, port)
+      ? {
+          url: `http://${host}${primary.http}`,
+          ...(primary.standby && { standbyUrl: `http://${host}${primary.standby}` }),
+        }
+      : { url: memberUrl(managed?.clientUrl ?? url ?? '', host, port) }
   const [first] = drivers
   const replicas = members.flatMap(({ instance: { service, networkOwner }, port }) =>
     url === undefined ? [] : [{ service, url: memberUrl(url, networkOwner, port) }],
   )
   const clientOf = (area: Area) => ({
     replicas,
-    ...(managed && { database: probeUrl(managed) }),
+    ...(managed && { database: probeOf(managed).url }),
     driver: driverFor(context, nearestRegion(layout, area)),
     members: members
       .filter(({ instance }) => roleProbe === 'client' && String(instance.site) === area)
-      .map((member) => ({ service: member.instance.service, url: probeUrl(member) })),
+      .map((member) => ({ service: member.instance.service, ...probeOf(member) })),
   })
   return {
     clients: mapSites(areasOf(layout), clientOf),

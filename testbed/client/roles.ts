@@ -21,7 +21,7 @@ export async function createRoleMonitor(
   redact: (text: string) => string,
 ): Promise<RoleMonitor> {
   const endpoints = await Promise.all(
-    members.map(async ({ service, url }) => new Endpoint<ServerStatus>(service, await loadRoleProbe(url))),
+    members.map(async (member) => new Endpoint<ServerStatus>(member.service, await loadRoleProbe(member))),
   )
 
   async function read(endpoint: Endpoint<ServerStatus>): Promise<Member> {

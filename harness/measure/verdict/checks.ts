@@ -128,7 +128,7 @@ export function checkWorldIsFresh(
     return {
       ...check,
       status: 'pass',
-      reason: 'roles match the topology, all containers are running, all replicas are streaming, no faults remain',
+      reason: 'roles match the topology, all containers are running, no replica reports a problem, no faults remain',
     }
   const affected = faults
     .filter(({ outside, healedNs }) => outside && healedNs === null)

@@ -103,10 +103,13 @@ export async function readMember({ driver, replicas }: ClientSettings, member: s
   }
 }
 
-/** Returns a function that connects to the member at `text`. */
-export async function loadRoleProbe(text: string): Promise<() => Connection<ServerStatus>> {
-  if (/^https?:/.test(text)) return (await import('./http.ts')).connectHttpProbe.bind(null, text)
-  const connect = await loadMember(text)
+/** Returns a function that connects to the member. */
+export async function loadRoleProbe(
+  member: ClientSettings['members'][number],
+): Promise<() => Connection<ServerStatus>> {
+  const { url, standbyUrl } = member
+  if (/^https?:/.test(url)) return (await import('./http.ts')).connectHttpProbe.bind(null, url, standbyUrl)
+  const connect = await loadMember(url)
   return () => {
     const connection = connect()
     return {

@@ -6,6 +6,7 @@ import { createLog } from '#runtime/log.ts'
 import { add, listen } from '#test/fixtures/drivers.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import { configuredClient } from '../client-setup.ts'
+import { createRoleMonitor } from '../roles.ts'
 import { proxyLocator } from '../steering/locator.ts'
 import { steer } from '../steering/steer.ts'
 import { createHttpDriver } from './http.ts'
@@ -106,4 +107,18 @@ void test('the final read of an external app does not use the connections to its
   await Promise.all(['a', 'b', 'c'].map((key) => add(driver, key)))
   current = new Set()
   assert.deepEqual(await driver.finalRead([{ key: 'a', id: null }], 10_000), [])
+})
+
+test('with a standby probe, a member that passes neither probe is not a healthy standby', async (context) => {
+  let answered = '/primary'
+  const server = createServer((request, response) => response.writeHead(request.url === answered ? 200 : 503).end())
+  const origin = `http://127.0.0.1:${await listen(context, server)}`
+  const member = { service: 'db', url: `${origin}/primary`, standbyUrl: `${origin}/replica` }
+  const roles = await createRoleMonitor([member], String)
+  context.after(() => roles.close())
+  assert.partialDeepStrictEqual(await roles.read(), [{ role: 'primary', problem: null }])
+  answered = '/replica'
+  assert.partialDeepStrictEqual(await roles.read(), [{ role: 'standby', problem: null }])
+  answered = '/liveness'
+  assert.partialDeepStrictEqual(await roles.read(), [{ role: 'standby', problem: 'the standby probe returned 503' }])
 })

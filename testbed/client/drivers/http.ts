@@ -2,7 +2,7 @@
 import type { DriverSettings } from '#protocol/driver.ts'
 import { createConnectionPool } from '#runtime/attempt.ts'
 import { parseJson } from '#runtime/parse-json.ts'
-import { invokeWith } from './attempt.ts'
+import { type Attempt, invokeWith } from './attempt.ts'
 import { type ConfiguredDriver, type Observer, readResult } from './driver.ts'
 import type { Connection, ServerStatus } from './endpoint.ts'
 import { matches, renderRequest, valueAt } from './http-messages.ts'
@@ -65,13 +65,18 @@ export function createCheckDriver(settings: DriverSettings & { kind: 'check' }, 
   }
 }
 
-export function connectHttpProbe(url: string): Connection<ServerStatus> {
+export function connectHttpProbe(primaryUrl: string, standbyUrl: string | undefined): Connection<ServerStatus> {
   const pool = createConnectionPool()
-  const request = renderRequest({ method: 'GET', url, headers: {} }, { values: new Map(), cookies: new Map() })
+  const statusOf = async (url: string, attempt: Attempt): Promise<number> => {
+    const request = renderRequest({ method: 'GET', url, headers: {} }, { values: new Map(), cookies: new Map() })
+    return (await attempt.http(pool, request)).status
+  }
   return {
     async status(attempt) {
-      const { status } = await attempt.http(pool, request)
-      return { role: status === 200 ? 'primary' : 'standby', problem: null, acceptsWrites: status === 200 }
+      if ((await statusOf(primaryUrl, attempt)) === 200) return { role: 'primary', problem: null, acceptsWrites: true }
+      const status = standbyUrl === undefined ? 200 : await statusOf(standbyUrl, attempt)
+      const problem = status === 200 ? null : `the standby probe returned ${status}`
+      return { role: 'standby', problem, acceptsWrites: false }
     },
     close: () => void pool.destroy(),
   }
