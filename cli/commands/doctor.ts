@@ -1,9 +1,9 @@
-import { homedir } from 'node:os'
 import type { Command } from 'commander'
 import { environmentExitCode, messageOf } from '#runtime/errors.ts'
 import { redactor } from '#runtime/secrets.ts'
 import { findEndpoint } from '#world/docker/docker-endpoint.ts'
 import { probeEngine } from '#world/docker/docker-engine.ts'
+import { homeFolder } from '#world/host/home-folder.ts'
 import { checkPrerequisites, type Finding, finding } from '#world/prerequisites.ts'
 import { checkHosts } from '#world/swarm/placement.ts'
 import { createInterruptSignal, hostConfig, print } from '../shared.ts'
@@ -46,7 +46,7 @@ async function smokeFindings(): Promise<readonly Finding[]> {
 function anonymize(findings: readonly Finding[]): Finding[] {
   const config = hostConfig()
   const { hostname, username } = URL.parse(findEndpoint(config).host) ?? {}
-  const names = [homedir(), hostname, username, config.host, config.mirror, config.registry, config.base]
+  const names = [homeFolder(), hostname, username, config.host, config.mirror, config.registry, config.base]
   const redact = redactor(names.filter((name): name is string => (name?.length ?? 0) > 1))
   return findings.map(({ verdict, what, fix }) => finding(verdict, redact(what), fix && redact(fix)))
 }

@@ -1,13 +1,13 @@
 // Resolves the Docker endpoint as the docker CLI does: DOCKER_HOST first, then the current `docker context`.
 import { createHash } from 'node:crypto'
 import { existsSync, globSync, readFileSync } from 'node:fs'
-import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { z } from 'zod'
 import type { HostConfig } from '#runtime/config.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
 import { parseJson } from '#runtime/parse-json.ts'
 import { tryReadFile } from '#runtime/files.ts'
+import { homeFolder } from '../host/home-folder.ts'
 import type { ClientOptions } from './docker-client.ts'
 
 export interface Endpoint {
@@ -91,12 +91,7 @@ export function isLoopback(host: string): boolean {
 
 /** The docker CLI's configuration folder, or a nonexistent path if the user has no home directory. */
 export function dockerFolder(config: HostConfig): string {
-  if (config.dockerConfigFolder !== null) return config.dockerConfigFolder
-  try {
-    return join(homedir(), '.docker')
-  } catch {
-    return '/nonexistent/.docker'
-  }
+  return config.dockerConfigFolder ?? join(homeFolder() ?? '/nonexistent', '.docker')
 }
 
 function currentContext(configFile: string): string {

@@ -1,6 +1,6 @@
 // Locations of firedrill's own files, its state and its caches.
 import { existsSync, lstatSync } from 'node:fs'
-import { homedir, tmpdir, userInfo } from 'node:os'
+import { tmpdir, userInfo } from 'node:os'
 import { basename, isAbsolute, join, resolve } from 'node:path'
 import { createHash } from 'node:crypto'
 import { worldName } from '#protocol/names.ts'
@@ -8,6 +8,7 @@ import { loadHostConfig } from '#runtime/config.ts'
 import { makeFolder } from '#runtime/files.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
 import { findEndpoint } from '../docker/docker-endpoint.ts'
+import { homeFolder } from './home-folder.ts'
 
 /** The root folder: a clone, or an installed package, which may be read-only. */
 export const checkout = resolve(import.meta.dirname, '..', '..')
@@ -33,7 +34,9 @@ function writableFolder(variable: string, defaultInHome: string): string {
 function userFolder(variable: string, defaultInHome: string): string {
   // oxlint-disable-next-line node/no-process-env -- runs at import, before a configuration error could be reported
   const base = process.env[variable] ?? ''
-  return join(isAbsolute(base) ? base : join(homedir(), defaultInHome), 'firedrill')
+  if (isAbsolute(base)) return join(base, 'firedrill')
+  const home = homeFolder()
+  return home === null ? join(checkout, '.firedrill') : join(home, defaultInHome, 'firedrill')
 }
 
 /** The programs that run on the host. */
