@@ -79,7 +79,7 @@ export const badBackup: Fault<ReferenceTopology> = {
   examples: [{ target: 'objects.b' }],
   missingSetting: needsBackups,
   summary: 'take a backup and corrupt it on the disks of the target object stores',
-  claims: (topology, target) => servicesOf(topology, target).map(claimOn('disk')),
+  claims: (topology, target) => servicesOf(topology, target).map(claimOn('backups')),
 
   async inject(world, { target }) {
     const stores = await runningTargets(world, target)
