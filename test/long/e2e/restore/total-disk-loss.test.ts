@@ -14,9 +14,10 @@ import { readRecoveryWindows } from '#stacks/reference/control/recovery-windows.
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { acquireSharedWorld, releaseSharedWorld, sharedWorldName as world } from '#test/rigs/take-world.ts'
 
+const topology = ['--set', 'backups=true', '--set', 'disks=1GiB']
 let view: DataSetView
 before(async () => {
-  view = ordersView(asReference(await acquireSharedWorld('--set', 'backups=true', '--set', 'disks=1GiB')))
+  view = ordersView(asReference(await acquireSharedWorld(...topology)))
 })
 after(releaseSharedWorld)
 
@@ -64,7 +65,7 @@ void test('status and failover name the backups, and one command restores the la
   const output = await run(0, 'backup', 'restore')
   context.diagnostic(output)
   assert.match(output, new RegExp(`restored data set orders to \\d{4}-.*: ${count} orders`))
-  await run(0, 'up', '--no-dashboard', '--set', 'backups=true')
+  await run(0, 'up', '--no-dashboard', ...topology)
 })
 
 void test('a restore stops at its target', async (context) => {
@@ -74,7 +75,7 @@ void test('a restore stops at its target', async (context) => {
   await loseAllDisks('second')
   context.diagnostic(await run(0, 'backup', 'restore', '--before', lsn))
   assert.equal(await sql('SELECT count(*) FROM orders'), count)
-  await run(0, 'up', '--no-dashboard', '--set', 'backups=true')
+  await run(0, 'up', '--no-dashboard', ...topology)
 })
 
 void test('a runbook that accepts the loss restores the backups, and Kafka and Redis converge', async () => {
