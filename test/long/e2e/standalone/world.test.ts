@@ -233,12 +233,12 @@ describe('a world', () => {
     assert.match(await world.logs({ site: a, service: 'gate' }), /"name":"gate"/)
   })
 
-  test('starts the containers of a region one after another', async () => {
+  test('starts the containers of a region one after another, if they have the normal priority', async () => {
     const services = ['etcd', 'redis', 'app', 'kafka'] as const
     const targets = services.map((service) => ({ site: c, service }) as const)
     await world.kill(targets)
     const beganMs = performance.now()
-    await world.start(targets.toReversed())
+    await world.start(targets.toReversed(), 'normal')
     const startedWithinMs = performance.now() - beganMs
     const startedAt = async (target: (typeof targets)[number]): Promise<string> =>
       (await docker.getContainer(await world.id(target)).inspect()).State.StartedAt
