@@ -69,7 +69,9 @@ function findDoubt(
   const sent = operations.filter(({ kind, sentMs }) => kind === relevantKind && isWithin(sentMs, secondHalf))
   if (sent.length === 0) return 'too few requests while the database was down; raise load.rate'
   if (sent.some(({ outcome, doneMs }) => outcome === 'ok' && doneMs < down.toMs))
-    return 'requests succeeded while the database was down; use a URL that needs it, over TCP'
+    return relevantKind === 'write'
+      ? 'requests succeeded while the database was down; the app acknowledges writes that it has not stored, or does not use this database over TCP'
+      : 'requests succeeded while the database was down; use a URL that needs it, over TCP'
   if (hasCachedReads(context, fault))
     return 'reads succeeded while the database was down; use a read that bypasses the cache'
   if (countMisses(context, { fromMs: backMs + recoveredInMs, toMs: healMs }) > 0)
