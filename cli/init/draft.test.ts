@@ -152,7 +152,7 @@ for (const [name, services, keys, expected] of openCases)
 test('the suggested answers are valid, and name the driver that init wrote', async (context) => {
   const { topology } = await init(context, pair('cassandra', ''))
   const answered = readFileSync(topology, 'utf8').replaceAll(/# For example: (.*)(\n.*)TODO/g, '$2$1')
-  writeFileSync(topology, answered.replace(':PORT', ':80'))
+  writeFileSync(topology, answered.replaceAll(':PORT', ':80'))
   assert.equal((await loadDefinition(topology, {})).topology.driver, 'command')
 })
 

@@ -134,7 +134,7 @@ function clusterWorkload(
   const apps = unknown.filter((app) => uses(app, [...members, ...proxies, ...ofKind(others, 'sentinel')]))
   const primary = entry('primary', {
     question: 'Which "http" or "exec" probe succeeds only on the primary? Write "none" if every member accepts writes.',
-    value: draftHints(kind).primary ?? "{ http: ':PORT/PATH' }",
+    value: draftHints(kind).primary ?? "{ http: ':PORT/PATH', standby: ':PORT/PATH' }",
   })
   if (url !== undefined || apps.length > 0) return { sections: [checkWorkload(context, apps, url), primary] }
   const description = `${members[0]!.settings.image} ${textOf(members)}`

@@ -223,6 +223,11 @@ test('probes a member at the stated paths for a primary and a standby', async (c
   ])
 })
 
+test('refuses an HTTP role probe that cannot tell a standby from a broken member', async (context) => {
+  const folder = writeProject(context, topology('db3/app', "db3/app\nprimary: { http: ':8008/primary' }"))
+  await assert.rejects(loadDefinition(join(folder, 'topology.yaml'), {}), /standby/)
+})
+
 test("gives the clients the contents of a URL's TLS files, without the CA's key", async (context) => {
   const [ca, key] = ['CERTIFICATE', 'PRIVATE KEY'].map((kind) => `-----BEGIN ${kind}-----\na+b=\n-----END ${kind}-----`)
   const cert = `${key}\n${ca}`

@@ -78,11 +78,11 @@ export function topologySchema(workload: unknown) {
       .union(
         [
           z.literal('none'),
-          z.strictObject({ http: portAndPath, standby: portAndPath.optional() }),
+          z.strictObject({ http: portAndPath, standby: portAndPath }),
           z.strictObject({ exec: argv }),
         ],
         {
-          error: 'expected none, { http: ":PORT/PATH" } or { exec: [PROGRAM, ARGUMENT...] }',
+          error: 'expected none, { http: ":PORT/PATH", standby: ":PORT/PATH" } or { exec: [PROGRAM, ARGUMENT...] }',
         },
       )
       .optional(),

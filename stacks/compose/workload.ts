@@ -225,7 +225,7 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
     reject(
       file,
       ['workload'],
-      'this workload cannot identify the primary. For a single database, add "database: URL". Otherwise add "primary: { http: \':PORT/PATH\' }" or "primary: { exec: [COMMAND] }", or "primary: none" if every member accepts writes.',
+      'this workload cannot identify the primary. For a single database, add "database: URL". Otherwise add "primary: { http: \':PORT/PATH\', standby: \':PORT/PATH\' }" or "primary: { exec: [COMMAND] }", or "primary: none" if every member accepts writes.',
     )
   const members = managed === undefined ? findMembers(context, urls) : [managed]
   if (members.every(({ instance }) => instance.isDormant))
@@ -236,7 +236,7 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
     typeof primary === 'object' && 'http' in primary
       ? {
           url: `http://${host}${primary.http}`,
-          ...(primary.standby && { standbyUrl: `http://${host}${primary.standby}` }),
+          standbyUrl: `http://${host}${primary.standby}`,
         }
       : { url: memberUrl(managed?.clientUrl ?? url ?? '', host, port) }
   const [first] = drivers

@@ -108,7 +108,7 @@ export async function loadRoleProbe(
   member: ClientSettings['members'][number],
 ): Promise<() => Connection<ServerStatus>> {
   const { url, standbyUrl } = member
-  if (/^https?:/.test(url)) return (await import('./http.ts')).connectHttpProbe.bind(null, url, standbyUrl)
+  if (standbyUrl !== undefined) return (await import('./http.ts')).connectHttpProbe.bind(null, url, standbyUrl)
   const connect = await loadMember(url)
   return () => {
     const connection = connect()

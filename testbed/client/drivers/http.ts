@@ -65,7 +65,7 @@ export function createCheckDriver(settings: DriverSettings & { kind: 'check' }, 
   }
 }
 
-export function connectHttpProbe(primaryUrl: string, standbyUrl: string | undefined): Connection<ServerStatus> {
+export function connectHttpProbe(primaryUrl: string, standbyUrl: string): Connection<ServerStatus> {
   const pool = createConnectionPool()
   const statusOf = async (url: string, attempt: Attempt): Promise<number> => {
     const request = renderRequest({ method: 'GET', url, headers: {} }, { values: new Map(), cookies: new Map() })
@@ -74,7 +74,7 @@ export function connectHttpProbe(primaryUrl: string, standbyUrl: string | undefi
   return {
     async status(attempt) {
       if ((await statusOf(primaryUrl, attempt)) === 200) return { role: 'primary', problem: null, acceptsWrites: true }
-      const status = standbyUrl === undefined ? 200 : await statusOf(standbyUrl, attempt)
+      const status = await statusOf(standbyUrl, attempt)
       const problem = status === 200 ? null : `the standby probe returned ${status}`
       return { role: 'standby', problem, acceptsWrites: false }
     },
