@@ -108,6 +108,7 @@ test('an app that acknowledges failed writes fails without an rpo objective', as
   const journal = checked(await modelledFailovers({ respond: recoversAfter(0, 'lost') }))
   assert.equal(journal.verdict, 'fail')
   assert.match(journal.objectives[0]!.measured, /\d+ acknowledged writes lost \(silent\)/)
+  assert.match(journal.objectives[0]!.target, /missing data/)
 })
 
 test('idle read-only connections pass only in a pool that the workload covers and that discarded one', async () => {
@@ -185,7 +186,7 @@ test('every output has the modes, and states what was not tested', async () => {
   for (const report of reports) assert.match(report, /RPO\W+not measured: replace "check"/)
   for (const report of [...reports, renderJunit(journal)]) {
     assert.match(report, /read-only\W+not tested\W+the read-only mode needs a workload with a write request/)
-    assert.match(report, /own failover was emulated/)
+    assert.match(report, /Writes were not tested.*own failover was emulated/s)
   }
   assert.equal(journal.steps.filter(({ skipped }) => skipped !== undefined).length, 4)
 })

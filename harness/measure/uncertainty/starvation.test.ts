@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { busyMachineWarning } from '#harness/report/format.ts'
+import { renderTerminalSummary } from '#harness/report/screen.ts'
 import { goodRecord, ns, recordOf, regularOperations, starvedSamples, write } from '#test/fixtures/histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { stackFactsOf } from '#harness/record/stack-facts.ts'
@@ -117,4 +118,18 @@ void test('delay on a remote host is named, and counts even if the primary is on
   }
   assert.match(excuse('b') ?? '', /gate.b waited .* for a CPU of host lab-2/)
   assert.equal(excuse('a'), excuse('b'))
+})
+
+void test('saturated CPUs during an outage are a finding, but no excuse', () => {
+  const saturatedBetween = (fromSecond: number, toSecond: number): DrillRecord => ({
+    ...switchover,
+    samples: starvedSamples(0, 0).map((sample, second) => ({
+      ...sample,
+      machine: { lateMs: 3, cpuUtilization: second >= fromSecond && second < toSecond ? 1 : 0.3 },
+    })),
+  })
+  const summaryOf = (record: DrillRecord): string => renderTerminalSummary(measure(record), '')
+  assert.match(summaryOf(saturatedBetween(4, 17)), /^FAIL.*CPUs were saturated during switchover/s)
+  assert.doesNotMatch(summaryOf(saturatedBetween(17, 100)), /saturated/)
+  assert.doesNotMatch(summaryOf(saturatedBetween(5, 8)), /saturated/)
 })

@@ -6,6 +6,7 @@ import { methodLeaves } from '#protocol/runbook-steps.ts'
 import type { History } from '../history/history.ts'
 import { compareSurvivorReads } from '../metrics/loss.ts'
 import { describeRivalPrimaries } from '../metrics/roles.ts'
+import { wasSaturated } from '../uncertainty/machine.ts'
 import type { DrillMetrics } from '../uncertainty/uncertainty.ts'
 import { countsTowardsRto, formatTiming } from './evaluate-objective.ts'
 import { areasAbove, errorRateOf, formatErrorRate } from '../metrics/error-rate.ts'
@@ -60,7 +61,7 @@ function emulatedFailover({ record, stack }: History): readonly string[] {
   if (record.faults.every(({ kind }) => kind !== 'database-failover')) return []
   const messages = ["The database's own failover was emulated, so its real duration and data loss were not tested."]
   if (stack.isAvailabilityOnly)
-    messages.push('Only the check was tested. Writes and other requests may not have recovered.')
+    messages.unshift('Writes were not tested, and may not have recovered: the workload has only a check.')
   return messages
 }
 
@@ -108,6 +109,17 @@ function availabilityFindings({ context, incidents, staleReads }: DrillMetrics):
   return messages
 }
 
+/** The run-queue delay of a user's processes is not measured, so utilization is the only sign that they lacked a CPU. */
+function saturatedOutages({ context, incidents }: DrillMetrics): readonly string[] {
+  const ids = incidents
+    .filter(({ cause, restored }) =>
+      wasSaturated(context.record, { fromMs: cause.t0Ms, toMs: cause.t0Ms + restored.lowMs }),
+    )
+    .map(({ cause }) => cause.id)
+  if (ids.length === 0) return []
+  return [`The machine's CPUs were saturated during ${ids.join(', ')}, which can cause or prolong an outage.`]
+}
+
 function smallSamples({ context: { record, thresholds, causes, restarts }, sample }: DrillMetrics): readonly string[] {
   const messages: string[] = []
   const rate = errorRateOf(sample)
@@ -131,7 +143,7 @@ export function findingsOf(metrics: DrillMetrics, objectives: readonly Objective
   const messages: Record<Finding['kind'], readonly string[]> = {
     'lost-writes': [...toleratedLosses(metrics, objectives), ...changesByHeal(metrics)],
     'two-primaries': describeRivalPrimaries(context),
-    availability: [...availabilityFindings(metrics), ...describeOutages(context)],
+    availability: [...availabilityFindings(metrics), ...describeOutages(context), ...saturatedOutages(metrics)],
     'small-sample': smallSamples(metrics),
     'reused-world': context.record.hadLeftoverState === true ? [reusedWorld] : [],
     'not-covered': [
