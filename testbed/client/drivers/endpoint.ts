@@ -155,7 +155,8 @@ export class Endpoint<Status, Link extends Connection<Status> = Connection<Statu
     closeAll(this.#opening)
     for (const [link, pending] of [...this.#pool].slice(size)) {
       this.#pool.delete(link)
-      setTimeout(() => link.close(), Math.max(0, ...[...pending].map((each) => each.remainingMs)))
+      const remainingMs = Math.max(0, ...[...pending].map((attempt) => attempt.remainingMs))
+      void this.#changed.until(() => pending.size === 0, remainingMs).then(() => link.close())
     }
   }
 
