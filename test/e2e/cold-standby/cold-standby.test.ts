@@ -22,6 +22,7 @@ const settings = [
   'topology.max-loss=60s',
   `topology.app=${app}`,
   'load.rate=20/s',
+  'load.sample=100',
   'steady-state-hypothesis.p99=<= 2s',
   'objectives={}',
   `method=${JSON.stringify(method)}`,
