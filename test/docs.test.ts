@@ -114,8 +114,14 @@ void test('the generated references are current (regenerate with `npm run docs`)
 })
 
 void test('the published tables match the stored results (regenerate with `npm run docs`)', async (context) => {
-  for (const page of ['README.md', 'docs/benchmarks.md'])
-    context.assert.fileSnapshot(await withResultTables(read(page)), join(checkout, page), { serializers: [String] })
+  for (const [page, minRuns] of Object.entries({ 'README.md': 5, 'docs/benchmarks.md': 3 })) {
+    const filled = await withResultTables(read(page), minRuns)
+    context.assert.fileSnapshot(filled, join(checkout, page), { serializers: [String] })
+  }
+})
+
+void test('a table with too few runs is refused', async () => {
+  await assert.rejects(withResultTables('<!-- results: stacks --><!-- end -->', 99), /needs 99 runs/)
 })
 
 void test('the parser accepts every documented command', async () => {

@@ -1,4 +1,5 @@
 // Generates the tables between `<!-- results: NAME [METRIC...] -->` and `<!-- end -->` from docs/results/NAME.json.
+import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { contentOf, tableOf } from '#lab/experiment/content.ts'
 import { readResult, type Result } from '#lab/experiment/result.ts'
@@ -27,11 +28,16 @@ function excerpt(result: Result, columns: string[]): readonly string[] {
   ]
 }
 
-export async function withResultTables(page: string): Promise<string> {
+/** @throws AssertionError if a variant has fewer than `minRuns` runs that name their commit */
+export async function withResultTables(page: string, minRuns: number): Promise<string> {
   let filled = page
   for (const [block, opening, request] of page.matchAll(/(<!-- results: (.+) -->)[^]*?<!-- end -->/g)) {
     const [name, ...columns] = request!.split(' ')
     const result = await readResult(join(checkout, 'docs', 'results', `${name}.json`))
+    for (const { variant, runs } of result.series) {
+      const { length } = runs.filter(({ environment = '' }) => /^firedrill [0-9a-f]{12};/.test(environment))
+      assert.ok(length >= minRuns, `${name}: ${variant} needs ${minRuns} runs with a commit, but has ${length}`)
+    }
     const lines = columns.length === 0 ? allTables(result) : excerpt(result, columns)
     filled = filled.replace(block, () => [opening, '', ...lines, '<!-- end -->'].join('\n'))
   }
