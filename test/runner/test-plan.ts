@@ -14,7 +14,7 @@ export interface TestPlan {
 
 const drillCheck = 'test/every-drill.test.ts'
 /** The slowest integration tests start first, so that the concurrent files finish at about the same time. */
-const slowest = /\/(agent|agent-rebuild|two-drivers|watchdog|wan|relay|bridge)\.test\.ts$/
+const slowest = /\/(agent|agent-rebuild|two-drivers|watchdog|relay|bridge)\.test\.ts$/
 
 const isLong = (file: string): boolean => file.startsWith('test/long/')
 const kindOf = (file: string): string => /^test\/(?:long\/)?(integration|e2e)\//.exec(file)?.[1] ?? 'unit'
