@@ -137,7 +137,7 @@ export function appRecovery(metrics: DrillMetrics): { objectives: ObjectiveResul
   if (rows.length === 0) return { objectives: [], tables: [] }
 
   const limit = formatMs(appRecoveryLimitMs(record.runbook.objectives))
-  const target = `at most ${limit}, with no crash, relapse, missing data or hung connection`
+  const target = `at most ${limit}, with no crash, second outage, missing data or hung connection`
   const sorted = worstFirst(recoveries, (id) => recoveries.find((recovery) => recovery.id === id)!.timing)
   const table = {
     title: 'Emulated failover',
