@@ -8,7 +8,12 @@ export const helpExamples: Readonly<Record<string, readonly string[]>> = {
     'run gamedays/lose-a-region.yaml --dry-run',
     'run --all --yes --junit junit.xml',
   ],
-  watch: ['watch "$DATABASE_URL" --rto 30s', 'watch https://app.example/health --for 10m'],
+  watch: [
+    'watch "$DATABASE_URL" --dry-run',
+    'watch "$DATABASE_URL" --rto 30s',
+    'watch https://app.example/health --for 10m',
+  ],
+  cleanup: ['cleanup "$DATABASE_URL"', 'cleanup "$DATABASE_URL" --run external-1a2b3c4d --drop-tables'],
   list: ['list --topology examples/etcd/topology.yaml', 'list topologies', 'list faults partition'],
   init: ['init', 'init --url http://app:8080/items', 'init --from deploy/compose.yaml'],
   validate: ['validate gamedays', 'validate region-loss --topology topology.yaml --json'],

@@ -3,9 +3,15 @@ import type { ChildProcess } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import type { DrillOptions, DrillResult } from '#harness/drill/run-drill.ts'
-import { parseDatabaseUrl } from '#protocol/database-url.ts'
-import { teardownReply, teardownTimeoutMs, verifyReply } from '#protocol/driver.ts'
-import { type ExternalSystem, localClient } from '#protocol/external.ts'
+import { type VerifyProblem, verifyReply } from '#protocol/driver.ts'
+import {
+  inspection,
+  runPrefix,
+  teardownReply,
+  type TeardownRequest,
+  teardownTimeoutMs,
+} from '#protocol/external-data.ts'
+import { localClient } from '#protocol/external.ts'
 import { EnvironmentError, messageOf } from '#runtime/errors.ts'
 import { redactor } from '#runtime/secrets.ts'
 import { openHostWorld } from '#world/host-world.ts'
@@ -14,7 +20,9 @@ import type { RunningWorld } from '#world/running-world.ts'
 import { takeAgent } from './agent-process.ts'
 import { drillProgress } from './drill-progress.ts'
 import type { AgentReply, AgentSettings } from './host-agent.ts'
+import { printPlan, printServers } from './inspection-screen.ts'
 import { canPrompt, promptYesNo } from './prompt.ts'
+import { registerRun, removeRunEntry, type RunEntry, writeRunEntry } from './run-ledger.ts'
 import { printNotice } from './shared.ts'
 
 export interface ExternalOptions {
@@ -25,43 +33,39 @@ export interface ExternalOptions {
 
 type Definition = Pick<AgentSettings, 'topology' | 'driver' | 'secrets'>
 
-function describeData({ driver }: ExternalSystem, name: string): string {
-  if (driver === 'kafka') return `the topic firedrill-${name}`
-  if (driver === 'etcd') return `the keys firedrill/${name}:*`
-  if (driver.startsWith('redis')) return `the keys firedrill:${name}:*`
-  if (driver.startsWith('mongodb')) return `the keys ${name}:* in the collection firedrill_set`
-  return `the keys ${name}:* in the tables firedrill_set and firedrill_items`
+/** Connecting takes up to 10 s, and so does each later stage. */
+const inspectionTimeoutMs = 90_000
+
+export function newRunName(): string {
+  return runPrefix + randomBytes(4).toString('hex')
 }
 
-/** @throws EnvironmentError unless the user agrees to the writes */
-async function confirm(
-  { topology, driver }: Definition,
-  name: string,
-  rate: number,
-  options: ExternalOptions,
-): Promise<void> {
-  const system = topology.external!
-  const load = `${rate} operations per second to ${system.hosts.join(', ')} (at most ${system.maxRate} requests per second)`
-  if (system.isReadOnly) return printNotice(`sending ${load}, all of them reads`)
-  const url = driver.kind === 'url' ? parseDatabaseUrl(driver.url) : null
-  let data = `It writes only ${describeData(system, name)}, and removes that data at the end.`
-  if (url === null) data = "It writes with the topology's requests, and cannot remove that data."
-  if (url?.scheme === 'kafka' && url.path) data = `It writes to the topic ${url.path}, where the messages remain.`
-  printNotice(`this sends ${load}. ${data}`)
-  if (options.yes === true || (canPrompt() && (await promptYesNo('Continue?', options.interrupted)))) return
-  throw new EnvironmentError('nothing was sent; confirm on a terminal, or pass --yes')
+/** @throws EnvironmentError unless the user agrees */
+export async function confirm(question: string, options: ExternalOptions, refusal: string): Promise<void> {
+  if (options.yes === true || (canPrompt() && (await promptYesNo(question, options.interrupted)))) return
+  throw new EnvironmentError(`${refusal}; confirm on a terminal, or pass --yes`)
+}
+
+function describeProblem({ cause, message }: VerifyProblem): string {
+  return cause === 'unavailable'
+    ? `${message}. Check that the URL leads to the primary, or use the read-only mode`
+    : message
 }
 
 export class ExternalRun implements AsyncDisposable {
   readonly world: RunningWorld
   readonly #agent: ChildProcess
+  /** Whether the driver writes to a database, from which it can remove its data. */
+  readonly #hasTestData: boolean
   readonly #closing = new AbortController()
   #dashboard: Promise<void> | undefined
+  #lock: AsyncDisposable | null = null
   #removesData = false
 
-  private constructor(world: RunningWorld, agent: ChildProcess) {
+  private constructor(world: RunningWorld, agent: ChildProcess, hasTestData: boolean) {
     this.world = world
     this.#agent = agent
+    this.#hasTestData = hasTestData
   }
 
   /**
@@ -80,30 +84,45 @@ export class ExternalRun implements AsyncDisposable {
     const crashed = once(child, 'exit').then(() => [{ problem: 'the load client exited while starting' }])
     const [reply] = (await Promise.race([once(child, 'message'), crashed])) as [AgentReply]
     if ('problem' in reply) throw new EnvironmentError(reply.problem)
-    return new ExternalRun(openHostWorld(settings, reply.port), child)
+    const hasTestData = driver.kind === 'url' && !topology.external!.isReadOnly
+    return new ExternalRun(openHostWorld(settings, reply.port), child, hasTestData)
   }
 
   /**
-   * Asks for confirmation, creates the table and tests one write.
+   * Connects, inspects a database, and prints what the run would do. Writes nothing.
    * @param rate planned operations per second
-   * @throws EnvironmentError if the user declines or the test fails
+   * @throws EnvironmentError if the run could do harm, or cannot work
+   */
+  static async inspect(definition: Definition, rate: number): Promise<ExternalRun> {
+    await using resources = new AsyncDisposableStack()
+    const run = resources.use(await ExternalRun.connect(definition, newRunName()))
+    const call = { method: 'POST', path: '/inspect', reply: inspection, timeoutMs: inspectionTimeoutMs } as const
+    const found = definition.driver.kind === 'url' ? await run.world.gateway.control(localClient, call) : null
+    if (found !== null) printServers(found.servers)
+    if (found?.problem) throw new EnvironmentError(`cannot start, and wrote nothing: ${describeProblem(found.problem)}`)
+    printPlan(definition.topology.external!, rate, found?.plan ?? null)
+    resources.move()
+    return run
+  }
+
+  /**
+   * Inspects the system, asks for confirmation, creates the tables and tests one write.
+   * @param rate planned operations per second
+   * @throws EnvironmentError if the inspection refuses, the user declines or the test fails
    */
   static async start(definition: Definition, rate: number, options: ExternalOptions) {
-    const name = `external-${randomBytes(4).toString('hex')}`
-    await confirm(definition, name, rate, options)
-    const run = await ExternalRun.connect(definition, name)
+    await using resources = new AsyncDisposableStack()
+    const run = resources.use(await ExternalRun.inspect(definition, rate))
+    if (!definition.topology.external!.isReadOnly) await confirm('Continue?', options, 'nothing was written')
     options.interrupted.throwIfAborted()
-    run.removeDataAtEnd(true)
+    if (run.#hasTestData) run.#lock = await registerRun(run.world.name)
+    run.removeDataAtEnd()
     const call = { method: 'POST', path: '/verify', body: { withSetup: true }, reply: verifyReply } as const
-    const { problem } = await run.world.gateway.control(localClient, { ...call, timeoutMs: 30_000 })
-    if (problem === null) {
-      if (options.dashboard === true) await run.#startDashboard()
-      return run
-    }
-    await run.#close()
-    const hint =
-      problem.cause === 'unavailable' ? '. Check that the URL leads to the primary, or use the read-only mode' : ''
-    throw new EnvironmentError(`cannot start: ${problem.message}${hint}`)
+    const { problem } = await run.world.gateway.control(localClient, { ...call, timeoutMs: inspectionTimeoutMs })
+    if (problem !== null) throw new EnvironmentError(`cannot start: ${describeProblem(problem)}`)
+    if (options.dashboard === true) await run.#startDashboard()
+    resources.move()
+    return run
   }
 
   /** The dashboard runs in this process, because the world ends with it. */
@@ -119,30 +138,46 @@ export class ExternalRun implements AsyncDisposable {
     await Promise.race([this.#dashboard, listening.then(() => announceDashboard(this.world.name, true))])
   }
 
-  /** Applies to disposal and to the death of this process. It is on after `start`, and off after `connect`. */
-  removeDataAtEnd(isWanted: boolean): void {
-    this.#removesData = isWanted
-    this.#agent.send(isWanted)
+  /** Applies to disposal and to the death of this process. It is in effect after `start`, but not after `connect`. */
+  removeDataAtEnd(): void {
+    this.#setRemoval({})
   }
 
-  /** Returns the reason why data may remain, or null. */
-  async #close(): Promise<string | null> {
-    await using world = this.world
+  /** Keeps the data, also from `firedrill cleanup`, until the watch in `folder` is finished. */
+  keepDataFor(folder: string): void {
+    this.#setRemoval({ unfinishedIn: folder })
+  }
+
+  #setRemoval(entry: RunEntry): void {
+    if (!this.#hasTestData) return
+    this.#removesData = entry.unfinishedIn === undefined
+    this.#agent.send(this.#removesData)
+    writeRunEntry(this.world.name, entry)
+  }
+
+  /** Removes the data of runs, and prints what remains by design. Returns the reason why their data may remain, or null. */
+  async tearDown(request: TeardownRequest): Promise<string | null> {
     const call = { method: 'POST', path: '/teardown', reply: teardownReply, timeoutMs: 2 * teardownTimeoutMs } as const
-    const removal = this.#removesData ? world.gateway.control(localClient, call) : null
-    const problem = await removal?.then((reply) => reply.problem, messageOf)
+    const { problem, kept } = await this.world.gateway
+      .control(localClient, { ...call, body: request })
+      .catch((error: unknown) => ({ problem: messageOf(error), kept: [] }))
+    for (const sentence of kept) printNotice(sentence)
+    return problem
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await using _lock = this.#lock
+    await using world = this.world
+    if (this.#removesData) {
+      const problem = await this.tearDown({ runs: [world.name], forcesDrop: false })
+      if (problem === null) removeRunEntry(world.name)
+      else
+        printNotice(`the test data of ${world.name} may remain (${problem}); to remove it, run ./firedrill cleanup URL`)
+    }
     await new Promise((resolve) => this.#agent.send(false, resolve))
     if (this.#agent.connected) this.#agent.disconnect()
     this.#closing.abort()
     await this.#dashboard
-    return problem ?? null
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    const { topology, name } = this.world
-    const problem = await this.#close()
-    if (problem !== null)
-      printNotice(`could not remove the test data (${problem}); delete ${describeData(topology.external!, name)}`)
   }
 }
 

@@ -4,7 +4,8 @@ import { once } from 'node:events'
 import { rmSync } from 'node:fs'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
-import { type DriverSettings, teardownReply } from '#protocol/driver.ts'
+import type { DriverSettings } from '#protocol/driver.ts'
+import { teardownReply } from '#protocol/external-data.ts'
 import { localArea } from '#protocol/external.ts'
 import { monotonicNs } from '#runtime/clock.ts'
 import { messageOf } from '#runtime/errors.ts'
@@ -60,11 +61,12 @@ async function serve(settings: AgentSettings): Promise<void> {
     await once(process, 'disconnect')
   }
 
-  const call = (method: 'DELETE' | 'POST', url: string) =>
-    server.inject({ method, url, headers: { authorization: `Bearer ${settings.token}` } })
+  const call = (method: 'DELETE' | 'POST', url: string, body = {}) =>
+    server.inject({ method, url, body, headers: { authorization: `Bearer ${settings.token}` } })
   const isIdle = async () => !(await call('DELETE', '/load')).json<{ running: boolean }>().running
   await pollFor(isIdle, cleanupWithinMs)
-  const tearDown = async () => teardownReply.parse((await call('POST', '/teardown')).json()).problem === null
+  const request = { runs: [settings.name], forcesDrop: false }
+  const tearDown = async () => teardownReply.parse((await call('POST', '/teardown', request)).json()).problem === null
   if (removesData) await pollFor(tearDown, cleanupWithinMs, pollMs)
   rmSync(settings.folder, { recursive: true, force: true })
 }

@@ -11,6 +11,7 @@ const commandGroups: Readonly<Record<string, Readonly<Record<string, () => Promi
   'Drills:': {
     run: async () => (await import('./commands/run.ts')).registerRun,
     watch: async () => (await import('./commands/watch.ts')).registerWatch,
+    cleanup: async () => (await import('./commands/cleanup.ts')).registerCleanup,
     list: async () => (await import('./commands/list.ts')).registerList,
     init: async () => (await import('./commands/init.ts')).registerInit,
     validate: async () => (await import('./commands/validate.ts')).registerValidate,

@@ -14,6 +14,8 @@ import { printNotice } from './shared.ts'
 
 /** Longer than the interval of the lowest rate plus the delay of the collection. */
 const silenceMs = 2000
+/** For one outage. Some errors differ every time. */
+const maxReasons = 10
 
 export class WatchScreen implements DrillLines, Disposable {
   readonly #files: DrillLines
@@ -23,6 +25,8 @@ export class WatchScreen implements DrillLines, Disposable {
   #servedNs: bigint | null = null
   #failuresInRow = 0
   #isDown = false
+  /** The lines that were printed since the latest success. */
+  readonly #reported = new Set<string>()
 
   constructor(files: DrillLines, redact: Redact) {
     this.#files = files
@@ -53,8 +57,11 @@ export class WatchScreen implements DrillLines, Disposable {
 
   operations(batch: readonly Operation[]): void {
     this.#files.operations(batch)
-    for (const { outcome, intendedNs, doneNs, reason, shed } of batch) {
-      if (shed) continue
+    for (const { outcome, intendedNs, doneNs, reason, shed, probe } of batch) {
+      if (shed) {
+        if (!probe) this.#reportOnce(BigInt(intendedNs), `NOT SENT: ${reason}`)
+        continue
+      }
       this.#counts[outcome] += 1
       this.#servedNs ??= BigInt(intendedNs)
       if (outcome === 'ok') {
@@ -62,14 +69,25 @@ export class WatchScreen implements DrillLines, Disposable {
         this.#isDown = false
         this.#failuresInRow = 0
         this.#servedNs = BigInt(doneNs)
-      } else if (BigInt(intendedNs) >= this.#servedNs) this.#failuresInRow += 1
-      if (this.#failuresInRow > 1) this.#reportDown(reason)
+        this.#reported.clear()
+      } else if (BigInt(intendedNs) >= this.#servedNs) {
+        this.#failuresInRow += 1
+        if (this.#isDown) this.#reportOnce(BigInt(doneNs), `still down: ${reason}`)
+        else if (this.#failuresInRow > 1) this.#reportDown(reason)
+      }
     }
   }
 
   #reportDown(reason: string | null): void {
     if (!this.#isDown) this.#print(this.#servedNs!, `DOWN: ${reason ?? 'no response'}`)
     this.#isDown = true
+    this.#reported.add(`still down: ${reason}`)
+  }
+
+  #reportOnce(atNs: bigint, text: string): void {
+    if (this.#reported.has(text) || this.#reported.size >= maxReasons) return
+    this.#reported.add(text)
+    this.#print(atNs, text)
   }
 
   #draw(): void {

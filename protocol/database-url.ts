@@ -19,12 +19,45 @@ const aliases: Readonly<Record<string, DatabaseUrl['scheme']>> = {
   'rediss+sentinel': 'redis+sentinel',
 }
 const tlsSchemes = ['rediss', 'rediss+sentinel', 'mongodb+srv']
+/** SQLAlchemy appends the name of the client library, as in `postgresql+psycopg2`. */
+const librarySuffix = /(?<=^(?:postgres|postgresql|mysql|mariadb))\+\w+$/
 /** The password ends at the last `@`, because a substituted variable is not percent-encoded. */
-const syntax = /^([a-z+]+):\/\/(?:([^:]*)(?::(.*))?@)?([^/?@]*)(?:\/([^?@]*))?(?:\?([^@]*))?$/s
+const syntax = /^([\w+]+):\/\/(?:([^:]*)(?::(.*))?@)?([^/?@]*)(?:\/([^?@]*))?(?:\?([^@]*))?$/s
+/** By RFC 3986, the hosts end at the first `/` or `?`. This captures them if an `@` follows. */
+const hostsBeforeLastAt = /^[\w+]+:\/\/(?:[^/?]*@)?([^/?@]*)[/?].*@/s
 
 export interface DatabaseHost {
+  /** An IPv6 address has no brackets. */
   readonly host: string
   readonly port: number
+}
+
+/** Returns `HOST:PORT`, with an IPv6 address in brackets. */
+export function formatHost({ host, port }: DatabaseHost): string {
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
+}
+
+/** Returns null unless `text` is a comma-separated list of `HOST` or `HOST:PORT`. */
+function parseHosts(text: string, defaultPort: number): DatabaseHost[] | null {
+  const hosts: DatabaseHost[] = []
+  for (const authority of text.split(',')) {
+    const [, name, ipv6, port = defaultPort] = /^(?:([\w.-]+)|\[([\da-f:.]+)\])(?::([1-9]\d*))?$/i.exec(authority) ?? []
+    const host = name ?? ipv6
+    if (host === undefined || Number(port) > 65_535) return null
+    hosts.push({ host, port: Number(port) })
+  }
+  return hosts
+}
+
+/** @throws RangeError if another client could take the URL for another server, account or setting */
+function requireOneMeaning(text: string, login: Readonly<Record<string, string>>, query: URLSearchParams): void {
+  if (parseHosts(hostsBeforeLastAt.exec(text)?.[1] ?? '', 1) !== null)
+    throw new RangeError(
+      'the URL is ambiguous, because an @ follows what may be its host; write that @ as %40, or percent-encode the password',
+    )
+  const names = [...query.keys(), ...Object.keys(login).filter((name) => login[name] !== '')]
+  if (new Set(names).size < names.length)
+    throw new RangeError('the URL is ambiguous, because it repeats a parameter, the user or the password; remove one')
 }
 
 export interface DatabaseUrl {
@@ -42,18 +75,18 @@ export interface DatabaseUrl {
 /** @throws RangeError whose message quotes no value of the URL, since any part of a malformed URL may be a password */
 export function parseDatabaseUrl(text: string): DatabaseUrl {
   const [, name = '', user = '', password = '', hostList = '', path = '', query] = syntax.exec(text) ?? []
-  const scheme = aliases[name] ?? (name as DatabaseUrl['scheme'])
+  const product = name.replace(librarySuffix, '')
+  const scheme = aliases[product] ?? (product as DatabaseUrl['scheme'])
   if (!Object.hasOwn(defaultPorts, scheme))
     throw new RangeError(
       `the URL must start with one of ${Object.keys(defaultPorts).join('://, ')}://; other databases need a driver command`,
     )
-  const hosts = hostList.split(',').map((authority) => {
-    const [, host, port = defaultPorts[scheme]] = /^([\w.-]+)(?::([1-9]\d*))?$/.exec(authority) ?? []
-    if (host === undefined || Number(port) > 65_535)
-      throw new RangeError('the URL has an invalid host list; write HOST or HOST:PORT, separated by commas')
-    return { host, port: Number(port) }
-  })
-  const parameters = Object.fromEntries(new URLSearchParams(query))
+  const search = new URLSearchParams(query)
+  requireOneMeaning(text, { user, password }, search)
+  const hosts = parseHosts(hostList, defaultPorts[scheme])
+  if (hosts === null)
+    throw new RangeError('the URL has an invalid host list; write HOST, HOST:PORT or [IPV6]:PORT, separated by commas')
+  const parameters = Object.fromEntries(search)
   if (scheme === 'redis+sentinel' && path === '')
     throw new RangeError('the URL has no master name; write redis+sentinel://HOSTS/MASTER_NAME')
   if (scheme === 'redis' && !/^\d*$/.test(path)) throw new RangeError('the path of a redis: URL must be a number')
@@ -105,5 +138,5 @@ export function memberUrl(text: string, host: string, port?: number): string {
   const [user, password, path] = [url.user, url.password, url.path].map(encodeURIComponent)
   const ownPort = port ?? url.hosts.find((each) => each.host === host)?.port ?? defaultPorts[url.scheme]
   const scheme = text.startsWith('rediss') ? 'rediss' : url.scheme
-  return `${scheme}://${user}:${password}@${host}:${ownPort}/${path}?${new URLSearchParams(url.parameters).toString()}`
+  return `${scheme}://${user}:${password}@${formatHost({ host, port: ownPort })}/${path}?${new URLSearchParams(url.parameters).toString()}`
 }

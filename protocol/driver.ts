@@ -13,8 +13,8 @@ export const driverSettings = z.discriminatedUnion('kind', [
     /** See `parseDatabaseUrl`. */
     url: z.string(),
     /**
-     * Set on an external system, and unique to the run. Every stored key starts with `RUN:`, tables must have an
-     * ownership mark, and the driver opens few connections.
+     * Set on an external system, and unique to the run. Every stored key starts with `RUN:`, and the driver
+     * takes the precautions of testbed/client/drivers/external/.
      */
     run: z
       .string()
@@ -100,20 +100,19 @@ export type WrittenKey = z.infer<typeof writtenKey>
 export const verifyRequest = z.object({ withSetup: z.boolean() })
 export type VerifyRequest = z.infer<typeof verifyRequest>
 
-/**
- * POST /verify sets up the driver, writes a key, reads it back, and checks that an unwritten key is absent. `cause`:
- * `unavailable` may pass with time, `credentials` means that a login was rejected, and `contract` means a faulty workload.
- */
+/** `unavailable` may pass with time, `credentials` means that a login was rejected, and `contract` means a faulty workload. */
+export const verifyProblem = z.object({
+  cause: z.enum(['unavailable', 'credentials', 'contract']),
+  message: z.string(),
+})
+export type VerifyProblem = z.infer<typeof verifyProblem>
+
+/** POST /verify sets up the driver, writes a key, reads it back, and checks that an unwritten key is absent. */
 export const verifyReply = z.object({
-  problem: z.object({ cause: z.enum(['unavailable', 'credentials', 'contract']), message: z.string() }).nullable(),
+  problem: verifyProblem.nullable(),
   /** The key of the latest successful test, which the other clients must be able to read. */
   written: writtenKey.optional(),
 })
-export type VerifyProblem = NonNullable<z.infer<typeof verifyReply>['problem']>
-
-/** POST /teardown removes the data of the driver's `run`. `problem` explains why some may remain. */
-export const teardownReply = z.object({ problem: z.string().nullable() })
-export const teardownTimeoutMs = 120_000
 
 /** POST /trial runs the test of POST /verify with other settings. Each exchange is a request and its response. */
 export const trialRequest = clientSettings.pick({ driver: true, secrets: true })

@@ -120,7 +120,7 @@ export const operation = z.object({
   /** Marks a read of `set` that found its key absent. */
   stale: z.literal(true).optional(),
   reason: z.string().nullable(),
-  /** True if the client itself was at fault: it reached its concurrency or socket limit, or its driver command broke. */
+  /** True if the client itself was at fault: it reached a limit, its driver command broke, or it withheld a write. */
   shed: z.boolean().default(false),
 })
 export type Operation = z.infer<typeof operation>

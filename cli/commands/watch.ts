@@ -1,5 +1,5 @@
 import { realpath } from 'node:fs/promises'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { getHeapStatistics } from 'node:v8'
 import { type Command, Option } from 'commander'
 import { createDrillFolder, drillName } from '#harness/record/drill-folder.ts'
@@ -11,16 +11,27 @@ import { maxDrillMs } from '#protocol/values.ts'
 import { EnvironmentError, messageOf } from '#runtime/errors.ts'
 import { defineExternal, type ExternalDefinition } from '#stacks/external/definition.ts'
 import { type ProcessLock, tryLock } from '#world/host/process-lock.ts'
-import { shellQuote } from '#world/topology-environment.ts'
 import { drillProgress } from '../drill-progress.ts'
 import { ExternalRun } from '../external-run.ts'
 import { outOption, type OutOptions, requireWritableOut } from '../out-option.ts'
 import { writeJunitError } from '../output-file.ts'
-import { createInterruptSignal, durationParser, integerParser, printNotice, rateParser, readInput } from '../shared.ts'
+import { finishCommand, readRunEntry } from '../run-ledger.ts'
+import { setupStatements } from '../setup-statements.ts'
+import {
+  createInterruptSignal,
+  durationParser,
+  integerParser,
+  print,
+  printNotice,
+  rateParser,
+  readInput,
+} from '../shared.ts'
 import { WatchScreen } from '../watch-screen.ts'
 
 interface Options extends OutOptions {
   readonly yes?: true
+  readonly dryRun?: true
+  readonly printSetup?: true
   readonly readOnly?: true
   readonly rate?: number
   readonly maxRate?: number
@@ -40,12 +51,20 @@ const defaultRate = 20
 const operationBytes = 4000
 
 export function registerWatch(program: Command): void {
-  const settings = ['readOnly', 'rate', 'for', 'rto', 'rpo', 'environment', 'operator']
+  const settings = ['dryRun', 'readOnly', 'rate', 'for', 'rto', 'rpo', 'environment', 'operator']
   program
     .command('watch')
     .description('measure a real failover from this machine, without Docker')
     .argument('<url>', 'database URL, or an HTTP URL whose availability is checked')
     .option('--yes', 'write without asking for confirmation')
+    .option('--dry-run', 'inspect the database and show what a watch would do, without writing')
+    .addOption(
+      new Option('--print-setup', 'print the statements that prepare an account with row access only').conflicts([
+        'readOnly',
+        'dryRun',
+        'finish',
+      ]),
+    )
     .option('--read-only', 'write nothing, and measure availability only')
     .option('--rate <number>', `operations per second (default: ${defaultRate})`, rateParser(1))
     .option(
@@ -67,7 +86,9 @@ export function registerWatch(program: Command): void {
     .action(async (url: string, options: Options) => {
       // Removes the URL's password from the process list.
       process.title = 'firedrill watch'
-      if (options.junit !== undefined) await writeJunitError(options.junit, 'firedrill did not finish')
+      if (options.printSetup) return print(readInput('', () => setupStatements(parseDatabaseUrl(url))))
+      if (options.junit !== undefined && !options.dryRun)
+        await writeJunitError(options.junit, 'firedrill did not finish')
       await (options.finish === undefined ? watch(url, options) : resume(url, options.finish, options))
     })
 }
@@ -111,8 +132,6 @@ function commandOf({ load, objectives }: Runbook): string {
   return words.join(' ')
 }
 
-const finishCommand = (folder: string): string => `./firedrill watch URL --finish ${shellQuote(folder)}`
-
 async function lockFolder(folder: string): Promise<ProcessLock> {
   const attempt = await tryLock(join(folder, 'watch.lock'), 'watch')
   if (attempt.taken) return attempt.lock
@@ -130,6 +149,7 @@ async function watch(url: string, options: Options): Promise<void> {
     defineExternal(url, { 'max-rate': maxRate, 'read-only': readOnly, environment }),
   )
   const runbook = runbookOf(definition, options)
+  if (options.dryRun) return (await ExternalRun.inspect(definition, runbook.load.rate))[Symbol.asyncDispose]()
   requireWritableOut(options)
   const signal = createInterruptSignal('ending the watch')
   await using run = await ExternalRun.start(definition, runbook.load.rate, { ...options, interrupted: signal })
@@ -137,7 +157,7 @@ async function watch(url: string, options: Options): Promise<void> {
   const folder = await createDrillFolder(options.out, drillName('watch', new Date()))
   await using _lock = await lockFolder(folder.path)
   function onResumable(): void {
-    run.removeDataAtEnd(false)
+    run.keepDataFor(resolve(folder.path))
     printNotice(
       `watching until Ctrl-C, for at most ${Math.ceil(runbook.method[0]!.hold! / 60_000)} min. If this process is killed, run: ${finishCommand(folder.path)}`,
     )
@@ -169,6 +189,10 @@ async function resume(url: string, folder: string, options: Options): Promise<vo
   const { readWatch } = await import('#harness/drill/finish-watch.ts')
   const { runbook, world } = await readWatch(folder)
   await using _lock = await lockFolder(await realpath(folder))
+  if ((await readRunEntry(world))?.isRemoved)
+    throw new EnvironmentError(
+      `./firedrill cleanup has removed the data of this watch, so its writes cannot be verified`,
+    )
   const { maxRate, isReadOnly, environment } = runbook.topology.external!
   const settings = { 'max-rate': options.maxRate ?? maxRate, 'read-only': isReadOnly, environment }
   const definition = readInput('', () => defineExternal(url, settings))
@@ -179,7 +203,7 @@ async function resume(url: string, folder: string, options: Options): Promise<vo
 async function finish(run: ExternalRun, folder: string, options: Options, isSameUrl = true): Promise<void> {
   const { finishWatch, isVerified } = await import('#harness/drill/finish-watch.ts')
   const journal = await finishWatch(run.world, folder, drillProgress, isSameUrl)
-  run.removeDataAtEnd(isVerified(journal))
+  if (isVerified(journal)) run.removeDataAtEnd()
   const { printResult } = await import('./run.ts')
   await printResult({ journal, folder }, options)
   if (!isVerified(journal))

@@ -10,6 +10,7 @@ import { parseRecord } from '#harness/record/record-files.ts'
 import { analyzeWithStack, dataSetsOf } from '#harness/registry.ts'
 import { operationsOf, readJournal, readObservations, requireRegularFiles } from '#harness/report/past-drill.ts'
 import { saveResults } from '#harness/report/write-report.ts'
+import { runName } from '#protocol/external-data.ts'
 import { localArea } from '#protocol/external.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { EnvironmentError, messageOf } from '#runtime/errors.ts'
@@ -48,7 +49,7 @@ export async function readWatch(folder: string): Promise<DrillRecord> {
       JSON.stringify(emptyFinalReads),
       lines,
     )
-    if (!record.runbook.isWatch || !/^external-\w+$/.test(record.world))
+    if (!record.runbook.isWatch || !runName.safeParse(record.world).success)
       throw new Error('it belongs to another kind of drill')
     return record
   } catch (error) {

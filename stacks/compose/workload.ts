@@ -146,7 +146,7 @@ function findManagedDatabase(context: Context, url: string) {
   const path = ['database']
   for (const key of ['members', 'primary'] as const)
     if (settings[key] !== undefined) reject(file, [key], `"database" already names the only member. Remove "${key}".`)
-  if (!/^(postgres|postgresql|mysql|mariadb|redis):/.test(url))
+  if (!/^((postgres|postgresql|mysql|mariadb)(\+\w+)?|redis):/.test(url))
     reject(file, path, 'a failover can be emulated only for a postgres://, mysql://, mariadb:// or redis:// URL.')
   const clientUrl = checkDatabaseUrl(context, url, path)
   const { scheme, hosts } = parseDatabaseUrl(url)

@@ -1,6 +1,6 @@
 // Builds the topology and the driver settings of an external system.
 import { z } from 'zod'
-import { parseDatabaseUrl } from '#protocol/database-url.ts'
+import { formatHost, parseDatabaseUrl } from '#protocol/database-url.ts'
 import { databaseUrlOf, type DriverSettings } from '#protocol/driver.ts'
 import { defaultMaxRate, type ExternalSystem, localArea } from '#protocol/external.ts'
 import { type HttpTemplate, splitUrl } from '#protocol/http-template.ts'
@@ -36,8 +36,17 @@ const defaults = mergeRunbookDefaults(genericDefaults, { 'steady-state-hypothesi
 /** Fewer requests per second would not cover the status checks. */
 const minMaxRate = 10
 
+/** Like libpq, takes a missing Postgres password from PGPASSWORD. */
+function withPassword(url: string): string {
+  const { scheme, password, parameters } = parseDatabaseUrl(url)
+  const { PGPASSWORD: stated = '' } = loadHostConfig().environment
+  if (scheme !== 'postgres' || password !== '' || 'password' in parameters || stated === '') return url
+  const hasQuery = url.slice(url.lastIndexOf('@') + 1).includes('?')
+  return `${url}${hasQuery ? '&' : '?'}password=${encodeURIComponent(stated)}`
+}
+
 function driverOf(url: string, isReadOnly: boolean | undefined): DriverSettings {
-  if (!/^https?:/.test(url)) return { kind: 'url', url, isReadOnly }
+  if (!/^https?:/.test(url)) return { kind: 'url', url: withPassword(url), isReadOnly }
   if (!URL.canParse(url)) throw new RangeError('the URL is invalid; write it like https://app.example/health')
   return { kind: 'check', tls: { rejectUnauthorized: true }, check: [{ method: 'GET', url, headers: {} }] }
 }
@@ -65,7 +74,7 @@ export function defineExternal(
   const database = url === undefined ? undefined : parseDatabaseUrl(url)
   if (database?.scheme === 'postgres' && !database.tls.mode && loadHostConfig().environment['PGSSLMODE'])
     throw new RangeError('PGSSLMODE is set, but only the URL configures TLS; add sslmode to the URL')
-  for (const { host, port } of database?.hosts ?? []) hosts.add(`${host}:${port}`)
+  for (const host of database?.hosts ?? []) hosts.add(formatHost(host))
   const external = {
     driver: driver.kind === 'url' ? database!.scheme : driver.kind,
     hosts: [...hosts],

@@ -22,6 +22,7 @@ export interface Cause {
   readonly lastFault: number
   readonly applied: number
   readonly hasNoEffect?: true
+  readonly isTakeover?: boolean
   /** Infinity if a fault never ended. */
   readonly end: number
   readonly isolatedAreas: readonly string[]

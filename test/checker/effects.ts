@@ -5,8 +5,8 @@ import { watchCauses } from './outages.ts'
 
 function effectIn(files: DrillFiles, operations: readonly Op[], from: number, to: number): number | undefined {
   const change = newServerIn(operations, from, to)
-  for (const { t0, end } of watchCauses(files, to, operations, []))
-    if (end >= from && (end - t0 >= 1e9 || (change ?? Infinity) <= end + 3e9)) return t0
+  for (const { t0, end, isTakeover } of watchCauses(files, to, operations, []))
+    if (!isTakeover && end >= from && (end - t0 >= 1e9 || (change ?? Infinity) <= end + 3e9)) return t0
   return change
 }
 

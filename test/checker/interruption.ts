@@ -14,6 +14,7 @@ interface InterruptionQuery {
 
 /** Returns Infinity if there was no interruption. */
 export function firstInterruption(cause: Cause, query: InterruptionQuery): number {
+  if (cause.isTakeover) return cause.t0
   const { record, operations, causes, thresholds, loadEnd } = query
   const writes = operations.filter((op) => op.isWrite && !op.shed).sort((left, right) => sentOf(left) - sentOf(right))
   const acks = writes.filter((op) => isAck(op)).sort((left, right) => left.done - right.done)

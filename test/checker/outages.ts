@@ -14,6 +14,21 @@ function groups(unsorted: readonly number[]): readonly (readonly [number, number
   return firsts.map((first, index) => [first, lasts[index]!])
 }
 
+/** The start of each streak of one node that follows a streak of another. A streak has 5 answers in a row over 1 s. */
+function takeovers(operations: readonly Op[]): readonly number[] {
+  const answers = operations.filter((op) => op.outcome === 'ok' && op.node !== null)
+  const firsts = [...answers.keys()].filter((index) => answers[index]!.node !== answers[index - 1]?.node)
+  const streaks = firsts
+    .map((first, turn) => ({ turn, ops: answers.slice(first, firsts[turn + 1]) }))
+    .filter(({ ops }) => ops.length >= 5 && ops.at(-1)!.intended - ops[0]!.intended >= 1e9)
+  return streaks.flatMap(({ turn, ops }, index) => {
+    const before = streaks[index - 1]
+    return before !== undefined && before.ops[0]!.node !== ops[0]!.node && turn - before.turn < 10
+      ? ops[0]!.intended
+      : []
+  })
+}
+
 export function watchCauses(
   files: DrillFiles,
   loadEnd: number,
@@ -25,14 +40,25 @@ export function watchCauses(
     (op) => !op.isSporadic && isFailedOrSlow(op, thresholds),
   )
   const outages = groups(bad.map(({ intended }) => intended)).filter(([first, last]) => first !== last)
-  const losses = groups(lost.map(({ done }) => done))
-    .filter(([first, last]) => !outages.some(([from, to]) => Math.max(from - last, first - to) <= apart))
-    .map(([, last]) => [last, last] as const)
-  return [...outages, ...losses]
+  const isNear = ([first, last]: readonly [number, number], others: typeof outages): boolean =>
+    others.some(([from, to]) => Math.max(from - last, first - to) <= apart)
+  const losses = groups(lost.map(({ done }) => done)).filter((loss) => !isNear(loss, outages))
+  const changes = groups(takeovers(operations)).filter((change) => !isNear(change, [...outages, ...losses]))
+  return [...outages, ...losses.map(([, last]) => [last, last] as const), ...changes]
     .filter(([t0]) => t0 < loadEnd)
     .sort(([left], [right]) => left - right)
-    .map(([t0, end]) => {
+    .map((span) => {
+      const [t0, end] = span
       const t0Ns = String(BigInt(files.record.originNs) + BigInt(t0))
-      return { cause: 'outage', t0Ns, t0, lastFault: t0, applied: t0, end, isolatedAreas: [] }
+      return {
+        cause: 'outage',
+        t0Ns,
+        t0,
+        lastFault: t0,
+        applied: t0,
+        end,
+        isolatedAreas: [],
+        isTakeover: changes.includes(span),
+      }
     })
 }

@@ -4,7 +4,6 @@ import type { FastifyInstance } from 'fastify'
 import {
   type ClientSettings,
   finalReadRequest,
-  teardownTimeoutMs,
   trialRequest,
   verifyRequest,
   type WrittenKey,
@@ -20,6 +19,7 @@ import { type Driver, finalReadTimeoutMs, type Observer } from './drivers/driver
 import { createDriver, createReplicaReader, readMember } from './drivers/drivers.ts'
 import { addFailoverRoutes } from './failover-routes.ts'
 import { createRoleMonitor } from './roles.ts'
+import { addTestDataRoutes } from './external-data-routes.ts'
 import { runTrial } from './trial.ts'
 import { createVerifier } from './verify.ts'
 
@@ -110,10 +110,7 @@ export async function configuredClient(
         const problem = await verify(expectShape(verifyRequest, body))
         return { problem: problem && { ...problem, message: redact(problem.message) }, written: testKey }
       })
-      control.post('/teardown', async () => {
-        const problem = await driver.teardown?.(teardownTimeoutMs).catch((error: unknown) => redact(messageOf(error)))
-        return { problem: problem ?? null }
-      })
+      if (driver.testData !== undefined) addTestDataRoutes(control, driver.testData, removeSecrets)
       control.post('/trial', ({ body }) => {
         const request = expectShape(trialRequest, body)
         return runTrial({ ...request, secrets: [...settings.secrets, ...request.secrets] }, clients, observer)

@@ -3,7 +3,6 @@ import { randomUUID } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import type { VerifyProblem, VerifyRequest, WrittenKey } from '#protocol/driver.ts'
 import { isSharedWorkload, readTypes, type SharedWorkloadName } from '#protocol/workload.ts'
-import { messageOf } from '#runtime/errors.ts'
 import { pollFor } from '#runtime/wait.ts'
 import { Attempt } from './drivers/attempt.ts'
 import {
@@ -13,6 +12,7 @@ import {
   DriverError,
   type Invocation,
   isShared,
+  problemOf,
   progressRead,
 } from './drivers/driver.ts'
 
@@ -116,11 +116,5 @@ export function createVerifier(
   }
 
   return ({ withSetup } = { withSetup: true }) =>
-    verify(new Attempt(timeLimitMs), withSetup).then(
-      () => null,
-      (error: unknown) => ({
-        cause: (error instanceof DriverError && error.details.cause) || 'unavailable',
-        message: messageOf(error),
-      }),
-    )
+    verify(new Attempt(timeLimitMs), withSetup).then(() => null, problemOf)
 }

@@ -3,6 +3,7 @@ import { existsSync, lstatSync } from 'node:fs'
 import { tmpdir, userInfo } from 'node:os'
 import { basename, isAbsolute, join, resolve } from 'node:path'
 import { createHash } from 'node:crypto'
+import { runName } from '#protocol/external-data.ts'
 import { worldName } from '#protocol/names.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import { makeFolder } from '#runtime/files.ts'
@@ -19,6 +20,8 @@ export const stateFolder = writableFolder('XDG_STATE_HOME', '.local/state')
 export const worldsFolder = join(stateFolder, 'worlds')
 /** The ledger of `command` faults. They affect real systems, so it must outlast a clone. */
 export const faultsFolder = join(userFolder('XDG_STATE_HOME', '.local/state'), 'faults')
+/** The runs that may have data in an external system. */
+export const runsFolder = join(userFolder('XDG_STATE_HOME', '.local/state'), 'runs')
 export const artifactsFolder = join(writableFolder('XDG_CACHE_HOME', '.cache'), 'artifacts')
 /** The user's npm in an installed package; the launcher's pinned npm in a clone. */
 export const npmCommand: readonly [string, ...string[]] = isInstalled
@@ -128,7 +131,7 @@ function privacyProblem(path: string): string | null {
 /** Separate for each Docker endpoint, because world names are unique only within one. */
 function worldsHere(world: string): string {
   // The run of an external system has a random name, and must work with a broken Docker configuration.
-  if (/^external-[\da-f]{8}$/.test(world)) return join(machineFolder(), 'worlds')
+  if (runName.safeParse(world).success) return join(machineFolder(), 'worlds')
   const { host } = findEndpoint(loadHostConfig())
   return join(machineFolder(), 'worlds', createHash('sha256').update(host).digest('hex').slice(0, 8))
 }

@@ -35,6 +35,8 @@ export interface Cause {
   readonly requestedNs?: string
   /** Set for a `command` fault without any effect on clients. */
   readonly hasNoEffect?: true
+  /** Set if a watch saw only a change of server. Its t0 is the first operation that the new server answered. */
+  readonly isTakeover?: true | undefined
 }
 
 /** Groups fault steps that directly follow one another in the same branch. */
@@ -190,8 +192,10 @@ export function causesOf(history: History): readonly Cause[] {
   const { record, load } = history
   const certain = withEffects(history, [...faultCauses(record), ...stepCauses(record, (step) => !isScript(step))])
   if (record.runbook.isWatch)
-    for (const { fromMs, toMs, title } of findOutages(history))
-      certain.push({ ...observedCause(record.originNs, fromMs, { id: 'outage', kind: 'outage', title }), endMs: toMs })
+    for (const { fromMs, toMs, title, isTakeover } of findOutages(history)) {
+      const names = { id: isTakeover ? 'takeover' : 'outage', kind: 'outage', title } as const
+      certain.push({ ...observedCause(record.originNs, fromMs, names), endMs: toMs, isTakeover })
+    }
   // Clients cannot observe a cause that starts after the load ends.
   const all = [...certain, ...scriptCauses(history, certain)].filter(({ t0Ms }) => t0Ms < load.toMs)
   return withUniqueIds(all.toSorted((left, right) => left.t0Ms - right.t0Ms))

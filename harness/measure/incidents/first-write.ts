@@ -86,6 +86,6 @@ function interruptionMs(context: MeasurementContext, { t0Ms, lastMs, widthMs }: 
 
 export function incidentScope(context: MeasurementContext, cause: Cause): IncidentScope {
   if (context.stack.hasEpochs) return scopeByEpoch(context, cause)
-  const changedMs = interruptionMs(context, cause)
+  const changedMs = cause.isTakeover ? cause.t0Ms : interruptionMs(context, cause)
   return { t0Ms: cause.t0Ms, lastMs: cause.lastMs, changedMs, isNew: ({ doneMs }) => doneMs > changedMs }
 }

@@ -364,5 +364,8 @@ export function checkEarlierData({ record, lostMarkers, lost, acks }: History): 
   if (restoreSteps(record).length > 0) return result('fail', `${reason}. The restored backup was empty or too old`)
   // Lag cannot explain why the last primary lost its own writes.
   if (lost?.some(({ node }) => node !== null && node === acks.at(-1)?.node)) return result('fail', reason)
+  // The lag of a real replica may exceed the whole run, and still be within the objective.
+  if (record.runbook.topology.external && (record.runbook.objectives.rpo ?? 0) > 0)
+    return result('unknown', `${reason}, so the new primary lagged behind by more than can be measured; start earlier`)
   return result('fail', `${reason}. If replication lags by design, make the first hold longer than the lag`)
 }

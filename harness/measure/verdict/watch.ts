@@ -1,5 +1,6 @@
 // The checks and findings of a measurement from the user's machine, which neither controls the system nor its own network.
 import type { Check } from '#protocol/journal.ts'
+import { sinceMs } from '#protocol/nanoseconds.ts'
 import { formatMs } from '#protocol/values.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
 import { minOutageMs } from '../incidents/effects.ts'
@@ -8,8 +9,8 @@ import { stableRecoveryMs } from '../incidents/service.ts'
 /** A shorter pause of the load client only widens the bounds of a time. */
 const maxPauseMs = 1000
 
-function findMissingOutage({ causes, operations }: MeasurementContext): string | null {
-  if (causes.length === 0) return 'clients noticed no outage'
+function findMissingOutage({ record, causes, operations }: MeasurementContext): string | null {
+  if (causes.length === 0) return 'clients noticed no outage and no change of server'
   if (causes[0]?.t0Ms === operations[0]?.intendedMs) return 'the first outage began before the load'
   const servers = new Set(operations.flatMap(({ outcome, node }) => (outcome === 'ok' && node ? node : [])))
   if (servers.size > 1) return null
@@ -20,7 +21,17 @@ function findMissingOutage({ causes, operations }: MeasurementContext): string |
     ({ intendedMs, doneMs, outcome }) =>
       starts.has(intendedMs) && outcome !== 'ok' && doneMs - intendedMs < minOutageMs,
   )
-  return isBroken || servers.size === 0 ? null : 'one server stalled and then answered again, which shows no failover'
+  // The first operation may have waited for a connection, so a refused one counts at any time of an outage.
+  const isRefused = record.operations.some(({ reason, intendedNs }) => {
+    const atMs = sinceMs(record.originNs, intendedNs)
+    return (
+      reason?.includes('ECONNREFUSED') &&
+      causes.some(({ t0Ms, endMs }) => starts.has(t0Ms) && t0Ms <= atMs && atMs <= endMs)
+    )
+  })
+  return isBroken || isRefused || servers.size === 0
+    ? null
+    : 'one server stalled and then answered again, which shows no failover'
 }
 
 export function checkOutageObserved(context: MeasurementContext): readonly Check[] {
@@ -60,7 +71,14 @@ export function checkObservedThroughout({ record, stalled, account, load }: Meas
   const pauses = [...account.areas.values()].flatMap(({ holes }) => holes)
   const blind = [...stalled, ...pauses].find(({ fromMs, toMs }) => toMs - fromMs > maxPauseMs)
   if (blind === undefined) return []
-  const reason = `this machine was asleep, stalled or offline for ${formatMs(blind.toMs - blind.fromMs)}, from ${formatMs(blind.fromMs - load.fromMs)} into the load`
+  const period = `for ${formatMs(blind.toMs - blind.fromMs)}, from ${formatMs(blind.fromMs - load.fromMs)} into the load`
+  const withheld = record.operations.find(
+    ({ shed, probe, intendedNs }) => shed && !probe && sinceMs(record.originNs, intendedNs) === blind.fromMs,
+  )
+  const reason =
+    withheld === undefined
+      ? `this machine was asleep, stalled or offline ${period}`
+      : `firedrill sent no writes ${period}: ${withheld.reason}`
   return [{ name: 'observed throughout', kind: 'validity', status: 'unknown', reason }]
 }
 

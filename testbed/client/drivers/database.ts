@@ -1,6 +1,6 @@
 // The driver for database URLs. It polls all servers in the background, so no operation waits for an unreachable host.
 import { divergedPrimaries, type Peers } from '#protocol/driver.ts'
-import type { DatabaseHost } from '#protocol/database-url.ts'
+import { type DatabaseHost, formatHost } from '#protocol/database-url.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { Attempt, type Handlers, invokeWith } from './attempt.ts'
 import { type ConfiguredDriver, DriverError, type Invocation, readResult, type Result, type Row } from './driver.ts'
@@ -12,15 +12,11 @@ import { repeat } from '#runtime/repeat.ts'
 export interface DatabaseConnection extends Connection<ServerStatus> {
   /** Only role probes call this, so that it does not delay a client's search for the primary. */
   peers?(attempt: Attempt): Promise<Peers>
-  /**
-   * @param prefix of the run's keys on an external system. The connection must then check the ownership mark and the
-   * grants, and store the key `prefix` itself, so that another run's teardown does not find the table empty.
-   */
-  setup?(attempt: Attempt, prefix?: string): Promise<void>
-  /** Deletes the keys with the prefix, and drops the temporary tables if they are then empty. Skips foreign tables. */
-  teardown(attempt: Attempt, prefix: string): Promise<void>
+  /** Creates the tables if they are missing. */
+  setup?(attempt: Attempt): Promise<void>
   /** A read that needs no table. */
   ping(attempt: Attempt): Promise<Result>
+  /** @throws MissingTable */
   add(key: string, value: number, attempt: Attempt): Promise<Result>
   /** Returns no rows if the table does not exist. */
   find(keys: readonly string[], attempt: Attempt, isLocal?: boolean): Promise<readonly Row[]>
@@ -53,7 +49,12 @@ const idleAfterMs = 10_000
 const probeTimeoutMs = 2000
 
 export function createServer(database: Database, address: DatabaseHost): Server {
-  return new Endpoint(`${address.host}:${address.port}`, () => database.connect(address), database.poolSize)
+  return new Endpoint(formatHost(address), () => database.connect(address), database.poolSize)
+}
+
+/** A write that was withheld from a server that may be the primary is no evidence of an outage, so it counts as shed. */
+export function refusalOf({ withheld }: ServerStatus): DriverError {
+  return new DriverError(withheld?.reason ?? 'read-only', { outcome: 'failed', shed: withheld?.mayBePromoted === true })
 }
 
 export interface DatabaseOptions {
@@ -64,7 +65,14 @@ export interface DatabaseOptions {
   readonly isReadOnly?: boolean | undefined
 }
 
-type DatabaseDriver = ConfiguredDriver & { readonly onPrimary: Server['use'] }
+export interface DatabaseDriver extends ConfiguredDriver {
+  readonly discovery: Discovery
+  setup(timeoutMs: number): Promise<void>
+  /** Runs `work` on the server that receives the writes. @throws if there is none */
+  readonly onPrimary: Server['use']
+  /** Updates the status of every endpoint. */
+  readonly refresh: (attempt: Attempt) => Promise<void>
+}
 
 export function createDatabaseDriver(discovery: Discovery, options: DatabaseOptions): DatabaseDriver {
   const { query, run, isReadOnly = false } = options
@@ -90,8 +98,8 @@ export function createDatabaseDriver(discovery: Discovery, options: DatabaseOpti
       else {
         // A single host may be a proxy, which routes only new connections to the new primary.
         server.disconnect()
+        server.error = refusalOf(server.status!)
         server.status = null
-        server.error = new Error('read-only')
       }
     }
     // The margin keeps timer jitter from postponing a check to the next tick.
@@ -102,22 +110,37 @@ export function createDatabaseDriver(discovery: Discovery, options: DatabaseOpti
     const candidates = discovery.servers().filter(({ status }) => status?.acceptsWrites)
     const [first, ...others] = candidates.sort(byPreference)
     if (first !== undefined) return [first, ...others.filter(({ isSilent }) => !isSilent)]
+    const refusals = new Map<Endpoint<unknown>, Error | null>(
+      discovery.servers().map((server) => [server, server.error ?? (server.status && refusalOf(server.status))]),
+    )
     const states = endpoints().map((endpoint) => {
-      const answer = discovery.monitors?.includes(endpoint) ? 'up' : 'read-only'
-      return `${endpoint.name}: ${endpoint.error?.message ?? (endpoint.status ? answer : 'no response')}`
+      const error = refusals.get(endpoint) ?? endpoint.error
+      return `${endpoint.name}: ${error?.message ?? (endpoint.status ? 'up' : 'no response')}`
     })
-    throw new Error(`no server ${isReadOnly ? 'responds' : 'accepts writes'} (${states.join('; ')})`)
+    const message = `no server ${isReadOnly ? 'responds' : 'accepts writes'} (${states.join('; ')})`
+    const isWithheld = refusals.values().some((error) => error instanceof DriverError && error.details.shed)
+    throw isWithheld ? new DriverError(message, { shed: true }) : new Error(message)
+  }
+
+  /** In read-only mode, the load stays on one server until it fails, so that a change of server is an event. */
+  function selectReader(): Server | undefined {
+    const servers = discovery.servers().filter(({ status }) => status !== null)
+    servers.sort(byPreference)
+    if (!isReadOnly) return servers[0]
+    if (current === undefined || current.isSilent || !servers.includes(current))
+      current = servers.find(({ status, isSilent }) => status?.acceptsWrites && !isSilent) ?? servers[0]
+    return current
   }
 
   /**
-   * Leaves an eligible server for a nearer one only after that has served a read. After a partition, an etcd member
-   * reports a leader for several seconds before it can forward requests.
+   * On an external system, the load stays on one server until it fails. In a world, it moves to a nearer one, but only
+   * after that has served a read: after a partition, an etcd member reports a leader before it can forward requests.
    */
   function selectServer(): Server {
     const servers = writable()
     const [nearest] = servers
     if (current === undefined || !servers.includes(current)) current = nearest
-    if (current !== nearest && !isProbing) {
+    if (current !== nearest && run === undefined && !isProbing) {
       isProbing = true
       const attempt = new Attempt(probeTimeoutMs)
       void nearest
@@ -164,8 +187,7 @@ export function createDatabaseDriver(discovery: Discovery, options: DatabaseOpti
       invokedMs = invocation.final ? finalReadMs : monotonicMs()
       if (isLocalRead(invocation)) localReadMs = invokedMs
       if (invocation.kind === 'write') unacknowledgedSinceMs = Math.min(unacknowledgedSinceMs, invokedMs)
-      const candidates = isLocalRead(invocation) ? discovery.servers().filter(({ status }) => status !== null) : []
-      const [server = selectServer()] = candidates.sort(byPreference)
+      const server = (isLocalRead(invocation) ? selectReader() : undefined) ?? selectServer()
       const result = await server.use(attempt, (link) => work(invocation, link, attempt))
       if (invocation.kind === 'write') unacknowledgedSinceMs = Infinity
       return result
@@ -200,20 +222,16 @@ export function createDatabaseDriver(discovery: Discovery, options: DatabaseOpti
       invokedMs = monotonicMs()
       return selectServer().use(attempt, work)
     },
+    discovery,
+    refresh,
     async setup(timeoutMs) {
       const attempt = new Attempt(timeoutMs)
       await refresh(attempt)
       requireLogins()
       if (isReadOnly) return
-      invokedMs = monotonicMs()
-      await selectServer().use(attempt, async (link) => link.setup?.(attempt, prefix || undefined))
       discovery.checkReady?.()
-    },
-    async teardown(timeoutMs) {
-      if (prefix === '' || isReadOnly) return
-      const attempt = new Attempt(timeoutMs)
-      await refresh(attempt)
-      for (const server of writable()) await server.use(attempt, (link) => link.teardown(attempt, prefix))
+      invokedMs = monotonicMs()
+      await selectServer().use(attempt, async (link) => link.setup?.(attempt))
     },
     async finalRead(writes, timeoutMs) {
       reconnectAfterLoad()

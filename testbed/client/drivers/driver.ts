@@ -1,9 +1,11 @@
 // A driver makes one attempt at one operation on the system under test. It never retries.
 import type { Deliveries } from '#protocol/delivery.ts'
 import type { VerifyProblem, WrittenKey } from '#protocol/driver.ts'
+import type { Inspection, Leftovers, TeardownRequest } from '#protocol/external-data.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { SharedInvocation, WorkloadName } from '#protocol/workload.ts'
 import type { AttemptOutcome, AttemptRequest } from '#runtime/attempt.ts'
+import { messageOf } from '#runtime/errors.ts'
 
 /** The value of an `add` is an integer below this limit, which has many divisors so that it splits into equal ranges. */
 export const valueLimit = 3600
@@ -67,13 +69,23 @@ export interface ConfiguredDriver extends Driver {
   readonly declaredWorkloads?: readonly WorkloadName[]
   /** Idempotent, and safe to run in several clients at once. @throws if the system is not ready */
   setup?(timeoutMs: number): Promise<void>
-  /** Removes the data of the settings' `run`. Idempotent, and needs no earlier setup. @throws if data may remain */
-  teardown?(timeoutMs: number): Promise<void>
+  /** Present for the database URL of an external system. */
+  readonly testData?: TestData
   /** Returns the rows of these keys, or all rows of a `verify.query`. @throws if any key cannot be read */
   finalRead(writes: readonly WrittenKey[], timeoutMs: number): Promise<readonly Row[]>
   /** For the `queue` workload. */
   deliveries?(timeoutMs: number): Promise<Deliveries>
   close(): void
+}
+
+/** Serves the routes of protocol/external-data.ts. None of them needs an earlier setup. */
+export interface TestData {
+  /** Only reads, and never rejects. */
+  inspect(): Promise<Inspection>
+  /** Only reads. @throws unless the system has exactly one primary */
+  list(): Promise<Leftovers>
+  /** Idempotent. Returns a sentence for each object that remains by design. @throws if a run's data may remain */
+  teardown(request: TeardownRequest): Promise<readonly string[]>
 }
 
 export interface Observer {
@@ -91,6 +103,18 @@ export class DriverError extends Error {
     super(message)
     this.details = details
   }
+}
+
+/** A statement had no effect, because firedrill's table does not exist. */
+export class MissingTable extends DriverError {
+  constructor(message: string) {
+    super(message, { outcome: 'failed' })
+  }
+}
+
+/** Reports any error that is not a DriverError as `unavailable`. */
+export function problemOf(error: unknown): VerifyProblem {
+  return { cause: (error instanceof DriverError && error.details.cause) || 'unavailable', message: messageOf(error) }
 }
 
 export function readResult(isFound: boolean): Result {

@@ -7,20 +7,21 @@ import {
   createServer,
   type Database,
   type DatabaseConnection,
+  type DatabaseDriver,
   type DatabaseOptions,
+  type Discovery,
 } from './database.ts'
 import { type ConfiguredDriver, type Driver, finalReadTimeoutMs, type Observer } from './driver.ts'
 import type { Connection, ServerStatus } from './endpoint.ts'
+import { externalPoolSize, guardDatabase, protectSystem } from './external/protect.ts'
 import { invokeOnItems } from './items.ts'
+import { requestLimit } from './request-limit.ts'
 import { readTlsFiles } from './tls.ts'
 
 /** Shared by all load clients. The rest of Postgres's default 100 is left for status checks and the stack itself. */
 const postgresConnections = 60
 /** A member is read from its own region, so a longer wait would only delay the report. */
 const memberConnectMs = 2000
-
-/** The largest pool for one server of an external system. */
-const externalPoolSize = 4
 
 /** Parses a URL and reads its TLS files. */
 export function loadUrl(text: string): DatabaseUrl {
@@ -37,8 +38,10 @@ async function loadDatabase(url: DatabaseUrl, poolSize: number): Promise<Databas
     case 'kafka':
       return { connect: (await import('./kafka-partition.ts')).connectKafka.bind(null, url), poolSize }
     case 'mongodb':
-    case 'mongodb+srv':
-      return (await import('./mongodb.ts')).createMongodb(url, poolSize)
+    case 'mongodb+srv': {
+      const { connectMongodb } = await import('./mongodb.ts')
+      return { connect: (address) => connectMongodb(url, address, poolSize), poolSize: 1 }
+    }
     case 'redis':
     case 'redis+sentinel':
       return { connect: (await import('./redis.ts')).connectRedis.bind(null, url), poolSize: 2 }
@@ -48,18 +51,36 @@ async function loadDatabase(url: DatabaseUrl, poolSize: number): Promise<Databas
   }
 }
 
+async function discover(url: DatabaseUrl, database: Database): Promise<Discovery> {
+  if (url.scheme === 'kafka') return (await import('./kafka.ts')).discoverReplicas(url, database)
+  if (url.scheme === 'redis+sentinel') return (await import('./sentinel.ts')).discoverThroughSentinels(url, database)
+  const servers = url.hosts.map((host) => createServer(database, host))
+  return { servers: () => servers }
+}
+
+async function openDatabase(url: DatabaseUrl, options: DatabaseOptions, clients: number): Promise<DatabaseDriver> {
+  const { run, isReadOnly = false } = options
+  if (run !== undefined) {
+    const database = await guardDatabase(url, { run, isReadOnly })
+    return protectSystem(createDatabaseDriver(await discover(url, database), options))
+  }
+  const poolSize = requestLimit.isSet ? externalPoolSize : Math.floor(postgresConnections / clients)
+  return createDatabaseDriver(await discover(url, await loadDatabase(url, poolSize)), options)
+}
+
 async function createUrlDriver(options: DatabaseOptions & { url: string }, clients: number): Promise<ConfiguredDriver> {
   let url = loadUrl(options.url)
   if (url.scheme === 'mongodb+srv') url = await (await import('./mongodb.ts')).resolveSeedList(url)
-  const isExternal = options.run !== undefined
+  if (url.scheme.startsWith('mongodb')) (await import('./mongodb.ts')).checkParameters(url)
   // For the load in a world, the default is `allow`, which saves a round trip.
-  if (isExternal || options.query !== undefined) url.tls.mode ??= 'prefer'
-  const database = await loadDatabase(url, isExternal ? externalPoolSize : Math.floor(postgresConnections / clients))
-  if (url.scheme === 'kafka') return (await import('./kafka.ts')).createKafkaDriver(url, database.poolSize, options)
-  if (url.scheme === 'redis+sentinel')
-    return createDatabaseDriver((await import('./sentinel.ts')).discoverThroughSentinels(url, database), options)
-  const servers = url.hosts.map((host) => createServer(database, host))
-  return createDatabaseDriver({ servers: () => servers }, options)
+  if (options.run !== undefined || options.query !== undefined) url.tls.mode ??= 'prefer'
+  const driver = await openDatabase(url, options, clients)
+  if (url.scheme !== 'kafka') return driver
+  const { processed } = url.parameters
+  // On an external system, the topic of the receipts belongs to the user.
+  const reading = { ...options, isReadOnly: options.run !== undefined }
+  const receipts = processed === undefined ? driver : await openDatabase({ ...url, path: processed }, reading, clients)
+  return (await import('./kafka.ts')).createKafkaDriver(driver, receipts, options)
 }
 
 /** @param clients the number of load clients in the world */

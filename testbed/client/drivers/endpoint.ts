@@ -11,7 +11,12 @@ export interface ServerStatus {
   readonly role: 'primary' | 'standby'
   /** Why a standby is not replicating. */
   readonly problem: string | null
+  /** On an external system, this is false for every replica, even a writable one. */
   readonly acceptsWrites: boolean
+  /** Set for such a writable replica: why it gets no writes. With `mayBePromoted`, it may in fact be the primary. */
+  readonly withheld?: { readonly reason: string; readonly mayBePromoted: boolean } | undefined
+  /** The synchronous cluster in which several servers may accept writes. `size` is the number of its members. */
+  readonly cluster?: { readonly name: string; readonly size?: number } | undefined
   /** The number of attached replicas, if the server reports it. */
   readonly replicas?: number
   /** The advertised addresses of a Kafka partition's live replicas. */
@@ -38,7 +43,8 @@ export class Endpoint<Status, Link extends Connection<Status> = Connection<Statu
   status: Status | null = null
   error: Error | null = null
   roundTripMs = 0
-  readonly #connect: () => Link
+  /** Returns a connection outside the pool, which is not open yet. */
+  readonly connect: () => Link
   readonly #poolSize: number
   readonly #changed = new ConditionVariable()
   /** The unanswered requests of each connection. */
@@ -52,7 +58,7 @@ export class Endpoint<Status, Link extends Connection<Status> = Connection<Statu
 
   constructor(name: string, connect: () => Link, poolSize = 0) {
     this.name = name
-    this.#connect = connect
+    this.connect = connect
     this.#poolSize = poolSize
   }
 
@@ -71,7 +77,7 @@ export class Endpoint<Status, Link extends Connection<Status> = Connection<Statu
     const reused = isChecking ? null : this.#monitor
     this.#checkedMs = nowMs
     if (!isChecking) this.#overdueMs = nowMs + 1000 + (reused === null ? 10 : 2) * this.roundTripMs
-    void this.#check(reused ?? this.#connect())
+    void this.#check(reused ?? this.connect())
   }
 
   /** Checks the status now, and waits until the result arrives or is overdue. */
@@ -138,7 +144,7 @@ export class Endpoint<Status, Link extends Connection<Status> = Connection<Statu
 
   async #grow(): Promise<void> {
     if (this.isSilent || this.#opening.size >= Math.min(maxOpening, this.#poolSize - this.#pool.size)) return
-    const link = this.#connect()
+    const link = this.connect()
     this.#opening.add(link)
     try {
       await open(link)
@@ -169,7 +175,7 @@ export class Endpoint<Status, Link extends Connection<Status> = Connection<Statu
   }
 }
 
-function open(link: Connection<unknown>): Promise<void> {
+export function open(link: Connection<unknown>): Promise<void> {
   return new Attempt(connectTimeoutMs).send(async () => link.open?.())
 }
 

@@ -1,12 +1,13 @@
 // Connections for `etcd:` URLs, through the JSON gateway. Keys have the prefix `firedrill/`. An item is `KEY/ID`.
-import type { DatabaseHost, DatabaseUrl } from '#protocol/database-url.ts'
+import { type DatabaseHost, type DatabaseUrl, formatHost } from '#protocol/database-url.ts'
 import { requiresTls } from '#protocol/tls-settings.ts'
 import { createConnectionPool } from '#runtime/attempt.ts'
 import { Attempt, connectTimeoutMs } from './attempt.ts'
 import type { DatabaseConnection } from './database.ts'
 import { DriverError, type Row } from './driver.ts'
+import type { ServerStatus } from './endpoint.ts'
 import type { Items } from './items.ts'
-import { missingGrant, rejectedLogin } from './ownership.ts'
+import { missingGrant, rejectedLogin } from './access-errors.ts'
 import { tlsOptions } from './tls.ts'
 
 /** The default of etcd's --max-txn-ops. */
@@ -16,8 +17,8 @@ const maxSwapAttempts = 10
 type KeyValue = Readonly<{ key: string; value?: string; mod_revision: string }>
 
 /** The gateway omits fields that are zero or empty. */
-interface Reply {
-  readonly header: { readonly member_id: string }
+export interface Reply {
+  readonly header: Readonly<Record<'cluster_id' | 'member_id' | 'raft_term', string>>
   readonly leader?: string
   readonly token?: string
   readonly kvs?: readonly KeyValue[]
@@ -26,8 +27,8 @@ interface Reply {
   readonly responses?: readonly { readonly response_range: Reply }[]
 }
 
-const encodeKey = (key: string): string => btoa(`firedrill/${key}`)
-const rowsIn = ({ kvs = [] }: Reply): Row[] =>
+export const encodeKey = (key: string): string => btoa(`firedrill/${key}`)
+export const rowsIn = ({ kvs = [] }: Reply): Row[] =>
   kvs.map(({ key, value }) => [atob(key).slice('firedrill/'.length), atob(value ?? '')])
 const numberIn = (stored?: KeyValue): number => Number(atob(stored?.value ?? ''))
 
@@ -66,19 +67,30 @@ function itemsOf(post: (attempt: Attempt, path: string, request: object) => Prom
   }
 }
 
-export function connectEtcd({ user, password, tls }: DatabaseUrl, { host, port }: DatabaseHost): DatabaseConnection {
-  const pool = createConnectionPool(connectTimeoutMs, undefined, tlsOptions(tls, host))
+export interface EtcdConnection extends DatabaseConnection {
+  readonly post: <Fields>(attempt: Attempt, path: string, request: object) => Promise<Reply & Fields>
+  /** The server's Prometheus metrics. */
+  metrics(attempt: Attempt): Promise<string>
+}
+
+export function statusOf({ header, leader }: Reply): ServerStatus {
+  const role = leader === header.member_id ? 'primary' : 'standby'
+  return { role, problem: leader === undefined ? 'no leader' : null, acceptsWrites: leader !== undefined }
+}
+
+export function connectEtcd({ user, password, tls }: DatabaseUrl, address: DatabaseHost): EtcdConnection {
+  const pool = createConnectionPool(connectTimeoutMs, undefined, tlsOptions(tls, address.host))
   const headers: Record<string, string> = {}
   const common = {
-    origin: `${requiresTls(tls) ? 'https' : 'http'}://${host}:${port}`,
+    origin: `${requiresTls(tls) ? 'https' : 'http'}://${formatHost(address)}`,
     method: 'POST',
     headers,
   } as const
   let isTokenExpired = false
 
-  async function post(attempt: Attempt, path: string, request: object): Promise<Reply> {
+  async function post<Fields>(attempt: Attempt, path: string, request: object): Promise<Reply & Fields> {
     const { status, body } = await attempt.http(pool, { ...common, path: `/v3/${path}`, body: JSON.stringify(request) })
-    if (status === 200) return JSON.parse(body) as Reply
+    if (status === 200) return JSON.parse(body) as Reply & Fields
     isTokenExpired ||= status === 401
     const message = /"message":\s*"([^"]*)/.exec(body)?.[1] ?? `status ${status}`
     if (message.includes('permission denied')) throw missingGrant(message, 'readwrite on the prefix firedrill/')
@@ -96,24 +108,19 @@ export function connectEtcd({ user, password, tls }: DatabaseUrl, { host, port }
   }
 
   return {
+    post,
+    metrics: async (attempt) =>
+      (await attempt.http(pool, { ...common, method: 'GET', path: '/metrics', body: null })).body,
     async open() {
       if (user === '') return
       const { token = '' } = await post(new Attempt(connectTimeoutMs), 'auth/authenticate', { name: user, password })
       headers['authorization'] = token
     },
-    async status(attempt) {
-      const { header, leader } = await post(attempt, 'maintenance/status', {})
-      const role = leader === header.member_id ? 'primary' : 'standby'
-      return { role, problem: leader === undefined ? 'no leader' : null, acceptsWrites: leader !== undefined }
-    },
+    status: (attempt) => post(attempt, 'maintenance/status', {}).then(statusOf),
     async add(key, value, attempt) {
       await post(attempt, 'kv/put', { key: encodeKey(key), value: btoa(String(value)) })
       // Any member forwards writes to the leader, so naming the member would suggest several primaries.
       return { outcome: 'ok' }
-    },
-    async teardown(attempt, prefix) {
-      // `~` follows the first character of every key.
-      await post(attempt, 'kv/deleterange', { key: encodeKey(prefix), range_end: encodeKey(`${prefix}~`) })
     },
     ping: (attempt) => find(['probe'], attempt).then(() => ({ outcome: 'ok' })),
     find,

@@ -52,7 +52,7 @@ const signalReadOnly = `SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1290,
 
 /** MySQL cannot make another session read-only, so triggers refuse the writes of all sessions with a lower ID. */
 async function mysqlSession(url: DatabaseUrl, address: DatabaseHost): Promise<Session> {
-  const { connectMysql, Refusal } = await import('./mysql.ts')
+  const { connectMysql, ReadOnlyServer } = await import('./mysql.ts')
   const link = connectMysql(url, address)
   /** Needs an administrator. A transaction that has used a table blocks changes to its triggers. */
   const alter = (attempt: Attempt, text: string) =>
@@ -71,7 +71,7 @@ async function mysqlSession(url: DatabaseUrl, address: DatabaseHost): Promise<Se
       const result = await link
         .query('REPLACE firedrill_failover.canary VALUES (0)', attempt)
         .catch((error: unknown) => error)
-      return !(result instanceof Refusal && result.kind === 'read-only') && (await link.status(attempt)).acceptsWrites
+      return !(result instanceof ReadOnlyServer) && (await link.status(attempt)).acceptsWrites
     },
     check: (attempt) => alter(attempt, 'DO 0'),
     disconnect,

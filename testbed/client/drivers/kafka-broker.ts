@@ -10,7 +10,7 @@ import { messageOf } from '#runtime/errors.ts'
 import { silentLogger, stopIdlePolling } from '#runtime/kafkajs.ts'
 import { type Attempt, connectTimeoutMs } from './attempt.ts'
 import { DriverError } from './driver.ts'
-import { missingGrant, rejectedLogin } from './ownership.ts'
+import { missingGrant, rejectedLogin } from './access-errors.ts'
 import { tlsOptions } from './tls.ts'
 
 export const withoutAborted: (batch: Batch) => Batch['messages'] = filterAbortedMessages
@@ -18,13 +18,19 @@ export const withoutAborted: (batch: Batch) => Batch['messages'] = filterAborted
 interface Batch {
   messages: { offset: string; key: Buffer | null; value: Buffer | null; headers: object; isControlRecord: boolean }[]
 }
+interface Topic {
+  topic: string
+  partitionMetadata: { partitionId: number; replicas: number[]; isr: number[] }[]
+}
 type OfPartition<Reply> = [{ partitions: [Reply] }]
 interface Replies {
   metadata: {
     brokers: (DatabaseHost & { nodeId: number })[]
+    clusterId: string
     controllerId: number
-    topicMetadata: [{ partitionMetadata: { partitionId: number; replicas: number[]; isr: number[] }[] }]
+    topicMetadata: [Topic, ...Topic[]]
   }
+  listGroups: { groups: { groupId: string }[] }
   listOffsets: { responses: OfPartition<{ offset: string }> }
   fetch: { responses: OfPartition<Batch> }
   produce: { topics: OfPartition<{ baseOffset: string }> }

@@ -1,5 +1,5 @@
 // Connections for `kafka:` URLs. Each write is a record in partition 0 of the URL's topic, whose leader is the primary.
-import type { DatabaseHost, DatabaseUrl } from '#protocol/database-url.ts'
+import { type DatabaseHost, type DatabaseUrl, formatHost } from '#protocol/database-url.ts'
 import type { Attempt } from './attempt.ts'
 import type { DatabaseConnection } from './database.ts'
 import { DriverError, type Row } from './driver.ts'
@@ -9,6 +9,7 @@ const unknownTopic = 'UNKNOWN_TOPIC_OR_PARTITION'
 /** Special values of ListOffsets. A debugging client also sees records that are not replicated yet. */
 const [latest, earliest, consumer, debuggingClient] = [-1, -2, -1, -2]
 
+type Broker = ReturnType<typeof connectBroker>
 /** Rows by offset, and the next offset. */
 type Log = { readonly rows: Map<number, Row>; last?: number; next: number }
 /** By broker and topic. Final reads come in small batches, and each would otherwise fetch the whole log. */
@@ -19,7 +20,7 @@ function refuse(message: string): never {
 }
 
 /** Reads partition 0 like a consumer with `isolation.level=read_committed`. */
-function createReader({ call }: ReturnType<typeof connectBroker>, topic: string, cacheKey: string) {
+function createReader({ call }: Broker, topic: string, cacheKey: string) {
   const partition = (fields: object) => ({
     isolationLevel: 1,
     topics: [{ topic, partitions: [{ partition: 0, ...fields }] }],
@@ -64,20 +65,22 @@ function createReader({ call }: ReturnType<typeof connectBroker>, topic: string,
   return { offset, recordAt, readLog }
 }
 
-export type Partition = DatabaseConnection & ReturnType<typeof createReader>
+export type Partition = DatabaseConnection & ReturnType<typeof createReader> & Pick<Broker, 'call'>
+
+export function replicationFactorOf({ parameters, hosts }: DatabaseUrl, brokers: number): number {
+  return Number(parameters['replication.factor'] ?? Math.min(3, Math.max(hosts.length, brokers)))
+}
 
 /** A broker in ZooKeeper mode does not forward these requests. */
-async function callController(
+export async function callController(
   url: DatabaseUrl,
-  { call }: ReturnType<typeof connectBroker>,
+  { call }: Pick<Broker, 'call'>,
   attempt: Attempt,
   name: 'createTopics' | 'deleteTopics',
 ): Promise<void> {
   const { path: topic, hosts, parameters } = url
   const { brokers, controllerId } = await call(attempt, 'metadata', [topic])
-  const replicationFactor = Number(
-    parameters['replication.factor'] ?? Math.min(3, Math.max(hosts.length, brokers.length)),
-  )
+  const replicationFactor = replicationFactorOf(url, brokers.length)
   const configEntries = [
     { name: 'retention.ms', value: '-1' },
     { name: 'cleanup.policy', value: 'delete' },
@@ -94,56 +97,44 @@ async function callController(
   }
 }
 
-export const topicOfRun = (run: string): string => `firedrill-${run}`
-
 export function connectKafka(stated: DatabaseUrl, address: DatabaseHost): Partition {
   const topic = stated.path || 'firedrill'
   const url = { ...stated, path: topic }
   const broker = connectBroker(url, address)
-  const node = `${address.host}:${address.port}`
+  const node = formatHost(address)
   const reader = createReader(broker, topic, `${node}/${topic}`)
   /** `partitions` is empty if the topic does not exist. */
   async function describe(attempt: Attempt) {
-    const [{ brokers, topicMetadata }, start] = await Promise.all([
+    const [{ brokers, clusterId, topicMetadata }, start] = await Promise.all([
       broker.call(attempt, 'metadata', [topic]),
       reader.offset(attempt, earliest).catch(ignoring('NOT_LEADER_FOR_PARTITION', unknownTopic)),
     ])
-    return { brokers, partitions: topicMetadata[0].partitionMetadata, isLeader: start !== null }
+    return { brokers, clusterId, partitions: topicMetadata[0].partitionMetadata, isLeader: start !== null }
   }
-  const isTemporary = (prefix: string): boolean => topic === topicOfRun(prefix.slice(0, -1))
   return {
     ...broker,
     ...reader,
     async status(attempt) {
-      const { brokers, partitions, isLeader } = await describe(attempt)
+      const { brokers, clusterId, partitions, isLeader } = await describe(attempt)
+      const cluster = { name: `Kafka cluster ${clusterId}` }
       const first = partitions.find(({ partitionId }) => partitionId === 0)
       // Any broker can create the topic.
-      if (first === undefined) return { role: 'standby', problem: `there is no topic ${topic}`, acceptsWrites: true }
+      if (first === undefined)
+        return { role: 'standby', problem: `there is no topic ${topic}`, acceptsWrites: true, cluster }
       const { replicas, isr } = first
       return {
         role: isLeader ? 'primary' : 'standby',
         problem: isr.length < replicas.length ? `${isr.length} of ${replicas.length} replicas are in sync` : null,
         acceptsWrites: isLeader,
+        cluster,
         brokers: brokers.filter(({ nodeId }) => replicas.includes(nodeId)),
       }
     },
-    async setup(attempt, prefix) {
+    async setup(attempt) {
       const partitions = (await describe(attempt)).partitions.length
-      const mayCreate = prefix === undefined || isTemporary(prefix)
-      if (partitions === 0 && mayCreate) return callController(url, broker, attempt, 'createTopics')
-      const isReceipts = topic === url.parameters['processed']
-      if (partitions === 0 || (isReceipts && partitions > 1))
-        refuse(`the topic ${topic} must exist and have one partition; create it, or remove it from the URL`)
-      if (prefix === undefined || isReceipts) return
-      const last = await reader.recordAt(attempt, Math.max(0, (await reader.offset(attempt)) - 1))
-      if (!topic.startsWith('firedrill') || partitions > 1 || (last && !('firedrill' in last.headers)))
-        refuse(
-          `the topic ${topic} does not belong to firedrill, and was not changed; use an empty topic with one partition whose name starts with "firedrill"`,
-        )
-    },
-    async teardown(attempt, prefix) {
-      if (isTemporary(prefix) && (await describe(attempt)).partitions.length > 0)
-        await callController(url, broker, attempt, 'deleteTopics')
+      if (partitions === 0) await callController(url, broker, attempt, 'createTopics')
+      if (topic === url.parameters['processed'] && partitions > 1)
+        refuse(`the topic ${topic} must have one partition; use another one, or remove it from the URL`)
     },
     ping: (attempt) => reader.offset(attempt, earliest).then(() => ({ outcome: 'ok', node })),
     async add(key, value, attempt) {

@@ -1,18 +1,25 @@
 // The driver for `kafka:` URLs. Like a real client, one that is cut off together with the old leader keeps writing to it.
-import type { DatabaseHost, DatabaseUrl } from '#protocol/database-url.ts'
+import { type DatabaseHost, type DatabaseUrl, formatHost } from '#protocol/database-url.ts'
 import { retryUntilSuccess } from '#runtime/wait.ts'
 import { Attempt, invokeWith } from './attempt.ts'
-import { createDatabaseDriver, createServer, type DatabaseOptions, type Discovery, type Server } from './database.ts'
+import {
+  createServer,
+  type Database,
+  type DatabaseDriver,
+  type DatabaseOptions,
+  type Discovery,
+  type Server,
+} from './database.ts'
 import { type ConfiguredDriver, DriverError, readResult } from './driver.ts'
-import { connectKafka, type Partition, topicOfRun } from './kafka-partition.ts'
+import type { Partition } from './kafka-partition.ts'
 
 /** Uses the URL's hosts until they name the partition's replicas. A bootstrap host may be a load balancer. */
-function discoverReplicas(url: DatabaseUrl, poolSize: number): Discovery {
+export function discoverReplicas(url: DatabaseUrl, database: Database): Discovery {
   const known = new Map<string, Server>()
   const replicas = new Set<Server>()
   function serverAt(address: DatabaseHost): Server {
-    const name = `${address.host}:${address.port}`
-    if (!known.has(name)) known.set(name, createServer({ connect: connectKafka.bind(null, url), poolSize }, address))
+    const name = formatHost(address)
+    if (!known.has(name)) known.set(name, createServer(database, address))
     return known.get(name)!
   }
   const bootstrap = url.hosts.map(serverAt)
@@ -21,22 +28,29 @@ function discoverReplicas(url: DatabaseUrl, poolSize: number): Discovery {
       for (const address of status?.brokers ?? []) replicas.add(serverAt(address))
     return replicas.size === 0 ? bootstrap : [...replicas]
   }
-  return {
-    servers,
-    monitors: bootstrap,
-    checkReady() {
-      const roles = servers().flatMap(({ status }) => (status?.acceptsWrites ? status.role : []))
-      if (roles.join() !== 'primary') throw new Error('the brokers have not agreed on a leader yet')
-    },
-  }
+  return { servers, monitors: bootstrap }
 }
 
-export function createKafkaDriver(url: DatabaseUrl, poolSize: number, options: DatabaseOptions): ConfiguredDriver {
+/** A new topic takes a moment to reach every broker. */
+function setUpTopic(topic: DatabaseDriver, timeoutMs: number): Promise<void> {
+  async function setUp(): Promise<void> {
+    await topic.setup(timeoutMs)
+    const roles = topic.discovery.servers().flatMap(({ status }) => (status?.acceptsWrites ? status.role : []))
+    if (!topic.isAvailabilityOnly && roles.join() !== 'primary')
+      throw new Error('the brokers have not agreed on a leader yet')
+  }
+  const retry = { intervalMs: 100, isTransient: (error: unknown) => !(error instanceof DriverError) }
+  return retryUntilSuccess(setUp, timeoutMs / 2, retry)
+}
+
+/** @param processed the topic of the consumers' receipts, or else `published` */
+export function createKafkaDriver(
+  published: DatabaseDriver,
+  processed: DatabaseDriver,
+  options: DatabaseOptions,
+): ConfiguredDriver {
   const { run, isReadOnly } = options
   const prefix = run === undefined ? '' : `${run}:`
-  const open = (path: string) => createDatabaseDriver(discoverReplicas({ ...url, path }, poolSize), options)
-  const published = open(url.path || (run === undefined ? '' : topicOfRun(run)))
-  const processed = url.parameters['processed'] ? open(url.parameters['processed']) : published
   const topics = new Set([published, processed])
   const read = invokeWith({
     contains: ({ key, id }, attempt) =>
@@ -57,19 +71,11 @@ export function createKafkaDriver(url: DatabaseUrl, poolSize: number, options: D
     invoke: (invocation, timeoutMs) =>
       invocation.kind === 'read' ? read(invocation, timeoutMs) : published.invoke(invocation, timeoutMs),
     async setup(timeoutMs) {
-      if (isReadOnly && url.path === '')
-        throw new DriverError('read-only mode needs an existing topic; write kafka://HOSTS/TOPIC', {
-          cause: 'contract',
-        })
-      // A new topic takes a moment to reach every broker.
-      const retry = { intervalMs: 100, isTransient: (error: unknown) => !(error instanceof DriverError) }
-      await Promise.all(
-        [...topics].map((topic) => retryUntilSuccess(() => topic.setup!(timeoutMs), timeoutMs / 2, retry)),
-      )
+      await Promise.all([...topics].map((topic) => setUpTopic(topic, timeoutMs)))
     },
     async deliveries(timeoutMs) {
       const attempt = new Attempt(timeoutMs)
-      const readOwn = async (topic: typeof published) => {
+      const readOwn = async (topic: DatabaseDriver) => {
         const { rows, next } = await topic.onPrimary(attempt, (link) => (link as Partition).readLog(attempt))
         const own = [...rows].filter(([, [key]]) => key.startsWith(prefix))
         return {

@@ -1,21 +1,22 @@
 // Connections for `mongodb:` URLs. A key is a document of the collection firedrill_set, and its items are fields.
 import dns from 'node:dns/promises'
 import { type Document, MongoClient, type MongoClientOptions, MongoServerError, MongoWriteConcernError } from 'mongodb'
-import type { DatabaseHost, DatabaseUrl } from '#protocol/database-url.ts'
+import { type DatabaseHost, type DatabaseUrl, formatHost } from '#protocol/database-url.ts'
 import { requiresTls } from '#protocol/tls-settings.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
 import { type Attempt, connectTimeoutMs } from './attempt.ts'
-import type { Database, DatabaseConnection } from './database.ts'
+import type { DatabaseConnection } from './database.ts'
 import { DriverError } from './driver.ts'
+import type { ServerStatus } from './endpoint.ts'
 import type { Items } from './items.ts'
-import { missingGrant, ownershipMarks, rejectedLogin, requireOwnership } from './ownership.ts'
+import { missingGrant, rejectedLogin } from './access-errors.ts'
 import { tlsOptions } from './tls.ts'
 
-type Run = (attempt: Attempt, command: Document) => Promise<Document>
+/** @param database by default, that of the URL */
+type Run = (attempt: Attempt, command: Document, database?: string) => Promise<Document>
+export type MongodbConnection = DatabaseConnection & { readonly run: Run }
 
-const collection = 'firedrill_set'
-/** This document has the ownership `mark`, and the prefixes of the `runs` that use the collection. */
-const owner = { _id: 'owner' }
+export const collection = 'firedrill_set'
 const forwardedParameter = /^(w|journal|wtimeoutMS|readConcernLevel|authSource|authMechanism|appName)$/i
 /** The privilege action of each command that writes. */
 const writeActions: Readonly<Record<string, string>> = {
@@ -52,37 +53,7 @@ export async function resolveSeedList(url: DatabaseUrl): Promise<DatabaseUrl> {
   return { ...url, parameters, hosts: records.map(({ name, port }) => ({ host: name, port })) }
 }
 
-async function claim(run: Run, attempt: Attempt, prefix: string): Promise<void> {
-  const listing = { listCollections: 1, filter: { name: collection }, nameOnly: true, authorizedCollections: true }
-  const isNew = (await run(attempt, listing))['cursor'].firstBatch.length === 0
-  // Tests the grant for the teardown.
-  await run(attempt, { delete: collection, deletes: [{ q: { _id: prefix }, limit: 1 }] })
-  const { value } = await run(attempt, {
-    findAndModify: collection,
-    query: { ...owner, mark: { $in: Object.values(ownershipMarks) }, isDropping: { $ne: true } },
-    update: { $addToSet: { runs: prefix }, $setOnInsert: { mark: ownershipMarks.temporary } },
-    upsert: isNew,
-    new: true,
-  })
-  requireOwnership(`collection ${collection}`, value?.mark)
-}
-
-async function release(run: Run, attempt: Attempt, prefix: string): Promise<void> {
-  const updateOwner = (query: Document, update: Document) =>
-    run(attempt, { findAndModify: collection, query: { ...owner, ...query }, update })
-  await run(attempt, { delete: collection, deletes: [{ q: { _id: { $regex: `^${prefix}` } }, limit: 0 }] })
-  await updateOwner({ runs: prefix }, { $pull: { runs: prefix } })
-  if ((await run(attempt, { find: collection, limit: 2 }))['cursor'].firstBatch.length > 1) return
-  // The flag keeps another run from claiming the collection just before it is dropped.
-  const { value } = await updateOwner({ mark: ownershipMarks.temporary, runs: [] }, { $set: { isDropping: true } })
-  if (value === null) return
-  await run(attempt, { drop: collection }).catch(async (error: unknown) => {
-    if (error instanceof DriverError) await updateOwner({}, { $unset: { isDropping: 1 } })
-    throw error
-  })
-}
-
-function createClient(url: DatabaseUrl, { host, port }: DatabaseHost, maxPoolSize: number): MongoClient {
+function createClient(url: DatabaseUrl, address: DatabaseHost, maxPoolSize: number): MongoClient {
   const forwarded = new URLSearchParams(
     Object.entries(url.parameters).filter(([name]) => forwardedParameter.test(name)),
   )
@@ -96,11 +67,40 @@ function createClient(url: DatabaseUrl, { host, port }: DatabaseHost, maxPoolSiz
     connectTimeoutMS: connectTimeoutMs,
   }
   if (url.user !== '') options.auth = { username: url.user, password: url.password }
-  if (requiresTls(url.tls)) Object.assign(options, { tls: true }, tlsOptions(url.tls, host))
-  return new MongoClient(`mongodb://${host}:${port}/${encodeURIComponent(url.path)}?${forwarded.toString()}`, options)
+  if (requiresTls(url.tls)) Object.assign(options, { tls: true }, tlsOptions(url.tls, address.host))
+  return new MongoClient(
+    `mongodb://${formatHost(address)}/${encodeURIComponent(url.path)}?${forwarded.toString()}`,
+    options,
+  )
 }
 
-function connectMongodb(url: DatabaseUrl, client: MongoClient): DatabaseConnection {
+/** @param hello the reply to that command */
+export function statusOf({ isWritablePrimary, secondary, primary }: Document): ServerStatus {
+  const problem = isWritablePrimary || (secondary && primary) ? null : 'not replicating from a primary'
+  return { role: isWritablePrimary ? 'primary' : 'standby', problem, acceptsWrites: isWritablePrimary }
+}
+
+/** @throws DriverError if the load could not follow a failover */
+export function requireAllMembers(url: DatabaseUrl, { hosts = [] }: Document): void {
+  if (hosts.length > url.hosts.length && url.parameters['directConnection'] !== 'true')
+    throw new DriverError(
+      `the URL lacks members that can become primary; list ${hosts.join()}, or add directConnection=true for an address that follows the primary`,
+      { cause: 'contract' },
+    )
+}
+
+/** @throws EnvironmentError if the library rejects the URL's parameters */
+export function checkParameters(url: DatabaseUrl): void {
+  try {
+    if (createClient(url, url.hosts[0]!, 1).db().writeConcern?.w === 0) throw new Error('w=0 acknowledges no write')
+  } catch (error) {
+    throw new EnvironmentError(`cannot use the MongoDB URL (${(error as Error).message}); correct its parameters`)
+  }
+}
+
+/** @param maxPoolSize for the library's own pool, so one such connection to each server is enough */
+export function connectMongodb(url: DatabaseUrl, address: DatabaseHost, maxPoolSize: number): MongodbConnection {
+  const client = createClient(url, address, maxPoolSize)
   const { w, j, wtimeout } = client.writeConcern ?? {}
   const writeConcern = client.writeConcern && { w, j, wtimeout }
   const readConcern = client.readConcern ?? (w === 'majority' ? { level: 'majority' } : undefined)
@@ -115,11 +115,11 @@ function connectMongodb(url: DatabaseUrl, client: MongoClient): DatabaseConnecti
   client.on('connectionPoolCleared', () => setImmediate(close))
   client.on('serverHeartbeatSucceeded', ({ reply }) => (node = reply['me'] ?? null))
 
-  const run: Run = async (attempt, command) => {
+  const run: Run = async (attempt, command, database) => {
     const [name = ''] = Object.keys(command)
     const complete = name in writeActions ? { ...command, writeConcern } : command
     try {
-      const reply = await attempt.send(() => client.db().command(complete, { ignoreUndefined: true }))
+      const reply = await attempt.send(() => client.db(database).command(complete, { ignoreUndefined: true }))
       if ('writeErrors' in reply) throw new MongoServerError(reply['writeErrors'][0])
       return reply
     } catch (error) {
@@ -154,6 +154,7 @@ function connectMongodb(url: DatabaseUrl, client: MongoClient): DatabaseConnecti
   }
 
   return {
+    run,
     open: () =>
       new Promise((resolve, reject) => {
         client.once('serverHeartbeatFailed', ({ failure }) => reject(failure))
@@ -162,21 +163,8 @@ function connectMongodb(url: DatabaseUrl, client: MongoClient): DatabaseConnecti
           (error: unknown) => reject(classify(error)),
         )
       }),
-    async status(attempt) {
-      const { isWritablePrimary, secondary, primary } = await run(attempt, { hello: 1 })
-      const problem = isWritablePrimary || (secondary && primary) ? null : 'not replicating from a primary'
-      return { role: isWritablePrimary ? 'primary' : 'standby', problem, acceptsWrites: isWritablePrimary }
-    },
-    async setup(attempt, prefix) {
-      const { hosts = [] } = await run(attempt, { hello: 1 })
-      if (hosts.length > url.hosts.length && url.parameters['directConnection'] !== 'true')
-        throw new DriverError(
-          `the URL lacks members that can become primary; list ${hosts.join()}, or add directConnection=true for an address that follows the primary`,
-          { cause: 'contract' },
-        )
-      if (prefix !== undefined) await claim(run, attempt, prefix)
-    },
-    teardown: (attempt, prefix) => release(run, attempt, prefix),
+    status: (attempt) => run(attempt, { hello: 1 }).then(statusOf),
+    setup: async (attempt) => requireAllMembers(url, await run(attempt, { hello: 1 })),
     ping: (attempt) => run(attempt, { ping: 1 }).then(() => ({ outcome: 'ok', node })),
     async add(key, value, attempt) {
       await run(attempt, { insert: collection, documents: [{ _id: key, value }] })
@@ -194,14 +182,4 @@ function connectMongodb(url: DatabaseUrl, client: MongoClient): DatabaseConnecti
     isClosed: () => isClosed,
     close,
   }
-}
-
-/** The library has its own pool. @throws EnvironmentError if it rejects the URL's parameters */
-export function createMongodb(url: DatabaseUrl, maxPoolSize: number): Database {
-  try {
-    if (createClient(url, url.hosts[0]!, 1).db().writeConcern?.w === 0) throw new Error('w=0 acknowledges no write')
-  } catch (error) {
-    throw new EnvironmentError(`cannot use the MongoDB URL (${(error as Error).message}); correct its parameters`)
-  }
-  return { connect: (address) => connectMongodb(url, createClient(url, address, maxPoolSize)), poolSize: 1 }
 }

@@ -5,18 +5,32 @@ import { createConnection } from 'mysql2'
 import mysql from 'mysql2/promise'
 import type { DatabaseHost, DatabaseUrl } from '#protocol/database-url.ts'
 import { requiresTls } from '#protocol/tls-settings.ts'
+import { mysqlColumns, tableNames } from '#protocol/tables.ts'
 import { ConditionVariable } from '#runtime/condition-variable.ts'
 import { Attempt, connectTimeoutMs } from './attempt.ts'
 import type { DatabaseConnection } from './database.ts'
-import { DriverError, type Result, type Row } from './driver.ts'
+import { DriverError, MissingTable, type Result, type Row } from './driver.ts'
 import type { Item, Items } from './items.ts'
-import { missingGrant, ownershipMarks, rejectedLogin, requireOwnership } from './ownership.ts'
+import { missingGrant, rejectedLogin } from './access-errors.ts'
 
-/** `rows` and `columns` are the result of a query, and `change` is that of a write. */
-type Reply = Readonly<{ node: string; rows: unknown[][]; columns: readonly string[]; change: mysql.ResultSetHeader }>
+interface Reply {
+  readonly node: string
+  /** The result of the last statement, if it is a query. */
+  readonly rows: unknown[][]
+  readonly columns: readonly string[]
+  /** The result of the last statement, if it is a write. */
+  readonly change: mysql.ResultSetHeader
+  /** The rows of each statement, by column name. */
+  records(): readonly Record<string, unknown>[][]
+}
 type Batch = [results: [[[node: string]], ...unknown[]], fields: (mysql.FieldPacket[] | undefined)[]]
 type Execute = (attempt: Attempt, statement: string) => Promise<Reply>
 type Statements = Readonly<Record<'run' | 'write', Execute>>
+
+export interface MysqlConnection extends DatabaseConnection, Statements {
+  /** The result of `startSession`, once the connection is open. */
+  readonly variables: ReadonlyMap<string, string>
+}
 
 const clientOptions = {
   multipleStatements: true,
@@ -27,37 +41,29 @@ const clientOptions = {
 }
 /** Also detects Galera and Group Replication, whose members have no replica status. */
 const startSession = `SET autocommit = 1; SHOW VARIABLES
-  WHERE Variable_name IN ('wsrep_on', 'group_replication_group_name') AND Value NOT IN ('', 'OFF')`
-const tables = {
-  firedrill_set: '`key` varbinary(255) PRIMARY KEY, value integer',
-  firedrill_items: '`key` varbinary(255), id bigint DEFAULT 0, value bigint, previous bigint, PRIMARY KEY (`key`, id)',
-}
+  WHERE Variable_name IN ('version', 'server_uuid', 'server_uid', 'wsrep_on', 'group_replication_group_name') AND Value NOT IN ('', 'OFF')`
 /** Aurora's readers set only innodb_read_only. Since MariaDB 12, read_only is an enumeration. */
-const isReadOnly = `(CONCAT(@@read_only) NOT IN ('0', 'OFF') OR @@innodb_read_only)`
-const selectNode = `SELECT CONCAT(@@hostname, ':', @@port)`
+export const isReadOnly = `(CONCAT(@@read_only) NOT IN ('0', 'OFF') OR @@innodb_read_only)`
 /** read_only does not apply to an administrator. On a read-only server, this subquery fails and aborts its batch. */
-const writeGuard = `${selectNode}, (SELECT 1 UNION SELECT 2 FROM DUAL WHERE ${isReadOnly})`
+const writeGuard = `(SELECT 1 UNION SELECT 2 FROM DUAL WHERE ${isReadOnly})`
 const readOnlyCodes = /^ER_(OPTION_PREVENTS_STATEMENT|CANT_EXECUTE_IN_READ_ONLY_TRANSACTION|READ_ONLY_MODE)$/
 
-/** An error that proves that a statement had no effect. */
-export class Refusal extends DriverError {
-  readonly kind: 'read-only' | 'no-table'
-
-  constructor(kind: Refusal['kind'], message: string) {
+/** A statement had no effect, because the server is read-only. */
+export class ReadOnlyServer extends DriverError {
+  constructor(message: string) {
     super(message, { outcome: 'failed' })
-    this.kind = kind
   }
 }
 
 /** A deadlock stays unknown, because Galera also reports it for a commit that a partition interrupted. */
 function rethrow(error: mysql.QueryError): never {
   const { code, message } = error
-  if (readOnlyCodes.test(code)) throw new Refusal('read-only', message)
+  if (readOnlyCodes.test(code)) throw new ReadOnlyServer(message)
   switch (code) {
     case 'ER_SUBQUERY_NO_1_ROW':
-      throw new Refusal('read-only', 'the server is read-only')
+      throw new ReadOnlyServer('the server is read-only')
     case 'ER_NO_SUCH_TABLE':
-      throw new Refusal('no-table', message)
+      throw new MissingTable(message)
     case 'ER_ACCESS_DENIED_ERROR':
     case 'ER_ACCESS_DENIED_NO_PASSWORD_ERROR':
       throw rejectedLogin(`${message}, or the account requires a client certificate`)
@@ -66,7 +72,7 @@ function rethrow(error: mysql.QueryError): never {
         cause: 'credentials',
       })
     case 'ER_DBACCESS_DENIED_ERROR':
-      throw missingGrant(message, 'SELECT, INSERT, UPDATE, DELETE, CREATE and DROP on that database')
+      throw missingGrant(message, 'SELECT, INSERT, UPDATE, DELETE and CREATE on that database')
     case 'ER_TABLEACCESS_DENIED_ERROR':
       throw missingGrant(message, `${message.split(' command', 1)[0]} on that table`)
     case 'ER_NO_DB_ERROR':
@@ -80,10 +86,11 @@ function rethrow(error: mysql.QueryError): never {
   }
 }
 
+const rowsOf = (result: unknown): unknown[][] => (Array.isArray(result) ? result : [])
 const acknowledge = ({ node }: Reply): Result => ({ outcome: 'ok', node })
 
-function ignoreMissingTable(error: unknown): undefined {
-  if (!(error instanceof Refusal && error.kind === 'no-table')) throw error
+export function ignoreMissingTable(error: unknown): undefined {
+  if (!(error instanceof MissingTable)) throw error
 }
 
 function itemsOf({ run, write }: Statements, key: string): Items {
@@ -110,56 +117,6 @@ function itemsOf({ run, write }: Statements, key: string): Items {
   }
 }
 
-function manageTables({ run, write }: Statements, close: () => void): Pick<DatabaseConnection, 'setup' | 'teardown'> {
-  /** Excludes other runs, and passes the comment of each table that exists. */
-  async function withMarks(attempt: Attempt, work: (marks: ReadonlyMap<string, unknown>) => Promise<void>) {
-    try {
-      // Some versions of Galera refuse named locks.
-      await run(attempt, `DO GET_LOCK('firedrill', 3600)`).catch(() => {})
-      const marks = new Map<string, unknown>()
-      for (const table of Object.keys(tables)) {
-        // information_schema alone would hide a table that the account may not read.
-        const query = `SELECT 1 FROM ${table} LIMIT 0;
-          SELECT table_comment FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name = '${table}'`
-        const reply = await run(attempt, query).catch(ignoreMissingTable)
-        if (reply !== undefined) marks.set(table, reply.rows[0]?.[0])
-      }
-      await work(marks)
-    } finally {
-      await run(attempt, `DO RELEASE_LOCK('firedrill')`).catch(close)
-    }
-  }
-  const creations = Object.entries(tables).map(
-    ([table, columns]) =>
-      [table, `CREATE TABLE IF NOT EXISTS ${table} (${columns}) COMMENT '${ownershipMarks.temporary}'`] as const,
-  )
-  return {
-    async setup(attempt, prefix) {
-      if (prefix === undefined) return void (await write(attempt, creations.map(([, create]) => create).join('; ')))
-      return withMarks(attempt, async (marks) => {
-        for (const [table, mark] of marks) requireOwnership(`table ${table}`, mark)
-        for (const [table, create] of creations) {
-          // REPLACE and DROP VIEW test the grants for the teardown, before there is anything to remove.
-          const claim = `REPLACE INTO ${table} (\`key\`) VALUES ('${prefix}')`
-          await write(attempt, claim).catch(ignoreMissingTable)
-          if (!marks.has(table)) await write(attempt, `DROP VIEW IF EXISTS ${table}; ${create}; ${claim}`)
-        }
-      })
-    },
-    teardown: (attempt, prefix) =>
-      withMarks(attempt, async (marks) => {
-        for (const [table, mark] of marks) {
-          if (mark !== ownershipMarks.temporary && mark !== ownershipMarks.permanent) continue
-          const { rows } = await write(
-            attempt,
-            `DELETE FROM ${table} WHERE \`key\` LIKE '${prefix}%'; SELECT 1 FROM ${table} LIMIT 1`,
-          )
-          if (mark === ownershipMarks.temporary && rows.length === 0) await write(attempt, `DROP TABLE ${table}`)
-        }
-      }),
-  }
-}
-
 /** Inspects the greeting instead of trying TLS, because a server counts each aborted handshake against the host. */
 async function offersTls(socket: Socket): Promise<boolean> {
   await once(socket, 'readable')
@@ -171,7 +128,12 @@ async function offersTls(socket: Socket): Promise<boolean> {
   return flags === undefined || (flags & 0x08) !== 0
 }
 
-export function connectMysql(url: DatabaseUrl, address: DatabaseHost): DatabaseConnection {
+/** @param nodeName an expression that names the server */
+export function connectMysql(
+  url: DatabaseUrl,
+  address: DatabaseHost,
+  nodeName = `CONCAT(@@hostname, ':', @@port)`,
+): MysqlConnection {
   const { mode = 'prefer', ...files } = url.tls
   const ssl = { ...files, rejectUnauthorized: mode.startsWith('verify'), verifyIdentity: mode === 'verify-full' }
   const login = { ...address, user: url.user || 'root', password: url.password, database: url.path }
@@ -180,7 +142,7 @@ export function connectMysql(url: DatabaseUrl, address: DatabaseHost): DatabaseC
   const idle = new ConditionVariable()
   let client: mysql.Connection
   let isBusy = false
-  let isGalera = false
+  const variables = new Map<string, string>()
   let showsReplication = true
 
   function release(): void {
@@ -200,13 +162,16 @@ export function connectMysql(url: DatabaseUrl, address: DatabaseHost): DatabaseC
     const [[[node]]] = results
     const last = results.at(-1)
     const columns = fields.at(-1)?.map(({ name }) => name) ?? []
-    return { node, columns, rows: Array.isArray(last) ? last : [], change: last as mysql.ResultSetHeader }
+    const recordsOf = (index: number): Record<string, unknown>[] =>
+      rowsOf(results[index]).map((row) => Object.fromEntries(fields[index]!.map(({ name }, at) => [name, row[at]])))
+    const records = () => [...results.keys()].slice(1).map(recordsOf)
+    return { node, columns, records, rows: rowsOf(last), change: last as mysql.ResultSetHeader }
   }
-  const run = execute.bind(null, selectNode)
+  const run = execute.bind(null, `SELECT ${nodeName}`)
   const write: Execute = (attempt, statements) =>
-    execute(writeGuard, attempt, statements).catch((error: unknown) => {
+    execute(`SELECT ${nodeName}, ${writeGuard}`, attempt, statements).catch((error: unknown) => {
       // A proxy or a DNS name leads only new connections to the new primary.
-      if (error instanceof Refusal && error.kind === 'read-only') close()
+      if (error instanceof ReadOnlyServer) close()
       throw error
     })
   async function query(text: string, attempt: Attempt): Promise<Row[]> {
@@ -227,6 +192,9 @@ export function connectMysql(url: DatabaseUrl, address: DatabaseHost): DatabaseC
   }
 
   return {
+    run,
+    write,
+    variables,
     async open() {
       // mysql2 does not pass an IP address on to Node, which would then verify the certificate for "localhost".
       const stream = Object.assign(socket.connect(address), { _host: address.host })
@@ -237,19 +205,22 @@ export function connectMysql(url: DatabaseUrl, address: DatabaseHost): DatabaseC
       const connection = createConnection(options).on('error', close)
       await once(connection, 'connect').catch(rethrow)
       client = connection.promise()
-      const clusters = await query(startSession, new Attempt(connectTimeoutMs))
-      isGalera = clusters.some(([name]) => name === 'wsrep_on')
-      showsReplication = clusters.length === 0
+      const { rows } = await run(new Attempt(connectTimeoutMs), startSession)
+      for (const [name, value] of rows) variables.set(String(name), String(value))
+      showsReplication = !variables.has('wsrep_on') && !variables.has('group_replication_group_name')
     },
     async status(attempt) {
-      if (isGalera && (await run(attempt, `SHOW STATUS LIKE 'wsrep_ready'`)).rows[0]?.[1] !== 'ON')
+      if (variables.has('wsrep_on') && (await run(attempt, `SHOW STATUS LIKE 'wsrep_ready'`)).rows[0]?.[1] !== 'ON')
         return { role: 'standby', problem: "not in Galera's primary component", acceptsWrites: false }
       const { rows } = await run(attempt, `SELECT ${isReadOnly}`)
       if (rows[0]?.[0] === 0) return { role: 'primary', problem: null, acceptsWrites: true }
       const problem = (await isReplicating(attempt)) ? null : 'not replicating from the primary'
       return { role: 'standby', problem, acceptsWrites: false }
     },
-    ...manageTables({ run, write }, close),
+    async setup(attempt) {
+      const creations = tableNames.map((name) => `CREATE TABLE IF NOT EXISTS ${name} (${mysqlColumns[name]})`)
+      await write(attempt, creations.join('; '))
+    },
     ping: (attempt) => run(attempt, 'DO 0').then(acknowledge),
     add: (key, value, attempt) =>
       write(attempt, `INSERT INTO firedrill_set VALUES (${mysql.escape([key, value])})`).then(acknowledge),

@@ -1,12 +1,13 @@
 // Connections for `postgres:` URLs. Keys are rows of the table firedrill_set, and items are rows of firedrill_items.
-import { Client, DatabaseError } from 'pg'
+import { Client, DatabaseError, escapeLiteral } from 'pg'
 import type { DatabaseHost, DatabaseUrl } from '#protocol/database-url.ts'
 import type { Peers } from '#protocol/driver.ts'
+import { postgresColumns, quoteIdentifier, rowPrivileges, type TableName, tableNames } from '#protocol/tables.ts'
 import type { Attempt } from './attempt.ts'
 import type { DatabaseConnection } from './database.ts'
-import { DriverError, type Result, type Row } from './driver.ts'
+import { DriverError, MissingTable, type Result, type Row } from './driver.ts'
 import type { Item, Items } from './items.ts'
-import { missingGrant, ownershipMarks, rejectedLogin, requireOwnership } from './ownership.ts'
+import { missingGrant, rejectedLogin } from './access-errors.ts'
 import { tlsOptions } from './tls.ts'
 
 /** The receiver's status is null for a user without pg_read_all_stats. */
@@ -19,66 +20,74 @@ const peersQuery = `SELECT host(inet_server_addr()), json_object_agg(host(client
 /** Servers behind a local proxy all have the same address, or none. */
 const nodeName = `coalesce(nullif(host(inet_server_addr()) || ':' || inet_server_port(), '127.0.0.1:5432'),
   to_char(pg_postmaster_start_time() AT TIME ZONE 'UTC', '"started "YYYY-MM-DD"T"HH24:MI:SS.MS"Z"'))`
-const insert = `INSERT INTO firedrill_set VALUES ($1, $2) RETURNING ${nodeName}`
-const publicationsQuery = `SELECT FROM pg_publication WHERE puballtables AND to_regclass('firedrill_set') IS NULL`
-const tables = {
-  firedrill_set: { columns: 'key text PRIMARY KEY, value integer', grants: 'SELECT, INSERT, DELETE' },
-  firedrill_items: {
-    columns: 'key text, id bigint, value bigint, previous bigint, PRIMARY KEY (key, id)',
-    grants: 'SELECT, INSERT, UPDATE, DELETE',
-  },
+
+/** The names and expressions that differ on an external system. */
+export interface PostgresLayout {
+  /** The quoted name of a table. */
+  table(name: TableName): string
+  /** A select list that names the server in one column. A write may add a column that aborts it. */
+  returning(kind: 'read' | 'write'): string
+  /** Converts the first of those columns to the operation's `node`. */
+  nodeOf(column: unknown): string | null
 }
-const markOf = (table: string): string => `obj_description(to_regclass('${table}'), 'pg_class')`
+
+function worldLayout({ parameters: { schema } }: DatabaseUrl): PostgresLayout {
+  return {
+    table: (name) => (schema === undefined ? name : `${quoteIdentifier(schema)}.${name}`),
+    returning: () => nodeName,
+    nodeOf: (column) => column as string | null,
+  }
+}
+
 /** One transaction, which excludes the setup and teardown of other clients and also works through PgBouncer. */
-const exclusively = (statements: readonly string[]): string =>
-  `DO $$ BEGIN PERFORM pg_advisory_xact_lock(hashtext('firedrill_set')); ${statements.join(' ')} END $$`
+export function exclusively(statements: readonly string[]): string {
+  const block = `BEGIN PERFORM pg_advisory_xact_lock(hashtext('firedrill_set')); ${statements.join(' ')} END`
+  return `DO ${escapeLiteral(block)}`
+}
 
 /** CREATE TABLE IF NOT EXISTS would need the CREATE privilege even if the table exists. */
-const createTables = Object.entries(tables).map(
-  ([table, { columns }]) => `IF to_regclass('${table}') IS NULL THEN
-    CREATE TABLE ${table} (${columns}); COMMENT ON TABLE ${table} IS '${ownershipMarks.temporary}'; END IF;`,
-)
-
-/** The DELETE tests the grants for the teardown. */
-const claimTable = (table: string, prefix: string): string => `DELETE FROM ${table} WHERE key = '${prefix}';
-  INSERT INTO ${table} VALUES ('${prefix}', 0);`
-
-const releaseTable = (table: string, prefix: string): string => `
-  IF ${markOf(table)} IN ('${ownershipMarks.temporary}', '${ownershipMarks.permanent}') THEN
-    DELETE FROM ${table} WHERE key LIKE '${prefix}%';
-    IF ${markOf(table)} = '${ownershipMarks.temporary}' AND NOT EXISTS (SELECT FROM ${table}) THEN
-      DROP TABLE ${table};
-    END IF;
-  END IF;`
+export function ifMissing(table: string, statements: readonly string[]): string {
+  return `IF to_regclass(${escapeLiteral(table)}) IS NULL THEN ${statements.join('; ')}; END IF;`
+}
 
 function grantFor(message: string): string {
-  const [table, settings] = Object.entries(tables).find(([name]) => message.includes(name)) ?? []
-  if (settings !== undefined) return `${settings.grants} ON ${table}`
+  const table = tableNames.find((name) => message.includes(name))
+  if (table !== undefined) return `${rowPrivileges[table].join(', ')} ON ${table}`
   if (message.includes('database')) return 'CONNECT on the database'
   return message.includes('schema') ? 'USAGE and CREATE on the schema' : 'access to it'
 }
 
+export type Run = (attempt: Attempt, text: string, values?: unknown[]) => Promise<unknown[][]>
+
 /** Each is one statement, so it needs one round trip. `increase` locks rows in a fixed order to avoid deadlocks. */
-const itemStatements = {
-  read: `SELECT ${nodeName}, json_agg(ARRAY[id, value]) FROM firedrill_items WHERE key = $1`,
-  put: `INSERT INTO firedrill_items AS item VALUES ($1, $2, $3)
-    ON CONFLICT (key, id) DO UPDATE SET value = $3, previous = item.value RETURNING ${nodeName}, previous`,
-  delete: `WITH deleted AS (DELETE FROM firedrill_items WHERE key = $1 AND id = $2) SELECT ${nodeName}`,
-  increase: `INSERT INTO firedrill_items AS item SELECT $1, * FROM unnest($2::bigint[], $3::bigint[]) ORDER BY 2
-    ON CONFLICT (key, id) DO UPDATE SET value = item.value + excluded.value RETURNING ${nodeName}`,
+function itemStatements(layout: PostgresLayout): Record<keyof Items, string> {
+  const table = layout.table('firedrill_items')
+  const written = layout.returning('write')
+  return {
+    read: `SELECT json_agg(ARRAY[id, value]), ${layout.returning('read')} FROM ${table} WHERE key = $1`,
+    put: `INSERT INTO ${table} AS item VALUES ($1, $2, $3)
+      ON CONFLICT (key, id) DO UPDATE SET value = $3, previous = item.value RETURNING previous, ${written}`,
+    delete: `WITH deleted AS (DELETE FROM ${table} WHERE key = $1 AND id = $2) SELECT NULL, ${written}`,
+    increase: `INSERT INTO ${table} AS item SELECT $1, * FROM unnest($2::bigint[], $3::bigint[]) ORDER BY 2
+      ON CONFLICT (key, id) DO UPDATE SET value = item.value + excluded.value RETURNING NULL, ${written}`,
+  }
 }
 
-function itemsOf(run: (attempt: Attempt, text: string, values: unknown[]) => Promise<unknown[][]>, key: string): Items {
-  const execute = async (attempt: Attempt, name: keyof Items, ...values: unknown[]) =>
-    (await run(attempt, itemStatements[name], [key, ...values]))[0] as [node: string | null, result: unknown]
+function itemsOf(run: Run, layout: PostgresLayout, key: string): Items {
+  async function execute(attempt: Attempt, name: keyof Items, ...values: unknown[]) {
+    const [[result, server] = []] = await run(attempt, itemStatements(layout)[name], [key, ...values])
+    return { result, node: layout.nodeOf(server) }
+  }
   return {
-    read: (attempt) => execute(attempt, 'read').then(([node, items]) => ({ node, items: (items ?? []) as Item[] })),
-    put: (attempt, item) =>
-      execute(attempt, 'put', ...item).then(([node, old]) => ({ node, replaced: old === null ? [] : [Number(old)] })),
-    delete: (attempt, id) => execute(attempt, 'delete', id).then(([node]) => ({ node })),
+    read: (attempt) => execute(attempt, 'read').then(({ node, result }) => ({ node, items: (result ?? []) as Item[] })),
+    async put(attempt, item) {
+      const { node, result: old } = await execute(attempt, 'put', ...item)
+      return { node, replaced: old === null ? [] : [Number(old)] }
+    },
+    delete: (attempt, id) => execute(attempt, 'delete', id).then(({ node }) => ({ node })),
     async increase(attempt, amounts) {
       const columns = [amounts.map(([id]) => id), amounts.map(([, amount]) => amount)]
-      return { node: (await execute(attempt, 'increase', ...columns))[0] }
+      return { node: (await execute(attempt, 'increase', ...columns)).node }
     },
   }
 }
@@ -92,6 +101,7 @@ function rethrow(error: unknown): never {
   // PgBouncer reports every error as 08P01.
   if (code === '28P01' || /authentication failed|no such user/.test(message)) throw rejectedLogin(message)
   if (code === '42501' || code === '3F000') throw missingGrant(message, grantFor(message))
+  if (code === '42P01') throw new MissingTable(message)
   if (code.startsWith('28')) throw new DriverError(message, { outcome: 'failed', cause: 'credentials' })
   if (/^(42601|42703)/.test(code)) throw new DriverError(message, { outcome: 'failed', cause: 'contract' })
   throw /^(42|25006|40001)/.test(code) ? new DriverError(message, { outcome: 'failed' }) : error
@@ -102,7 +112,11 @@ function isWrongKind(error: unknown): boolean {
   return (error as DatabaseError).code === '28000' || /does not support SSL|SSL required|pg_hba/.test(String(error))
 }
 
-export function connectPostgres(url: DatabaseUrl, address: DatabaseHost): DatabaseConnection {
+export function connectPostgres(
+  url: DatabaseUrl,
+  address: DatabaseHost,
+  layout = worldLayout(url),
+): DatabaseConnection & { readonly run: Run } {
   const { options } = url.parameters
   const { mode = 'allow' } = url.tls
   const user = url.user || 'postgres'
@@ -117,7 +131,8 @@ export function connectPostgres(url: DatabaseUrl, address: DatabaseHost): Databa
   }
   async function open(usesTls: boolean): Promise<void> {
     // Pipelining lets operations share a connection while the pool grows, instead of waiting for a handshake.
-    client = new Client({ ...login, pipeline: true, ssl: usesTls && tlsOptions(url.tls, address.host) })
+    const ssl = usesTls && tlsOptions(url.tls, address.host)
+    client = new Client({ ...login, application_name: 'firedrill', pipeline: true, ssl })
     client.on('error', () => {})
     try {
       await client.connect()
@@ -138,11 +153,12 @@ export function connectPostgres(url: DatabaseUrl, address: DatabaseHost): Databa
     return rows.map(([key, value]) => (fields[1]?.name === 'value' ? [String(key), String(value)] : [String(key)]))
   }
   async function acknowledge(...statement: Parameters<typeof execute>): Promise<Result> {
-    const [[node] = []] = await run(...statement)
-    return { outcome: 'ok', node: node as string | null }
+    const [[server] = []] = await run(...statement)
+    return { outcome: 'ok', node: layout.nodeOf(server) }
   }
 
   return {
+    run,
     open: () => open(mode !== 'disable' && mode !== 'allow'),
     async status(attempt) {
       const [[isStandby, isWritable, isStreaming] = []] = await run(attempt, statusQuery)
@@ -153,30 +169,21 @@ export function connectPostgres(url: DatabaseUrl, address: DatabaseHost): Databa
       const [[address, standbys] = []] = await run(attempt, peersQuery)
       return { address, standbys } as Peers
     },
-    async setup(attempt, prefix) {
-      if (prefix === undefined) {
-        await run(attempt, exclusively(createTables))
-        return
-      }
-      for (const table of Object.keys(tables))
-        for (const [mark] of await run(attempt, `SELECT ${markOf(table)} WHERE to_regclass('${table}') IS NOT NULL`))
-          requireOwnership(`table ${table}`, mark)
-      if ((await run(attempt, publicationsQuery)).length > 0)
-        throw new DriverError(
-          'a publication covers all tables, so a new table could stop logical replication; use another database, or create the tables on both sides (see docs/reference/drivers.md)',
-          { cause: 'contract' },
-        )
-      const claims = Object.keys(tables).map((table) => claimTable(table, prefix))
-      await run(attempt, exclusively([...createTables, ...claims]))
+    async setup(attempt) {
+      const creations = tableNames.map((name) =>
+        ifMissing(layout.table(name), [`CREATE TABLE ${layout.table(name)} (${postgresColumns[name]})`]),
+      )
+      await run(attempt, exclusively(creations))
     },
-    async teardown(attempt, prefix) {
-      await run(attempt, exclusively(Object.keys(tables).map((table) => releaseTable(table, prefix))))
+    ping: (attempt) => acknowledge(attempt, `SELECT ${layout.returning('read')}`),
+    add(key, value, attempt) {
+      const insert = `INSERT INTO ${layout.table('firedrill_set')} VALUES ($1, $2) RETURNING ${layout.returning('write')}`
+      return acknowledge(attempt, insert, [key, value])
     },
-    ping: (attempt) => acknowledge(attempt, `SELECT ${nodeName}`),
-    add: (key, value, attempt) => acknowledge(attempt, insert, [key, value]),
     async find(keys, attempt) {
       try {
-        return await select(attempt, 'SELECT key, value FROM firedrill_set WHERE key = ANY($1)', [keys])
+        const text = `SELECT key, value FROM ${layout.table('firedrill_set')} WHERE key = ANY($1)`
+        return await select(attempt, text, [keys])
       } catch (error) {
         if (!(error instanceof DriverError)) throw error
         // A table that this account can no longer see is unreadable, not lost.
@@ -184,7 +191,7 @@ export function connectPostgres(url: DatabaseUrl, address: DatabaseHost): Databa
         return []
       }
     },
-    items: (key) => itemsOf(run, key),
+    items: (key) => itemsOf(run, layout, key),
     query: (text, attempt) => select(attempt, text),
     isClosed: () => isClosed,
     close,

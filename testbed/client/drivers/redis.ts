@@ -1,24 +1,28 @@
 // Connections for `redis:` and `redis+sentinel:` URLs. Keys have the prefix `firedrill:`. Items are fields of a hash.
 import { Redis } from 'ioredis'
-import type { DatabaseHost, DatabaseUrl } from '#protocol/database-url.ts'
+import { type DatabaseHost, type DatabaseUrl, formatHost } from '#protocol/database-url.ts'
 import { requiresTls } from '#protocol/tls-settings.ts'
 import type { Attempt } from './attempt.ts'
 import type { DatabaseConnection } from './database.ts'
 import { DriverError, type Row } from './driver.ts'
 import type { Items } from './items.ts'
-import { missingGrant, rejectedLogin } from './ownership.ts'
+import { missingGrant, rejectedLogin } from './access-errors.ts'
 import { tlsOptions } from './tls.ts'
 
-interface RedisConnection extends DatabaseConnection {
-  call<Reply>(attempt: Attempt, ...command: string[]): Promise<Reply>
+export interface RedisConnection extends DatabaseConnection {
+  readonly call: <Reply>(attempt: Attempt, ...command: string[]) => Promise<Reply>
 }
+
+export const clusterUnsupported = 'Redis Cluster is not supported'
 
 /** Redis sends these errors instead of executing a command. */
 function rethrow(error: Error & { command?: { name: string } }): never {
   const { message, command } = error
   if (/^(NOAUTH|WRONGPASS) /.test(message)) throw rejectedLogin(message.replace(/\.$/, ''))
   if (message.startsWith('NOPERM ')) throw missingGrant(message, `+${command?.name.toLowerCase()} ~firedrill:*`)
-  const isRefused = /^(READONLY|NOREPLICAS|MASTERDOWN|LOADING|BUSY|OOM|MISCONF|MOVED) /.test(message)
+  if (/^(MOVED|CROSSSLOT) /.test(message))
+    throw new DriverError(`${clusterUnsupported}; use a driver command`, { outcome: 'failed', cause: 'contract' })
+  const isRefused = /^(READONLY|NOREPLICAS|MASTERDOWN|LOADING|BUSY|OOM|MISCONF) /.test(message)
   throw isRefused ? new DriverError(message, { outcome: 'failed' }) : error
 }
 
@@ -50,7 +54,8 @@ function itemsOf(redis: Redis, key: string, nodeOf: () => string | null): Items 
   }
 }
 
-export function connectRedis(url: DatabaseUrl, address: DatabaseHost): RedisConnection {
+/** @param name of the server. By default it is asked, because a host of a redis: URL may be a proxy. */
+export function connectRedis(url: DatabaseUrl, address: DatabaseHost, name?: string): RedisConnection {
   const redis = new Redis({
     ...address,
     tls: requiresTls(url.tls) ? tlsOptions(url.tls, address.host) : undefined,
@@ -67,16 +72,13 @@ export function connectRedis(url: DatabaseUrl, address: DatabaseHost): RedisConn
   redis.on('error', (error: Error) => (socketError = error))
   const call = <Reply>(attempt: Attempt, name = '', ...rest: string[]): Promise<Reply> =>
     attempt.send(() => redis.call(name, rest) as Promise<Reply>).catch((error: Error) => rethrow(socketError ?? error))
-  // A host of a redis: URL may be a proxy, so the server is asked for its address.
-  let node = url.scheme === 'redis' ? null : `${address.host}:${address.port}`
+  let node = name ?? (url.scheme === 'redis' ? null : formatHost(address))
   /** `laddr` requires Redis 6.2, and servers behind local proxies all report the loopback address. */
   const identify = async (): Promise<void> => {
     const replies = [redis.call('CLIENT', 'INFO'), redis.call('INFO', 'server')]
     const [client, server] = await Promise.all(replies.map((reply) => reply.then(String, () => '')))
     node = / laddr=(?!127\.)([\d.]+:\d+) /.exec(client!)?.[1] ?? /run_id:\w{8}/.exec(server!)?.[0] ?? null
   }
-  const scan = (attempt: Attempt, cursor: string, prefix: string) =>
-    call<[cursor: string, keys: string[]]>(attempt, 'SCAN', cursor, 'MATCH', `firedrill:${prefix}*`, 'COUNT', '1000')
 
   return {
     call,
@@ -97,20 +99,6 @@ export function connectRedis(url: DatabaseUrl, address: DatabaseHost): RedisConn
       const problem = isPrimary || info.includes('master_link_status:up') ? null : 'the link to the primary is down'
       const replicas = Number(/connected_slaves:(\d+)/.exec(info)?.[1] ?? 0)
       return { role: isPrimary ? 'primary' : 'standby', problem, replicas, acceptsWrites: isPrimary }
-    },
-    async setup(attempt, prefix) {
-      if (prefix === undefined) return
-      // Tests the grants for the teardown before anything is written.
-      await scan(attempt, '0', prefix)
-      await call(attempt, 'DEL', `firedrill:${prefix}`)
-    },
-    async teardown(attempt, prefix) {
-      let cursor = '0'
-      do {
-        const [next, keys] = await scan(attempt, cursor, prefix)
-        if (keys.length > 0) await call(attempt, 'DEL', ...keys)
-        cursor = next
-      } while (cursor !== '0')
     },
     ping: (attempt) => call(attempt, 'MGET', 'firedrill:probe').then(() => ({ outcome: 'ok', node })),
     async add(key, value, attempt) {

@@ -1,6 +1,6 @@
 // Finds the Redis primary through the Sentinels. Like a real client, a load client that is cut off together with the
 // old primary does not learn of the failover and keeps writing to it.
-import type { DatabaseHost, DatabaseUrl } from '#protocol/database-url.ts'
+import { type DatabaseHost, type DatabaseUrl, formatHost } from '#protocol/database-url.ts'
 import { createServer, type Database, type Discovery, type Server } from './database.ts'
 import { byPreference, type Connection, Endpoint } from './endpoint.ts'
 import { connectRedis } from './redis.ts'
@@ -39,7 +39,7 @@ function connectSentinel(url: DatabaseUrl, address: DatabaseHost): Connection<Se
 
 export function discoverThroughSentinels(url: DatabaseUrl, database: Database): Discovery {
   const monitors = url.hosts.map(
-    (each) => new Endpoint<SentinelView>(`Sentinel ${each.host}:${each.port}`, () => connectSentinel(url, each)),
+    (each) => new Endpoint<SentinelView>(`Sentinel ${formatHost(each)}`, () => connectSentinel(url, each)),
   )
   const views = (): SentinelView[] => monitors.toSorted(byPreference).flatMap(({ status }) => status ?? [])
   let current: Server | undefined
@@ -47,7 +47,7 @@ export function discoverThroughSentinels(url: DatabaseUrl, database: Database): 
     monitors,
     servers() {
       const primary = views().sort((one, other) => other.epoch - one.epoch)[0]?.primary
-      if (primary !== undefined && current?.name !== `${primary.host}:${primary.port}`) {
+      if (primary !== undefined && current?.name !== formatHost(primary)) {
         current?.disconnect()
         current = createServer(database, primary)
         current.poll(0)
