@@ -67,3 +67,28 @@ void test('rejects parameters that would be ignored at the cost of security', ()
   ])
     assert.throws(() => parseDatabaseUrl(`postgres://one?${query}`), RangeError, query)
 })
+
+void test('accepts the schemes of SQLAlchemy and IPv6 addresses', () => {
+  const url = 'postgresql+psycopg2://me:secret@[::1]:5433,[2001:db8::2]/shop'
+  const hosts = [
+    { host: '::1', port: 5433 },
+    { host: '2001:db8::2', port: 5432 },
+  ]
+  assert.partialDeepStrictEqual(parseDatabaseUrl(url), { scheme: 'postgres', hosts })
+  assert.deepEqual(parseDatabaseUrl(memberUrl(url, '::1')).hosts, [hosts[0]])
+  assert.equal(parseDatabaseUrl('mariadb+pymysql://one/shop').scheme, 'mysql')
+})
+
+void test('refuses a URL that another client would read differently', () => {
+  for (const url of [
+    'postgres://me:secret@one/shop?application_name=ops@localhost',
+    'postgres://one/shop?user=me@two',
+    'postgres://me:1234/secret@one/shop',
+    'redis://:se@cr/et@one',
+    'postgres://me:secret@one?password=other',
+    'mongodb://one?w=1&w=majority',
+  ])
+    assert.throws(() => parseDatabaseUrl(url), /ambiguous/, url)
+  for (const password of ['se@cret', 'se/cret+', 'p@s:s/w?o#r%d "&$é'])
+    assert.equal(parseDatabaseUrl(`postgres://me:${password}@one/shop`).password, password)
+})

@@ -25,7 +25,8 @@ after(() => pair[Symbol.asyncDispose]())
 const variables = { DATABASE_URL: pair.url(), PATH: '/nonexistent', DOCKER_HOST: '', DOCKER_CONTEXT: 'missing' }
 const out = join(pair.folder, 'drills')
 const confirmed = { yes: true, interrupted: AbortSignal.any([]) } as const
-const countTables = () => pair.sql('primary', "SELECT count(*) FROM pg_tables WHERE tablename LIKE 'firedrill%'")
+/** The empty tables remain, because the server has a standby. */
+const countRows = () => pair.sql('primary', 'SELECT count(*) FROM firedrill_set')
 
 function commandFor(hold: string): string[] {
   const [runbook, topology] = [join(pair.folder, 'hold.yaml'), join(pair.folder, 'topology.yaml')]
@@ -34,21 +35,21 @@ function commandFor(hold: string): string[] {
   return ['run', runbook, '--topology', topology, '--out', out, '--json', '--yes', '--no-dashboard']
 }
 
-void test('a drill reads its writes back, and leaves neither a table nor a password', async () => {
+void test('a drill reads its writes back, and leaves neither a row nor a password', async () => {
   const { stdout, stderr } = await firedrillWith(variables, ...commandFor('2s'))
-  assert.match(stderr, /20 operations per second to localhost:\d+, localhost:\d+.*firedrill_set/)
+  assert.match(stderr, /20 operations per second to localhost:\d+.*firedrill_set/s)
   const { checks } = JSON.parse(stdout) as Journal
   assert.equal(checks.find(({ name }) => name === 'earlier data survives')?.status, 'pass', stderr)
-  assert.equal(await countTables(), '0')
+  assert.equal(await countRows(), '0')
   const texts = globSync(join(out, '*/*.*')).map((file) => readFileSync(file, 'utf8'))
   assert.ok(texts.length > 5)
   assert.ok([...texts, stdout, stderr].every((text) => !text.includes(pair.password)))
 })
 
-void test('the tables are removed after SIGKILL', async () => {
+void test('the rows are removed after SIGKILL', async () => {
   const drill = spawn(process.execPath, [cliEntryPoint, ...commandFor('5m')], { env: variables, stdio: 'ignore' })
-  await eventually('the tables', async () => (await countTables()) !== '0').finally(() => drill.kill('SIGKILL'))
-  await eventually('their removal', async () => (await countTables()) === '0')
+  await eventually('the rows', async () => (await countRows()) !== '0').finally(() => drill.kill('SIGKILL'))
+  await eventually('their removal', async () => (await countRows()) === '0')
 })
 
 void test('refuses to start without confirmation, with a wrong password, or on a standby', async () => {
@@ -57,7 +58,7 @@ void test('refuses to start without confirmation, with a wrong password, or on a
   await assert.rejects(ExternalRun.start(defineExternal(pair.url(), {}), 5, { interrupted }), /pass --yes/)
   await assert.rejects(start(pair.url().replace(pair.password, 'Wrong-1')), /password authentication failed/)
   await assert.rejects(start(pair.url(['standby'])), /:\d+: read-only/)
-  assert.equal(await countTables(), '0')
+  assert.equal(await countRows(), '0')
 })
 
 void test('the read-only mode works on a standby, and its dashboard changes nothing', async () => {

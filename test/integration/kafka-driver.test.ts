@@ -15,6 +15,7 @@ import { createDriver } from '#testbed/client/drivers/drivers.ts'
 import { createVerifier } from '#testbed/client/verify.ts'
 
 const timeoutMs = 30_000
+const run = 'external-0000abcd'
 const folder = mkdtempDisposableSync(join(tmpdir(), 'kafka-'))
 const [certFile, keyFile] = [join(folder.path, 'cert.pem'), join(folder.path, 'key.pem')]
 const request = 'req -x509 -newkey rsa:2048 -nodes -subj /CN=kafka -addext subjectAltName=IP:127.0.0.1'
@@ -94,9 +95,10 @@ async function grant(operation: 'DESCRIBE' | 'CREATE' | 'WRITE' | 'READ' | 'DELE
 }
 
 test('names each missing grant, reads its writes back and removes its topic', async (context) => {
-  const driver = await open(context, `kafka://app:secret@${server.authority}?${tls}`, { run: 'one' })
+  const driver = await open(context, `kafka://app:secret@${server.authority}?${tls}`, { run })
+  const tearDown = () => driver.testData!.teardown({ runs: [run], forcesDrop: false })
   for (const operation of ['DESCRIBE', 'CREATE', 'READ', 'WRITE'] as const) {
-    await expectVerification(driver, new RegExp(`${operation} on the topic firedrill-one`))
+    await expectVerification(driver, new RegExp(`${operation} on the topic firedrill-${run}`))
     await grant(operation)
   }
   await expectVerification(driver, /^ok$/)
@@ -104,15 +106,17 @@ test('names each missing grant, reads its writes back and removes its topic', as
   const writes = ['kept', 'absent'].map((name) => ({ key: name, id: null }))
   const readKeys = async () => (await driver.finalRead(writes, timeoutMs)).map(([name]) => name)
   assert.deepEqual(await readKeys(), ['kept'])
-  await assert.rejects(driver.teardown!(timeoutMs), /DELETE on the topic/)
+  assert.deepEqual((await driver.testData!.list()).runs, [run])
+  await assert.rejects(tearDown(), /DELETE on the topic/)
   await grant('DELETE')
-  await retryUntilSuccess(() => driver.teardown!(timeoutMs), timeoutMs)
+  await retryUntilSuccess(tearDown, timeoutMs)
   await retryUntilSuccess(
     async () => assert.deepEqual([await admin.listTopics(), await readKeys()], [[], []]),
     timeoutMs,
   )
-  await expectVerification(driver, /^ok$/)
-  assert.deepEqual(await readKeys(), [], 'the cached log belongs to the deleted topic')
+  const again = await open(context, `kafka://app:secret@${server.authority}?${tls}`, { run })
+  await expectVerification(again, /^ok$/)
+  assert.deepEqual(await again.finalRead(writes, timeoutMs), [], 'the cached log belongs to the deleted topic')
 })
 
 test('distinguishes a wrong password from an untrusted certificate', async (context) => {
@@ -124,10 +128,9 @@ test('does not change a foreign topic, but can watch it', async (context) => {
   const topic = 'firedrill-theirs'
   await admin.createTopics({ topics: [{ topic }], waitForLeaders: false })
   await retryUntilSuccess(() => producer.send({ topic, messages: [{ value: 'theirs' }] }), timeoutMs)
-  const driver = await open(context, asAdmin(topic), { run: 'two' })
+  const driver = await open(context, asAdmin(topic), { run })
   await expectVerification(driver, /does not belong to firedrill/)
-  await driver.teardown!(timeoutMs)
-  const reader = await open(context, asAdmin(topic), { run: 'two', isReadOnly: true })
+  const reader = await open(context, asAdmin(topic), { run, isReadOnly: true })
   await eventually('a read', async () => (await reader.invoke(availabilityCheck, timeoutMs)).outcome === 'ok')
   assert.partialDeepStrictEqual(await admin.fetchTopicOffsets(topic), [{ high: '1' }])
 })

@@ -2,10 +2,12 @@
 import assert from 'node:assert/strict'
 import dns from 'node:dns/promises'
 import { test } from 'node:test'
-import { MongoClient } from 'mongodb'
+import { runInNewContext } from 'node:vm'
+import { type Document, MongoClient } from 'mongodb'
+import { setupStatements } from '#cli/setup-statements.ts'
 import { parseDatabaseUrl } from '#protocol/database-url.ts'
-import { runProcess } from '#runtime/child-process.ts'
 import { add, until } from '#test/fixtures/drivers.ts'
+import { buildMongodbImage } from '#test/rigs/mongodb-image.ts'
 import {
   assertLoginErrors,
   assertRefused,
@@ -17,18 +19,27 @@ import {
 import { createDriver, readMember } from '#testbed/client/drivers/drivers.ts'
 import { resolveSeedList } from '#testbed/client/drivers/mongodb.ts'
 import { createVerifier } from '#testbed/client/verify.ts'
-import { checkout } from '#world/host/checkout.ts'
 
 /** The key file enables access control, and is the password of the internal user. */
 const script = `mkdir data; echo internal >key; mongod --keyFile key --dbpath data --port 7000 --bind_ip_all --quiet \
   --setParameter enableTestCommands=1 --tlsMode requireTLS --tlsCertificateKeyFile tls.pem --tlsCAFile tls.pem`
 
+/** The image has no mongosh. Its helpers are thin wrappers of these commands. */
+async function runInMongosh(client: MongoClient, script: string): Promise<void> {
+  const commands: [database: string, command: Document][] = []
+  const getSiblingDB = (name: string) => ({
+    firedrill_set: {
+      insertOne: (document: Document) => commands.push([name, { insert: 'firedrill_set', documents: [document] }]),
+    },
+    createRole: ({ role, ...rest }: Document) => commands.push([name, { createRole: role, ...rest }]),
+    grantRolesToUser: (user: string, roles: Document[]) => commands.push([name, { grantRolesToUser: user, roles }]),
+  })
+  runInNewContext(script, { db: { getSiblingDB } })
+  for (const [database, command] of commands) await client.db(database).command(command)
+}
+
 test('MongoDB', async (context) => {
-  const build = await runProcess(
-    ['docker', 'build', '--target=server', '--tag=firedrill-mongodb', 'examples/mongodb'],
-    { cwd: checkout },
-  )
-  assert.equal(build.exitCode, 0, build.stdout + build.stderr)
+  await buildMongodbImage()
   const { address, tls, pem } = await startSecuredServer(context, 'mongodb', script, /Waiting for connections/)
   const options = { tls: true, tlsCAFile: pem, tlsCertificateKeyFile: pem }
   await using root = new MongoClient(`mongodb://__system:internal@${address}/local`, options)
@@ -48,10 +59,13 @@ test('MongoDB', async (context) => {
     await collection.insertOne({ _id: 'owner' })
     using refused = await startRun(url)
     assert.match(refused.problem?.message ?? '', /does not belong to firedrill/)
-    await refused.teardown?.(timeoutMs)
+    await refused.tearDown()
     assert.deepEqual(await collection.find().toArray(), [{ _id: 'owner' }])
-    await collection.updateOne({}, { $set: { mark: 'firedrill: permanent' } })
-    await assertSeparateRuns(url)
+    await collection.drop()
+    await shop.command({ createUser: 'least', pwd: 'secret', roles: [] })
+    const restricted = url.replace('drill:', 'least:')
+    await runInMongosh(root, setupStatements(parseDatabaseUrl(restricted)))
+    await assertSeparateRuns(restricted)
     const driver = { kind: 'command' as const, workloads: [], verify: { url, query: 'firedrill_set.mark' } }
     const { rows } = await readMember(
       { driver, replicas: [{ service: 'db', url }], members: [], secrets: [] },

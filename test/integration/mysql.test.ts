@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { after, afterEach, beforeEach, test } from 'node:test'
 import { startMysqlServer } from '#test/rigs/mysql-server.ts'
 import { eventually } from '#test/rigs/rig.ts'
+import { assertRefused, assertSeparateRuns, startRun } from '#test/rigs/secured-server.ts'
 import { Attempt, invokeWith } from '#testbed/client/drivers/attempt.ts'
 import type { DatabaseConnection } from '#testbed/client/drivers/database.ts'
 import { loadUrl } from '#testbed/client/drivers/drivers.ts'
@@ -97,39 +98,24 @@ test('TLS verifies the CA and the address, and presents a client certificate', a
   await assert.rejects(open(server.url().replace(server.password, 'wrong')), /user and password/)
 })
 
-test('the last run drops the tables, and a foreign table is untouched', async () => {
-  const [one, other] = [await open(), await open()]
-  await Promise.all([one.setup!(attempt(), 'one:'), other.setup!(attempt(), 'other:')])
-  await add(one, 'one:a')
-  await one.teardown(attempt(), 'one:')
-  assert.deepEqual(await storedKeys(), ['other:'])
-  await other.teardown(attempt(), 'other:')
+test('runs remove only their own rows, and a foreign table is untouched', async () => {
+  await assertSeparateRuns(server.url())
   assert.deepEqual(await sql('SHOW TABLES'), [])
-
-  await sql("CREATE TABLE firedrill_set SELECT 'one:theirs' AS `key`")
-  await assert.rejects(one.setup!(attempt(), 'one:'), /does not belong to firedrill/)
-  await one.teardown(attempt(), 'one:')
-  assert.deepEqual([await sql('SHOW TABLES'), await storedKeys()], [['firedrill_set'], ['one:theirs']])
+  await sql("CREATE TABLE firedrill_set SELECT 'theirs' AS `key`")
+  using refused = await startRun(server.url())
+  assert.match(refused.problem?.message ?? '', /does not belong to firedrill/)
+  await refused.tearDown(true)
+  assert.deepEqual([await sql('SHOW TABLES'), await storedKeys()], [['firedrill_set'], ['theirs']])
 })
 
-test("a missing grant is named before anything is created, and an administrator's tables remain", async () => {
-  const grants = ['SELECT', 'INSERT', 'DELETE', 'CREATE', 'DROP']
+test('a missing grant is named before anything is created', async () => {
+  const grants = ['SELECT', 'INSERT', 'DELETE', 'CREATE']
   for (const missing of grants) {
     await createUser(`no_${missing}`, grants.filter((grant) => grant !== missing).join())
-    const link = await open(server.url(`no_${missing}`))
-    await assert.rejects(link.setup!(attempt(), 'run:'), new RegExp(`grant the account .*${missing}`))
+    await sql(`GRANT REPLICATION CLIENT /*M! , REPLICA MONITOR */ ON *.* TO no_${missing}`)
+    await assertRefused(server.url(`no_${missing}`), new RegExp(`grant the account .*${missing}`))
     assert.deepEqual(await sql('SHOW TABLES'), [])
   }
-  await (
-    await open()
-  ).setup!(attempt())
-  for (const table of await sql('SHOW TABLES')) await sql(`ALTER TABLE ${table} COMMENT 'firedrill: permanent'`)
-  await createUser('least', 'SELECT, INSERT, DELETE')
-  const link = await open(server.url('least'))
-  await link.setup!(attempt(), 'run:')
-  assert.equal(await add(link, 'run:a'), 'ok')
-  await link.teardown(attempt(), 'run:')
-  assert.deepEqual(await storedKeys(), [])
 })
 
 // This test is last, because it ends all sessions.

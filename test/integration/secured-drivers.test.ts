@@ -1,6 +1,8 @@
 // TLS, grants and ownership on real servers.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { setupStatements } from '#cli/setup-statements.ts'
+import { parseDatabaseUrl } from '#protocol/database-url.ts'
 import {
   assertLoginErrors,
   assertRefused,
@@ -28,18 +30,19 @@ test('Postgres', async (context) => {
   assert.equal(await sql(`SELECT relname FROM pg_class WHERE relname LIKE 'firedrill%'`), '')
   await sql('CREATE PUBLICATION everything FOR ALL TABLES')
   await assertRefused(url, /could stop logical replication/)
+  await sql('DROP PUBLICATION everything')
 
   await sql('SET ROLE drill; CREATE TABLE firedrill_set (key text PRIMARY KEY, value integer)')
   using refused = await startRun(url)
   assert.match(refused.problem?.message ?? '', /firedrill_set exists but does not belong to firedrill/)
-  await refused.teardown?.(timeoutMs)
+  await refused.tearDown()
 
   await sql(`REVOKE CREATE ON SCHEMA public FROM drill; ALTER TABLE firedrill_set OWNER TO postgres;
     CREATE TABLE firedrill_items (key text, id bigint, value bigint, previous bigint, PRIMARY KEY (key, id));
     COMMENT ON TABLE firedrill_set IS 'firedrill: permanent'; COMMENT ON TABLE firedrill_items IS 'firedrill: permanent';
     INSERT INTO firedrill_set VALUES ('theirs'); GRANT SELECT, INSERT ON firedrill_set, firedrill_items TO drill`)
-  await assertRefused(url, /DELETE ON firedrill_set/)
-  await sql('GRANT DELETE ON firedrill_set, firedrill_items TO drill')
+  await assertRefused(url, /DELETE ON public.firedrill_set/)
+  await sql('GRANT UPDATE, DELETE ON firedrill_set, firedrill_items TO drill')
   await assertSeparateRuns(url)
   assert.equal(await sql('SELECT key FROM firedrill_set UNION SELECT key FROM firedrill_items'), 'theirs')
 
@@ -49,12 +52,12 @@ test('Postgres', async (context) => {
 
 test('Redis', async (context) => {
   const script = `redis-server --protected-mode no --tls-port 7000 --tls-cert-file tls.pem --tls-key-file tls.pem \
-    --tls-ca-cert-file tls.pem --user drill on '>secret' '~firedrill:*' +info +set +mget +del`
+    --tls-ca-cert-file tls.pem --user drill on '>secret' '~firedrill:*' +info +set +mget +del +sadd +smembers`
   const { address, tls, exec } = await startSecuredServer(context, 'redis', script, /Ready to accept/)
   const url = `rediss://drill:secret@${address}?${tls}`
   await assertLoginErrors(url)
-  await assertRefused(url, /grant the account \+scan/)
-  await exec('sh', '-c', 'redis-cli acl setuser drill +scan && redis-cli set firedrill:key theirs')
+  await assertRefused(url, /grant the account \+srem/)
+  await exec('sh', '-c', 'redis-cli acl setuser drill +srem && redis-cli set firedrill:key theirs')
   await assertSeparateRuns(url)
   assert.equal(await exec('redis-cli', 'keys', '*'), 'firedrill:key')
 })
@@ -72,7 +75,8 @@ test('etcd', async (context) => {
   const url = `etcd://drill:secret@${address}?${tls}`
   await assertLoginErrors(url)
   await assertRefused(url, /grant the account readwrite/)
-  await etcdctl('role grant-permission drill --prefix readwrite firedrill/')
+  const statements = setupStatements(parseDatabaseUrl(url)).split('\n').slice(1)
+  for (const statement of statements) await etcdctl(statement.replace('etcdctl ', ''))
   await assertSeparateRuns(url)
   assert.equal(await etcdctl('get --prefix --keys-only firedrill'), 'firedrill/key')
 })

@@ -17,7 +17,7 @@ const startMysql = `printf '%s;\\n' 'CREATE DATABASE app' "CREATE USER root IDEN
   'GRANT ALL ON *.* TO root WITH GRANT OPTION' >/tmp/init.sql
 ${mysqld} --initialize-insecure && exec ${mysqld} --skip-name-resolve --init-file=/tmp/init.sql`
 
-async function buildImage(): Promise<void> {
+export async function buildMariadbImage(): Promise<void> {
   const proxies = ['http_proxy', 'https_proxy', 'no_proxy'].map((name) => `--build-arg=${name}`)
   const options = ['--network=host', '--tag=firedrill-mariadb', ...proxies]
   const { exitCode, stdout, stderr } = await runProcess([
@@ -38,7 +38,7 @@ export async function startMysqlServer() {
     cwd: folder,
     stdio: 'pipe',
   })
-  await buildImage()
+  await buildMariadbImage()
   const container = await resources
     .use(await Rig.open('mysql'))
     .container('mariadb')

@@ -12,7 +12,7 @@ const password = 'Xq7-pair-Secret9'
 const shell = ['sh', '-ec', 'PATH=/usr/lib/postgresql/17/bin:$PATH; export PGHOST=/tmp; cd /tmp; eval "$0"']
 const setup = `initdb -N -A trust primary
 install -m 600 /server.key /server.crt primary
-printf '%s\\n' "listen_addresses='*'" "unix_socket_directories='/tmp'" ssl=on fsync=off >>primary/postgresql.conf
+printf '%s\\n' "listen_addresses='*'" "unix_socket_directories='/tmp'" ssl=on fsync=off wal_level=logical >>primary/postgresql.conf
 printf '%s\\n' 'local all all trust' 'local replication all trust' 'hostssl all all all scram-sha-256' >primary/pg_hba.conf
 pg_ctl -D primary -l primary.log start
 psql -c "CREATE ROLE app LOGIN PASSWORD '${password}'" -c 'CREATE DATABASE app OWNER app'

@@ -1,11 +1,11 @@
 // A database server that requires TLS and a client certificate, and the checks that every driver must pass against one.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { randomUUID } from 'node:crypto'
 import { mkdtempDisposableSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
+import { newRunName } from '#cli/external-run.ts'
 import { add } from '#test/fixtures/drivers.ts'
 import { createDriver } from '#testbed/client/drivers/drivers.ts'
 import { createVerifier } from '#testbed/client/verify.ts'
@@ -51,9 +51,11 @@ export async function startSecuredServer(context: TestContext, image: ImageName,
 
 /** Returns a driver for an external system, and the problem that its test has found. */
 export async function startRun(url: string, isReadOnly = false) {
-  const driver = await createDriver({ kind: 'url', url, run: randomUUID(), isReadOnly }, 1)
+  const name = newRunName()
+  const driver = await createDriver({ kind: 'url', url, run: name, isReadOnly }, 1)
   const problem = await createVerifier(driver, { timeLimitMs: timeoutMs })()
-  return { ...driver, problem, [Symbol.dispose]: () => driver.close() }
+  const tearDown = (forcesDrop = false) => driver.testData!.teardown({ runs: [name], forcesDrop })
+  return { ...driver, name, problem, tearDown, [Symbol.dispose]: () => driver.close() }
 }
 
 export async function assertRefused(url: string, expected: RegExp): Promise<void> {
@@ -83,8 +85,8 @@ export async function assertSeparateRuns(url: string): Promise<void> {
   const writes = [{ key: 'key', id: null }]
   for (const run of [first, second]) {
     assert.deepEqual(await run.finalRead(writes, timeoutMs), [['key', '7']])
-    await run.teardown?.(timeoutMs)
+    await run.tearDown(true)
     assert.deepEqual(await run.finalRead(writes, timeoutMs), [])
   }
-  await first.teardown?.(timeoutMs)
+  await first.tearDown(true)
 }

@@ -12,34 +12,51 @@ import { measure } from '#test/fixtures/measure.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import type { ClientOperation } from '../history/operations.ts'
 
-type Period = readonly [state: 'down' | 'hung' | 'lost' | 'moved', fromS: number, toS: number]
+type Period = readonly [
+  state: 'down' | 'hung' | 'lost' | 'moved' | 'paused' | 'refused' | 'balanced' | 'withheld',
+  fromS: number,
+  toS: number,
+]
 const { external } = defineExternal('postgres://db', {}).topology
 const area = areaName.parse(plainTopology.regions[0])
 
 /** Measures 80 s of 20 writes per second, and compares the journal with the independent checker's results. */
-function watch(periods: readonly Period[], stalls: readonly Stall[] = []): Journal {
+function watch(periods: readonly Period[], stalls: readonly Stall[] = [], rto = '10s'): Journal {
   const keys = new Set<string>()
+  const reasons = new Map<string, string>()
   const operations = Array.from({ length: 1600 }, (_, seq): ClientOperation => {
     const [sentMs, key] = [seq * 50, `key-${seq}`]
     const [state, , toS = 0] = periods.find(([, from, to]) => sentMs >= from * 1000 && sentMs < to * 1000) ?? []
-    if (state !== 'down' && state !== 'lost') keys.add(key)
-    const times = { intendedMs: sentMs, sentMs, doneMs: (state === 'hung' ? toS * 1000 : sentMs) + 5 }
+    const isFailed = state === 'down' || state === 'refused' || state === 'withheld'
+    if (!isFailed && state !== 'lost') keys.add(key)
+    if (state === 'refused') reasons.set(key, 'connect ECONNREFUSED 192.0.2.1:3306')
+    if (state === 'withheld') reasons.set(key, 'the server is full')
+    const times = {
+      intendedMs: sentMs,
+      sentMs,
+      doneMs: (state === 'hung' || state === 'paused' ? toS * 1000 : sentMs) + 5,
+    }
     return {
       area,
       kind: 'write',
       key,
       ...times,
-      outcome: state === 'down' ? 'failed' : 'ok',
+      outcome: isFailed ? 'failed' : 'ok',
       id: null,
       epoch: null,
-      node: state === 'moved' ? 'db2' : 'db',
+      node: state === 'moved' || state === 'paused' || (state === 'balanced' && seq % 7 < 3) ? 'db2' : 'db',
     }
   })
   const load = { from: [area], rate: '20/s', reads: 0 }
-  const base = recordOf([[0, { hold: '80s' }]], operations, { objectives: { rto: '10s', rpo: '0s' }, load })
+  const base = recordOf([[0, { hold: '80s' }]], operations, { objectives: { rto, rpo: '0s' }, load })
   const record = {
     ...base,
     runbook: { ...base.runbook, topology: { ...plainTopology, external }, isWatch: true as const },
+    operations: base.operations.map((operation) => ({
+      ...operation,
+      reason: reasons.get(operation.key) ?? null,
+      shed: reasons.get(operation.key) === 'the server is full',
+    })),
     epochBefore: null,
     samples: [],
     stalls,
@@ -148,4 +165,48 @@ void test('outages in quick succession earn no pass if together they exceed the 
 
 void test('a few errors of one server are no failover, and earn no pass', () => {
   assert.equal(watch([['down', 10, 10.3]]).verdict, 'unknown')
+})
+
+void test('a refused connection shows a failover, even if the first operation of the outage waited', () => {
+  assert.equal(
+    watch([
+      ['hung', 10, 12],
+      ['refused', 12, 14],
+    ]).verdict,
+    'pass',
+  )
+})
+
+void test('a change of server without an error is an incident, and its pause is the RTO', () => {
+  const periods = [
+    ['paused', 10, 10.4],
+    ['moved', 10.4, 80],
+  ] as const
+  const journal = watch(periods)
+  assert.deepEqual([journal.verdict, incidentsOf(journal)], ['pass', [[10, 405, 0]]])
+  assert.notEqual(watch(periods, [], '100ms').verdict, 'pass')
+})
+
+void test('servers that take turns behind a load balancer are no failover', () => {
+  for (const periods of [
+    [['balanced', 0, 80]],
+    [['moved', 10, 10.5]],
+    [
+      ['balanced', 10, 40],
+      ['moved', 40, 80],
+    ],
+  ] as const)
+    assert.deepEqual(watch(periods).incidents, [])
+})
+
+void test('writes that firedrill withheld make the result unknown, with their reason', () => {
+  const { verdict, checks } = watch([
+    ['down', 10, 12],
+    ['withheld', 12, 80],
+  ])
+  assert.equal(verdict, 'unknown')
+  assert.match(
+    checks.find(({ name }) => name === 'observed throughout')!.reason,
+    /sent no writes .*: the server is full/,
+  )
 })

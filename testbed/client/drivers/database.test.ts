@@ -1,6 +1,7 @@
 // Discovery, pooling and role polling, against fake servers that speak the Redis protocol.
 import assert from 'node:assert/strict'
-import { createServer } from 'node:net'
+import { connect as connectSocket, createServer } from 'node:net'
+import { pipeline } from 'node:stream'
 import { describe, it, type TestContext } from 'node:test'
 import fastify from 'fastify'
 import type { DriverSettings } from '#protocol/driver.ts'
@@ -131,6 +132,36 @@ void describe('a database driver', { concurrency: true }, () => {
     await until(() => write().then(() => near.hung > 0))
     near.hangsOn = /^$/
     await until(() => write().then(() => near.keys.size > 0))
+  })
+
+  void it('stays on one server of an external system, although another one becomes nearer', async (context) => {
+    const [first, other] = [await fakeRedis(context), await fakeRedis(context, 'slave')]
+    const driver = await createDriver({ kind: 'url', url: `redis://${first.address},${other.address}`, run: 'run' }, 1)
+    context.after(() => driver.close())
+    await until(async () => (await add(driver, 'first')).outcome === 'ok')
+    first.delayMs = 100
+    other.role = 'master'
+    for (let round = 0; round < 12; round += 1) await add(driver, 'key')
+    assert.equal(other.keys.size, 0)
+  })
+
+  void it('checks the role behind each connection to an external system', async (context) => {
+    const [primary, replica] = [await fakeRedis(context), await fakeRedis(context, 'slave')]
+    let connections = 0
+    const balancer = createServer((socket) => {
+      connections += 1
+      pipeline(socket, connectSocket((connections % 2 === 1 ? primary : replica).port), socket, () => {})
+    })
+    const driver = await createDriver(
+      { kind: 'url', url: `redis://127.0.0.1:${await listen(context, balancer)}`, run: 'run' },
+      1,
+    )
+    context.after(() => driver.close())
+    await until(async () => {
+      await Promise.all([add(driver, 'one'), add(driver, 'two')])
+      return connections > 8 && primary.keys.size > 0
+    })
+    assert.equal(replica.keys.size, 0)
   })
 
   void it('replaces dead connections through a proxy before they time out', async (context) => {

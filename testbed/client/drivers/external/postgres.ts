@@ -106,7 +106,8 @@ interface Table {
 async function findTables(run: Run, attempt: Attempt, { schema }: Site): Promise<readonly Table[]> {
   const text = `SELECT relname, obj_description(c.oid, 'pg_class'),
       relkind = 'r' AND NOT (relispartition OR relhassubclass OR relhasrules) AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid)
-    FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE nspname = $1 AND relname = ANY ($2)`
+    FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE nspname = $1 AND relname = ANY ($2)
+    ORDER BY relname DESC`
   const rows = await run(attempt, text, [schema, tableNames])
   return rows.map(([name, mark, isPlain]) => ({ name, mark, isPlain }) as Table)
 }
