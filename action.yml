@@ -26,7 +26,14 @@ runs:
       working-directory: ${{ inputs.working-directory }}
       env:
         ARGUMENTS: ${{ inputs.arguments }}
-      run: '"$GITHUB_ACTION_PATH/packaging/action.sh"'
+      # Without exec, the signals of a cancelled job would reach only the runner's shell.
+      run: exec "$GITHUB_ACTION_PATH/packaging/action.sh"
+    - if: always() && steps.drill.outputs.world != ''
+      # A shared runner may have the faults of other jobs.
+      shell: bash
+      env:
+        WORLD: ${{ steps.drill.outputs.world }}
+      run: '"$GITHUB_ACTION_PATH/firedrill" fault heal --job "$WORLD"'
     - if: always() && steps.drill.outputs.world != ''
       # There is no world after invalid input, or after a drill of a real environment.
       continue-on-error: true

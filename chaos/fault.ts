@@ -69,7 +69,9 @@ export interface FaultOptionError {
 /** The context of a fault that a runbook injects. Unlike the ledger entry, it is never stored. */
 export interface FaultStep {
   readonly secrets: readonly string[]
-  /** Aborted on Ctrl-C or by an abort condition. */
+  /** The value of `run --job`. */
+  readonly job?: string | undefined
+  /** Aborted on Ctrl-C, by an abort condition or by a failed heal. */
   readonly signal: AbortSignal
 }
 

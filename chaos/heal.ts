@@ -10,6 +10,7 @@ import { type HealedFault, undoFault } from './inject.ts'
 import { FaultMayBeActive } from './faults/command-ledger.ts'
 import { hasPods, proveWanPath } from './proof/wan-path.ts'
 import { faultOf, supportedFaults } from './library.ts'
+import { recordFailedHeal } from './unhealed.ts'
 
 export interface HealReport {
   /** One message per repair. */
@@ -93,7 +94,9 @@ export async function undoFaultWithRetry(world: RunningWorld, entry: LedgerEntry
   // The entry of an unreachable host stays in the ledger, so the watchdog heals it when the host returns.
   const isTransient = (error: unknown): boolean =>
     !(error instanceof FaultMayBeActive || (error as Error).cause instanceof HostUnreachable)
-  return retryUntilSuccess(undo, healWithinMs, { isTransient })
+  return retryUntilSuccess(undo, healWithinMs, { isTransient }).catch((error: unknown) =>
+    recordFailedHeal(world, entry, error),
+  )
 }
 
 /** Removes all remaining link changes, including those without a ledger entry. */

@@ -7,7 +7,7 @@ import { DockerTimeoutError } from '#world/docker/docker-client.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { InjectionFailed } from './fault.ts'
 import { healEntries } from './heal.ts'
-import { injectFault, undoFault } from './inject.ts'
+import { healFault, injectFault, undoFault } from './inject.ts'
 
 const starve = (id: string, time = '1h') => parseFault({ id, kind: 'cpu-starvation', target: 'app.b', for: time })
 
@@ -57,4 +57,27 @@ void test('an injection waits for an expired conflicting fault, but is refused i
   await healEntries(world, [entry])
   await waiting
   await assert.rejects(injectFault(world, 'd', starve('three')), /conflict: both set the CPU limit/)
+})
+
+const pauseApp = (time = '1h') => parseFault({ id: 'pause', kind: 'container-pause', target: 'app.c', for: time })
+
+void test('nothing is injected from a failed heal until that fault is healed', async () => {
+  const world = createFakeWorld()
+  const { entry } = await injectFault(world, 'd', pauseApp())
+  const failing = { ...world, unpause: () => Promise.reject(new Error('Docker is not well')) }
+  await assert.rejects(healFault(failing, entry), /Docker is not well/)
+  await assert.rejects(injectFault(world, manualDrill, starve('two')), /Docker is not well.*fault heal d\.pause/)
+  assert.equal(world.limits.size, 0)
+  await healFault(world, entry)
+  await injectFault(world, manualDrill, starve('two'))
+})
+
+void test('an injection waits for the heal of an expired fault on another target', async () => {
+  const world = createFakeWorld()
+  const { entry } = await injectFault(world, 'd', { ...pauseApp(), for: 0 })
+  const waiting = injectFault(world, 'd', starve('two'))
+  await new Promise(setImmediate)
+  assert.equal(world.limits.size, 0)
+  await healFault(world, entry)
+  await waiting
 })

@@ -14,6 +14,7 @@ import { FaultMayBeActive } from './faults/command-ledger.ts'
 import { faultOf, supportsFault } from './library.ts'
 import { hasPods, proveWanPath } from './proof/wan-path.ts'
 import { type Claimant, claimsOfOtherFaults, conflictWithStack, findConflict } from './conflicts.ts'
+import { recordFailedHeal, requireNoUnhealedFault } from './unhealed.ts'
 
 export interface InjectedFault {
   readonly entry: LedgerEntry
@@ -66,7 +67,7 @@ async function forget(world: RunningWorld, id: string): Promise<void> {
 /**
  * Writes the ledger entry, then injects the fault. Call `proveFault` to verify it, which can take seconds. A fault without
  * a duration (`for`) expires after `leaseMs` unless it is renewed.
- * @throws NothingToBreak or FaultImpossible if nothing was changed
+ * @throws NothingToBreak, FaultImpossible or FaultMayBeActive if nothing was changed
  * @throws InjectionFailed if the injection failed partway, after attempting a rollback
  */
 export async function injectFault(
@@ -83,6 +84,7 @@ export async function injectFault(
   refuse(await unsupportedReason(world, spec))
   refuse(conflictWithStack(world.topology, await readStackClaims(world), spec))
   refuse(await conflictNow(world, { ...spec, id }))
+  await requireNoUnhealedFault(world, step?.signal)
   const initialState = (await handler.survey?.(world, spec)) ?? {}
   const options = Object.fromEntries(Object.keys(handler.options ?? {}).map((key) => [key, spec[key]]))
   const nowNs = await world.wan.clockNs()
@@ -127,10 +129,11 @@ export async function injectFault(
  * the ledger entry is left for the watchdog to heal.
  */
 async function rollBack(world: RunningWorld, entry: LedgerEntry, error: unknown): Promise<string | null> {
-  if (error instanceof DockerTimeoutError) return 'Docker may still execute the request'
-  return healFault(world, entry)
-    .then(() => null)
-    .catch((healError: unknown) => messageOf(healError))
+  const healing =
+    error instanceof DockerTimeoutError
+      ? recordFailedHeal(world, entry, new Error('Docker may still execute the request'))
+      : healFault(world, entry)
+  return healing.then(() => null, messageOf)
 }
 
 async function entriesBefore(world: RunningWorld, id: string): Promise<readonly LedgerEntry[]> {
@@ -230,7 +233,10 @@ export async function undoFault(world: RunningWorld, entry: LedgerEntry, withinM
   return result
 }
 
-/** Like `undoFault`, but returns only the evidence. */
+/** Like `undoFault`, but records a failure in the ledger, and returns only the evidence. */
 export async function healFault(world: RunningWorld, entry: LedgerEntry, withinMs?: number): Promise<string> {
-  return (await undoFault(world, entry, withinMs)).proof
+  const healed = await undoFault(world, entry, withinMs).catch((error: unknown) =>
+    recordFailedHeal(world, entry, error),
+  )
+  return healed.proof
 }

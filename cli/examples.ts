@@ -6,7 +6,7 @@ export const helpExamples: Readonly<Record<string, readonly string[]>> = {
     'run region-loss --vary topology.links=10ms,80ms --runs 5',
     'run region-loss --topology new.yaml --baseline old.yaml --margin 20%',
     'run gamedays/lose-a-region.yaml --dry-run',
-    'run --all --yes --junit junit.xml',
+    'run --all --skip-manual --junit junit.xml',
   ],
   watch: ['watch "$DATABASE_URL" --rto 30s', 'watch https://app.example/health --for 10m'],
   list: ['list --topology examples/etcd/topology.yaml', 'list topologies', 'list faults partition'],

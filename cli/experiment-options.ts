@@ -23,6 +23,7 @@ export interface ExperimentOptions extends OutOptions, RunSettings {
   readonly resume?: true
   readonly dryRun?: true
   readonly yes?: true
+  readonly skipManual?: true
   readonly json?: true
   readonly junit?: string
   readonly markdown?: string
@@ -88,9 +89,14 @@ export function planWithOptions(
   options: ExperimentOptions,
   world: Topology | null = null,
 ): Promise<Plan> {
-  const { runs = definition.runs, vary, yes, dryRun, allowExec = dryRun } = options
+  const { runs = definition.runs, vary, skipManual, dryRun, allowExec = dryRun } = options
   const changed = { ...definition, runs, vary: { ...definition.vary, ...vary } }
-  return planExperiment(changed, { set: settingsOf(options), canApprove: yes ?? dryRun ?? false, allowExec, world })
+  return planExperiment(changed, {
+    set: settingsOf(options),
+    canApprove: skipManual ?? dryRun ?? false,
+    allowExec,
+    world,
+  })
 }
 
 /** @param world the topology of the running world, if `run` would inherit it. @throws UserError */

@@ -41,7 +41,7 @@ test('a runbook cannot forge lines in a dry run', async () => {
   const hold = { hold: '5s', notes: forged }
   const method = [hold, { manual: forged }, { parallel: [hold, hold], notes: forged }]
   await writeFile(file, JSON.stringify({ title: 'Book', description: forged, load: { rate: '50/s' }, method }))
-  const { status, stdout, stderr } = node('main.ts', 'run', file, '--dry-run', '--yes')
+  const { status, stdout, stderr } = node('main.ts', 'run', file, '--dry-run')
   assert.equal(status, 0, stderr)
   assertHarmless(stdout)
 })

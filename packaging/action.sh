@@ -2,7 +2,7 @@
 # The main step of action.yml. $GITHUB_ACTION_PATH is a clone or an installed package; both have ./firedrill.
 set -euo pipefail
 
-# A new folder and world, so that no earlier result is reported and no other job's world is removed.
+# A new folder and world, so that no earlier result is reported and no other job's world or fault is affected.
 results=$(mktemp -d "$RUNNER_TEMP/firedrill-XXXXXXXX")
 world=$(basename "$results" | tr '[:upper:]' '[:lower:]')
 printf 'results=%s\nworld=%s\n' "$results" "$world" >>"$GITHUB_OUTPUT"
@@ -12,9 +12,17 @@ while read -r line; do
   [ -z "$line" ] || argv+=("$line")
 done <<<"$ARGUMENTS"
 
-status=0
+# The runner cancels a job by signalling only this process. A background process may ignore SIGINT.
+trap 'signalled=true; kill -TERM $! 2>/dev/null || true' INT TERM HUP
 "$GITHUB_ACTION_PATH/firedrill" run "${argv[@]}" --yes --no-dashboard \
-  --world "$world" --out "$results" --junit "$results/junit.xml" </dev/null || status=$?
+  --world "$world" --job "$world" --out "$results" --junit "$results/junit.xml" </dev/null &
+# A signal also ends the wait.
+signalled=true
+while $signalled; do
+  signalled=false
+  status=0
+  wait $! || status=$?
+done
 
 # An experiment's report summarizes its drills.
 shopt -s nullglob

@@ -126,6 +126,8 @@ export const ledgerEntry = z.object({
   healing: z.boolean().optional(),
   /** When healing began. */
   healingNs: z.string().optional(),
+  /** Why a heal has failed. Nothing is injected while an entry has this. */
+  healFailure: z.string().optional(),
 })
 export type LedgerEntry = z.infer<typeof ledgerEntry>
 /** A removed entry and the time of its removal. */
@@ -138,6 +140,9 @@ export const ledgerReply = z.object({ entries: z.array(ledgerEntry) })
 /** GET /ledger. `past` lists the entries most recently removed since the WAN started, oldest first. */
 export const ledgerHistory = ledgerReply.extend({ past: z.array(pastEntry).default([]) })
 export type LedgerHistory = z.infer<typeof ledgerHistory>
+
+/** POST /ledger/:id/heal-failure: sets `healFailure` if the entry exists. */
+export const healFailureRequest = z.strictObject({ healFailure: z.string() })
 
 /**
  * POST /ledger/:id/renew: resets the expiry of the entry and of the fault in the WAN's memory. Flap schedules

@@ -1,6 +1,6 @@
 // Runs the GitHub Action's script with a stand-in for the firedrill command.
 import assert from 'node:assert/strict'
-import { existsSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempDisposableSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -16,12 +16,18 @@ ln -s one "$2/latest"
 exit "$STATUS"
 `
 
+const runnerIn = (cwd: string) => ({
+  GITHUB_ACTION_PATH: cwd,
+  RUNNER_TEMP: cwd,
+  GITHUB_OUTPUT: 'output',
+  GITHUB_STEP_SUMMARY: 'summary',
+})
+
 async function runAction(status: number, reports: string, stated = '') {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'firedrill-action-'))
   const cwd = folder.path
   writeFileSync(join(cwd, 'firedrill'), standIn, { mode: 0o755 })
-  const runner = { GITHUB_ACTION_PATH: cwd, RUNNER_TEMP: cwd, GITHUB_OUTPUT: 'output', GITHUB_STEP_SUMMARY: 'summary' }
-  const environment = { ...process.env, ...runner, ARGUMENTS: stated, STATUS: String(status), REPORTS: reports }
+  const environment = { ...process.env, ...runnerIn(cwd), ARGUMENTS: stated, STATUS: String(status), REPORTS: reports }
   const { exitCode } = await runProcess([join(checkout, 'packaging/action.sh')], { cwd, environment })
   const read = (file: string): string => readFileSync(join(cwd, file), 'utf8')
   const verdict = /^verdict=(.*)$/m.exec(read('output'))?.[1]
@@ -56,4 +62,29 @@ void test("the action's inputs are never run as commands", async () => {
   assert.equal(isInjected, false)
   const { runs } = parse(readFileSync(join(checkout, 'action.yml'), 'utf8'))
   for (const step of runs.steps) assert.doesNotMatch(step.run ?? '', /\$\{\{/)
+})
+
+void test('a cancelled job signals the drill, waits for it, and then heals its own faults', async () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'firedrill-action-'))
+  const cwd = folder.path
+  // Like the runner, it signals only the step's process.
+  const cancelled = `#!/bin/sh
+[ "$1" = run ] || { echo "$@" >>calls; exit; }
+trap 'kill $!; echo "$@" >>calls; exit 2' TERM
+sleep 20 >/dev/null 2>&1 &
+kill -INT $STEP
+wait
+`
+  writeFileSync(join(cwd, 'firedrill'), cancelled, { mode: 0o755 })
+  symlinkSync(join(checkout, 'packaging'), join(cwd, 'packaging'))
+  const [drill, heal] = parse(readFileSync(join(checkout, 'action.yml'), 'utf8')).runs.steps
+  const environment = { ...process.env, ...runnerIn(cwd), ARGUMENTS: '' }
+  await runProcess(['bash', '-ec', `export STEP=$$; ${drill.run}; exit`], { cwd, environment })
+  const [, world] = /^world=(.*)$/m.exec(readFileSync(join(cwd, 'output'), 'utf8'))!
+  await runProcess(['bash', '-ec', heal.run], { cwd, environment: { ...environment, WORLD: world } })
+  assert.match(heal.if, /^always\(\)/)
+  assert.match(
+    readFileSync(join(cwd, 'calls'), 'utf8'),
+    new RegExp(`^run .*--job ${world} .*\nfault heal --job ${world}\n$`),
+  )
 })

@@ -106,6 +106,10 @@ export class WanClient {
     return (await this.#call('POST', `/ledger/${encodeURIComponent(id)}/healing`, ledgerReply)).entries
   }
 
+  async markHealFailed(id: string, healFailure: string): Promise<void> {
+    await this.#call('POST', `/ledger/${encodeURIComponent(id)}/heal-failure`, anything, { healFailure })
+  }
+
   /** @returns false if there is no such entry */
   async renewLedgerEntry(id: string, expiresInMs: number): Promise<boolean> {
     return (await this.#call('POST', `/ledger/${encodeURIComponent(id)}/renew`, renewReply, { expiresInMs })).renewed

@@ -13,11 +13,13 @@ import { loadHostConfig } from '#runtime/config.ts'
 import { EnvironmentError, messageOf } from '#runtime/errors.ts'
 import { readJsonFile } from '#runtime/files.ts'
 import type { Redact } from '#runtime/secrets.ts'
+import { pause } from '#runtime/wait.ts'
 import { faultsFolder } from '#world/host/checkout.ts'
 import { killProcessGroup } from '#world/host/detached.ts'
-import { inspectFileLock, waitForLock } from '#world/host/process-lock.ts'
+import { type FileLockOwner, inspectFileLock, waitForLock } from '#world/host/process-lock.ts'
 
 const maxOutputBytes = 65_536
+const healPollMs = 100
 
 const commandEntry = z.object({
   id: z.string(),
@@ -27,6 +29,8 @@ const commandEntry = z.object({
   /** The names of the variables that the heal may depend on. Their values can be secrets, and are not stored. */
   variables: z.array(z.string()),
   withinMs: z.number(),
+  /** The value of `run --job`. */
+  job: z.string().optional(),
   /** Set from the start of the heal: the reason why it has not succeeded. */
   failure: z.string().optional(),
 })
@@ -42,11 +46,13 @@ export function writeCommandEntry(entry: CommandEntry, redact: Redact): void {
   renameSync(`${file}.new`, file)
 }
 
+export const eraseCommandEntry = (id: string): void => rmSync(fileOf(id), { force: true })
+
 /** Only a person may decide to run the heal command again. */
 export class FaultMayBeActive extends EnvironmentError {
   constructor({ id, heal, failure = 'was never run' }: CommandEntry) {
     super(
-      `THE FAULT MAY STILL BE ACTIVE: the heal command of ${id} (${heal.trim()}) ${failure}. Check the system, then run ./firedrill fault heal ${id}, or heal it yourself and delete ${fileOf(id)}`,
+      `THE FAULT MAY STILL BE ACTIVE: the heal command of ${id} (${heal.trim()}) ${failure}. Nothing is injected until it is healed. Check the system, then run ./firedrill fault heal ${id}; if it is already healed, add --mark-healed`,
     )
   }
 }
@@ -100,7 +106,7 @@ export async function runHealCommand(entry: CommandEntry, redact: Redact): Promi
     // A full disk must not prevent the heal.
   }
   const failure = await runFaultCommand(entry.heal, entry, redact)
-  if (failure === null) rmSync(fileOf(entry.id), { force: true })
+  if (failure === null) eraseCommandEntry(entry.id)
   else writeCommandEntry({ ...entry, failure }, redact)
 }
 
@@ -116,14 +122,34 @@ export async function settleCommandEntry(id: string, heal: (entry: CommandEntry)
   if (after !== null) throw new FaultMayBeActive(after)
 }
 
-/** The entries that no living process will heal. */
-export async function listAbandonedCommands(): Promise<readonly CommandEntry[]> {
-  const entries: CommandEntry[] = []
+export interface LedgerCommand {
+  readonly entry: CommandEntry
+  /** The process that will heal the fault; null if the fault is abandoned or its heal has failed. */
+  readonly owner: FileLockOwner | null
+}
+
+export async function listCommands(): Promise<readonly LedgerCommand[]> {
+  const commands: LedgerCommand[] = []
   for (const name of await readdir(faultsFolder).catch(() => [])) {
     const id = name.replace(/\.json$/, '')
-    if (id === name || (await inspectFileLock(lockOf(id))).state === 'held') continue
+    if (id === name) continue
+    const lock = await inspectFileLock(lockOf(id))
     const entry = await readCommandEntry(id)
-    if (entry !== null) entries.push(entry)
+    if (entry !== null) commands.push({ entry, owner: lock.state === 'held' ? lock.holder : null })
   }
-  return entries
+  return commands
+}
+
+/**
+ * Waits for the heal commands that are running, which their own timeouts limit.
+ * @throws FaultMayBeActive if any drill of this user has left a fault unhealed; Interrupted
+ */
+export async function requireHealedCommands(signal: AbortSignal): Promise<void> {
+  for (;;) {
+    const commands = await listCommands()
+    const unhealed = commands.find(({ owner }) => owner === null)
+    if (unhealed !== undefined) throw new FaultMayBeActive(unhealed.entry)
+    if (commands.every(({ entry }) => entry.failure === undefined)) return
+    await pause(healPollMs, signal)
+  }
 }

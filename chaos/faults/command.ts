@@ -12,9 +12,10 @@ import { loadHostConfig } from '#runtime/config.ts'
 import { repeat } from '#runtime/repeat.ts'
 import { redactor } from '#runtime/secrets.ts'
 import { entryPoint, faultsFolder } from '#world/host/checkout.ts'
+import type { RunningWorld } from '#world/running-world.ts'
 import { type Fault, NothingToBreak } from '../fault.ts'
 import type { CommandRequest } from '../watchdog/command-process.ts'
-import { readCommandEntry, runHealCommand, settleCommandEntry } from './command-ledger.ts'
+import { FaultMayBeActive, readCommandEntry, runHealCommand, settleCommandEntry } from './command-ledger.ts'
 
 const options = {
   inject: nonEmptyText.describe('The shell command that starts the fault. It needs `--allow-exec`.'),
@@ -39,6 +40,15 @@ async function awaitReply(child: ChildProcess, signal: AbortSignal): Promise<voi
   if (reply.failure !== null) throw new Error(`the inject command ${reply.failure}`)
 }
 
+/** Ends the drill if the watchdog has exited without healing the fault, for example when `for` ran out. */
+async function reportUnhealed(world: RunningWorld, entry: LedgerEntry): Promise<void> {
+  const left = await readCommandEntry(idOf(entry))
+  if (left === null) return
+  const reason =
+    left.failure === undefined ? `the watchdog of fault ${left.id} was killed` : new FaultMayBeActive(left).message
+  await world.wan.markHealFailed(entry.id, reason)
+}
+
 const renew = (entry: LedgerEntry): void => void watchdogs.get(idOf(entry))?.child.send('renew', () => {})
 
 export const commandFault: Fault<Topology, typeof options> = {
@@ -52,12 +62,12 @@ export const commandFault: Fault<Topology, typeof options> = {
   detail: (_topology, { id }) => ({ id: `${id}-${randomBytes(3).toString('hex')}` }),
   async inject(world, entry, step) {
     if (step === undefined) throw new NothingToBreak('a command fault needs a runbook that is run with --allow-exec')
-    const { spec, secrets, signal } = step
+    const { spec, secrets, job, signal } = step
     const words = spec.heal.split(/\W+/)
     const variables = Object.keys(loadHostConfig().environment).filter(
       (name) => words.includes(name) || selectsSystem.test(name),
     )
-    const stored = { id: idOf(entry), heal: spec.heal, cwd: process.cwd(), variables, withinMs: spec.within }
+    const stored = { id: idOf(entry), heal: spec.heal, cwd: process.cwd(), variables, withinMs: spec.within, job }
     const request = { entry: stored, inject: spec.inject, secrets, expiresInMs: faultDurationMs(spec) }
     const child = fork(entryPoint('chaos/watchdog/command-process.ts'), {
       detached: true,
@@ -65,6 +75,7 @@ export const commandFault: Fault<Topology, typeof options> = {
       execArgv: [],
     })
     watchdogs.set(stored.id, { child, request })
+    child.once('exit', () => void reportUnhealed(world, entry).catch(() => {}))
     // The drill renews a lease only after the injection, which can take minutes.
     using _renewal = repeat({ everyMs: renewIntervalMs }, async () => {
       if (entry.leased && (await world.wan.renewLedgerEntry(entry.id, leaseMs)) && (await readCommandEntry(stored.id)))

@@ -1,4 +1,4 @@
-import { Argument, type Command } from 'commander'
+import { Argument, type Command, Option } from 'commander'
 import { healFault } from '#chaos/inject.ts'
 import { healWorld } from '#harness/drill/heal-world.ts'
 import { manualDrill } from '#protocol/wan.ts'
@@ -17,7 +17,7 @@ import { startWan } from '#world/wan-start.ts'
 import { repeat } from '#runtime/repeat.ts'
 import { waitForWorld } from '#world/ready.ts'
 import type { RecreatedContainer } from '#protocol/service.ts'
-import { healAbandonedFaults } from '../abandoned-faults.ts'
+import { healCommandFaults } from '../command-faults.ts'
 import { ensureWatchdog } from '../watchdog.ts'
 import { hostConfig, printEntry, printNotice, worldOption } from '../shared.ts'
 
@@ -26,6 +26,8 @@ const waitNoticeIntervalMs = 10_000
 interface HealOptions {
   readonly world: string
   readonly all?: true
+  readonly job?: string
+  readonly markHealed?: true
 }
 
 export function registerHeal(parent: Command): void {
@@ -35,20 +37,31 @@ export function registerHeal(parent: Command): void {
     .addArgument(new Argument('[fault]', 'heal only this fault, even during a drill; "status" lists the IDs'))
     .addOption(worldOption())
     .option('--all', 'heal all faults (the default)')
+    .addOption(new Option('--job <name>', 'heal only the command faults of "run --job"').conflicts(['world', 'all']))
+    .option('--mark-healed', 'declare that you have healed the fault, and only remove it from the ledger')
     .action(heal)
 }
 
 async function heal(fault: string | undefined, options: HealOptions, command: Command): Promise<void> {
   if (fault !== undefined && options.all === true)
     throw new EnvironmentError(`specify either the fault ${fault} or --all, not both`)
-  if (command.getOptionValueSource('world') !== 'cli' && (await healAbandonedFaults(fault))) {
+  if (fault !== undefined && options.job !== undefined)
+    throw new EnvironmentError(`specify either the fault ${fault} or --job, not both`)
+  if (fault === undefined && options.markHealed === true)
+    throw new EnvironmentError('--mark-healed applies to one fault; specify its ID')
+  if (options.job !== undefined) {
+    if (!(await healCommandFaults({ ...options, fault })))
+      printEntry(`job ${options.job} has no unhealed command fault`)
+    return
+  }
+  if (command.getOptionValueSource('world') !== 'cli' && (await healCommandFaults({ ...options, fault }))) {
     if (fault === undefined) printNotice('to heal a world as well, run ./firedrill fault heal --world NAME')
     return
   }
   if (fault !== undefined) {
     const engine = await requireEngine(hostConfig())
     await ensureWanRunning(engine, options.world)
-    await healOne(engine.docker, options.world, fault)
+    await healOne(engine.docker, fault, options)
     return
   }
   process.once('SIGINT', () => {
@@ -118,7 +131,11 @@ async function ensureWanRunning(engine: Engine, world: string): Promise<string |
   return woken
 }
 
-async function healOne(docker: Engine['docker'], name: string, fault: string): Promise<void> {
+async function healOne(
+  docker: Engine['docker'],
+  fault: string,
+  { world: name, markHealed }: HealOptions,
+): Promise<void> {
   await using world = await openWorldOn(docker, name)
   const entries = await world.wan.readLedger()
   const entry = entries.find(({ id }) => id === fault || id === `${manualDrill}.${fault}`)
@@ -126,6 +143,10 @@ async function healOne(docker: Engine['docker'], name: string, fault: string): P
     const ids = entries.map(({ id }) => id)
     const activeIds = ids.length === 0 ? 'none' : ids.join(', ')
     throw new EnvironmentError(`world ${name} has no fault ${JSON.stringify(fault)}; active faults: ${activeIds}`)
+  }
+  if (markHealed === true) {
+    await world.wan.deleteLedgerEntry(entry.id)
+    return printEntry(`marked as healed: ${entry.kind} of ${entry.target}`)
   }
   printEntry(`healed: ${entry.kind} of ${entry.target}: ${await healFault(world, entry)}`)
   const traffic = newestOverrides(await readAgents(world))

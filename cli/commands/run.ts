@@ -1,5 +1,6 @@
 import { writeFile } from 'node:fs/promises'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
+import { requireHealedCommands } from '#chaos/faults/command-ledger.ts'
 import {
   groupByTopology,
   renderGameDayJunit,
@@ -18,7 +19,6 @@ import { dataSetJournals, type Journal } from '#protocol/journal.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
 import { RunbookInvalid } from '#harness/runbook/problems.ts'
-import { reportAbandonedFaults } from '../abandoned-faults.ts'
 import { projectRunbooks } from '../project.ts'
 import { canPrompt, promptYesNo } from '../prompt.ts'
 import { readExistingTopology } from '../existing-topology.ts'
@@ -51,6 +51,7 @@ interface RunOptions extends ExperimentOptions, RecreateOptions {
   readonly all?: true
   readonly approveInDashboard?: true
   readonly operator?: string
+  readonly job?: string
   readonly verbose?: true
   readonly dashboard: boolean
 }
@@ -67,10 +68,12 @@ export function registerRun(program: Command): void {
     .option('--rate <number>', 'operations per second; short for --set load.rate=<number>/s', rateParser(1))
     .option('--seed <number>', 'random seed for the load (default: generated)', parseSeed)
     .option('--dry-run', 'print the steps, their targets and the duration; needs no Docker daemon')
-    .option('--yes', 'skip manual steps, and confirm --recreate or an experiment of more than an hour')
-    .option('--allow-exec', 'let exec steps and command faults run on this machine')
-    .option('--approve-in-dashboard', 'confirm manual steps in the dashboard, even with --yes or without a terminal')
+    .option('--yes', 'confirm requests to an external system, --recreate, or an experiment of more than an hour')
+    .option('--allow-exec', 'allow commands on this machine, and HTTP requests that can change an external system')
+    .addOption(new Option('--skip-manual', 'skip manual steps').conflicts('approveInDashboard'))
+    .option('--approve-in-dashboard', 'confirm manual steps in the dashboard, even without a terminal')
     .option('--operator <name>', 'name in the test record (default: your login name)')
+    .option('--job <name>', 'mark the command faults, so that "fault heal --job" heals only these')
     .option('--junit <file>', 'write one JUnit file, with a suite for each runbook')
     .option('-v, --verbose', 'print all results instead of the summary')
     .addOption(outOption())
@@ -104,7 +107,6 @@ async function run(stated: readonly string[], options: RunOptions): Promise<void
   const doing = runbooks.length === 1 ? runbooks[0]?.name : `${runbooks.length} runbooks`
   requireWritableOut(options)
   const isExternal = runbooks.some(({ runbook }) => runbook.topology.external)
-  if (isExternal) await reportAbandonedFaults()
   const opening = { ...options, interrupted, doing: `run ${doing}`, purpose: 'drill' } as const
   await using manager = isExternal ? null : await WorldManager.open(opening)
   // If Docker had to be started, an existing world only becomes visible now.
@@ -157,7 +159,7 @@ async function loadAll(
     throw new EnvironmentError(`specify either runbooks (${names.join(', ')}) or --all, not both`)
   const topology = options.topology === undefined ? undefined : await loadTopology(options.topology)
   const canApprove =
-    options.dryRun === true || options.yes === true || options.approveInDashboard === true || canPrompt()
+    options.dryRun === true || options.skipManual === true || options.approveInDashboard === true || canPrompt()
   const loadOptions = {
     topology,
     world,
@@ -204,8 +206,12 @@ async function drillIn(
     drillsFolder: options.out,
     approve: approver(options),
     operator: options.operator,
+    job: options.job,
   }
-  if (manager === null) return drillExternal(drill, options)
+  if (manager === null) {
+    await requireHealedCommands(options.interrupted).finally(() => options.interrupted.throwIfAborted())
+    return drillExternal(drill, options)
+  }
   const result = await manager.drill(drill)
   if (await manager.isDueForRecreation())
     printNotice(`the next drill will recreate world ${options.world} and delete its data, to start from the same state`)
@@ -256,7 +262,7 @@ function oldPrimaryHints({ rpo, world }: Journal): readonly string[] {
 }
 
 function approver(options: RunOptions): ConfirmPrompt | null {
-  if (options.yes === true && options.approveInDashboard !== true) return null
+  if (options.skipManual === true) return null
   if (canPrompt()) return (instruction, signal) => promptYesNo(`${instruction} Confirm?`, signal)
   return (question, signal) =>
     new Promise((_resolve, reject) => {

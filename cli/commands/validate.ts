@@ -16,7 +16,7 @@ export function registerValidate(program: Command): void {
     .description('check runbooks or a topology for errors')
     .argument('[runbooks...]', 'built-in runbook names such as region-loss, files or folders (default: gamedays/)')
     .option('--json', 'print { valid, validFiles, problems } as JSON')
-    .option('--allow-exec', 'accept exec steps and command faults that run on this machine')
+    .option('--allow-exec', 'accept commands on this machine, and HTTP requests that can change an external system')
     .option('--schema', 'print the JSON Schema of runbooks, for editors')
     .addOption(runbookSettingOption())
   addTopologyFile(command).action(validate)

@@ -48,16 +48,6 @@ void test('continues after a refused drill, and reports it as a JUnit error with
   assert.match(screen, /^ {2}region-loss-lagging: no <world>$/m)
 })
 
-void test('starts no further drill after a heal command has failed', async () => {
-  const faults = journal.faults.map((fault) => ({ ...fault, kind: 'command', healedNs: null }))
-  const drill = async () => ({ ...passed, journal: { ...journal, faults } })
-  const outcomes = await runGameDay({ runbooks, drill, signal: AbortSignal.any([]), ended: () => {} })
-  assert.deepEqual(
-    outcomes.map(({ result }) => result !== null),
-    [true, false, false],
-  )
-})
-
 void test('the summary shows the findings of a drill that passed', () => {
   const journal = { ...passed.journal, findings: [{ kind: 'lost-writes' as const, message: 'Writes were lost.' }] }
   const outcome = { loaded: runbooks[0]!, startedAt: '', tookMs: 0, result: { ...passed, journal }, refused: null }

@@ -40,9 +40,6 @@ export async function runGameDay({ runbooks, drill, signal, ended }: GameDay): P
     const startedAt = new Date().toISOString()
     let result: DrillResult | null = null
     let refused = signal.aborted ? 'not started: the game day was interrupted' : null
-    const faults = outcomes.flatMap((earlier) => earlier.result?.journal.faults ?? [])
-    if (faults.some(({ kind, healedNs }) => kind === 'command' && healedNs === null))
-      refused = 'not started: the fault of an earlier drill may still be active'
     try {
       if (refused === null) result = await drill(loaded)
     } catch (error) {

@@ -5,6 +5,7 @@ import type { FaultSpec } from '#protocol/faults.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { FaultUnproven } from '#chaos/fault.ts'
 import { parseFault } from '#chaos/fault-schema.ts'
+import { healFault } from '#chaos/inject.ts'
 import { watchHosts } from './host-watch.ts'
 import { LiveFaults } from './live-faults.ts'
 import '#cli/stacks.ts'
@@ -161,6 +162,14 @@ void test('retries a failed heal at the end', async () => {
   assert.deepEqual(await rig.faults.healRest(() => {}), [])
   assert.equal(rig.faults.records[0]?.healBeganNs, beganNs)
   assert.equal(rig.world.stateOf('app.b'), 'running')
+})
+
+void test('a heal that fails in the watchdog ends the drill', async () => {
+  const { world, faults } = await injected({ kind: 'container-pause', target: 'app.b', for: '5s' })
+  const failing = { ...world, unpause: () => Promise.reject(new Error('Docker is not well')) }
+  await assert.rejects(healFault(failing, world.ledger[0]!))
+  await faults.stop()
+  assert.match(String(faults.healFailed.reason), /Docker is not well/)
 })
 
 void test('records the exit code and a bounded, escaped log of a container that exits', async () => {

@@ -11,6 +11,7 @@ import type { RunningWorld } from '#world/running-world.ts'
 import { type FaultEffect, type FaultStep, InjectionFailed, isMomentary, NothingToBreak } from '#chaos/fault.ts'
 import { undoFaultWithRetry } from '#chaos/heal.ts'
 import { injectFault, proveFault, renewFault, undoFault } from '#chaos/inject.ts'
+import { recordFailedHeal } from '#chaos/unhealed.ts'
 import { renewIntervalMs } from '#protocol/fault-lease.ts'
 import type { ContainerEvent } from '#protocol/fault-status.ts'
 import { InterferenceDetector } from '#chaos/watchdog/interference.ts'
@@ -65,6 +66,7 @@ export class LiveFaults {
   readonly #watch: FaultMonitor
   readonly #outside: InterferenceDetector
   readonly #exitRecordings: Promise<void>[] = []
+  readonly #healFailed = new AbortController()
   #renewing: NodeJS.Timeout | undefined
   #stopped = false
 
@@ -82,8 +84,17 @@ export class LiveFaults {
         const reason = `${fault?.record.kind} of ${fault?.record.target} ended before it was healed: ${why}`
         this.#recordEvent('fault-ended', reason, atNs, { id: fault?.record.id })
       },
-      onSnapshot: (snapshot) => this.#outside.observe(context.hosts.withoutLosses(snapshot)),
+      onSnapshot: (snapshot) => {
+        this.#outside.observe(context.hosts.withoutLosses(snapshot))
+        for (const { healFailure } of snapshot.ledger?.entries ?? [])
+          if (healFailure !== undefined) this.#healFailed.abort(new Error(healFailure))
+      },
     })
+  }
+
+  /** Aborted when a heal fails, whether in a step or in a watchdog. */
+  get healFailed(): AbortSignal {
+    return this.#healFailed.signal
   }
 
   /** The current records. A record is complete once its fault is healed. */
@@ -243,9 +254,14 @@ export class LiveFaults {
     const fault = this.#faults.find((each) => each.record.id === id)
     if (fault === undefined || fault.record.healedNs !== null) return this.#context.hosts.heal(id, note)
     fault.healing ??= this.#heal(fault, note)
-    if (!fault.healsInBackground) note(await fault.healing)
     // `healRest` checks the result at the end of the method.
-    else fault.healing.catch(() => {})
+    if (fault.healsInBackground) return void fault.healing.catch(() => {})
+    try {
+      note(await fault.healing)
+    } catch (error) {
+      this.#healFailed.abort(error)
+      await recordFailedHeal(this.#context.world, fault.entry, error)
+    }
   }
 
   /** Restarts the apps, including any that has crashed, without reporting that as an external fault. */

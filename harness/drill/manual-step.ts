@@ -15,7 +15,7 @@ export async function confirmManualStep(
     throw signal.aborted ? toInterruptedError(signal) : error
   })
   throwIfInterrupted(signal)
-  let outcome = 'skipped by --yes'
+  let outcome = 'skipped by --skip-manual'
   if (answer !== null) outcome = `${answer.approved ? 'confirmed' : 'declined'} by ${answer.by}`
   await collector.note('manual', `${instruction} (${outcome})`)
   if (answer?.approved === false) throw new Interrupted(`a manual step was ${outcome}`)

@@ -85,6 +85,8 @@ export interface DrillOptions {
   readonly approve: ConfirmPrompt | null
   /** The credentials of an external system, which a `command` fault could print. */
   readonly secrets?: readonly string[]
+  /** Marks the `command` faults for `fault heal --job`. */
+  readonly job?: string | undefined
   /** For the test record. Default: the login name. */
   readonly operator?: string | undefined
   /** Ctrl-C: the drill heals, stops its load, writes what it has, and resolves with verdict `unknown`. */

@@ -14,6 +14,7 @@ export interface StepsContext {
   readonly redact: Redact
   /** For the processes that redact without this one. */
   readonly secrets?: readonly string[]
+  readonly job?: string | undefined
   readonly collector: Collector
   /** The epoch of each data set at the start of the drill, or 0 if it has none. */
   readonly epochsBefore: readonly number[]

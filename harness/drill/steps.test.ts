@@ -216,6 +216,13 @@ void test('a failed branch lets the others finish, then ends the method', async 
   )
 })
 
+void test('a failed heal ends all branches at once', async () => {
+  const fault = { id: 'p', kind: 'container-pause', target: 'app.b' }
+  const { steps } = createRig(runbookWith([{ fault }, { parallel: [{ heal: 'p' }, { hold: '1h' }] }]))
+  steps.scopeOf('').world.unpause = () => Promise.reject(new Error('Docker is not well'))
+  await assert.rejects(steps.method(), /Docker is not well/)
+})
+
 void test('an interruption ends all branches at once, with its reason', async () => {
   const controller = new AbortController()
   const testRunbook = runbookWith([{ parallel: [{ hold: '60s' }, [{ hold: '60s' }, { hold: '60s' }]] }])

@@ -1,4 +1,5 @@
 // Executes a runbook's method and rollback, and records the start and end time of each step.
+import { requireNoUnhealedFault } from '#chaos/unhealed.ts'
 import type { ExecutedStep } from '#harness/measure/record.ts'
 import { branchesOf, type LeafStep, methodLeaves, rollbackLeaves, trafficCommandOf } from '#protocol/runbook-steps.ts'
 import { formatMs } from '#protocol/values.ts'
@@ -138,7 +139,8 @@ export class StepRunner {
 
   /** @throws StepFailed, Interrupted */
   async method(): Promise<void> {
-    const { runbook, progress, signal, leadInMs } = this.#context
+    const { runbook, progress, leadInMs } = this.#context
+    const signal = AbortSignal.any([this.#context.signal, this.liveFaults.healFailed])
     if (leadInMs !== undefined) await pause(leadInMs, signal)
     const backupMs = backupWaitMs(runbook)
     if (backupMs > 0)
@@ -177,8 +179,8 @@ export class StepRunner {
   }
 
   /**
-   * If a branch fails, the others continue, because they may repair what it broke. A denied approval, Ctrl-C or an
-   * abort condition stops all branches.
+   * If a branch fails, the others continue, because they may repair what it broke. A denied approval, Ctrl-C, an
+   * abort condition or a failed heal stops all branches.
    */
   async #runParallel(branches: readonly (readonly LeafStep[])[], main: Branch): Promise<void> {
     throwIfInterrupted(main.signal)
@@ -372,13 +374,20 @@ export class StepRunner {
     await this.#waitFor('steady', waitLimitMs(world.topology, 'steady', steadyWithinMs), branch, note)
   }
 
+  /** On a real system, a script or a person can cause an outage just like a fault. A rollback repairs, so it always runs. */
+  async #requireHealed({ rollingBack, signal }: Branch): Promise<void> {
+    const { world } = this.#context
+    if (world.topology.external && !rollingBack) await requireNoUnhealedFault(world, signal)
+  }
+
   async #runManual(at: string, instruction: string, branch: Branch, note: Note): Promise<void> {
     const { collector, world, redact } = this.#context
+    await this.#requireHealed(branch)
     const { atNs } = await collector.clock.now()
     // The person may cause a failover, unless they respond to a fault.
     if (!branch.isUnsettled) branch.before = await this.#events.readBaseline(branch.before)
     const confirmedBy = await confirmManualStep(this.#context, redact(instruction), branch.signal)
-    if (confirmedBy === undefined) return note('skipped by --yes')
+    if (confirmedBy === undefined) return note('skipped by --skip-manual')
     this.#commands.set(at, { confirmedBy })
     branch.disturbedNs = (await collector.clock.now()).atNs
     if (world.topology.external) this.#events.expectEffect(atNs, healAftermathMs)
@@ -407,6 +416,7 @@ export class StepRunner {
     const { world, collector, redact, hosts } = this.#context
     const host = step.exec?.['loses-host']
     await this.#beforeDisturbance(branch, host === undefined ? branch.isUnsettled : branch.followsFault, note)
+    await this.#requireHealed(branch)
     const custom = await prepare()
     await startBurst(world, collector.loads, branch.followsFault)
     const [kind, title, detail] = [kindOf(step), titleOf(redactStep(step, redact)), { at, target: custom.target }]
@@ -432,7 +442,7 @@ export class StepRunner {
     if (spec.for !== undefined) this.survivors.readBefore(spec.for)
     if (!spec.background) await startBurst(world, this.#context.collector.loads, branch.followsFault)
     const members = describeMembers(world.topology, spec.target, roles)
-    const step = { secrets: this.#context.secrets ?? [], signal: branch.signal }
+    const step = { secrets: this.#context.secrets ?? [], job: this.#context.job, signal: branch.signal }
     const effect = await this.liveFaults.inject(spec, note, requested.target, members, step)
     // Writes acked during the injection do not show recovery.
     if (effect !== null) branch.disturbedNs = effect.lastNs

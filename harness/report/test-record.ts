@@ -20,7 +20,7 @@ function stepResult({ kind, failed, skipped, confirmedBy }: StepRecord): string 
   if (skipped !== undefined) return `skipped: ${skipped}`
   if (failed !== null) return `failed: ${failed}`
   if (kind !== 'manual') return 'completed'
-  return confirmedBy === undefined ? 'skipped by --yes; nobody confirmed it' : `confirmed by ${confirmedBy}`
+  return confirmedBy === undefined ? 'skipped by --skip-manual; nobody confirmed it' : `confirmed by ${confirmedBy}`
 }
 
 function stepsTable(journal: Journal): ReportTable {

@@ -120,7 +120,7 @@ function stepProblems({ path, step }: LeafStep, topology: Topology, permissions:
   if (step.manual !== undefined && !permissions.canApprove)
     problems.push({
       path: [...path, 'manual'],
-      message: 'nobody can confirm this step. Use an interactive terminal, --yes or --approve-in-dashboard.',
+      message: 'nobody can confirm this step. Use an interactive terminal, --approve-in-dashboard or --skip-manual.',
     })
   return problems
 }

@@ -316,12 +316,12 @@ void test('--set changes a value, and is named when the value is wrong', () => {
   assert.match(problems(validRunbookYaml, ['nonsense'])[0] ?? '', /expected path=value/)
 })
 
-void test('a manual step needs a terminal or --yes', () => {
+void test('a manual step needs a terminal or --skip-manual', () => {
   const text = validRunbookYaml.replace('heal: outage', 'manual: Really?')
   assert.deepEqual(problems(text, [], true), [])
   assert.match(
     problems(text, [], false)[0] ?? '',
-    /8:13: method\[2\]\.manual: nobody can confirm this step\. Use an interactive terminal, --yes or --approve-in-dashboard/,
+    /8:13: method\[2\]\.manual: nobody can confirm this step\. Use an interactive terminal, --approve-in-dashboard or --skip-manual/,
   )
 })
 

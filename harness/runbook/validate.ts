@@ -52,9 +52,9 @@ export interface ValidateOptions {
   readonly topology?: TopologySettings | undefined
   /** `--set parameter=value` or `--set path=value`, in order. */
   readonly set: readonly string[]
-  /** False: a `manual` step is refused (no terminal, and neither `--yes` nor `--approve-in-dashboard`). */
+  /** False: a `manual` step is refused (no terminal, and neither `--skip-manual` nor `--approve-in-dashboard`). */
   readonly canApprove: boolean
-  /** `--allow-exec`: permit `exec` steps on the host. */
+  /** `--allow-exec`: permit commands on the host, and requests that can change an external system. */
   readonly allowExec?: boolean | undefined
 }
 

@@ -26,4 +26,38 @@ describe('a command fault', { concurrency: true }, () => {
     writeFileSync(day.path('fixed'), '')
     assert.deepEqual([(await day.heal(id)).exitCode, day.read('heals')], [0, 'tried\ntried\n'])
   })
+
+  test('whose heal fails after `for` ends the drill, and blocks later ones until it is marked as healed', async () => {
+    const other = commandStep({ id: 'other', inject: 'true', heal: 'echo other >>heals' })
+    using day = await startGameDay([other, commandStep({ for: '1s', heal: 'exit 7' }), { hold: '1h' }])
+    await day.output
+    assert.match(day.read('out/latest/report.md'), /ended early.*MAY STILL BE ACTIVE/)
+    assert.equal(day.read('heals'), 'other\n')
+    const { exitCode, stderr } = await day.runAgain([commandStep(), { hold: '5s' }])
+    assert.equal(exitCode, 3)
+    assert.match(stderr, /^firedrill: THE FAULT MAY STILL BE ACTIVE.*\n$/)
+    assert.equal((await day.heal(...day.ledgerIds(), '--mark-healed')).exitCode, 0)
+    assert.deepEqual(day.ledgerIds(), [])
+  })
+
+  const disturbances = {
+    fault: commandStep({ inject: 'echo second >>calls' }),
+    exec: { exec: { command: 'echo second >>calls' } },
+    manual: { manual: 'Stop the primary.' },
+  }
+  for (const [name, step] of Object.entries(disturbances))
+    test(`of a concurrent drill that is left unhealed prevents the next ${name} step`, async () => {
+      const entry = JSON.stringify({ id: 'foreign', heal: 'false', cwd: '/', variables: [], withinMs: 1 })
+      const command = `mkdir -p firedrill/faults; echo '${entry}' >firedrill/faults/foreign.json`
+      using day = await startGameDay([{ exec: { command } }, step, { hold: '1h' }])
+      assert.match(await day.output, /Ended early.*MAY STILL BE ACTIVE/)
+      assert.equal(day.read('calls'), '')
+    })
+
+  test('is healed by the cleanup of its own CI job, and of no other', async () => {
+    using day = await startGameDay([commandStep(), { hold: '5m' }])
+    await day.waitForFile('down')
+    assert.deepEqual([(await day.heal('--job', 'other')).exitCode, day.read('heals')], [0, ''])
+    assert.deepEqual([(await day.heal('--job', 'own')).exitCode, day.read('heals')], [0, 'healed\n'])
+  })
 })

@@ -6,9 +6,10 @@ import { existsSync, globSync, mkdtempDisposableSync, writeFileSync } from 'node
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { readJournal } from '#harness/report/past-drill.ts'
+import { runProcess } from '#runtime/child-process.ts'
 import { tryReadFile } from '#runtime/files.ts'
 import { pollFor } from '#runtime/wait.ts'
 import { killProcessGroup } from '#world/host/detached.ts'
@@ -32,7 +33,8 @@ export async function startGameDay(method: readonly object[], more: object = {})
   const tolerant = { load: { rate: '20/s', timeout: '20s' }, 'steady-state-hypothesis': { p99: '<= 10s' } }
   writeFileSync(path('day.yaml'), JSON.stringify({ title: 'Game day', ...tolerant, method, ...more }))
   const variables = { XDG_STATE_HOME: folder.path, API_TOKEN: apiToken }
-  const argv = 'run day.yaml --topology topology.yaml --allow-exec --yes --no-dashboard --out out --operator kim'
+  const argv =
+    'run day.yaml --topology topology.yaml --allow-exec --yes --skip-manual --no-dashboard --out out --operator kim --job own'
   const drill = spawn(process.execPath, [cliEntryPoint, ...argv.split(' ')], {
     cwd: folder.path,
     env: { ...process.env, ...variables },
@@ -56,11 +58,19 @@ export async function startGameDay(method: readonly object[], more: object = {})
     filesContaining: (secret: string) => find('**').filter((name) => read(name).includes(secret)),
     journal: async () => readJournal(path('out/latest')).catch(async () => assert.fail(await output)),
     waitForFile: (name: string) => waitFor(() => existsSync(path(name))),
+    ledgerIds: () => find('firedrill/faults/*.json').map((file) => basename(file, '.json')),
     waitForEmptyLedger: () => waitFor(() => find('firedrill/faults/*').length === 0),
     killDrill: () => killProcessGroup(drill),
     watchdogPid: () => (JSON.parse(read(find('firedrill/faults/*.lock')[0]!)) as { pid: number }).pid,
     /** Runs `fault heal` in another folder than the drill. */
     heal: (...ids: string[]) => firedrillWith(variables, 'fault', 'heal', ...ids),
+    /** Runs a second drill with the same ledger. */
+    runAgain(steps: readonly object[]) {
+      writeFileSync(path('again.yaml'), JSON.stringify({ title: 'Again', ...tolerant, method: steps }))
+      const again = argv.replace('day.yaml', 'again.yaml').replace('--out out', '--out again').split(' ')
+      const environment = { ...process.env, ...variables }
+      return runProcess([process.execPath, cliEntryPoint, ...again], { cwd: folder.path, environment })
+    },
     [Symbol.dispose]() {
       drill.kill('SIGKILL')
       server.close().closeAllConnections()

@@ -2,7 +2,7 @@
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
 import { monotonicNs } from '#runtime/clock.ts'
-import { ledgerEntry, type LedgerEntry, type LedgerHistory, renewRequest } from '#protocol/wan.ts'
+import { healFailureRequest, ledgerEntry, type LedgerEntry, type LedgerHistory, renewRequest } from '#protocol/wan.ts'
 import { expectShape, MalformedRequest } from '#runtime/malformed.ts'
 import { readJson, writeDurably } from './durable.ts'
 
@@ -42,6 +42,10 @@ export class Ledger {
     if (found?.healing !== true) this.#change(id, { healing: true, healingNs: monotonicNs().toString() })
   }
 
+  markHealFailed(id: string, healFailure: string): void {
+    this.#change(id, { healFailure })
+  }
+
   #change(id: string, change: Partial<LedgerEntry>): boolean {
     if (!this.#entries.some((each) => each.id === id)) return false
     this.#persist(this.#entries.map((each) => (each.id === id ? { ...each, ...change } : each)))
@@ -76,6 +80,11 @@ export function addLedgerRoutes(
   })
   server.post('/ledger/:id/healing', (request) => {
     ledger.markHealing(expectShape(byId, request.params).id)
+    return { entries: ledger.entries() }
+  })
+  server.post('/ledger/:id/heal-failure', (request) => {
+    const { healFailure } = expectShape(healFailureRequest, request.body)
+    ledger.markHealFailed(expectShape(byId, request.params).id, healFailure)
     return { entries: ledger.entries() }
   })
   server.post('/ledger/:id/renew', (request) => {

@@ -7,6 +7,8 @@ on:
     - cron: '17 3 * * 1'
 permissions:
   contents: read
+# A new run waits, so that it neither cancels a drill nor injects a second fault.
+concurrency: firedrill
 jobs:
   drill:
     runs-on: ubuntu-24.04
@@ -18,5 +20,6 @@ jobs:
           node-version: 24
       - name: Install firedrill, which includes the action
         run: npm install --prefix vendor --no-save --ignore-scripts ./vendor/firedrill-*.tgz
+      # If the job is cancelled or times out, the action heals its faults.
       - name: Run the drills in gamedays/
         uses: ./vendor/node_modules/firedrill
