@@ -2,10 +2,12 @@
 import type { ChildProcess } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
+import { describeConsent } from '#harness/drill/consent.ts'
 import type { DrillOptions, DrillResult } from '#harness/drill/run-drill.ts'
 import { parseDatabaseUrl } from '#protocol/database-url.ts'
 import { teardownReply, teardownTimeoutMs, verifyReply } from '#protocol/driver.ts'
 import { type ExternalSystem, localClient } from '#protocol/external.ts'
+import type { Runbook } from '#protocol/runbook.ts'
 import { EnvironmentError, messageOf } from '#runtime/errors.ts'
 import { redactor } from '#runtime/secrets.ts'
 import { openHostWorld } from '#world/host-world.ts'
@@ -20,6 +22,8 @@ import { printNotice } from './shared.ts'
 export interface ExternalOptions {
   readonly yes?: true
   readonly dashboard?: boolean
+  /** Absent for a watch. */
+  readonly runbook?: Runbook
   readonly interrupted: AbortSignal
 }
 
@@ -33,21 +37,23 @@ function describeData({ driver }: ExternalSystem, name: string): string {
   return `the keys ${name}:* in the tables firedrill_set and firedrill_items`
 }
 
-/** @throws EnvironmentError unless the user agrees to the writes */
+/** @throws EnvironmentError unless the user agrees to all that is sent */
 async function confirm(
-  { topology, driver }: Definition,
+  { topology, driver, secrets }: Definition,
   name: string,
   rate: number,
   options: ExternalOptions,
 ): Promise<void> {
   const system = topology.external!
   const load = `${rate} operations per second to ${system.hosts.join(', ')} (at most ${system.maxRate} requests per second)`
-  if (system.isReadOnly) return printNotice(`sending ${load}, all of them reads`)
+  const consent = describeConsent(topology, secrets, options.runbook)
+  if (!consent.isNeeded) return printNotice(`sending ${load}, all of them reads`)
   const url = driver.kind === 'url' ? parseDatabaseUrl(driver.url) : null
   let data = `It writes only ${describeData(system, name)}, and removes that data at the end.`
   if (url === null) data = "It writes with the topology's requests, and cannot remove that data."
   if (url?.scheme === 'kafka' && url.path) data = `It writes to the topic ${url.path}, where the messages remain.`
-  printNotice(`this sends ${load}. ${data}`)
+  if (system.isReadOnly) data = system.changingRequests?.length ? '' : 'The load only reads.'
+  printNotice([`this sends ${load}. ${data}`, ...consent.lines].join('\n'))
   if (options.yes === true || (canPrompt() && (await promptYesNo('Continue?', options.interrupted)))) return
   throw new EnvironmentError('nothing was sent; confirm on a terminal, or pass --yes')
 }
@@ -153,7 +159,10 @@ export async function drillExternal(
   const { runbook } = drill.loaded
   const { reloadTopology } = await import('#harness/runbook/topology-file.ts')
   const { topology, driver, secrets } = (await reloadTopology(runbook.topology))!
-  await using run = await ExternalRun.start({ topology, driver: driver!, secrets }, runbook.load.rate, options)
+  await using run = await ExternalRun.start({ topology, driver: driver!, secrets }, runbook.load.rate, {
+    ...options,
+    runbook,
+  })
   const { runDrill } = await import('#harness/drill/run-drill.ts')
   return await runDrill({ ...drill, secrets, world: run.world, progress: drillProgress, signal: options.interrupted })
 }

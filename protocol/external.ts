@@ -12,10 +12,31 @@ export const externalSystem = z.object({
   /** The most operations per second of the planned load. */
   maxLoad: z.number(),
   isReadOnly: z.boolean(),
+  /** The hosts that receive each environment variable's value, by its name. */
+  variables: z.record(z.string(), z.array(z.string())).optional(),
+  /** The parts of an HTTP workload that need `--allow-exec`, such as `login (POST to app.example)`. */
+  changingRequests: z.array(z.string()).optional(),
   /** A label for the test record, such as `production`. */
   environment: z.string().optional(),
 })
 export type ExternalSystem = z.infer<typeof externalSystem>
+
+interface Request {
+  readonly method: string
+  readonly url: string
+  readonly headers: Readonly<Record<string, string>>
+}
+
+/** Many frameworks let a header or a parameter override the method, and proxies the destination. */
+const overridingHeader = /^(host|x[-_](http[-_])?method.*|x[-_](forwarded[-_]host|(original|rewrite)[-_]url))$/i
+
+/** Whether the request is anything but a plain GET or HEAD. */
+export function canChangeState({ method, url, headers, ...rest }: Request): boolean {
+  const hasBody = Object.entries(rest).some(([key, value]) => /^(json|form|body)$/.test(key) && value !== undefined)
+  const query = new URLSearchParams(url.replace(/^[^?]*/, ''))
+  const isOverridden = query.has('_method') || Object.keys(headers).some((name) => overridingHeader.test(name))
+  return !['GET', 'HEAD'].includes(method) || hasBody || isOverridden
+}
 
 export const defaultMaxRate = 50
 /** The only client area and region: this machine. */

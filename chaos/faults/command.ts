@@ -58,7 +58,6 @@ export const commandFault: Fault<Topology, typeof options> = {
   target: z.literal('the system').default('the system').describe('Omit it: the commands determine the target.'),
   options,
   examples: [{ target: 'the system', inject: 'systemctl stop redis', heal: 'systemctl start redis' }],
-  describe: (_topology, { inject, heal }) => `runs "${inject.trim()}", and heals with "${heal.trim()}"`,
   detail: (_topology, { id }) => ({ id: `${id}-${randomBytes(3).toString('hex')}` }),
   async inject(world, entry, step) {
     if (step === undefined) throw new NothingToBreak('a command fault needs a runbook that is run with --allow-exec')

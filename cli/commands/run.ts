@@ -10,6 +10,7 @@ import {
 } from '#harness/drill/game-day.ts'
 import type { ConfirmPrompt } from '#harness/drill/live-drill.ts'
 import { renderPlan } from '#harness/drill/plan.ts'
+import { redactRunbook, runbookRedactor } from '#harness/drill/redaction.ts'
 import { renderJunit } from '#harness/report/junit.ts'
 import { reportDrill } from '#harness/report/past-drill.ts'
 import type { DrillResult } from '#harness/drill/run-drill.ts'
@@ -174,6 +175,8 @@ async function loadAll(
     )
   const { valid, problems } = await loadRunbooks(wanted, loadOptions)
   if (problems.length > 0) throw new RunbookInvalid(problems)
+  // Refuse a command that cannot be displayed before a world is created or a request is sent.
+  for (const { runbook } of valid) redactRunbook(runbook, runbookRedactor(runbook))
   return valid
 }
 

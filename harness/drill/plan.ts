@@ -5,7 +5,7 @@ import type { Topology } from '#protocol/topology.ts'
 import { type FaultSpec, isPermanent } from '#protocol/faults.ts'
 import { type AwaitedEvent, parameterValues, type Runbook, type SingleStep } from '#protocol/runbook.ts'
 import { formatExactMs } from '#protocol/values.ts'
-import { branchesOf, type LeafStep, methodLeaves, rollbackLeaves } from '#protocol/runbook-steps.ts'
+import { branchesOf, faultCommandsOf, type LeafStep, methodLeaves, rollbackLeaves } from '#protocol/runbook-steps.ts'
 import { formatExactPercent } from '#harness/report/format-metrics.ts'
 import { durationOf } from '#harness/runbook/duration.ts'
 import { titleOf } from '#harness/runbook/titles.ts'
@@ -14,7 +14,9 @@ import type { LoadedRunbook } from '#harness/runbook/validate.ts'
 import { faultOf, touchedBy } from '#chaos/library.ts'
 import { appsOf, describeStack } from '#harness/registry.ts'
 import { describeAbortConditions } from './abort-conditions.ts'
+import { describeConsent } from './consent.ts'
 import { redactRunbook, runbookRedactor } from './redaction.ts'
+import { shellQuote } from '#world/topology-environment.ts'
 import { targetName } from '#protocol/service.ts'
 
 const eventDescriptions: Readonly<Record<AwaitedEvent, string>> = {
@@ -38,6 +40,23 @@ function describeFaultDuration(fault: FaultSpec): string {
   return fault.for === undefined
     ? 'lasts until healed, or for at most one minute after the drill is killed'
     : `always healed after ${formatExactMs(fault.for)}`
+}
+
+/** A shell treats these as part of a word, although they look like a space or like nothing. */
+const invisible = /(?! )[\p{Z}\p{Default_Ignorable_Code_Point}\u2800]/gu
+
+function commandLines(label: string, command: string | readonly string[]): readonly string[] {
+  const script = typeof command === 'string' ? command : command.map(shellQuote).join(' ')
+  const visible = script.replaceAll(invisible, (sign) => `\\u{${sign.codePointAt(0)!.toString(16)}}`)
+  return visible.split('\n').map((line, index) => `${index === 0 ? `${label}:` : ' '.repeat(label.length + 1)} ${line}`)
+}
+
+/** The step's commands in full, unless its title already shows them exactly. */
+function commandsOf(step: SingleStep): readonly string[] {
+  if (step.exec === undefined)
+    return Object.entries(faultCommandsOf(step) ?? {}).flatMap(([label, script]) => commandLines(label, script))
+  const lines = commandLines('command', step.exec.command)
+  return lines.length === 1 && titleOf(step).endsWith(lines[0]!.slice('command'.length)) ? [] : lines
 }
 
 function detailsOf(topology: Topology, step: SingleStep): readonly string[] {
@@ -81,7 +100,7 @@ function detailsOf(topology: Topology, step: SingleStep): readonly string[] {
 
 function stepLines(topology: Topology, leaf: LeafStep, label: string, indent: string): readonly string[] {
   const inner = `${indent}${' '.repeat(label.length + 1)}`
-  const details = [...detailsOf(topology, leaf.step)]
+  const details = [...commandsOf(leaf.step), ...detailsOf(topology, leaf.step)]
   if (leaf.step.notes !== undefined) details.unshift(`notes: ${leaf.step.notes}`)
   return [`${indent}${label} ${titleOf(leaf.step)}`, ...details.map((line) => `${inner}${line}`)]
 }
@@ -138,6 +157,7 @@ export function renderPlan(
   const metadata = { description: runbook.description?.trim(), owner: runbook.owner, tags: runbook.tags.join(', ') }
   const { load, 'steady-state-hypothesis': hypothesis, 'abort-when': conditions } = runbook
   const parameters = parameterValues(runbook)
+  const sent = stated.topology.external ? describeConsent(stated.topology, secrets, stated).lines : []
   const { minMs, maxMs } = durationOf(runbook)
   const questions = methodLeaves(runbook).filter(({ step }) => step.manual !== undefined)
   const row = (title: string, text: string): string => `${title.padEnd(12)} ${text}`
@@ -167,6 +187,7 @@ export function renderPlan(
     ),
     ...(parameterLines.length === 0 ? [] : ['', 'parameters (override with --set name=value)', ...parameterLines]),
     ...(access.length === 0 ? [] : ['', 'mounts and internet access', ...access.map((line) => `  ${line}`)]),
+    ...(sent.length === 0 ? [] : ['', 'sent from this machine', ...sent.map((line) => `  ${line}`)]),
     '',
     'method',
     ...methodLines(runbook),

@@ -1,4 +1,5 @@
 // Removes passwords from the parts of a runbook that can contain them, before it is displayed or stored.
+import type { ExecSpec } from '#protocol/custom-steps.ts'
 import { allLeaves, faultCommandsOf, mapSteps } from '#protocol/runbook-steps.ts'
 import { parameterValues, type Runbook, type SingleStep } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
@@ -7,10 +8,20 @@ import { loadHostConfig } from '#runtime/config.ts'
 import { listServices } from '#world/registry.ts'
 import { findSecrets, findVariableSecrets, isSensitiveName, type Redact, redactor } from '#runtime/secrets.ts'
 import { shellQuote } from '#world/topology-environment.ts'
+import { isSubstitution, redactArguments, redactScript } from './shell-redaction.ts'
 
 export function findRunbookSecrets(runbook: Runbook): readonly string[] {
-  const steps = allLeaves(runbook).map(({ step }) => step.exec?.command ?? step.http ?? faultCommandsOf(step))
-  return [...steps, runbook['abort-when']?.probes, parameterValues(runbook)].flatMap(findSecrets)
+  const steps = allLeaves(runbook).map(({ step }) => step)
+  const inCommands = steps.map((step) => step.exec?.command ?? faultCommandsOf(step)).flatMap(findSecrets)
+  const others = [...steps.map(({ http }) => http), runbook['abort-when']?.probes, parameterValues(runbook)]
+  return [...inCommands.filter((secret) => !isSubstitution(secret)), ...others.flatMap(findSecrets)]
+}
+
+/** The commands, or their arguments, that run on this machine. */
+export function hostCommandsOf(runbook: Runbook): readonly string[] {
+  return allLeaves(runbook).flatMap(({ step }) =>
+    step.exec && !step.exec.in ? step.exec.command : Object.values(faultCommandsOf(step) ?? {}),
+  )
 }
 
 /** Returns a function that removes the `known` passwords and those found in the runbook's steps, probes and parameters. */
@@ -25,9 +36,7 @@ export function findStepSecrets(runbook: Runbook): readonly string[] {
 
 /** Commands on the host inherit all variables, so a script can also print one that the runbook does not mention. */
 function findCommandSecrets(runbook: Runbook): readonly string[] {
-  const commands = allLeaves(runbook).flatMap(({ step }) =>
-    step.exec && !step.exec.in ? step.exec.command : Object.values(faultCommandsOf(step) ?? {}),
-  )
+  const commands = hostCommandsOf(runbook)
   return commands.length === 0 ? [] : findShellSecrets(runbook.topology, new Set(commands.join(' ').split(/\W+/)))
 }
 
@@ -43,12 +52,21 @@ export function redactCommand(argv: readonly string[], redact: Redact): string {
   return words.map(shellQuote).join(' ')
 }
 
-export function redactStep<Step extends SingleStep>(step: Step, redact: Redact): Step {
-  const { exec, http, notes, manual } = step
-  const fault = step.fault && { ...step.fault, ...mapStrings(faultCommandsOf(step) ?? {}, redact) }
-  return { ...step, fault, ...mapStrings({ exec, http, notes, manual }, redact) }
+function redactExec({ command, ...rest }: ExecSpec, redact: Redact): ExecSpec {
+  const shown = typeof command === 'string' ? redactScript(command, redact) : redactArguments(command, redact)
+  return { command: shown, ...mapStrings(rest, redact) }
 }
 
+/** @throws EnvironmentError if redaction would hide what a command does */
+export function redactStep<Step extends SingleStep>(step: Step, redact: Redact): Step {
+  const { http, notes, manual } = step
+  const commands = mapStrings(faultCommandsOf(step) ?? {}, (script) => redactScript(script, redact))
+  const fault = step.fault && { ...step.fault, ...commands }
+  const exec = step.exec && redactExec(step.exec, redact)
+  return { ...step, fault, exec, ...mapStrings({ http, notes, manual }, redact) }
+}
+
+/** @throws EnvironmentError if redaction would hide what a command does */
 export function redactRunbook(runbook: Runbook, redact: Redact): Runbook {
   const { parameters, 'abort-when': conditions } = runbook
   return {

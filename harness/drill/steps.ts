@@ -25,6 +25,7 @@ import { Interrupted, pause, throwIfInterrupted, waitUntil } from '#runtime/wait
 import { convergeOverrides } from '#world/steering/traffic.ts'
 import { commandKind, healAftermathMs } from '#harness/measure/incidents/causes.ts'
 import type { OperatorCommand } from '#harness/stack.ts'
+import { canChangeState } from '#protocol/external.ts'
 import { belongsTo } from '#protocol/data-set.ts'
 import { AwaitedEvents, type Baseline } from './awaited-events.ts'
 import {
@@ -101,7 +102,7 @@ export class StepRunner {
   readonly #pendingCommands: PendingCommand[] = []
   /** Progress of each operator command, by step path and then by data set. */
   readonly #commandProgress = new Map<string, ReadonlyMap<string, CommandProgress>>()
-  #disturbed = false
+  #firstDisturbedNs: bigint | null = null
   /** The result of the traffic steps so far. They queue on it, because each modifies the overrides of the last. */
   #overrides: Promise<Overrides | null> = Promise.resolve(null)
   /** State of the method's main branch. The rollback inherits it, so that it can wait for effects of the method. */
@@ -396,11 +397,11 @@ export class StepRunner {
   /** Waits for steady state before the first disturbance, so that results reflect it alone. Records the baseline. */
   async #beforeDisturbance(branch: Branch, keepsBaseline: boolean, note: Note): Promise<void> {
     const { world, collector } = this.#context
-    if (!this.#disturbed && !branch.rollingBack) {
+    if (this.#firstDisturbedNs === null && !branch.rollingBack) {
       const withinMs = waitLimitMs(world.topology, 'steady', steadyWithinMs)
       const missing = await waitUntil(() => this.#events.missingForSteadyState(null), withinMs, branch.signal, note)
       if (missing.length > 0) throw new StepFailed(`no steady state before the first fault: ${missing.join('; ')}`)
-      this.#disturbed = true
+      this.#firstDisturbedNs ??= (await collector.clock.now()).atNs
     }
     if (!keepsBaseline) branch.before = await this.#events.readBaseline(branch.before)
     branch.disturbedNs = (keepsBaseline ? await collector.clock.now() : branch.before).atNs
@@ -430,6 +431,10 @@ export class StepRunner {
     branch.disturbedNs = await collector.note(`${kind}-ended`, summary, { ...detail, output })
     throwIfInterrupted(branch.signal)
     if (failed !== null) throw new StepFailed(summary)
+    // A cloud API returns before it acts. After an earlier effect, the script may only clean up.
+    const mayAct = step.http === undefined || canChangeState(step.http)
+    if (world.topology.external && mayAct && !branch.rollingBack)
+      this.#events.expectEffect(this.#firstDisturbedNs, healAftermathMs)
     if (verifyLoss) branch.disturbedNs = await verifyLoss(branch.signal, note)
     note(summary)
   }

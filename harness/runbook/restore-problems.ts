@@ -28,8 +28,9 @@ function execProblem(runbook: Runbook, leaves: readonly LeafStep[], leaf: LeafSt
   const intact = intactMembers(topology, earlier)
   if (!restore) {
     if (backupMs !== undefined) return '"backup-within" applies only to a restore. Add "restore: true", or remove it.'
+    const hasLostAllData = intact.length === 0 && nominalRoles(topology).members.length > 0
     // Otherwise the RTO would end as soon as the empty database accepts writes.
-    if (isRollback || intact.length > 0 || leaves.some(({ step }) => step.exec?.restore !== undefined)) return null
+    if (isRollback || !hasLostAllData || leaves.some(({ step }) => step.exec?.restore !== undefined)) return null
     return 'every member has lost its data. Add "restore: true" to the step that restores it, or "restore: false" here.'
   }
   if (isRollback) return 'a restore in the rollback is not measured. Move this step to the method.'

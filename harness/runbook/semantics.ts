@@ -24,6 +24,7 @@ import { conflictWithStack } from '#chaos/conflicts.ts'
 import { unsupportedInFault } from './capabilities.ts'
 import { measurabilityProblems } from './measurability.ts'
 import type { Problem } from './problems.ts'
+import { requestProblems } from './requests.ts'
 import { restoreProblems } from './restore-problems.ts'
 import { nominalTarget } from './role-targets.ts'
 import { unknownAmong } from './site-names.ts'
@@ -47,6 +48,7 @@ export function semanticProblems(loaded: Runbook, permissions: Permissions): rea
   const leaves = allLeaves(runbook)
   return [
     ...leaves.flatMap((leaf) => stepProblems(leaf, runbook.topology, permissions)),
+    ...(permissions.allowExec === true ? [] : requestProblems(runbook)),
     ...allSkippedProblems(loaded),
     ...idProblems(leaves),
     ...restartProblems(leaves),
@@ -94,7 +96,7 @@ function stepProblems({ path, step }: LeafStep, topology: Topology, permissions:
   if (step.exec !== undefined && step.exec.in === undefined && permissions.allowExec !== true)
     problems.push({
       path: [...path, 'exec'],
-      message: 'this command would run on the host. Pass --allow-exec to permit it, or name a container with "in".',
+      message: `this command would run on the host. Pass --allow-exec${topology.external ? '' : ' to permit it, or name a container with "in"'}.`,
     })
   if (step.fault?.kind === 'command' && permissions.allowExec !== true)
     problems.push({ path: [...path, 'fault'], message: 'this fault runs commands on the host. Pass --allow-exec.' })

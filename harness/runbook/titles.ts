@@ -7,7 +7,14 @@ export function kindOf(step: Step): (typeof stepKinds)[number] {
   return stepKinds.find((each) => step[each] !== undefined) ?? 'hold'
 }
 
-const shorten = (command: string): string => truncate(command.trim().replaceAll(/\s+/g, ' '))
+/** A line break separates commands and ends a comment, so it stays visible. */
+const shorten = (command: string): string =>
+  truncate(
+    command
+      .trim()
+      .replaceAll('\n', String.raw`\n`)
+      .replaceAll(/[ \t]+/g, ' '),
+  )
 
 export function titleOf(step: SingleStep): string {
   if (step.hold !== undefined) return `Hold ${step.until ? 'until recovered, at most' : 'for'} ${formatMs(step.hold)}`

@@ -22,7 +22,7 @@ const load = (text: string, ...overrides: string[]) => loadExternal(write('topol
 async function problemsOf(step: string, rate = 20): Promise<string> {
   const topology = await loadTopology(write('topology.yaml', database))
   const runbook = write('drill.yaml', `title: T\nload: { rate: ${rate}/s }\nmethod: [hold: 10s, ${step}, hold: 10s]`)
-  return (await loadRunbooks([runbook], { topology, set: [], canApprove: true })).problems.join('\n')
+  return (await loadRunbooks([runbook], { topology, set: [], canApprove: true, allowExec: true })).problems.join('\n')
 }
 
 void test('the topology names the hosts, but no password', async () => {
@@ -50,12 +50,13 @@ void test('reports an invalid topology with its place', async () => {
   const requests = '{ write: { put: "http://a.test/{key}" }, read: { get: "http://a.test/{key}" } }'
   await assert.rejects(load(`external: ${requests}\nread-only: true`), /read-only forbids a write/)
   await assert.rejects(load('external: { check: { get: a } }'), /yaml:1:\d+: external\.check\.get: expected a URL/)
+  await assert.rejects(load(`${database}max-rate: 10001`), /max-rate is too high/)
   await assert.rejects(load('external: ${FIREDRILL_UNSET}'), /FIREDRILL_UNSET is not set/)
   await assert.rejects(load(database, 'external=redis://:hunter23@a.test'), /contains a password/)
 })
 
 void test('refuses a high rate, and everything that needs containers', async () => {
-  assert.equal(await problemsOf('http: { url: "https://app.test/" }'), '')
+  assert.equal(await problemsOf('exec: { command: ./promote.sh }'), '')
   assert.match(await problemsOf('hold: 1s', 26), /Lower the rate to 25\/s/)
   assert.match(await problemsOf('fault: { id: f, kind: container-kill, target: primary }'), /use a command fault/)
   assert.match(await problemsOf('exec: { command: ls, in: db }'), /no containers/)

@@ -1,8 +1,8 @@
 // Builds the topology and the driver settings of an external system.
 import { z } from 'zod'
-import { parseDatabaseUrl } from '#protocol/database-url.ts'
+import { type DatabaseUrl, parseDatabaseUrl } from '#protocol/database-url.ts'
 import { databaseUrlOf, type DriverSettings } from '#protocol/driver.ts'
-import { defaultMaxRate, type ExternalSystem, localArea } from '#protocol/external.ts'
+import { canChangeState, defaultMaxRate, type ExternalSystem, localArea } from '#protocol/external.ts'
 import { type HttpTemplate, splitUrl } from '#protocol/http-template.ts'
 import { genericDefaults } from '#protocol/generic-defaults.ts'
 import { layoutSchema } from '#protocol/layout.ts'
@@ -10,6 +10,7 @@ import { lineOfText } from '#protocol/names.ts'
 import { totalRate } from '#protocol/runbook-load.ts'
 import { mergeRunbookDefaults, type RunbookDefaults, runbookDefaultsShape } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
+import { maxTotalRate } from '#protocol/values.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import { mapStrings } from '#runtime/json-strings.ts'
 import { findSecrets } from '#runtime/secrets.ts'
@@ -42,9 +43,33 @@ function driverOf(url: string, isReadOnly: boolean | undefined): DriverSettings 
   return { kind: 'check', tls: { rejectUnauthorized: true }, check: [{ method: 'GET', url, headers: {} }] }
 }
 
-function requestsOf(driver: DriverSettings): readonly HttpTemplate[][] {
-  if (driver.kind === 'check') return [driver.login ?? [], driver.check]
-  return driver.kind === 'http' ? [driver.login ?? [], driver.write, driver.read] : []
+/** The HTTP requests, by their key in a topology file. */
+export function sequencesOf(driver: DriverSettings): Readonly<Record<string, readonly HttpTemplate[]>> {
+  if (driver.kind === 'check') return { login: driver.login ?? [], check: driver.check }
+  return driver.kind === 'http' ? { login: driver.login ?? [], write: driver.write, read: driver.read } : {}
+}
+
+export const hostOf = ({ url }: HttpTemplate): string => new URL(splitUrl(url)[0]).host
+
+/** Unlike a database driver's writes, these can do anything, whatever their key is called. */
+function describeChangingRequests(driver: DriverSettings): string[] {
+  const requests = Object.entries(sequencesOf(driver)).flatMap(([name, sequence]) =>
+    sequence
+      .filter((request) => name === 'write' || canChangeState(request))
+      .map((request) => `${name} (${request.method} to ${hostOf(request)})`),
+  )
+  if (driver.kind === 'http' && driver.verify !== undefined) requests.push('verify query')
+  return [...new Set(requests)]
+}
+
+/** The variables that a Postgres client sends although the URL does not name them. */
+function implicitVariablesOf(database: DatabaseUrl | undefined): Record<string, string[]> {
+  if (database?.scheme !== 'postgres') return {}
+  const { environment } = loadHostConfig()
+  const names = ['PGOPTIONS', 'PGAPPNAME']
+  if (['', environment['PGPASSWORD']].includes(database.password)) names.push('PGPASSWORD')
+  const hosts = database.hosts.map(({ host, port }) => `${host}:${port}`)
+  return Object.fromEntries(names.filter((name) => environment[name]).map((name) => [name, hosts]))
 }
 
 /**
@@ -58,9 +83,10 @@ export function defineExternal(
   const { 'max-rate': maxRate = defaultMaxRate, 'read-only': isReadOnly = false, environment } = settings
   const driver = typeof target === 'string' ? driverOf(target, isReadOnly) : target
   if (maxRate < minMaxRate) throw new RangeError(`max-rate is too low; set it to at least ${minMaxRate}/s`)
+  if (maxRate > maxTotalRate) throw new RangeError(`max-rate is too high; set it to at most ${maxTotalRate}/s`)
   if (isReadOnly && driver.kind === 'http') throw new RangeError('read-only forbids a write request; use "check"')
-  const sequences = requestsOf(driver)
-  const hosts = new Set(sequences.flat().map((request) => new URL(splitUrl(request.url)[0]).host))
+  const sequences = Object.values(sequencesOf(driver))
+  const hosts = new Set(sequences.flat().map(hostOf))
   const url = databaseUrlOf(driver)
   const database = url === undefined ? undefined : parseDatabaseUrl(url)
   if (database?.scheme === 'postgres' && !database.tls.mode && loadHostConfig().environment['PGSSLMODE'])
@@ -73,6 +99,8 @@ export function defineExternal(
     // The other half is for random peaks, probes and status checks.
     maxLoad: maxRate / 2 / Math.max(1, ...sequences.map(({ length }) => length)),
     isReadOnly: isReadOnly || driver.kind === 'check',
+    variables: implicitVariablesOf(database),
+    changingRequests: describeChangingRequests(driver),
     environment,
   }
   // `capture: { token: /token }` is only the place of a secret.

@@ -8,6 +8,7 @@ import { checkOverrides, expandVariables, parseSettings } from '../compose/defin
 import { httpDriverOf, httpWorkloadSchema } from '../compose/http-workload.ts'
 import { displayPath, reject } from '../compose/source-file.ts'
 import { defineExternal, type ExternalDefinition, settingsSchema } from './definition.ts'
+import { findSentVariables } from './sent-variables.ts'
 
 /** @throws RunbookInvalid with the file and line of each problem */
 export async function loadExternal(path: string, overrides: readonly string[]): Promise<ExternalDefinition> {
@@ -19,21 +20,20 @@ export async function loadExternal(path: string, overrides: readonly string[]): 
   const target = isMapping ? httpWorkloadSchema({ ...form }) : z.string('expected a URL or HTTP templates')
   const { external, ...settings } = parseSettings(file, settingsSchema.extend({ external: target }))
   const used: Record<string, string> = {}
-  const workload = expandVariables(file, { external }, loadHostConfig().environment, used, 'Export it.').external
+  const { environment } = loadHostConfig()
+  const workload = expandVariables(file, { external }, environment, used, 'Export it.').external
   // The checks of HTTP templates report their problems under `workload`.
   const describe: SourceFile['describe'] = (problem) =>
     file.describe({ ...problem, path: problem.path.with(0, 'external') })
   try {
-    const {
-      topology,
-      driver,
-      secrets: own,
-    } = defineExternal(
+    const definition = defineExternal(
       typeof workload === 'string'
         ? workload
         : httpDriverOf({ file: { ...file, describe }, workload, requireHost() {} }),
       settings,
     )
+    const { topology, driver, secrets: own } = definition
+    const system = { ...topology.external, variables: findSentVariables(file, external, definition, environment) }
     const values = Object.entries(used).filter(([, value]) => !value.includes('://'))
     const secrets = [
       ...own,
@@ -43,7 +43,11 @@ export async function loadExternal(path: string, overrides: readonly string[]): 
       ),
     ]
     checkOverrides(file, [], secrets)
-    return { topology: { ...topology, file: file.path, overrides: file.effectiveOverrides }, driver, secrets }
+    return {
+      topology: { ...topology, external: system, file: file.path, overrides: file.effectiveOverrides },
+      driver,
+      secrets,
+    }
   } catch (error) {
     if (error instanceof RangeError) reject(file, ['external'], error.message)
     throw error

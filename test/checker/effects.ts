@@ -41,3 +41,18 @@ export function withEffects(files: DrillFiles, operations: readonly Op[], causes
   }
   return all
 }
+
+/** On an external system, scripts that are the only causes need an effect too. */
+export function withScriptEffects(
+  files: DrillFiles,
+  operations: readonly Op[],
+  causes: readonly Cause[],
+): readonly Cause[] {
+  const { runbook, steps, originNs } = files.record
+  const isScript = (kind: string | undefined): boolean => kind === 'exec' || kind === 'http'
+  const first = steps.find(({ kind, skipped }) => isScript(kind) && skipped === undefined)
+  if (!('external' in runbook.topology) || first === undefined || !causes.every(({ cause }) => isScript(cause)))
+    return causes
+  if (effectIn(files, operations, nanoseconds(first.fromNs, BigInt(originNs)), Infinity) !== undefined) return causes
+  return causes.map((cause) => ({ ...cause, hasNoEffect: true }))
+}

@@ -33,7 +33,7 @@ import {
 } from './loss.ts'
 import { upperBoundOf, windowsOf } from './loss-windows.ts'
 import { isExcluded, isolationsOf } from './isolation.ts'
-import { withEffects } from './effects.ts'
+import { withEffects, withScriptEffects } from './effects.ts'
 import { watchCauses } from './outages.ts'
 import { thresholdsOf } from './restored.ts'
 import { isIntendedIn, restartPeriods } from './restarts.ts'
@@ -118,7 +118,11 @@ export function indexDrill(files: DrillFiles): Drill {
     all.filter(({ isStale, key }) => !isStale || !lostIds.has(key))
   const causes = record.runbook.isWatch
     ? watchCauses(files, load.to, relevant(operations), lost)
-    : causesOf(files, load.to, relevant(operations), (certain) => withEffects(files, relevant(operations), certain))
+    : withScriptEffects(
+        files,
+        relevant(operations),
+        causesOf(files, load.to, relevant(operations), (certain) => withEffects(files, relevant(operations), certain)),
+      )
   const voided = new Set<Op>(voidWrites(attribute(files, lost, acks, causes), causes))
   for (const ack of acksInRestorePeriods(record, acks, causes)) voided.add(ack)
   const asService = (op: Op): Op => (voided.has(op) ? { ...op, outcome: 'unknown', isVoid: true } : op)

@@ -33,7 +33,7 @@ export interface Cause {
   readonly isolatedAreas: readonly Area[]
   /** Start of the inject command or the manual step, if t0 is its first effect. */
   readonly requestedNs?: string
-  /** Set for a `command` fault without any effect on clients. */
+  /** Set for a `command` fault or a script on an external system that had no effect on clients. */
   readonly hasNoEffect?: true
 }
 
@@ -138,7 +138,12 @@ function scriptCauses({ record, operations }: History, others: readonly Cause[])
     const isolated = new Set(active.flatMap(({ fault }) => fault.isolatedAreas))
     return bad.some((each) => !isolated.has(each.area) && each.intendedMs >= t0Ms && outcomeTimeMs(each, p99) < untilMs)
   })
-  return noticed.length + others.length === 0 ? scripts.slice(0, 1) : noticed
+  const causes = noticed.length + others.length === 0 ? scripts.slice(0, 1) : noticed
+  if (!record.runbook.topology.external || others.length > 0) return causes
+  // As with a `command` fault, only an effect shows that a script acted on this system.
+  const period = { fromMs: Math.min(...scripts.map(({ t0Ms }) => t0Ms)), toMs: Infinity }
+  if (firstEffectMs(record.runbook, operations, period) !== undefined) return causes
+  return causes.map((cause) => ({ ...cause, hasNoEffect: true }))
 }
 
 /** The cause of an incident that only the clients' operations show. */

@@ -12,6 +12,7 @@ import type { ClientOperation } from '../history/operations.ts'
 
 type Plan = Parameters<typeof recordOf>[0]
 const area = areaName.parse(plainTopology.regions[0])
+const external = { driver: 'redis', hosts: ['db:6379'], maxRate: 50, maxLoad: 25, isReadOnly: false }
 const fault = { fault: { id: 'f', kind: 'command', target: 'the system', inject: 'a', heal: 'b' } }
 const command: Plan = [
   [5000, fault],
@@ -38,7 +39,7 @@ function drill(plan: Plan, [downS, upS]: [number, number], nodeAfter = 'db2', is
   const keys = new Set(operations.filter(({ outcome }) => outcome === 'ok').map(({ key }) => key))
   const record = {
     ...base,
-    runbook: { ...base.runbook, topology: plainTopology },
+    runbook: { ...base.runbook, topology: { ...plainTopology, external } },
     steps: base.steps.map((step) => (isConfirmed && step.kind === 'manual' ? { ...step, confirmedBy: 'kim' } : step)),
     epochBefore: null,
     samples: [],
@@ -79,4 +80,14 @@ test('a manual step explains only an outage that begins during it or soon after 
 test('a few errors are the effect of a command only if another server follows them', () => {
   assert.notEqual(drill(command, [15, 15.3], 'db1').verdict, 'pass')
   assert.match(summaryOf(drill(command, [15, 15.3])), /^pass: fault at 15 /)
+})
+
+test('an exec step earns a pass only with an effect, and its outage is judged', () => {
+  const script: Plan = [
+    [5000, { exec: { command: './promote.sh' } }],
+    [6000, { hold: '74s' }],
+  ]
+  assert.equal(summaryOf(drill(script, [5, 9])), 'pass: exec at 5 for 4005')
+  assert.equal(drill(script, [5, 25]).verdict, 'fail')
+  assert.equal(drill(script, [5, 5], 'db1').verdict, 'unknown')
 })

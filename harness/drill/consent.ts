@@ -1,0 +1,44 @@
+// Describes everything that leaves this machine for an external system, for the confirmation and the dry run.
+import { requestsOf } from '#harness/runbook/requests.ts'
+import type { Runbook } from '#protocol/runbook.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { hostCommandsOf, runbookRedactor } from './redaction.ts'
+
+export interface Consent {
+  /** They name every host and variable, but no value. */
+  readonly lines: readonly string[]
+  /** False only for reads from a URL that the user typed. A file may come from a pull request. */
+  readonly isNeeded: boolean
+}
+
+/** The drivers that connect to further servers, with the same credentials. */
+const discoversServers = /sentinel|kafka|mongodb/
+
+function describeRunbook(runbook: Runbook, secrets: readonly string[]): readonly string[] {
+  const redact = runbookRedactor(runbook, secrets)
+  const lines = requestsOf(runbook).map(({ method, url }) => {
+    const { host, pathname, search } = new URL(url)
+    return `to ${host}: ${method} ${redact(pathname + search)}`
+  })
+  const commands = hostCommandsOf(runbook)
+  const named = new Set(commands.join(' ').match(/\$[A-Za-z_]\w*/g))
+  if (commands.length > 0) lines.push("to any host: whatever the runbook's commands send, with access to all variables")
+  if (named.size > 0) lines.push(`to any host: ${[...named].join(', ')}, which the commands use`)
+  return lines
+}
+
+/**
+ * @param secrets the topology's passwords, which a step may repeat
+ * @param runbook absent for a watch
+ */
+export function describeConsent(topology: Topology, secrets: readonly string[], runbook?: Runbook): Consent {
+  const { driver, hosts, isReadOnly, variables = {}, changingRequests = [] } = topology.external!
+  const suffix = discoversServers.test(driver) ? ' and the servers named there' : ''
+  const lines = [
+    `to ${hosts.join(', ')}${suffix}: the load`,
+    ...changingRequests.map((request) => `with the load: the ${request}, which can change something`),
+    ...Object.entries(variables).map(([name, to]) => `to ${to.join(', ')}${suffix}: the value of $${name}`),
+    ...(runbook === undefined ? [] : describeRunbook(runbook, secrets)),
+  ]
+  return { lines: [...new Set(lines)], isNeeded: !isReadOnly || topology.file !== undefined }
+}
