@@ -53,7 +53,7 @@ async function confirm(
   if (url === null) data = "It writes with the topology's requests, and cannot remove that data."
   if (url?.scheme === 'kafka' && url.path) data = `It writes to the topic ${url.path}, where the messages remain.`
   if (system.isReadOnly) data = system.changingRequests?.length ? '' : 'The load only reads.'
-  printNotice([`this sends ${load}. ${data}`, ...consent.lines].join('\n'))
+  printNotice([`this sends ${load}. ${data}`.trim(), ...consent.lines].join('\n'))
   if (options.yes === true || (canPrompt() && (await promptYesNo('Continue?', options.interrupted)))) return
   throw new EnvironmentError('nothing was sent; confirm on a terminal, or pass --yes')
 }

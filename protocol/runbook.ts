@@ -148,7 +148,9 @@ const rollbackKeys = {
   heal: healKey,
   action: actionKey,
   exec: execSpec.optional().meta({ description: 'Run a command in a container or on the host.' }),
-  http: httpSpec.optional().meta({ description: 'Send an HTTP request to a service of the world.' }),
+  http: httpSpec
+    .optional()
+    .meta({ description: 'Send an HTTP request to a service of the world, or to an external system.' }),
   'shift-traffic': shiftSpec.optional().describe("Move a percentage of a region's traffic to other regions."),
   drain: trafficRegion.optional().describe('Steer clients away from this region, such as `a` or `region of primary`.'),
   undrain: trafficRegion.optional().describe('Steer clients to this drained region again.'),

@@ -1,4 +1,5 @@
 // Executes a `manual` step: shows its instruction, and records who confirmed it.
+import { requireNoUnhealedFault } from '#chaos/unhealed.ts'
 import { Interrupted, throwIfInterrupted, toInterruptedError } from '#runtime/wait.ts'
 import type { StepsContext } from './steps-context.ts'
 
@@ -7,10 +8,12 @@ import type { StepsContext } from './steps-context.ts'
  * @throws Interrupted, also if the operator declines
  */
 export async function confirmManualStep(
-  { approve, collector }: StepsContext,
+  { approve, collector, world }: StepsContext,
   instruction: string,
   signal: AbortSignal,
 ): Promise<string | undefined> {
+  // The person may be about to cause an outage.
+  if (world.topology.external) await requireNoUnhealedFault(world, signal)
   const answer = await approve(instruction, signal).catch((error: unknown) => {
     throw signal.aborted ? toInterruptedError(signal) : error
   })

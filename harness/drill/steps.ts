@@ -375,15 +375,8 @@ export class StepRunner {
     await this.#waitFor('steady', waitLimitMs(world.topology, 'steady', steadyWithinMs), branch, note)
   }
 
-  /** On a real system, a script or a person can cause an outage just like a fault. A rollback repairs, so it always runs. */
-  async #requireHealed({ rollingBack, signal }: Branch): Promise<void> {
-    const { world } = this.#context
-    if (world.topology.external && !rollingBack) await requireNoUnhealedFault(world, signal)
-  }
-
   async #runManual(at: string, instruction: string, branch: Branch, note: Note): Promise<void> {
     const { collector, world, redact } = this.#context
-    await this.#requireHealed(branch)
     const { atNs } = await collector.clock.now()
     // The person may cause a failover, unless they respond to a fault.
     if (!branch.isUnsettled) branch.before = await this.#events.readBaseline(branch.before)
@@ -417,7 +410,9 @@ export class StepRunner {
     const { world, collector, redact, hosts } = this.#context
     const host = step.exec?.['loses-host']
     await this.#beforeDisturbance(branch, host === undefined ? branch.isUnsettled : branch.followsFault, note)
-    await this.#requireHealed(branch)
+    // On an external system, a script can cause an outage just like a fault. A rollback repairs, so it always runs.
+    const isLikeFault = world.topology.external !== undefined && !branch.rollingBack
+    if (isLikeFault) await requireNoUnhealedFault(world, branch.signal)
     const custom = await prepare()
     await startBurst(world, collector.loads, branch.followsFault)
     const [kind, title, detail] = [kindOf(step), titleOf(redactStep(step, redact)), { at, target: custom.target }]
@@ -432,8 +427,7 @@ export class StepRunner {
     throwIfInterrupted(branch.signal)
     if (failed !== null) throw new StepFailed(summary)
     // A cloud API returns before it acts. After an earlier effect, the script may only clean up.
-    const mayAct = step.http === undefined || canChangeState(step.http)
-    if (world.topology.external && mayAct && !branch.rollingBack)
+    if (isLikeFault && (step.http === undefined || canChangeState(step.http)))
       this.#events.expectEffect(this.#firstDisturbedNs, healAftermathMs)
     if (verifyLoss) branch.disturbedNs = await verifyLoss(branch.signal, note)
     note(summary)

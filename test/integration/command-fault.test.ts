@@ -28,11 +28,13 @@ describe('a command fault', { concurrency: true }, () => {
   })
 
   test('whose heal fails after `for` ends the drill, and blocks later ones until it is marked as healed', async () => {
-    const other = commandStep({ id: 'other', inject: 'true', heal: 'echo other >>heals' })
+    const other = commandStep({ id: 'other', inject: 'PGPASSWORD="$(echo shown)" true', heal: 'echo other >>heals' })
     using day = await startGameDay([other, commandStep({ for: '1s', heal: 'exit 7' }), { hold: '1h' }])
     await day.output
     assert.match(day.read('out/latest/report.md'), /ended early.*MAY STILL BE ACTIVE/)
     assert.equal(day.read('heals'), 'other\n')
+    for (const file of ['record.json', 'report.html'])
+      assert.ok(day.read(`out/latest/${file}`).includes('$(echo shown)'))
     const { exitCode, stderr } = await day.runAgain([commandStep(), { hold: '5s' }])
     assert.equal(exitCode, 3)
     assert.match(stderr, /^firedrill: THE FAULT MAY STILL BE ACTIVE.*\n$/)

@@ -86,6 +86,7 @@ function availabilityFindings({ context, incidents, staleReads }: DrillMetrics):
     if (
       cutOff.restored !== null &&
       restored.ms !== null &&
+      !cause.hasNoEffect &&
       countsTowardsRto(cause.kind) &&
       !failoverOf(context.record, cause)
     )
