@@ -296,10 +296,11 @@ void test('a stuck heal does not delay other heals', { timeout: 30_000 }, async 
     ...parseFault({ id, kind: 'container-pause', target: `controller.${id}` }),
     for: 1,
   })
+  const { entry } = await injectFault(rig.world, 'a-drill', { ...pause('b'), for: 3_600_000 })
   await injectFault(rig.world, 'a-drill', pause('a'))
   rig.world.stuck.add('controller.a')
   await rig.watchdog.round()
-  await injectFault(rig.world, 'a-drill', pause('b'))
+  rig.world.ledger[0] = { ...entry, expiresNs: entry.injectedNs }
   await rig.watchdog.round()
   assert.deepEqual([rig.world.stateOf('controller.a'), rig.world.stateOf('controller.b')], ['paused', 'running'])
   rig.world.stuck.clear()
