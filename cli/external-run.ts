@@ -2,6 +2,7 @@
 import type { ChildProcess } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
+import { describeConsent } from '#harness/drill/consent.ts'
 import type { DrillOptions, DrillResult } from '#harness/drill/run-drill.ts'
 import { type VerifyProblem, verifyReply } from '#protocol/driver.ts'
 import {
@@ -12,6 +13,7 @@ import {
   teardownTimeoutMs,
 } from '#protocol/external-data.ts'
 import { localClient } from '#protocol/external.ts'
+import type { Runbook } from '#protocol/runbook.ts'
 import { EnvironmentError, messageOf } from '#runtime/errors.ts'
 import { redactor } from '#runtime/secrets.ts'
 import { openHostWorld } from '#world/host-world.ts'
@@ -20,7 +22,7 @@ import type { RunningWorld } from '#world/running-world.ts'
 import { takeAgent } from './agent-process.ts'
 import { drillProgress } from './drill-progress.ts'
 import type { AgentReply, AgentSettings } from './host-agent.ts'
-import { printPlan, printServers } from './inspection-screen.ts'
+import { printPlan, printServers, printTraffic } from './inspection-screen.ts'
 import { canPrompt, promptYesNo } from './prompt.ts'
 import { registerRun, removeRunEntry, type RunEntry, writeRunEntry } from './run-ledger.ts'
 import { printNotice } from './shared.ts'
@@ -28,6 +30,8 @@ import { printNotice } from './shared.ts'
 export interface ExternalOptions {
   readonly yes?: true
   readonly dashboard?: boolean
+  /** Absent for a watch. */
+  readonly runbook?: Runbook
   readonly interrupted: AbortSignal
 }
 
@@ -89,18 +93,22 @@ export class ExternalRun implements AsyncDisposable {
   }
 
   /**
-   * Connects, inspects a database, and prints what the run would do. Writes nothing.
+   * Prints what leaves this machine, inspects a database, and prints what the run would write. Writes nothing.
    * @param rate planned operations per second
-   * @throws EnvironmentError if the run could do harm, or cannot work
+   * @throws EnvironmentError if the user declines, or if the run could do harm or cannot work
    */
-  static async inspect(definition: Definition, rate: number): Promise<ExternalRun> {
+  static async inspect(definition: Definition, rate: number, options: ExternalOptions): Promise<ExternalRun> {
+    const { topology, secrets } = definition
+    printTraffic(topology.external!, rate, describeConsent(topology, secrets, options.runbook))
+    // Even the inspection sends credentials, and a file may come from a pull request.
+    if (topology.file !== undefined) await confirm('Send all this?', options, 'nothing was sent')
     await using resources = new AsyncDisposableStack()
     const run = resources.use(await ExternalRun.connect(definition, newRunName()))
     const call = { method: 'POST', path: '/inspect', reply: inspection, timeoutMs: inspectionTimeoutMs } as const
     const found = definition.driver.kind === 'url' ? await run.world.gateway.control(localClient, call) : null
     if (found !== null) printServers(found.servers)
     if (found?.problem) throw new EnvironmentError(`cannot start, and wrote nothing: ${describeProblem(found.problem)}`)
-    printPlan(definition.topology.external!, rate, found?.plan ?? null)
+    if (found?.plan) printPlan(found.plan)
     resources.move()
     return run
   }
@@ -112,8 +120,8 @@ export class ExternalRun implements AsyncDisposable {
    */
   static async start(definition: Definition, rate: number, options: ExternalOptions) {
     await using resources = new AsyncDisposableStack()
-    const run = resources.use(await ExternalRun.inspect(definition, rate))
-    if (!definition.topology.external!.isReadOnly) await confirm('Continue?', options, 'nothing was written')
+    const run = resources.use(await ExternalRun.inspect(definition, rate, options))
+    if (run.#hasTestData) await confirm('Write to this database?', options, 'nothing was written')
     options.interrupted.throwIfAborted()
     if (run.#hasTestData) run.#lock = await registerRun(run.world.name)
     run.removeDataAtEnd()
@@ -188,7 +196,10 @@ export async function drillExternal(
   const { runbook } = drill.loaded
   const { reloadTopology } = await import('#harness/runbook/topology-file.ts')
   const { topology, driver, secrets } = (await reloadTopology(runbook.topology))!
-  await using run = await ExternalRun.start({ topology, driver: driver!, secrets }, runbook.load.rate, options)
+  await using run = await ExternalRun.start({ topology, driver: driver!, secrets }, runbook.load.rate, {
+    ...options,
+    runbook,
+  })
   const { runDrill } = await import('#harness/drill/run-drill.ts')
   return await runDrill({ ...drill, secrets, world: run.world, progress: drillProgress, signal: options.interrupted })
 }

@@ -20,33 +20,25 @@ export function printServers(servers: readonly ServerReport[]): void {
   printLines(servers.flatMap(describeServer))
 }
 
-/** @param plan null unless the run writes to a database URL */
-export function printPlan(system: ExternalSystem, rate: number, plan: Inspection['plan']): void {
-  const limit = `at most ${system.maxRate} requests per second`
-  const item = (text: string) => wrapWords('  - ', text)
-  if (system.isReadOnly)
-    return printNotice(
-      `sending ${rate} operations per second to ${system.hosts.join(', ')} (${limit}), all of them reads`,
-    )
-  printNotice('this run does the following:')
-  if (plan === null)
-    return printLines([
-      ...item(`It sends ${rate} operations per second to ${system.hosts.join(', ')} (${limit}).`),
-      ...item("It writes with the topology's requests, and cannot remove that data."),
-    ])
-  const lines = [
-    ...item(
-      `It sends ${rate} operations per second to ${plan.server}, and to its successor if it fails. With its status checks, that is ${limit}, over about 6 connections per server.`,
-    ),
-  ]
-  if (plan.creates.length > 0)
-    lines.push(...item('It creates:'), ...plan.creates.flatMap((text) => wrapWords('    * ', text)))
-  else lines.push(...item('It creates no table or other object now.'))
+const item = (text: string) => wrapWords('  - ', text)
+
+/** @param destinations the result of `describeConsent` */
+export function printTraffic(system: ExternalSystem, rate: number, destinations: readonly string[]): void {
+  const isHarmless = system.isReadOnly && !system.changingRequests?.length
+  const kind = isHarmless ? 'reads' : 'operations'
+  printNotice(`this sends ${rate} ${kind} per second, and at most ${system.maxRate} requests per second in all:`)
+  printLines(destinations.flatMap(item))
+  if (system.driver === 'http') printLines(item("firedrill cannot remove the data that the topology's requests write."))
+}
+
+export function printPlan({ server, creates, writes, cleanup, effects }: NonNullable<Inspection['plan']>): void {
+  printNotice(`it will write to ${server}, and to its successor if it fails:`)
   printLines([
-    ...lines,
-    ...item(`It writes only ${plan.writes}.`),
-    ...item(`${plan.cleanup} A server that no longer replicates keeps its copy.`),
+    ...item(creates.length > 0 ? 'It creates:' : 'It creates no table or other object now.'),
+    ...creates.flatMap((text) => wrapWords('    * ', text)),
+    ...item(`It writes only ${writes}.`),
+    ...item(`${cleanup} A server that no longer replicates keeps its copy.`),
   ])
   printNotice('this can affect others:')
-  printLines(plan.effects.flatMap(item))
+  printLines(['It takes about 6 connections of each server.', ...effects].flatMap(item))
 }

@@ -149,10 +149,11 @@ async function watch(url: string, options: Options): Promise<void> {
     defineExternal(url, { 'max-rate': maxRate, 'read-only': readOnly, environment }),
   )
   const runbook = runbookOf(definition, options)
-  if (options.dryRun) return (await ExternalRun.inspect(definition, runbook.load.rate))[Symbol.asyncDispose]()
-  requireWritableOut(options)
   const signal = createInterruptSignal('ending the watch')
-  await using run = await ExternalRun.start(definition, runbook.load.rate, { ...options, interrupted: signal })
+  const opening = [definition, runbook.load.rate, { ...options, interrupted: signal }] as const
+  if (options.dryRun) return (await ExternalRun.inspect(...opening))[Symbol.asyncDispose]()
+  requireWritableOut(options)
+  await using run = await ExternalRun.start(...opening)
   await loadStack()
   const folder = await createDrillFolder(options.out, drillName('watch', new Date()))
   await using _lock = await lockFolder(folder.path)

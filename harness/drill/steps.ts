@@ -1,4 +1,5 @@
 // Executes a runbook's method and rollback, and records the start and end time of each step.
+import { requireNoUnhealedFault } from '#chaos/unhealed.ts'
 import type { ExecutedStep } from '#harness/measure/record.ts'
 import { branchesOf, type LeafStep, methodLeaves, rollbackLeaves, trafficCommandOf } from '#protocol/runbook-steps.ts'
 import { formatMs } from '#protocol/values.ts'
@@ -24,6 +25,7 @@ import { Interrupted, pause, throwIfInterrupted, waitUntil } from '#runtime/wait
 import { convergeOverrides } from '#world/steering/traffic.ts'
 import { commandKind, healAftermathMs } from '#harness/measure/incidents/causes.ts'
 import type { OperatorCommand } from '#harness/stack.ts'
+import { canChangeState } from '#protocol/external.ts'
 import { belongsTo } from '#protocol/data-set.ts'
 import { AwaitedEvents, type Baseline } from './awaited-events.ts'
 import {
@@ -100,7 +102,7 @@ export class StepRunner {
   readonly #pendingCommands: PendingCommand[] = []
   /** Progress of each operator command, by step path and then by data set. */
   readonly #commandProgress = new Map<string, ReadonlyMap<string, CommandProgress>>()
-  #disturbed = false
+  #firstDisturbedNs: bigint | null = null
   /** The result of the traffic steps so far. They queue on it, because each modifies the overrides of the last. */
   #overrides: Promise<Overrides | null> = Promise.resolve(null)
   /** State of the method's main branch. The rollback inherits it, so that it can wait for effects of the method. */
@@ -138,7 +140,8 @@ export class StepRunner {
 
   /** @throws StepFailed, Interrupted */
   async method(): Promise<void> {
-    const { runbook, progress, signal, leadInMs } = this.#context
+    const { runbook, progress, leadInMs } = this.#context
+    const signal = AbortSignal.any([this.#context.signal, this.liveFaults.healFailed])
     if (leadInMs !== undefined) await pause(leadInMs, signal)
     const backupMs = backupWaitMs(runbook)
     if (backupMs > 0)
@@ -177,8 +180,8 @@ export class StepRunner {
   }
 
   /**
-   * If a branch fails, the others continue, because they may repair what it broke. A denied approval, Ctrl-C or an
-   * abort condition stops all branches.
+   * If a branch fails, the others continue, because they may repair what it broke. A denied approval, Ctrl-C, an
+   * abort condition or a failed heal stops all branches.
    */
   async #runParallel(branches: readonly (readonly LeafStep[])[], main: Branch): Promise<void> {
     throwIfInterrupted(main.signal)
@@ -378,7 +381,7 @@ export class StepRunner {
     // The person may cause a failover, unless they respond to a fault.
     if (!branch.isUnsettled) branch.before = await this.#events.readBaseline(branch.before)
     const confirmedBy = await confirmManualStep(this.#context, redact(instruction), branch.signal)
-    if (confirmedBy === undefined) return note('skipped by --yes')
+    if (confirmedBy === undefined) return note('skipped by --skip-manual')
     this.#commands.set(at, { confirmedBy })
     branch.disturbedNs = (await collector.clock.now()).atNs
     if (world.topology.external) this.#events.expectEffect(atNs, healAftermathMs)
@@ -387,11 +390,11 @@ export class StepRunner {
   /** Waits for steady state before the first disturbance, so that results reflect it alone. Records the baseline. */
   async #beforeDisturbance(branch: Branch, keepsBaseline: boolean, note: Note): Promise<void> {
     const { world, collector } = this.#context
-    if (!this.#disturbed && !branch.rollingBack) {
+    if (this.#firstDisturbedNs === null && !branch.rollingBack) {
       const withinMs = waitLimitMs(world.topology, 'steady', steadyWithinMs)
       const missing = await waitUntil(() => this.#events.missingForSteadyState(null), withinMs, branch.signal, note)
       if (missing.length > 0) throw new StepFailed(`no steady state before the first fault: ${missing.join('; ')}`)
-      this.#disturbed = true
+      this.#firstDisturbedNs ??= (await collector.clock.now()).atNs
     }
     if (!keepsBaseline) branch.before = await this.#events.readBaseline(branch.before)
     branch.disturbedNs = (keepsBaseline ? await collector.clock.now() : branch.before).atNs
@@ -407,6 +410,9 @@ export class StepRunner {
     const { world, collector, redact, hosts } = this.#context
     const host = step.exec?.['loses-host']
     await this.#beforeDisturbance(branch, host === undefined ? branch.isUnsettled : branch.followsFault, note)
+    // On an external system, a script can cause an outage just like a fault. A rollback repairs, so it always runs.
+    const isLikeFault = world.topology.external !== undefined && !branch.rollingBack
+    if (isLikeFault) await requireNoUnhealedFault(world, branch.signal)
     const custom = await prepare()
     await startBurst(world, collector.loads, branch.followsFault)
     const [kind, title, detail] = [kindOf(step), titleOf(redactStep(step, redact)), { at, target: custom.target }]
@@ -420,6 +426,9 @@ export class StepRunner {
     branch.disturbedNs = await collector.note(`${kind}-ended`, summary, { ...detail, output })
     throwIfInterrupted(branch.signal)
     if (failed !== null) throw new StepFailed(summary)
+    // A cloud API returns before it acts. After an earlier effect, the script may only clean up.
+    if (isLikeFault && (step.http === undefined || canChangeState(step.http)))
+      this.#events.expectEffect(this.#firstDisturbedNs, healAftermathMs)
     if (verifyLoss) branch.disturbedNs = await verifyLoss(branch.signal, note)
     note(summary)
   }
@@ -432,7 +441,7 @@ export class StepRunner {
     if (spec.for !== undefined) this.survivors.readBefore(spec.for)
     if (!spec.background) await startBurst(world, this.#context.collector.loads, branch.followsFault)
     const members = describeMembers(world.topology, spec.target, roles)
-    const step = { secrets: this.#context.secrets ?? [], signal: branch.signal }
+    const step = { secrets: this.#context.secrets ?? [], job: this.#context.job, signal: branch.signal }
     const effect = await this.liveFaults.inject(spec, note, requested.target, members, step)
     // Writes acked during the injection do not show recovery.
     if (effect !== null) branch.disturbedNs = effect.lastNs

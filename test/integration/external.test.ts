@@ -37,7 +37,7 @@ function commandFor(hold: string): string[] {
 
 void test('a drill reads its writes back, and leaves neither a row nor a password', async () => {
   const { stdout, stderr } = await firedrillWith(variables, ...commandFor('2s'))
-  assert.match(stderr, /20 operations per second to localhost:\d+.*firedrill_set/s)
+  assert.match(stderr, /20 operations per second.*to localhost:\d+, localhost:\d+.*firedrill_set/s)
   const { checks } = JSON.parse(stdout) as Journal
   assert.equal(checks.find(({ name }) => name === 'earlier data survives')?.status, 'pass', stderr)
   assert.equal(await countRows(), '0')
@@ -61,9 +61,9 @@ void test('refuses to start without confirmation, with a wrong password, or on a
   assert.equal(await countRows(), '0')
 })
 
-void test('the read-only mode works on a standby, and its dashboard changes nothing', async () => {
+void test('the read-only mode works on a standby without confirmation, and its dashboard changes nothing', async () => {
   const definition = defineExternal(pair.url(['standby']), { 'read-only': true })
-  await using run = await ExternalRun.start(definition, 5, { ...confirmed, dashboard: true })
+  await using run = await ExternalRun.start(definition, 5, { interrupted: confirmed.interrupted, dashboard: true })
   const { origin, hash } = new URL(await ensureDashboard(run.world.name, {}))
   const headers = { origin, authorization: `Bearer ${hash.replace('#token=', '')}`, 'content-type': 'application/json' }
   const response = await fetch(`${origin}/api/heal`, { method: 'POST', headers, body: '{}' })

@@ -291,6 +291,11 @@ export function checkServiceRecovered(metrics: DrillMetrics): readonly Check[] {
       return [{ ...toFailure(metrics, cause, silent, overdue), isExcused: true }]
     if (cutOff.isByCleanup && firstWrite.ongoingOutageMs === null)
       return [{ reason: `${cause.id}: ${cutOff.restored}`, isExcused: true }]
+    // Writes that the client withheld until the end do not show whether the service had recovered.
+    const isWithheld = context.operations.findLast(({ kind }) => kind === 'write')?.shed === true
+    const triedMs = (round.writes().sent.at(-1)?.sentMs ?? cause.t0Ms) - cause.t0Ms
+    if (isWithheld && triedMs <= (runbook.objectives.rto ?? Infinity) && firstWrite.ongoingOutageMs !== null)
+      return [{ reason: `${cause.id}: the load client sent no more writes`, isExcused: true }]
     const withoutMs = firstWrite.ongoingOutageMs ?? 0
     const failure = toFailure(metrics, cause, `no write was acked again for ${formatMs(withoutMs)}`, overdue)
     // A gap shorter than one window is inconclusive: it may or may not be the start of a long outage.
