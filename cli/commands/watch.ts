@@ -96,7 +96,9 @@ export function registerWatch(program: Command): void {
 /** Identifies the database without its credentials. */
 function targetOf({ topology, driver }: ExternalDefinition): string {
   const hosts = topology.external.hosts.join()
-  return driver.kind === 'url' ? `${hosts}/${parseDatabaseUrl(driver.url).path}` : hosts
+  if (driver.kind !== 'url') return hosts
+  const { path, parameters } = parseDatabaseUrl(driver.url)
+  return 'schema' in parameters ? `${hosts}/${path}?schema=${parameters['schema']}` : `${hosts}/${path}`
 }
 
 /** @throws EnvironmentError if the options contradict each other */

@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, test } from 'node:test'
 import { Client } from 'pg'
+import { setupStatements } from '#cli/setup-statements.ts'
+import { parseDatabaseUrl } from '#protocol/database-url.ts'
 import { add } from '#test/fixtures/drivers.ts'
 import { cliEntryPoint, firedrillWith } from '#test/rigs/firedrill.ts'
 import { startPostgresPair } from '#test/rigs/postgres-pair.ts'
@@ -9,6 +11,7 @@ import { eventually } from '#test/rigs/rig.ts'
 import { assertRefused, startRun, timeoutMs } from '#test/rigs/secured-server.ts'
 import { createUser } from '#test/rigs/server-group.ts'
 import { startWatch } from '#test/rigs/watch-process.ts'
+import { createDriver } from '#testbed/client/drivers/drivers.ts'
 
 const pair = await startPostgresPair()
 after(() => pair[Symbol.asyncDispose]())
@@ -108,6 +111,18 @@ test('two addresses of one server count once, and a table that an administrator 
   await sql('DROP TABLE firedrill_set, firedrill_items')
   assert.partialDeepStrictEqual(await add(run, 'key', timeoutMs), { outcome: 'failed', shed: true })
   assert.equal(await ownTables(), '')
+})
+
+test('an earlier run is still read and removed after the permanent tables were created', async () => {
+  using earlier = await startRun(pair.url())
+  await add(earlier, 'key', timeoutMs)
+  await sql(setupStatements(parseDatabaseUrl(pair.url())))
+  const finisher = await createDriver({ kind: 'url', url: pair.url(), run: earlier.name }, 1)
+  const rows = await finisher.finalRead([{ key: 'key', id: null }], timeoutMs).finally(() => finisher.close())
+  assert.deepEqual(rows, [['key', '7']])
+  const { text } = await user.firedrill('cleanup', pair.url(), '--yes', '--drop-tables', '--run', earlier.name)
+  assert.match(text, /Removed external-\w+, public.firedrill_set, public.firedrill_items/)
+  assert.equal(await ownTables(), 'firedrill.firedrill_items firedrill.firedrill_set')
 })
 
 test("a dry run takes SQLAlchemy's scheme, Prisma's schema and PGPASSWORD, and writes nothing", async () => {

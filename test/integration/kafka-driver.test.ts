@@ -97,7 +97,7 @@ async function grant(operation: 'DESCRIBE' | 'CREATE' | 'WRITE' | 'READ' | 'DELE
 test('names each missing grant, reads its writes back and removes its topic', async (context) => {
   const driver = await open(context, `kafka://app:secret@${server.authority}?${tls}`, { run })
   const tearDown = () => driver.testData!.teardown({ runs: [run], forcesDrop: false })
-  for (const operation of ['DESCRIBE', 'CREATE', 'READ', 'WRITE'] as const) {
+  for (const operation of ['DESCRIBE', 'CREATE', 'WRITE', 'READ'] as const) {
     await expectVerification(driver, new RegExp(`${operation} on the topic firedrill-${run}`))
     await grant(operation)
   }

@@ -47,7 +47,7 @@ test('Postgres', async (context) => {
   assert.equal(await sql('SELECT key FROM firedrill_set UNION SELECT key FROM firedrill_items'), 'theirs')
 
   await sql('REVOKE USAGE ON SCHEMA public FROM PUBLIC')
-  await assert.rejects(refused.finalRead([{ key: 'key', id: null }], timeoutMs), /firedrill_set/)
+  await assert.rejects(refused.finalRead([{ key: 'key', id: null }], timeoutMs), /permission denied/)
 })
 
 test('Redis', async (context) => {

@@ -204,6 +204,13 @@ void test('writes that firedrill withheld make the result unknown, with their re
     ['down', 10, 12],
     ['withheld', 12, 80],
   ])
+  assert.equal(
+    watch([
+      ['down', 10, 30],
+      ['withheld', 30, 80],
+    ]).verdict,
+    'fail',
+  )
   assert.equal(verdict, 'unknown')
   assert.match(
     checks.find(({ name }) => name === 'observed throughout')!.reason,

@@ -15,6 +15,7 @@ import {
 import { messageOf } from '#runtime/errors.ts'
 import { missingGrant } from '../access-errors.ts'
 import type { Attempt } from '../attempt.ts'
+import { DriverError } from '../driver.ts'
 import { connectPostgres, exclusively, ifMissing, type PostgresLayout, type Run } from '../postgres.ts'
 import {
   type Connect,
@@ -37,6 +38,8 @@ interface Site {
   readonly run: string
   /** Of the tables. The first primary determines it, unless the URL does. */
   schema: string | null
+  /** Further schemas in which earlier runs may have left tables. A run that has its own data leaves them alone. */
+  otherSchemas: readonly string[]
   /** `server_version_num`. */
   version: number
   /** Whether the first plan found no permanent table. */
@@ -51,11 +54,12 @@ const nodeColumn = `ARRAY[host(inet_server_addr()) || ':' || inet_server_port(),
 const subscriptions = `pg_subscription WHERE subdbid = (SELECT oid FROM pg_database WHERE datname = current_database())`
 const statusQuery = `SELECT pg_is_in_recovery(), current_setting('transaction_read_only') = 'off', ${startTime},
   current_setting('server_version_num')::int, (SELECT bool_or(subenabled) FROM ${subscriptions})`
-const schemaQuery = `SELECT coalesce(
-  (SELECT nspname::text FROM pg_namespace n WHERE nspname = '${ownSchema}' AND has_schema_privilege(n.oid, 'USAGE')
-    AND EXISTS (SELECT FROM pg_class WHERE relnamespace = n.oid AND relname = 'firedrill_set')),
-  (SELECT nspname::text FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = to_regclass('firedrill_set')),
-  current_schema()::text, 'public')`
+/** The schemas that have a readable table: firedrill's own, and then the first on the search path. */
+const schemasQuery = `SELECT coalesce(current_schema(), 'public'), ARRAY(
+  SELECT nspname::text FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+  WHERE relname = 'firedrill_set' AND has_schema_privilege(n.oid, 'USAGE') AND has_table_privilege(c.oid, 'SELECT')
+    AND (nspname = '${ownSchema}' OR pg_table_is_visible(c.oid))
+  ORDER BY nspname <> '${ownSchema}')`
 /** Without pg_read_all_stats, the addresses are null. */
 const replicationQuery = `SELECT pg_is_in_recovery(),
   (SELECT sender_host || ':' || sender_port FROM pg_stat_wal_receiver),
@@ -110,6 +114,25 @@ async function findTables(run: Run, attempt: Attempt, { schema }: Site): Promise
     ORDER BY relname DESC`
   const rows = await run(attempt, text, [schema, tableNames])
   return rows.map(([name, mark, isPlain]) => ({ name, mark, isPlain }) as Table)
+}
+
+/** An administrator may have created the permanent tables since this run, or an earlier one, began in another schema. */
+async function selectSchema(run: Run, attempt: Attempt, site: Site): Promise<void> {
+  const [row] = await run(attempt, schemasQuery)
+  const [defaultSchema, schemas] = row as [string, string[]]
+  for (const schema of schemas.slice(1)) {
+    const claims = `SELECT FROM ${quoteIdentifier(schema)}.firedrill_set WHERE key::text = $1`
+    if ((await run(attempt, claims, [`${site.run}:`]).catch(ignoreRefusal)).length > 0) site.schema ??= schema
+  }
+  if (site.schema !== null) return
+  site.schema = schemas[0] ?? defaultSchema
+  site.otherSchemas = schemas.slice(1)
+}
+
+/** A foreign table may have other columns. */
+function ignoreRefusal(error: unknown): [] {
+  if (error instanceof DriverError) return []
+  throw error
 }
 
 async function describe(run: Run, attempt: Attempt): Promise<Replication> {
@@ -199,11 +222,9 @@ async function findDropHazard(run: Run, attempt: Attempt, hasStandby: boolean): 
   return triggers.length === 0 ? null : `a drop would fire the event trigger ${namesIn(triggers)}`
 }
 
-function manageData(
-  run: Run,
-  site: Site,
-  hadStandby: () => boolean,
-): Pick<ExternalConnection, 'list' | 'deleteRun' | 'release'> {
+type DataManager = Required<Pick<ExternalConnection, 'list' | 'deleteRun' | 'release'>>
+
+function manageSchema(run: Run, site: Site, hadStandby: () => boolean): DataManager {
   async function findOwnTables(attempt: Attempt, isWanted = isOwned): Promise<string[]> {
     const tables = await findTables(run, attempt, site)
     return tables.filter(({ mark, isPlain }) => isPlain && isWanted(mark)).map(({ name }) => tableOf(site, name))
@@ -228,12 +249,10 @@ function manageData(
     },
     async deleteRun(attempt, name) {
       const deletions = (await findOwnTables(attempt)).map(
-        (table) => `DELETE FROM ${table} WHERE key LIKE '${name}:%';`,
+        (table) =>
+          `DELETE FROM ${table} WHERE key LIKE '${name}:%'; IF FOUND THEN PERFORM ${unlessPublished(site)}; END IF;`,
       )
-      if (deletions.length === 0) return
-      await run(attempt, exclusively([lockTimeout, `PERFORM ${unlessPublished(site)};`, ...deletions])).catch(
-        explainPublished,
-      )
+      if (deletions.length > 0) await run(attempt, exclusively([lockTimeout, ...deletions])).catch(explainPublished)
     },
     async release(attempt, options) {
       const tables = await findTemporary(attempt)
@@ -245,8 +264,30 @@ function manageData(
   }
 }
 
+function manageData(run: Run, site: Site, hadStandby: () => boolean): DataManager {
+  function inEachSchema<Result>(work: (manager: DataManager) => Promise<Result>): Promise<Result[]> {
+    const hasPlanned = site.mayCreate !== undefined
+    const schemas = hasPlanned ? [site.schema] : [site.schema, ...site.otherSchemas]
+    return Promise.all(schemas.map((schema) => work(manageSchema(run, { ...site, schema }, hadStandby))))
+  }
+  return {
+    async list(attempt) {
+      const found = await inEachSchema((manager) => manager.list(attempt))
+      return { runs: runsAmong(found.flatMap(({ runs }) => runs)), tables: found.flatMap(({ tables }) => tables) }
+    },
+    deleteRun: async (attempt, name) => void (await inEachSchema((manager) => manager.deleteRun(attempt, name))),
+    release: async (attempt, options) => (await inEachSchema((manager) => manager.release(attempt, options))).flat(),
+  }
+}
+
 export function externalPostgres(url: DatabaseUrl, settings: RunSettings): Connect {
-  const site: Site = { run: settings.run, schema: url.parameters['schema'] ?? null, version: 0, withStandby: new Set() }
+  const site: Site = {
+    run: settings.run,
+    schema: url.parameters['schema'] ?? null,
+    otherSchemas: [],
+    version: 0,
+    withStandby: new Set(),
+  }
   const nameServer = createServerNames()
   const layout: PostgresLayout = {
     table: (name) => tableOf(site, name),
@@ -278,7 +319,7 @@ export function externalPostgres(url: DatabaseUrl, settings: RunSettings): Conne
         return { ...common, acceptsWrites: false, withheld: { reason, mayBePromoted: !isSubscribed } }
       }
       site.version = version
-      site.schema ??= String((await run(attempt, schemaQuery))[0]![0])
+      if (site.schema === null) await selectSchema(run, attempt, site)
       return { ...common, acceptsWrites: true }
     }
 
