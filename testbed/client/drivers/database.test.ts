@@ -136,7 +136,7 @@ void describe('a database driver', { concurrency: true }, () => {
 
   void it('stays on one server of an external system, although another one becomes nearer', async (context) => {
     const [first, other] = [await fakeRedis(context), await fakeRedis(context, 'slave')]
-    const driver = await createDriver({ kind: 'url', url: `redis://${first.address},${other.address}`, run: 'run' }, 1)
+    const driver = await createDriver({ kind: 'url', url: `redis://${other.address},${first.address}`, run: 'run' }, 1)
     context.after(() => driver.close())
     await until(async () => (await add(driver, 'first')).outcome === 'ok')
     first.delayMs = 100

@@ -4,7 +4,7 @@ import { type DatabaseHost, formatHost } from '#protocol/database-url.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { Attempt, type Handlers, invokeWith } from './attempt.ts'
 import { type ConfiguredDriver, DriverError, type Invocation, readResult, type Result, type Row } from './driver.ts'
-import { byPreference, type Connection, Endpoint, type ServerStatus } from './endpoint.ts'
+import { byPreference, bySilence, type Connection, Endpoint, type ServerStatus } from './endpoint.ts'
 import { invokeOnItems, type Items } from './items.ts'
 import { requestLimit } from './request-limit.ts'
 import { repeat } from '#runtime/repeat.ts'
@@ -108,7 +108,8 @@ export function createDatabaseDriver(discovery: Discovery, options: DatabaseOpti
 
   function writable(): readonly [Server, ...Server[]] {
     const candidates = discovery.servers().filter(({ status }) => status?.acceptsWrites)
-    const [first, ...others] = candidates.sort(byPreference)
+    // An external system's servers keep the order of the URL, so that the confirmation can name the first.
+    const [first, ...others] = candidates.sort(run === undefined ? byPreference : bySilence)
     if (first !== undefined) return [first, ...others.filter(({ isSilent }) => !isSilent)]
     const refusals = new Map<Endpoint<unknown>, Error | null>(
       discovery.servers().map((server) => [server, server.error ?? (server.status && refusalOf(server.status))]),

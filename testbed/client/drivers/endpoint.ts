@@ -184,7 +184,12 @@ function closeAll(links: Set<Connection<unknown>>): void {
   links.clear()
 }
 
+/** Sorts responsive endpoints first. */
+export function bySilence(one: Endpoint<unknown>, other: Endpoint<unknown>): number {
+  return Number(one.isSilent) - Number(other.isSilent)
+}
+
 /** Sorts responsive endpoints first, and then by distance. */
 export function byPreference(one: Endpoint<unknown>, other: Endpoint<unknown>): number {
-  return Number(one.isSilent) - Number(other.isSilent) || one.roundTripMs - other.roundTripMs
+  return bySilence(one, other) || one.roundTripMs - other.roundTripMs
 }

@@ -77,7 +77,7 @@ export function requireOwnership(name: string, mark: unknown): void {
 export function createServerNames(): (address: string, identity: string) => string {
   const names = new Map<string, string>()
   return (address, identity) => {
-    if (!names.has(identity)) names.set(identity, `${address} (${identity})`)
+    if (!names.has(identity)) names.set(identity, `${identity} at ${address}`)
     return names.get(identity)!
   }
 }

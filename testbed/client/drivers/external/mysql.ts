@@ -35,7 +35,7 @@ interface Site extends RunSettings {
 /** The comment of each table that exists. */
 type Marks = ReadonlyMap<TableName, unknown>
 
-const nodeName = `CONCAT(@@hostname, ':', @@port, ' (server_id ', @@server_id, ')')`
+const nodeName = `CONCAT('server_id ', @@server_id, ' at ', @@hostname, ':', @@port)`
 const galeraQuery = `SHOW GLOBAL STATUS
   WHERE Variable_name IN ('wsrep_ready', 'wsrep_cluster_state_uuid', 'wsrep_cluster_conf_id', 'wsrep_cluster_size')`
 /** A statement that waits for a metadata lock blocks all later ones that need it. */

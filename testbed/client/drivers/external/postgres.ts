@@ -294,7 +294,7 @@ export function externalPostgres(url: DatabaseUrl, settings: RunSettings): Conne
     returning: (kind) => (kind === 'write' ? `${nodeColumn}, ${unlessPublished(site)}` : nodeColumn),
     nodeOf(column) {
       const [address, started] = column as [string | null, string]
-      return nameServer(address ?? 'a local socket', `started ${started}`)
+      return nameServer(address ?? 'a local socket', `the server started ${started}`)
     },
   }
   return (address) => {
