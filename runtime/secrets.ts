@@ -1,32 +1,52 @@
 // Finds the passwords in a compose file, a topology or a runbook, and removes them from logs and reports.
 import { unescape } from 'node:querystring'
 import { stringsIn } from './json-strings.ts'
+import { outputMarksIn } from './quoted-output.ts'
+import {
+  findSecretSpans,
+  isPlaceholder,
+  isSecretValue,
+  looksGenerated,
+  secrecyOf,
+  type Span,
+} from './secret-patterns.ts'
 
-const secretName =
-  /(pass(word|wd|phrase)?|pwd|secret|token|authorization|basic[-_]?auth|cookie|(api|access|secret)[-_]?key(_base)?)$/i
-const inText = [
-  /:\/\/[^\s:/@]*:(\S+)@/g,
-  /\w:(\S+)@(?:tcp|unix)\(/g,
-  /(?:requirepass|masterauth|password|Bearer|Basic)[= ]['"]?([^\s'"&;]+)/gi,
-  /(?:password|pwd|secret|token|api[-_]?key|_auth)['"]?(?:=|: ?)(?:'([^']+)'|"([^"]+)"|([^\s'"&;]+))/gi,
-  /(?:curl|etcdctl)\b.*?\s(?:-u|--user)[= ]?['"]?[^\s:]+:([^\s'"]+)/g,
-  /(?:-cli\b.*?\s(?:-a|--pass|auth|AUTH) |(?:mysql|mariadb).*?\s-p)['"]?([^\s'";]+)/g,
-  /authorization: ?(?:\w+ )?([^\s'"]+)/gi,
-]
-/** Switches such as ALLOW_EMPTY_PASSWORD=yes, and references to variables. */
-const notSecret = /^(|yes|no|true|false|on|off|0|1|\$[{(]?[A-Z_]+[})]?)$/
-
-/** Returns the values of keys that are named like passwords, and the passwords in URLs and command lines. */
+/** Returns the values of keys and options that are named like secrets, and the secrets within the other values. */
 export function findSecrets(settings: unknown): readonly string[] {
-  const strings = stringsIn(settings)
+  const found: string[] = []
   // An option and its value may be separate items of a command.
-  const lines = Map.groupBy(strings, ({ path }) => path.filter((key) => typeof key === 'string').join('.'))
-  const text = [...lines.values()].map((items) => items.map((each) => each.text).join(' ')).join('\n')
-  const found = [
-    ...strings.filter(({ path }) => secretName.test(String(path.at(-1)))).map((each) => each.text),
-    ...inText.flatMap((pattern) => [...text.matchAll(pattern)].map(([, ...groups]) => groups.join(''))),
-  ]
-  return [...new Set(found.flatMap((each) => [each, unescape(each)]))].filter((each) => !notSecret.test(each))
+  const lists = Map.groupBy(stringsIn(settings), ({ path }) => path.filter((key) => typeof key === 'string').join('.'))
+  for (const items of lists.values()) {
+    const [key = '', parent = ''] = items[0]!.path.filter((part) => typeof part === 'string').toReversed()
+    const texts = items.map(({ text }) => text)
+    for (const [index, text] of texts.entries()) {
+      if (isSecretValue(key, text) || (secrecyOf(parent) !== 'none' && looksGenerated(text))) found.push(text)
+      // An item is one argument, whatever characters it contains.
+      const next = texts[index + 1]?.startsWith('-') ? undefined : texts[index + 1]
+      const [, option = '', value = next] = /^(-[\w.-]+)(?:=((?:(?! -).)*))?$/s.exec(text) ?? []
+      if (value !== undefined && isSecretValue(option, value)) found.push(value)
+    }
+    const line = texts.join(' ')
+    for (const span of findSecretSpans(line)) found.push(line.slice(...span))
+  }
+  // A service may print a token without its scheme or its cookie's name, and a shell ends a word at `;`.
+  const parts = found.flatMap((secret) => [
+    secret,
+    ...(secret.match(/(?<=^(?:Bearer|Basic|Token) ).+|^[^;&|]{4,}(?=[;&|])/) ?? []).slice(0, 1),
+    ...secret
+      .split(/^[\w.-]+=|; [\w.-]+=/)
+      .slice(1)
+      .filter(looksGenerated),
+  ])
+  return [...new Set(parts.flatMap((each) => [each, unescape(each)]))].filter((each) => !isPlaceholder(each))
+}
+
+/** Whether a secret can be removed wherever it appears, without removing ordinary words, names or numbers. */
+export function isDistinctive(secret: string): boolean {
+  if (!/\p{L}/u.test(secret)) return /\d{8}/.test(secret)
+  if (/^([A-Z]?[a-z]+|[A-Z]+)$/.test(secret)) return secret.length >= 15
+  if (/^[A-Z][a-z]+( [a-z]+)+\.?$/.test(secret)) return false
+  return secret.length >= (/^[a-z_ -]+$/.test(secret) ? longLength : 6)
 }
 
 /** A value of this length is a secret because of its origin, and a fragment of this length is recognized. */
@@ -44,7 +64,7 @@ export type Variable = readonly [name: string, value: string | null | undefined]
 /** Whether a variable may hold a secret regardless of its origin. */
 export function isSensitiveName(name: string): boolean {
   return (
-    secretName.test(name) ||
+    secrecyOf(name) === 'certain' ||
     secretWord.test(name) ||
     /password|secret|webhook|credential|(^|_)(dsn_|(dsn|auth|creds|login)$)/i.test(name)
   )
@@ -58,7 +78,7 @@ export function findVariableSecrets(variables: readonly Variable[], publicNames:
     isPublicWord(value) ||
     value.split(/\b[a-z+]+:\/\/|[\s,;:=/'"[\]]/).every(isPublicWord)
   return variables.flatMap(([name, value]) => {
-    if (!value || notSecret.test(value) || /^(PWD|OLDPWD|COMPOSE_(FILE|PROFILES|PROJECT_NAME))$/.test(name)) return []
+    if (!value || isPlaceholder(value) || /^(PWD|OLDPWD|COMPOSE_(FILE|PROFILES|PROJECT_NAME))$/.test(name)) return []
     const isLogin = /(auth|creds|credentials?|login)$/i.test(name)
     const afterUser = isLogin ? (value.match(/(?<=^[\w.@-]+[:/])[^/].*/) ?? []) : []
     const passwords = [...findSecrets({ [name]: value }), ...afterUser]
@@ -131,9 +151,6 @@ function substringsOf(forms: readonly string[], length: number): ReadonlySet<str
   return substrings
 }
 
-/** Offsets in a text; the end is exclusive. */
-type Span = [start: number, end: number]
-
 /** Finds long forms and their fragments, which remain when a program truncates, wraps or escapes a secret. */
 function fragmentFinder(forms: readonly string[]): (text: string) => Span[] {
   const half = longLength / 2
@@ -159,13 +176,7 @@ function fragmentFinder(forms: readonly string[]): (text: string) => Span[] {
   }
 }
 
-/** The group is the text before the password. A port or a `${VARIABLE}` is not a password. */
-const urlPasswords = [
-  /(:\/\/[^\s:/"[]{0,100}:)(?!\d+[/,;?]|\$\{)[^\s"@]{1,2000}(?:@[^\s"@/,]{0,100}){0,5}(?=@)/g,
-  /([?&;]\w{0,20}(?:password|secret|token|api_?key)=)(?!\$\{)[^\s"'&;\\]+/gi,
-]
-
-/** Replaces the secrets with `***`, also in their URL, JSON, hexadecimal and base64 forms, as well as the password of any URL. */
+/** Replaces the secrets with `***`, also in their URL, JSON, hexadecimal and base64 forms, and those that a pattern recognizes. */
 export function redactor(secrets: readonly string[]): Redact {
   const forms = [...new Set(secrets.filter(Boolean).flatMap(formsOf))]
   const findLong = fragmentFinder(forms.filter(({ length }) => length >= longLength))
@@ -173,14 +184,16 @@ export function redactor(secrets: readonly string[]): Redact {
   const short = forms.filter(({ length }) => length < longLength).toSorted((left, right) => right.length - left.length)
   const anyShort = new RegExp(short.map(shortPattern).join('|') || '(?!)', 'g')
   return (text) => {
-    const spans = findLong(text)
+    const spans = [...findLong(text), ...findSecretSpans(text)]
     for (let match = anyShort.exec(text); match !== null; match = anyShort.exec(text))
       spans.push([match.index, anyShort.lastIndex])
     let [redacted, position] = ['', 0]
     for (const [start, end] of spans.toSorted(([left], [right]) => left - right)) {
       if (start >= position) redacted += `${text.slice(position, start)}***`
+      // The marks of quoted output must stay balanced.
+      redacted += outputMarksIn(text.slice(Math.max(start, position), end))
       position = Math.max(position, end)
     }
-    return urlPasswords.reduce((rest, pattern) => rest.replace(pattern, '$1***'), redacted + text.slice(position))
+    return redacted + text.slice(position)
   }
 }
