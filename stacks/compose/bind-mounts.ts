@@ -31,7 +31,7 @@ export interface Copies {
 }
 
 /** Folders that tools change without affecting the stack. */
-const isToolFolder = (path: string): boolean =>
+export const isToolFolder = (path: string): boolean =>
   ['drills', 'node_modules', '.git', '.firedrill'].includes(basename(path))
 const isCopied = (mount: BindMount): mount is CopiedMount => mount.path !== null
 

@@ -18,6 +18,7 @@ import { bindGrantedFiles, type Mounts, planMounts } from './bind-mounts.ts'
 import { resolveClocks } from './clocks.ts'
 import { ExpansionBudget } from './expansion.ts'
 import { checkAllowed } from './external-hosts.ts'
+import { addMountedSecrets } from './mounted-secrets.ts'
 import { type Outline, readOutline, refuseUnsetVariables, serviceVariables } from './outline.ts'
 import { findUnsafeSettings } from './permissions.ts'
 import { placeInstances } from './placement.ts'
@@ -74,14 +75,15 @@ export async function loadDefinition(
   const externalNames = [...referenced.filter((name) => !(name in own.environment)), ...Object.keys(usedInEnvironment)]
   const external = Object.fromEntries(externalNames.map((name) => [name, inherited[name]]))
   const byOrigin = findStackSecrets({ file, settings, outline, external })
-  const secrets = [...new Set([...byOrigin, ...findSecrets([usedInEnvironment, used])])]
-  checkOverrides(file, referenced, secrets)
+  const statedSecrets = [...new Set([...byOrigin, ...findSecrets([usedInEnvironment, used])])]
+  checkOverrides(file, referenced, statedSecrets)
 
   bindGrantedFiles(outline.project)
   checkAllowed(file, settings, outline)
   const unsafe = findUnsafeSettings(outline, settings.allow)
   if (unsafe.length > 0) throw new RunbookInvalid(unsafe)
   const mounts = planMounts(file, settings, outline)
+  const secrets = addMountedSecrets(statedSecrets, { settings, outline }, mounts)
   const layout = layoutOf(file, settings)
   const { clients, ...resolved } = resolveWorkload({
     file,

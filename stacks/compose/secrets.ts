@@ -6,30 +6,29 @@ import { mapStrings } from '#runtime/json-strings.ts'
 import { findSecrets, findVariableSecrets, isSensitiveName, type Variable } from '#runtime/secrets.ts'
 import type { SourceFile } from '#harness/plugin.ts'
 import { type ComposeProject, otherNames } from './compose-model.ts'
+import { entriesOf, findFileSecrets } from './file-secrets.ts'
 import { displayPath, interpolate, reject, type Variables } from './source-file.ts'
 import type { Sources } from './sources.ts'
 import { certificate } from './tls-files.ts'
 import type { TopologySettings } from './topology-schema.ts'
 
 /** The list reaches containers as base64 in one variable, which Linux limits to 128 KiB. */
-const maxListBytes = 90_000
-/** Unlike `parseEnv`, Compose accepts `NAME: value` and an unquoted `#`. Its errors quote lines that have no name. */
-const envEntry =
-  /^[ \t]*(?![\s#]|[A-Z_]+$)(?:(?:export +)?([\w.-]+) *[=:] *)?(?:"((?:\\.|[^"\\])*)"|'([^']*)'|(.*?)(?: #.*)?$)/gm
-const alternative = 'or mount it under "volumes", whose contents are not removed from logs.'
+export const maxListBytes = 90_000
+const alternative = 'or mount it under "volumes", where only recognizable secrets are redacted.'
 
-interface SecretSources {
-  readonly file: SourceFile
+export interface StackSources {
   readonly settings: TopologySettings
   readonly outline: Sources & { readonly project: ComposeProject }
+}
+
+interface SecretSources extends StackSources {
+  readonly file: SourceFile
   /** The variables from `.env` and the shell that the stack or the topology refers to. */
   readonly external: Variables
 }
 
 function envFileEntries({ envFiles }: Sources): readonly Variable[] {
-  return envFiles
-    .flatMap((text) => [...text.matchAll(envEntry)])
-    .map(([, name = '', ...forms]) => [name, forms.join('').trim()])
+  return envFiles.flatMap(entriesOf)
 }
 
 /** The secrets that are known without a topology, and even if Compose rejects the files. */
@@ -41,6 +40,14 @@ export function findSourceSecrets(sources: Sources, variables: Variables): reado
   return [
     ...findSecrets(sources.files.map(({ data }) => data)),
     ...findVariableSecrets([...envFileEntries(sources), ...stated, ...referenced], sources.serviceNames),
+  ]
+}
+
+export function publicNamesOf({ settings, outline }: StackSources): readonly string[] {
+  return [
+    ...outline.serviceNames,
+    ...Object.keys(settings.regions),
+    ...Object.values(outline.project.services).flatMap((service) => [...otherNames(service), service.image ?? '']),
   ]
 }
 
@@ -62,15 +69,12 @@ export function findStackSecrets({ file, settings, outline, external }: SecretSo
   // A service may log one field of a JSON, YAML or password file.
   const fields = contents.flatMap((text) => text.split(/[\s"'=:,<>]+/)).map((field): Variable => ['', field])
   const expanded = inEnvFiles.map(([name, value]): Variable => [name, interpolate(value ?? '', external)])
-  const publicNames = [
-    ...outline.serviceNames,
-    ...Object.keys(settings.regions),
-    ...services.flatMap((service) => [...otherNames(service), service.image ?? '']),
-  ]
+  const publicNames = publicNamesOf({ settings, outline })
   // `capture: { token: /token }` is only the place of a secret.
   const workload = mapStrings(settings.workload, (text, path) => (path.slice(1, 3).includes('capture') ? '' : text))
   const secrets = new Set([
-    ...findSecrets([{ ...settings, workload }, services, contents]),
+    ...findSecrets([{ ...settings, workload }, services]),
+    ...contents.flatMap((text) => findFileSecrets(text)),
     ...findVariableSecrets([...expanded, ...Object.entries(external), ...inServices, ...fields], publicNames),
     ...contents.filter(Boolean),
   ])
