@@ -8,11 +8,12 @@ import { isStoredResult, readResult } from '#lab/experiment/result.ts'
 import { type Margin, maxRuns } from '#lab/experiment/statistics.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
+import type { SummaryOptions } from '#harness/report/summary-options.ts'
 import type { OutOptions } from './out-option.ts'
 import { type RunSettings, settingsOf } from './run-settings.ts'
 import { durationParser, integerParser } from './shared.ts'
 
-export interface ExperimentOptions extends OutOptions, RunSettings {
+export interface ExperimentOptions extends OutOptions, RunSettings, SummaryOptions {
   readonly world: string
   readonly runs?: number
   readonly vary?: Definition['vary']

@@ -44,9 +44,10 @@ async function openFolder(plan: Plan, { out, resume }: ExperimentOptions): Promi
   return folder
 }
 
-async function writeSummaries(result: Result, { junit, markdown }: ExperimentOptions): Promise<void> {
-  if (junit !== undefined) await writeOutput('--junit', junit, renderJunit(result))
-  if (markdown !== undefined) await writeOutput('--markdown', markdown, renderMarkdown(result))
+async function writeSummaries(result: Result, options: ExperimentOptions): Promise<void> {
+  const { junit, markdown } = options
+  if (junit !== undefined) await writeOutput('--junit', junit, renderJunit(result, options))
+  if (markdown !== undefined) await writeOutput('--markdown', markdown, renderMarkdown(result, options))
 }
 
 interface Execution {
@@ -122,7 +123,7 @@ export async function runExperiment(plan: Plan, options: ExperimentOptions): Pro
     await createResultsFolder(options.out)
     await writeResult(folder, result)
     await writeFile(join(folder, 'report.html'), renderPage(result))
-    await writeFile(join(folder, 'report.md'), renderMarkdown(result))
+    await writeFile(join(folder, 'report.md'), renderMarkdown(result, options))
     await writeSummaries(result, options)
   }
   // The same command gets the same name, and so removes the world that a killed attempt has left.

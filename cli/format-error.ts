@@ -4,6 +4,7 @@ import { RunbookInvalid } from '#harness/runbook/problems.ts'
 import { toLogEntry, toPrintable } from '#protocol/names.ts'
 import { messageOf, UserError } from '#runtime/errors.ts'
 import { stateFolder } from '#world/host/checkout.ts'
+import { redactError } from './redact-error.ts'
 
 interface ErrorDetails {
   /** HTTP status, set by the Docker client. */
@@ -14,9 +15,12 @@ interface ErrorDetails {
   readonly syscall?: unknown
 }
 
-/** Formats an error for the user. The stack trace of an internal error is saved in `folder`. */
-export function formatError(error: unknown, folder = stateFolder): string {
-  const message = toPrintable(messageOf(error))
+/**
+ * Formats an error for the user, without passwords. The stack trace of an internal error is saved in `folder`.
+ * @param argv the command line, without the program name
+ */
+export function formatError(error: unknown, argv: readonly string[], folder = stateFolder): string {
+  const message = toPrintable(redactError(messageOf(error), argv))
   // Each of its lines is one problem, which editors locate by the file name at its start.
   if (error instanceof RunbookInvalid) return message
   if (error instanceof UserError) return toLogEntry(message)
@@ -24,15 +28,15 @@ export function formatError(error: unknown, folder = stateFolder): string {
   const { statusCode, reason, code, syscall } = error instanceof Error ? (error as ErrorDetails) : {}
   if (statusCode !== undefined && reason !== undefined) return `Docker error: ${line}; check docker info`
   if (typeof code === 'string' && typeof syscall === 'string') return `system error: ${line}`
-  return `internal error, please report it: ${line} (${saveStackTrace(error, folder)})`
+  return `internal error, please report it: ${line} (${saveStackTrace(error, argv, folder)})`
 }
 
-function saveStackTrace(error: unknown, folder: string): string {
+function saveStackTrace(error: unknown, argv: readonly string[], folder: string): string {
   const stack = error instanceof Error ? (error.stack ?? error.message) : String(error)
   const file = join(folder, 'last-bug.txt')
   try {
     mkdirSync(folder, { recursive: true })
-    writeFileSync(file, `${process.argv.slice(2).join(' ')}\n${stack}\n`)
+    writeFileSync(file, redactError(`${argv.join(' ')}\n${stack}\n`, argv))
     return `stack trace: ${file}`
   } catch (unwritable) {
     return `could not save the stack trace: ${messageOf(unwritable)}`

@@ -22,9 +22,18 @@ process.stdout.on('error', (error) => {
 // A closed standard error must not crash a drill before it has healed its faults.
 process.stderr.on('error', () => {})
 
-await runCommand(process.argv.slice(2))
+const argv = process.argv.slice(2)
+// Node would print the error with all of its properties, which may include a URL with its password.
+process.on('uncaughtException', (error) => {
+  process.stderr.write(`firedrill: ${formatError(error, argv)}\n`)
+  process.exit(environmentExitCode)
+})
+
+await runCommand(argv)
 await restoreOwnership(checkout).catch((error: unknown) => {
-  process.stderr.write(`firedrill: could not restore the ownership of files created as root: ${formatError(error)}\n`)
+  process.stderr.write(
+    `firedrill: could not restore the ownership of files created as root: ${formatError(error, argv)}\n`,
+  )
 })
 // Flush standard output, so that any write error is known before exiting.
 await new Promise<void>((resolve) => {

@@ -3,6 +3,7 @@ import { dirname } from 'node:path'
 import { errorSuite, renderSuites } from '#harness/report/junit.ts'
 import { makeFolder } from '#runtime/files.ts'
 import { EnvironmentError, messageOf } from '#runtime/errors.ts'
+import type { SummaryOptions } from '#harness/report/summary-options.ts'
 
 /** Writes the file that an option names. @throws EnvironmentError */
 export async function writeOutput(option: string, file: string, text: string): Promise<void> {
@@ -19,6 +20,6 @@ export async function writeOutput(option: string, file: string, text: string): P
 }
 
 /** Replaces a JUnit file with an error, so that CI cannot show an earlier run's results. @throws EnvironmentError */
-export function writeJunitError(file: string, message: string): Promise<void> {
-  return writeOutput('--junit', file, renderSuites([errorSuite('firedrill run', message)]))
+export function writeJunitError(file: string, message: string, options: SummaryOptions = {}): Promise<void> {
+  return writeOutput('--junit', file, renderSuites([errorSuite('firedrill run', message, options)]))
 }

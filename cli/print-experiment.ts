@@ -3,12 +3,17 @@ import { renderMarkdown, renderText } from '#lab/experiment/render.ts'
 import type { Result } from '#lab/experiment/result.ts'
 import { exitCodes } from '#protocol/journal.ts'
 import { environmentExitCode } from '#runtime/errors.ts'
+import type { SummaryOptions } from '#harness/report/summary-options.ts'
 import { print } from './shared.ts'
 
 /** Also sets the exit code. */
-export function printExperiment(result: Result, format: 'text' | 'json' | 'markdown'): void {
+export function printExperiment(
+  result: Result,
+  format: 'text' | 'json' | 'markdown',
+  options: SummaryOptions = {},
+): void {
   const verdict = verdictOfExperiment(result)
   if (format === 'json') print(JSON.stringify({ verdict, ...result }, null, 2))
-  else print(format === 'markdown' ? renderMarkdown(result) : renderText(result))
+  else print(format === 'markdown' ? renderMarkdown(result, options) : renderText(result))
   process.exitCode = verdict === 'error' ? environmentExitCode : exitCodes[verdict]
 }

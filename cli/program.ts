@@ -1,5 +1,5 @@
 import { Command, Help } from 'commander'
-import { toPrintable } from '#protocol/names.ts'
+import { EnvironmentError } from '#runtime/errors.ts'
 import { registeredStacks } from '#harness/registry.ts'
 import { helpExamples } from './examples.ts'
 import manifest from '../package.json' with { type: 'json' }
@@ -56,14 +56,15 @@ export async function createProgram(requested = ''): Promise<Command> {
     })
     .exitOverride()
     .configureOutput({
-      outputError(text, write) {
+      // Commander's errors quote arguments, so they are printed like all others, without passwords.
+      outputError(text) {
         const message = text
           .replace(/^error: /, '')
           .replaceAll('\n', ' ')
           .trim()
           .replace(/\.$/, '')
         const isKnown = requested !== 'help' && program.commands.some((command) => command.name() === requested)
-        write(`firedrill: ${toPrintable(message)}; see: ./firedrill ${isKnown ? `${requested} ` : ''}--help\n`)
+        throw new EnvironmentError(`${message}; see: ./firedrill ${isKnown ? `${requested} ` : ''}--help`)
       },
     })
   for (const [heading, group] of Object.entries(commandGroups)) {

@@ -13,17 +13,21 @@ export async function runCommand(argv: readonly string[]): Promise<void> {
     if (argv.length === 0) program.outputHelp()
     else await program.parseAsync(argv, { from: 'user' })
   } catch (error) {
-    if (error instanceof CommanderError && error.exitCode === 0) return
+    // Commander has printed the help or the version.
+    if (error instanceof CommanderError) {
+      if (error.exitCode !== 0) process.exitCode = environmentExitCode
+      return
+    }
     process.exitCode = environmentExitCode
-    const message = error instanceof CommanderError ? error.message : formatError(error)
-    // Commander prints its own errors.
-    if (!(error instanceof CommanderError)) process.stderr.write(`firedrill: ${message}\n`)
+    const message = formatError(error, argv)
+    process.stderr.write(`firedrill: ${message}\n`)
     if (!['run', 'watch', 'compare', 'report'].includes(argv[0] ?? '')) return
     const { writeJunitError, writeOutput } = await import('./output-file.ts')
     // Commander stops at the first invalid option, which may precede these.
     const options = { junit: { type: 'string' }, markdown: { type: 'string' } } as const
     const { junit, markdown } = parseArgs({ args: argv, strict: false, options }).values
-    if (typeof junit === 'string') await writeJunitError(junit, message).catch(() => {})
+    const quoteLogs = argv.includes('--quote-logs') || undefined
+    if (typeof junit === 'string') await writeJunitError(junit, message, { quoteLogs }).catch(() => {})
     // The --markdown of `report` names no file.
     if (typeof markdown === 'string' && argv[0] !== 'report')
       await writeOutput('--markdown', markdown, '### ERROR firedrill did not finish\n').catch(() => {})

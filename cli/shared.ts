@@ -35,6 +35,10 @@ export function worldOption(): Option {
   return new Option('--world <name>', 'world name').default('default').argParser(parse)
 }
 
+export function quoteLogsOption(): Option {
+  return new Option('--quote-logs', 'quote logs and other output in Markdown and JUnit; they may contain secrets')
+}
+
 /** Reports any error of `read` as invalid input. */
 export function readInput<Value>(prefix: string, read: () => Value): Value {
   try {

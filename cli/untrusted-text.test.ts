@@ -46,7 +46,7 @@ test('a runbook cannot forge lines in a dry run', async () => {
   assertHarmless(stdout)
 })
 
-test('quoted text cannot forge lines in an error', () => assertHarmless(formatError(new EnvironmentError(forged))))
+test('quoted text cannot forge lines in an error', () => assertHarmless(formatError(new EnvironmentError(forged), [])))
 
 test('a cell cannot forge table rows', () => assertHarmless(renderTable([[forged]])))
 
@@ -102,9 +102,10 @@ test('every report gives the exit code and the escaped log of a container that e
   } as const
   const journal = measure({ ...record, events: [...record.events, event, event] })
   assert.equal(journal.verdict, measure(record).verdict)
-  const texts = [renderTerminalSummary(journal, '.'), renderTerminalReport(journal, '.'), renderMarkdown(journal)]
+  const markdown = renderMarkdown(journal, undefined, { quoteLogs: true })
+  const texts = [renderTerminalSummary(journal, '.'), renderTerminalReport(journal, '.'), markdown]
   const html = renderHtml(await reportInput({ ...record, journal, integrity: { manifestSha256: null, changed: [] } }))
-  const markup = [renderMarkdown(journal), renderJunit(journal), html]
+  const markup = [markdown, renderJunit(journal, [], { quoteLogs: true }), html]
   for (const text of [...texts, ...markup])
     assert.match(text, /app\.b exited with code 7 on its own.* 1 more time.*FORGED/s)
   for (const text of texts) assertHarmless(text)

@@ -39,7 +39,7 @@ function commandsIn(text: string): readonly string[] {
 
 /** Disables actions and output, and accepts placeholders such as `N` or `REGION` as option values. */
 function makeParseOnly(command: Command): void {
-  command.configureOutput({ writeOut: () => {}, writeErr: () => {} })
+  command.configureOutput({ outputError: () => {}, writeOut: () => {}, writeErr: () => {} })
   if (command.parent !== null) command.action(() => {})
   for (const option of command.options) {
     const parseValue = option.parseArg?.bind(option)

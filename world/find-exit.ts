@@ -1,6 +1,7 @@
 import { lastLines } from '#runtime/child-process.ts'
 import { includesTarget, type Target, targetName } from '#protocol/service.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
+import { quoteOutput } from '#runtime/quoted-output.ts'
 import type { RunningWorld } from './running-world.ts'
 
 /** Containers are not restarted, so there is no point in waiting after an exit. */
@@ -10,5 +11,6 @@ export async function findExit(world: RunningWorld, among: readonly Target[]): P
     (container) => ['exited', 'dead'].includes(container.state) && includesTarget(among, container),
   )
   if (ended === undefined) return null
-  return new EnvironmentError(`${targetName(ended)} exited: ${lastLines(await world.logs(ended), 1).slice(0, 900)}`)
+  const lastLine = lastLines(await world.logs(ended), 1).slice(0, 900)
+  return new EnvironmentError(`${targetName(ended)} exited: ${quoteOutput(lastLine)}`)
 }

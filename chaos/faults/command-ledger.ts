@@ -16,6 +16,7 @@ import type { Redact } from '#runtime/secrets.ts'
 import { faultsFolder } from '#world/host/checkout.ts'
 import { killProcessGroup } from '#world/host/detached.ts'
 import { inspectFileLock, waitForLock } from '#world/host/process-lock.ts'
+import { quoteOutput } from '#runtime/quoted-output.ts'
 
 const maxOutputBytes = 65_536
 
@@ -54,7 +55,7 @@ export class FaultMayBeActive extends EnvironmentError {
 /**
  * Runs a shell command in its own process group, which is killed only on a timeout or abort: a command that ends may
  * leave a server running. For the same reason, its output goes to an unlinked file and not to a pipe.
- * @returns null on success; otherwise a redacted phrase such as `exited with 1: not found`
+ * @returns null on success; otherwise a redacted phrase such as `exited with 1: ‹not found›`
  */
 export async function runFaultCommand(
   command: string,
@@ -89,7 +90,7 @@ export async function runFaultCommand(
     .replaceAll(/[\s\p{Cc}]+/gu, ' ')
     .trim()
     .slice(-200)
-  return `exited with ${child.exitCode ?? child.signalCode}${excerpt && `: ${excerpt}`}`
+  return `exited with ${child.exitCode ?? child.signalCode}${excerpt && `: ${quoteOutput(excerpt)}`}`
 }
 
 /** Removes the entry on success, and otherwise stores the failure. The caller must own the entry's lock. */

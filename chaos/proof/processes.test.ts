@@ -13,5 +13,5 @@ void test('finds a worker whose title contains the password, and reports the tit
   const { title } = await new ContainerProcesses(world, target).find('postgres: walwriter')
   assert.equal(title, '***: main: walwriter')
   assert.match(title, workerTitle)
-  await assert.rejects(new ContainerProcesses(world, target).find('typo'), /processes: \*\*\*: main/)
+  await assert.rejects(new ContainerProcesses(world, target).find('typo'), /processes: ‹\*\*\*: main/)
 })

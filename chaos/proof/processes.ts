@@ -2,6 +2,7 @@
 import { z } from 'zod'
 import type { RunningWorld } from '#world/running-world.ts'
 import { type Target, targetName } from '#protocol/service.ts'
+import { quoteOutput } from '#runtime/quoted-output.ts'
 import { NothingToBreak } from '../fault.ts'
 import { checkContainersRunning } from './containers.ts'
 
@@ -84,7 +85,7 @@ export class ContainerProcesses {
     if (victim !== null) return { ...victim, title: world.redact(victim.title) }
     const titles = [...new Set(processes.map(({ title, name }) => world.redact(title).slice(0, 60) || name))].join('; ')
     throw new NothingToBreak(
-      `no process matches ${JSON.stringify(wanted)} in ${container}. Running processes: ${titles || 'none'}`,
+      `no process matches ${JSON.stringify(wanted)} in ${container}. Running processes: ${titles === '' ? 'none' : quoteOutput(titles)}`,
     )
   }
 

@@ -5,7 +5,7 @@ import { EnvironmentError } from '#runtime/errors.ts'
 import { addExperimentOptions, type ExperimentOptions, planWithOptions } from '../experiment-options.ts'
 import { runExperiment } from '../experiment.ts'
 import { outOption } from '../out-option.ts'
-import { parseSeed, rateParser, worldOption } from '../shared.ts'
+import { parseSeed, quoteLogsOption, rateParser, worldOption } from '../shared.ts'
 import { runbookSettingOption } from '../topology-options.ts'
 
 interface Options extends ExperimentOptions {
@@ -29,6 +29,7 @@ export function registerCompare(program: Command): void {
     .option('--yes', 'skip manual steps, and confirm a duration of more than an hour')
     .option('--allow-exec', 'let exec steps run commands on this machine')
     .option('--junit <file>', 'write a JUnit file')
+    .addOption(quoteLogsOption())
     .option('--json', 'print the result as JSON')
     .addOption(worldOption())
     .addOption(outOption())

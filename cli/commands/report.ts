@@ -11,12 +11,13 @@ import { recomputeSoak, soakText } from '#lab/soak/soak-folder.ts'
 import { renderSoak } from '#lab/soak/format.ts'
 import { recomputeDrill } from '#harness/drill/recompute.ts'
 import { outOption, type OutOptions } from '../out-option.ts'
-import { parseSlo, print, printNotice } from '../shared.ts'
+import { parseSlo, print, printNotice, quoteLogsOption } from '../shared.ts'
 import { printExperiment } from '../print-experiment.ts'
 import { writeOutput } from '../output-file.ts'
 import { resultOfDrills } from '#lab/experiment/stored-drills.ts'
+import type { SummaryOptions } from '#harness/report/summary-options.ts'
 
-interface ReportOptions extends OutOptions {
+interface ReportOptions extends OutOptions, SummaryOptions {
   readonly verbose?: true
   readonly json?: true
   readonly markdown?: true
@@ -48,6 +49,7 @@ export function registerReport(program: Command): void {
     .addOption(modeOption('soak', "recompute a soak test's availability from its files"))
     .option('--slo <percent>', 'with --soak: use another availability objective', parseSlo)
     .option('--junit <file>', 'with an experiment or --compare: write a JUnit file')
+    .addOption(quoteLogsOption())
     .addHelpText(
       'after',
       '\nExit codes: 0 success, 1 a file was modified or a recomputed result differs, 3 usage or environment error.\nFor an experiment, --compare and --soak, the verdict determines the exit code: 0 pass, 1 fail, 2 unknown.',
@@ -79,8 +81,8 @@ async function showExperiment(result: Result, options: ReportOptions): Promise<v
   if (options.soak ?? options.recompute)
     throw new EnvironmentError('--soak and --recompute do not apply to an experiment; specify one of its drills')
   if (options.json === true) printExperiment(result, 'json')
-  else printExperiment(result, options.markdown === true ? 'markdown' : 'text')
-  if (options.junit !== undefined) await writeOutput('--junit', options.junit, renderJunit(result))
+  else printExperiment(result, options.markdown === true ? 'markdown' : 'text', options)
+  if (options.junit !== undefined) await writeOutput('--junit', options.junit, renderJunit(result, options))
 }
 
 async function groupDrills(names: readonly string[], drillsFolder: string): Promise<Result> {
@@ -101,9 +103,9 @@ async function showSoak(drill: string | undefined, { out, slo, json }: ReportOpt
 
 async function showDrill(drill: string | undefined, options: ReportOptions): Promise<void> {
   if (options.recompute === true) return recompute(drill, options)
-  const { journal, folder, screen, summary, integrity } = await reportDrill(options.out, drill)
+  const { journal, folder, screen, summary, integrity } = await reportDrill(options.out, drill, options)
   if (options.json === true) print(JSON.stringify(journal, null, 2))
-  else if (options.markdown === true) print(renderMarkdown(journal, integrity))
+  else if (options.markdown === true) print(renderMarkdown(journal, integrity, options))
   else print(options.verbose === true ? screen : summary)
   // The summary already includes the path.
   if (options.json ?? options.markdown ?? options.verbose ?? false)
@@ -114,7 +116,7 @@ async function showDrill(drill: string | undefined, options: ReportOptions): Pro
 async function recompute(drill: string | undefined, options: ReportOptions): Promise<void> {
   const { folder, journal, integrity, different, seedMismatches } = await recomputeDrill(options.out, drill)
   if (options.json === true) print(JSON.stringify(journal, null, 2))
-  else if (options.markdown === true) print(renderMarkdown(journal, integrity))
+  else if (options.markdown === true) print(renderMarkdown(journal, integrity, options))
   reportProblems([...integrity.changed, ...seedMismatches, ...different])
   if (different.length === 0)
     printNotice(`recomputed the journal from the raw files in ${folder}: the results are the same`)

@@ -31,6 +31,7 @@ import {
   parseSeed,
   print,
   printNotice,
+  quoteLogsOption,
   rateParser,
   stillRunningHint,
   worldOption,
@@ -72,6 +73,7 @@ export function registerRun(program: Command): void {
     .option('--approve-in-dashboard', 'confirm manual steps in the dashboard, even with --yes or without a terminal')
     .option('--operator <name>', 'name in the test record (default: your login name)')
     .option('--junit <file>', 'write one JUnit file, with a suite for each runbook')
+    .addOption(quoteLogsOption())
     .option('-v, --verbose', 'print all results instead of the summary')
     .addOption(outOption())
     .option('--json', 'print the journal as JSON (an array for several runbooks)')
@@ -118,14 +120,14 @@ async function run(stated: readonly string[], options: RunOptions): Promise<void
     drill: async (loaded) => {
       const result = await drillIn(manager, loaded, opening)
       if (options.verbose === true && options.json !== true)
-        print((await reportDrill(options.out, result.folder)).screen)
+        print((await reportDrill(options.out, result.folder, options)).screen)
       return result
     },
     ended: ({ loaded, result, refused }) => {
       printNotice(`${loaded.name}: ${result?.journal.verdict.toUpperCase() ?? `refused: ${refused}`}`)
     },
   })
-  if (options.junit !== undefined) await writeFile(options.junit, renderGameDayJunit(outcomes))
+  if (options.junit !== undefined) await writeFile(options.junit, renderGameDayJunit(outcomes, options))
   const journals = outcomes.flatMap(({ result }) => (result === null ? [] : [result.journal]))
   print(options.json === true ? JSON.stringify(journals, null, 2) : renderSummary(outcomes))
   if (!isExternal) printNotice(stillRunningHint(options.world))
@@ -205,21 +207,22 @@ async function drillIn(
     approve: approver(options),
     operator: options.operator,
   }
-  if (manager === null) return drillExternal(drill, options)
-  const result = await manager.drill(drill)
-  if (await manager.isDueForRecreation())
+  const result = await (manager?.drill(drill) ?? drillExternal(drill, options))
+  // The drill has written its summaries without the logs.
+  if (options.quoteLogs) await reportDrill(options.out, result.folder, options)
+  if (await manager?.isDueForRecreation())
     printNotice(`the next drill will recreate world ${options.world} and delete its data, to start from the same state`)
   return result
 }
 
 export async function printResult(
   { journal, folder }: DrillResult,
-  options: Pick<RunOptions, 'junit' | 'json' | 'out' | 'verbose'>,
+  options: Pick<RunOptions, 'junit' | 'json' | 'out' | 'verbose' | 'quoteLogs'>,
 ): Promise<void> {
-  if (options.junit !== undefined) await writeFile(options.junit, renderJunit(journal))
+  if (options.junit !== undefined) await writeFile(options.junit, renderJunit(journal, [], options))
   if (options.json === true) print(JSON.stringify(journal, null, 2))
   else {
-    const { screen, summary } = await reportDrill(options.out, folder)
+    const { screen, summary } = await reportDrill(options.out, folder, options)
     print(options.verbose === true ? screen : summary)
   }
   for (const line of cleanupHints(journal)) printNotice(line)

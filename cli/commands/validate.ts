@@ -7,6 +7,7 @@ import { EnvironmentError, environmentExitCode } from '#runtime/errors.ts'
 import { RunbookInvalid } from '#harness/runbook/problems.ts'
 import { orShipped } from '#world/host/checkout.ts'
 import { projectRunbooks, yamlFilesIn } from '../project.ts'
+import { redactError } from '../redact-error.ts'
 import { print, printNotice } from '../shared.ts'
 import { addTopologyFile, runbookSettingOption, topologyFromOptions } from '../topology-options.ts'
 
@@ -42,7 +43,8 @@ async function validate(stated: readonly string[], options: ValidateOptions): Pr
     throw new EnvironmentError('specify a runbook, a folder, --topology or --schema')
   const { validFiles, problems } = await validateFiles(names, options).catch(toFailedResult)
   if (options.json === true) {
-    print(JSON.stringify({ valid: problems.length === 0, validFiles, problems }, null, 2))
+    const shown = problems.map((problem) => redactError(problem, [...stated, options.topology ?? '', ...options.set]))
+    print(JSON.stringify({ valid: problems.length === 0, validFiles, problems: shown }, null, 2))
     if (problems.length > 0) process.exitCode = environmentExitCode
     return
   }

@@ -6,6 +6,7 @@ import { formatMs } from '#protocol/values.ts'
 import { errorSuite, renderSuites, suiteOf } from '#harness/report/junit.ts'
 import { formatLostWrites, formatMetric, formatRestored } from '#harness/report/format-metrics.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
+import type { SummaryOptions } from '#harness/report/summary-options.ts'
 import type { DrillResult } from './run-drill.ts'
 
 /** Outcome of one runbook. If `result` is null, `refused` explains why the drill did not run. */
@@ -91,10 +92,12 @@ export function renderSummary(outcomes: readonly GameDayOutcome[]): string {
 }
 
 /** Renders one suite per runbook. A refused drill is an error, so that CI does not report success. */
-export function renderGameDayJunit(outcomes: readonly GameDayOutcome[]): string {
+export function renderGameDayJunit(outcomes: readonly GameDayOutcome[], options: SummaryOptions = {}): string {
   return renderSuites(
     outcomes.map(({ loaded, result, refused, startedAt, tookMs }) =>
-      result === null ? errorSuite(loaded.name, refused ?? '', startedAt, tookMs) : suiteOf(result.journal),
+      result === null
+        ? errorSuite(loaded.name, refused ?? '', options, startedAt, tookMs)
+        : suiteOf(result.journal, options),
     ),
   )
 }

@@ -245,7 +245,7 @@ void describe('a drill without epochs', { concurrency: true }, () => {
     assert.partialDeepStrictEqual(journal.checks, [{ name: 'earlier data survives', status: 'pass' }])
     assert.deepEqual(new Set(journal.lost['database']?.map(({ id }) => id)), lost)
     assert.equal(journal.steps.at(-1)?.skipped, 'unsupported')
-    assert.match(timeline, /completed on db2.eu-central-1: promoted with \*\*\*/)
+    assert.match(timeline, /completed on db2.eu-central-1: ‹promoted with \*\*\*/)
   })
 
   void test('fails if only the second data set loses writes', async () => {

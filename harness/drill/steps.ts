@@ -25,6 +25,7 @@ import { convergeOverrides } from '#world/steering/traffic.ts'
 import { commandKind, healAftermathMs } from '#harness/measure/incidents/causes.ts'
 import type { OperatorCommand } from '#harness/stack.ts'
 import { belongsTo } from '#protocol/data-set.ts'
+import { quoteOutput } from '#runtime/quoted-output.ts'
 import { AwaitedEvents, type Baseline } from './awaited-events.ts'
 import {
   createTargetScopes,
@@ -415,7 +416,7 @@ export class StepRunner {
     const verifyLoss = host === undefined ? null : hosts.expectLoss(host, this.#startedNs.get(at)!)
     const { output, failed } = await runCustomStep(custom, redact, branch.signal)
     const excerpt = output.replaceAll(/[\s\p{Cc}]+/gu, ' ').slice(-200)
-    const summary = `${failed ?? 'completed'} on ${custom.target}${excerpt === '' ? '' : `: ${excerpt}`}`
+    const summary = `${failed ?? 'completed'} on ${custom.target}${excerpt === '' ? '' : `: ${quoteOutput(excerpt)}`}`
     // Writes acked while it ran do not show recovery.
     branch.disturbedNs = await collector.note(`${kind}-ended`, summary, { ...detail, output })
     throwIfInterrupted(branch.signal)

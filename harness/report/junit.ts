@@ -2,6 +2,7 @@
 import type { Journal, ObjectiveResult } from '#protocol/journal.ts'
 import { resultLines } from './consistency.ts'
 import { describeContainerExits } from './measurement-warnings.ts'
+import { forSummary, journalForSummary, type SummaryOptions } from './summary-options.ts'
 
 interface Case {
   readonly name: string
@@ -20,8 +21,8 @@ export interface Suite {
 }
 
 /** @param changed warnings about files that were modified after the drill */
-export function renderJunit(journal: Journal, changed: readonly string[] = []): string {
-  const suite = suiteOf(journal)
+export function renderJunit(journal: Journal, changed: readonly string[] = [], options: SummaryOptions = {}): string {
+  const suite = suiteOf(journal, options)
   const cases = changed.map((message): Case => ({ name: 'file integrity', outcome: 'unknown', message }))
   return renderSuites([{ ...suite, cases: [...suite.cases, ...cases] }])
 }
@@ -32,7 +33,8 @@ function objectiveCase(where: string, { name, status, target, measured }: Object
   return { name: `${where}objective ${name}`, outcome: outcomes[status], message: `${target}; ${measured}` }
 }
 
-export function suiteOf(journal: Journal): Suite {
+export function suiteOf(whole: Journal, options: SummaryOptions): Suite {
+  const journal = journalForSummary(whole, options)
   const cases: readonly Case[] = [
     ...journal.objectives.map((each) => objectiveCase('', each)),
     // With a single incident, this case would duplicate the objective's own.
@@ -57,7 +59,14 @@ export function suiteOf(journal: Journal): Suite {
 }
 
 /** The suite of a drill that produced no journal. */
-export function errorSuite(name: string, message: string, startedAt = new Date().toISOString(), durationMs = 0): Suite {
+export function errorSuite(
+  name: string,
+  error: string,
+  options: SummaryOptions,
+  startedAt = new Date().toISOString(),
+  durationMs = 0,
+): Suite {
+  const message = forSummary(error, options, "see firedrill's output")
   return {
     name,
     className: name,

@@ -5,6 +5,7 @@ import type { Journal } from '#protocol/journal.ts'
 import { type Fact, type ReportTable, textOf, type Value } from './content.ts'
 import type { DiagnosisSummary } from './diagnosis.ts'
 import { sectionsOf } from './sections.ts'
+import { journalForSummary, type SummaryOptions } from './summary-options.ts'
 import { testRecord } from './test-record.ts'
 
 const marks = { met: '✅', missed: '❌', unknown: '❔', pass: '✅', fail: '❌', warning: '⚠️', error: '❗' } as const
@@ -60,7 +61,8 @@ function diagnosisLines({ heading, rows, sentences }: DiagnosisSummary): readonl
 }
 
 /** @param integrity adds the test record, and warnings about modified files */
-export function renderMarkdown(journal: Journal, integrity?: IntegrityResult): string {
+export function renderMarkdown(whole: Journal, integrity?: IntegrityResult, options: SummaryOptions = {}): string {
+  const journal = journalForSummary(whole, options)
   const sections = [...sectionsOf(journal, integrity?.changed ?? [])]
   if (integrity !== undefined) sections.push(testRecord(journal, integrity))
   const lines = [`### ${marks[journal.verdict]} ${escapeMarkdown(journal.title)}: ${journal.verdict}`, '']

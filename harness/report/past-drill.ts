@@ -13,6 +13,7 @@ import { sortByTime } from '#protocol/nanoseconds.ts'
 import type { RecordLines } from '#harness/record/record-files.ts'
 import { readLines } from './read-lines.ts'
 import { renderTerminalReport, renderTerminalSummary } from './screen.ts'
+import type { SummaryOptions } from './summary-options.ts'
 import { writeReport } from './write-report.ts'
 
 export const operationsOf = (folder: string): AsyncGenerator<Operation> =>
@@ -91,11 +92,20 @@ export interface PastDrill {
 }
 
 /** @throws EnvironmentError if there is no such drill, or its files can't be read */
-export async function reportDrill(drillsFolder: string, drill: string | undefined): Promise<PastDrill> {
+export async function reportDrill(
+  drillsFolder: string,
+  drill: string | undefined,
+  options: SummaryOptions = {},
+): Promise<PastDrill> {
   const folder = await findDrill(drillsFolder, drill)
   const journal = await readJournal(folder)
   const integrity = await checkManifest(folder)
-  await writeReport(folder, { journal, integrity, ...(await readObservations(folder)) }, () => operationsOf(folder))
+  await writeReport(
+    folder,
+    { journal, integrity, ...(await readObservations(folder)) },
+    () => operationsOf(folder),
+    options,
+  )
   return {
     journal,
     folder,

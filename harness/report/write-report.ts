@@ -11,19 +11,21 @@ import { renderJunit } from './junit.ts'
 import { renderMarkdown } from './markdown.ts'
 import { type RawReport, type ReportData, reportInput } from './report-input.ts'
 import { dataSetPage } from './data-set-rows.ts'
+import type { SummaryOptions } from './summary-options.ts'
 
 /** @throws EnvironmentError if the operations file cannot be read */
 export async function writeReport(
   folder: string,
   raw: ReportData,
   readOperations: () => RawReport['operations'],
+  options: SummaryOptions = {},
 ): Promise<void> {
   const writePage = async (name: string, journal: Journal): Promise<void> =>
     writeFile(join(folder, name), renderHtml(await reportInput({ ...raw, journal, operations: readOperations() })))
   await writePage('report.html', raw.journal)
   for (const own of dataSetJournals(raw.journal).slice(1)) await writePage(dataSetPage(own), own)
-  await writeFile(join(folder, 'report.md'), renderMarkdown(raw.journal, raw.integrity))
-  await writeFile(join(folder, 'junit.xml'), renderJunit(raw.journal, raw.integrity.changed))
+  await writeFile(join(folder, 'report.md'), renderMarkdown(raw.journal, raw.integrity, options))
+  await writeFile(join(folder, 'junit.xml'), renderJunit(raw.journal, raw.integrity.changed, options))
 }
 
 /** Completes a folder whose NDJSON files are closed. */

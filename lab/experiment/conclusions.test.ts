@@ -6,6 +6,7 @@ import { measured, type Measurement, notApplicable, summarize, textual, unknown 
 import { renderPage } from './page.ts'
 import { renderJunit, renderMarkdown, renderText } from './render.ts'
 import type { Result, Series } from './result.ts'
+import { quoteOutput } from '#runtime/quoted-output.ts'
 
 const never: Measurement = { status: 'not recovered', low: 1000 }
 const cutOff: Measurement = { status: 'at least', low: 1000 }
@@ -95,6 +96,16 @@ test('every run is a dot, and a name cannot inject markup', () => {
   assert.equal(renderPage(result).match(/<circle/g)?.length, 4)
   for (const text of [renderPage(result), renderJunit(result)]) assert.doesNotMatch(text, /<img>/)
   assert.doesNotMatch(renderMarkdown(result).replaceAll(/^ {4}.*/gm, ''), /<img>|^# x/m)
+})
+
+test('only the page quotes the log of a service that did not start', () => {
+  const result = gateOf(quick, quick)
+  result.series[1]!.runs[0]!.problems = { error: `app exited: ${quoteOutput('OUTPUT')}` }
+  for (const render of [renderMarkdown, renderJunit]) {
+    assert.match(render(result), /^(?!.*OUTPUT).*app exited: \(see report\.html\)/s)
+    assert.match(render(result, { quoteLogs: true }), /OUTPUT/)
+  }
+  assert.match(renderPage(result), /OUTPUT/)
 })
 
 test('variants that ran the same system are pointed out', () => {

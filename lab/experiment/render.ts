@@ -6,6 +6,7 @@ import { sum } from '#harness/report/distribution.ts'
 import { renderSuites } from '#harness/report/junit.ts'
 import { escapeParagraph, markdownTable } from '#harness/report/markdown.ts'
 import { sanitizeLine } from '#protocol/names.ts'
+import { forSummary, type SummaryOptions } from '#harness/report/summary-options.ts'
 import { describeUntriedTargets, judgedSeries, judgeGate, verdictOfSeries } from './conclusions.ts'
 import { contentOf, describeRuns, type DotPlot, problemsOf } from './content.ts'
 import type { Result } from './result.ts'
@@ -41,8 +42,8 @@ export function renderText(result: Result): string {
     .join('\n')
 }
 
-export function renderMarkdown(result: Result): string {
-  const { heading, lead, sections, notes } = contentOf(result)
+export function renderMarkdown(result: Result, options: SummaryOptions = {}): string {
+  const { heading, lead, sections, notes } = contentOf(forSummary(result, options))
   const paragraphs = (lines: readonly string[]): string[] => [
     '',
     ...lines.flatMap((line) => [escapeParagraph(line), '']),
@@ -59,7 +60,8 @@ export function renderMarkdown(result: Result): string {
 const outcomes = { pass: 'passed', fail: 'failed', unknown: 'unknown', error: 'unknown' } as const
 
 /** Has one test case for each variant and runbook, and one for the gate. */
-export function renderJunit(result: Result): string {
+export function renderJunit(whole: Result, options: SummaryOptions = {}): string {
+  const result = forSummary(whole, options)
   const { title, startedAt, gate, series } = result
   const cases = judgedSeries(result).map((own) => ({
     name: `${parse(own.runbook).name}: ${own.variant}`,

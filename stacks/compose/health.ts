@@ -4,6 +4,7 @@ import { type Peers, rolesReply } from '#protocol/driver.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { type ContainerFacts, includesTarget, type Target, targetName, wanTarget } from '#protocol/service.ts'
 import type { RunningWorld } from '#harness/plugin.ts'
+import { quoteOutput } from '#runtime/quoted-output.ts'
 import { composeServices, type ComposeTopology, membersOf } from './topology.ts'
 
 export type ComposeWorld = RunningWorld<ComposeTopology>
@@ -31,13 +32,8 @@ async function execRoleCommand(world: ComposeWorld, member: Target): Promise<Pic
   roleCommands.set(world, command)
   const { exitCode, stdout, stderr } = await world.exec(member, command, probeTimeoutMs)
   if (exitCode <= 1) return { role: exitCode === 0 ? 'primary' : 'standby', problem: null }
-  return {
-    role: 'down',
-    problem: `primary.exec exited with ${exitCode}: ${world
-      .redact(stdout + stderr)
-      .trim()
-      .slice(0, 200)}`,
-  }
+  const output = world.redact(stdout + stderr).trim()
+  return { role: 'down', problem: `primary.exec exited with ${exitCode}: ${quoteOutput(output.slice(0, 200))}` }
 }
 
 /** Each member is probed from inside its region, so that a partition does not hide its role. Never rejects. */

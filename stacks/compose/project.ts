@@ -10,6 +10,7 @@ import { redactor } from '#runtime/secrets.ts'
 import { escapeDollars } from '#runtime/json-strings.ts'
 import type { ComposeEntry } from '#protocol/compose-file.ts'
 import { findImageLabelProblem } from '#protocol/labels.ts'
+import { quoteOutput } from '#runtime/quoted-output.ts'
 import type { ComposeProject } from './compose-model.ts'
 import type { Definition } from './definition.ts'
 import type Dockerode from 'dockerode'
@@ -107,7 +108,7 @@ export async function obtainImages(
                 'image',
                 `the image ${reference} does not exist locally and cannot be pulled (${lastLines(redact(stderr), 1)}). Build it or correct its name.`,
               )
-            : locate('build', `the build failed:\n${lastLines(redact(stdout + stderr), 15)}`),
+            : locate('build', `the build failed:\n${quoteOutput(lastLines(redact(stdout + stderr), 15))}`),
         )
       }
       await context.step(`${action} the image of ${name}`, work)

@@ -14,6 +14,7 @@ import { retryUntilSuccess, waitUntil } from '#runtime/wait.ts'
 import { type Target, targetName, uplinkOf, wanTarget } from '#protocol/service.ts'
 import { composeKey } from '#protocol/compose-file.ts'
 import { lastLines } from '#runtime/child-process.ts'
+import { quoteOutput } from '#runtime/quoted-output.ts'
 import { type Copies, copiesFolder } from './bind-mounts.ts'
 import { copyMounts } from './copy-mounts.ts'
 import type { Definition } from './definition.ts'
@@ -90,7 +91,8 @@ export async function startStack(
     let message = timeout.aborted ? `the stack did not start within ${withinMs / 1000} s` : messageOf(error)
     if (waiting !== undefined) {
       const check = (await dockerAt(waiting.host).getContainer(waiting.id).inspect()).State.Health?.Log?.at(-1)
-      message = `${targetName(waiting)} has not passed its health check (${world.redact(lastLines(check?.Output ?? '', 3)) || 'no output'})`
+      const output = lastLines(world.redact(check?.Output ?? ''), 3)
+      message = `${targetName(waiting)} has not passed its health check (${output === '' ? 'no output' : quoteOutput(output)})`
     }
     throw await explain(world, definition, { target: waiting, message })
   }
@@ -146,7 +148,7 @@ async function explain(
   const tail =
     target === undefined || target.service === 'client' ? '' : lastLines(await world.logs(target).catch(() => ''), 15)
   if (target === undefined || tail === '') return new EnvironmentError(located)
-  return new EnvironmentError(`${located}\nThe log of ${targetName(target)} ends with:\n${tail}`)
+  return new EnvironmentError(`${located}\nThe log of ${targetName(target)} ends with:\n${quoteOutput(tail)}`)
 }
 
 /** A container with a restart policy is `restarting` instead, and may still recover. */
@@ -194,7 +196,7 @@ export async function verifyWorkload(
     return [
       {
         target,
-        message: `${workloadHints[problem.cause]} (client in ${site}): ${problem.message}`,
+        message: `${workloadHints[problem.cause]} (client in ${site}): ${quoteOutput(problem.message)}`,
         isPermanent: problem.cause !== 'unavailable',
       },
     ]

@@ -17,7 +17,7 @@ describe('a command fault', { concurrency: true }, () => {
     const heal = 'echo tried >>heals; echo "denied for $API_TOKEN"; test -e fixed'
     using day = await startGameDay([commandStep({ heal }), { heal: 'outage' }, { hold: '5s' }])
     const output = await day.output
-    const [, id] = /MAY STILL BE ACTIVE.*exited with 1: denied for \*\*\*.*fault heal ([\w-]+)/.exec(output) ?? []
+    const [, id] = /MAY STILL BE ACTIVE.*exited with 1: ‹denied for \*\*\*.*fault heal ([\w-]+)/.exec(output) ?? []
     assert.ok(id, output)
     assert.notEqual(day.drill.exitCode, 0)
     assert.match(day.read('out/latest/report.md'), /environment:\W+staging[^]*operator:\W+kim/)

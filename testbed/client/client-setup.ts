@@ -16,6 +16,7 @@ import type { Log } from '#runtime/log.ts'
 import { expectShape } from '#runtime/malformed.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { redactor } from '#runtime/secrets.ts'
+import { quoteOutput } from '#runtime/quoted-output.ts'
 import { type Driver, finalReadTimeoutMs, type Observer } from './drivers/driver.ts'
 import { createDriver, createReplicaReader, readMember } from './drivers/drivers.ts'
 import { addFailoverRoutes } from './failover-routes.ts'
@@ -75,9 +76,10 @@ export async function configuredClient(
   const removeSecrets = redactor(settings.secrets)
   // Truncating first could leave part of a password.
   const redact = (text: string): string => removeSecrets(text).slice(0, maxMessageLength)
+  const quote = (text: string): string => quoteOutput(redact(text))
   const driver = await createDriver(settings.driver, clients, observer)
   const events = new EventLog('client', area, undefined, log)
-  const roles = await createRoleMonitor(settings.members, redact)
+  const roles = await createRoleMonitor(settings.members, quote)
   let testKey: WrittenKey | undefined
   const verify = createVerifier(driver, undefined, (key) => (testKey = key))
   const reader = await createReplicaReader(settings.replicas)
@@ -103,7 +105,7 @@ export async function configuredClient(
     watch: () => roles.watch((kind, service, reason) => events.add(kind, undefined, reason, { region: area, service })),
     addRoutes(control) {
       addEventsRoute(control, events)
-      if (settings.database !== undefined) addFailoverRoutes(control, settings.database, redact)
+      if (settings.database !== undefined) addFailoverRoutes(control, settings.database, quote)
       control.addHook('onClose', async () => [driver, roles, reader].forEach((each) => each.close()))
       control.get('/roles', async () => ({ members: await roles.read() }))
       control.post('/verify', async ({ body }) => {
@@ -121,7 +123,7 @@ export async function configuredClient(
       control.post('/deliveries', (_incoming, reply) =>
         driver
           .deliveries?.(finalReadTimeoutMs)
-          .catch((error: unknown) => reply.code(503).send({ error: 'unavailable', reason: redact(messageOf(error)) })),
+          .catch((error: unknown) => reply.code(503).send({ error: 'unavailable', reason: quote(messageOf(error)) })),
       )
       control.post('/final-read', async (incoming, reply) => {
         const { writes, member, prefix } = expectShape(finalReadRequest, incoming.body)
@@ -146,7 +148,7 @@ export async function configuredClient(
             isStandby: direct?.isStandby,
           }
         } catch (error) {
-          return reply.code(503).send({ error: 'unavailable', reason: redact(messageOf(error)) })
+          return reply.code(503).send({ error: 'unavailable', reason: quote(messageOf(error)) })
         }
       })
     },

@@ -18,7 +18,7 @@ import { openSession, type Session } from './drivers/failover.ts'
 /** A timer can fire this much before its deadline. */
 const timerSlackMs = 20
 
-export function addFailoverRoutes(control: FastifyInstance, text: string, redact: (text: string) => string): void {
+export function addFailoverRoutes(control: FastifyInstance, text: string, quote: (text: string) => string): void {
   const url = loadUrl(text)
   const { host, port } = url.hosts[0]!
   let canary: { readonly session: Session; readonly address: DatabaseHost } | undefined
@@ -47,7 +47,7 @@ export function addFailoverRoutes(control: FastifyInstance, text: string, redact
       return { state: (await canWrite(connection, attempt)) ? 'writable' : 'read-only' }
     } catch (error) {
       if (attempt.remainingMs < timerSlackMs) return { state: 'silent' }
-      return { state: 'closed', error: redact(messageOf(error)) }
+      return { state: 'closed', error: quote(messageOf(error)) }
     }
   })
 
@@ -58,7 +58,7 @@ export function addFailoverRoutes(control: FastifyInstance, text: string, redact
       await withSession({ host, port: failoverPorts.admin }, attempt, (session) => session[action](attempt))
       return { problem: null }
     } catch (error) {
-      return { problem: redact(messageOf(error)) }
+      return { problem: quote(messageOf(error)) }
     }
   })
 }

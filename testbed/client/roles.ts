@@ -18,7 +18,7 @@ interface RoleMonitor {
 
 export async function createRoleMonitor(
   members: ClientSettings['members'],
-  redact: (text: string) => string,
+  quote: (text: string) => string,
 ): Promise<RoleMonitor> {
   const endpoints = await Promise.all(
     members.map(async (member) => new Endpoint<ServerStatus>(member.service, await loadRoleProbe(member))),
@@ -29,7 +29,7 @@ export async function createRoleMonitor(
     const { name: service, status, error, isSilent } = endpoint
     if (status !== null && !isSilent)
       return { service, role: status.role, problem: status.problem, peers: status.peers }
-    return { service, role: 'down', problem: redact(error?.message ?? 'no response') }
+    return { service, role: 'down', problem: quote(error?.message ?? 'no response') }
   }
 
   function watch(endpoint: Endpoint<ServerStatus>, report: Report): Repetition {

@@ -44,5 +44,5 @@ test('a health URL that never answers is reported once', async (context) => {
 test('quotes an agent that has exited, but ignores other stopped containers', async () => {
   const exited = (service: string) => worldWith({}, [{ service, site: b, state: 'exited' }])
   await waitForSteering(exited('gate'), [a], options)
-  await assert.rejects(waitForSteering(exited('router'), [a], options), /router.b exited: BIRD refused .*syntax error/)
+  await assert.rejects(waitForSteering(exited('router'), [a], options), /router.b exited: ‹BIRD refused .*syntax error/)
 })

@@ -1,5 +1,8 @@
 // The faults that fit any stack, on a small Redis stack with real disks. The tests share one world.
 import assert from 'node:assert/strict'
+import { mkdtempDisposableSync, readdirSync, readFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import '#cli/stacks.ts'
 import { servicesOf } from '#chaos/proof/targets.ts'
@@ -16,6 +19,7 @@ import { listLoopDevices } from '#world/disks/loop-devices.ts'
 import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
 
 const name = testWorldName('redis-faults')
+const topology = 'test/fixtures/redis-faults/topology.yaml'
 const devices = () => listLoopDevices().filter((device) => device.world === name)
 let world: DockerWorld
 
@@ -25,7 +29,6 @@ async function shell(service: string, script: string): Promise<string> {
 }
 
 before(async () => {
-  const topology = 'test/fixtures/redis-faults/topology.yaml'
   const { stdout, stderr } = await firedrill('up', '--world', name, '--topology', topology, '--no-dashboard')
   assert.match(stdout + stderr, new RegExp(`world ${name} is ready`))
   world = await openWorldOn(docker, name)
@@ -36,6 +39,23 @@ after(async () => {
   const { stdout, stderr } = await firedrill('down', '--world', name)
   assert.equal(await countLeftoverResources(docker, name), countStuckNetworks(stdout + stderr))
   assert.deepEqual(devices(), [])
+})
+
+void test('no file has the secrets that a service prints, and no summary quotes its output', async () => {
+  using out = mkdtempDisposableSync(join(tmpdir(), 'firedrill-secrets-'))
+  const options = ['--world', name, '--topology', topology, '--out', out.path, '--no-dashboard']
+  const run = await firedrill('run', 'test/fixtures/redis-faults/leak.yaml', ...options)
+  const logs = await firedrill('logs', 'redis2', '--world', name)
+  const folder = join(out.path, 'latest')
+  const read = (file: string): string => readFileSync(join(folder, file), 'utf8')
+  const files = readdirSync(folder, { withFileTypes: true }).filter((entry) => entry.isFile())
+  for (const text of [run.stdout + run.stderr, logs.stdout, ...files.map((file) => read(file.name))])
+    assert.doesNotMatch(text, /MARK[a-z]/)
+  for (const text of [logs.stdout, read('logs.ndjson'), read('report.html')]) assert.match(text, /careless \*{3} \*{3}/)
+  assert.match(read('report.md'), /exit code was 1 .*see report\.html/)
+  assert.doesNotMatch(read('report.md') + read('junit.xml'), /careless/)
+  await firedrill('report', '--out', out.path, '--quote-logs')
+  assert.match(read('report.md'), /careless/)
 })
 
 void test('a port is cut within a region, connections are reset, and a dead name is removed', async (context) => {

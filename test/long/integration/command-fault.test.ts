@@ -59,7 +59,7 @@ describe('a command fault', { concurrency: 3 }, () => {
 
   const endings = [
     ['an abort condition', {}, /success-rate/],
-    ['a failed injection', { inject: 'echo no such cluster; exit 4' }, /exited with 4: no such cluster/],
+    ['a failed injection', { inject: 'echo no such cluster; exit 4' }, /exited with 4: ‹no such cluster/],
     ['a timeout', { inject: 'sleep 600', within: '5s' }, /inject command timed out/],
     ['the death of its watchdog', { inject: 'kill -9 $PPID' }, /watchdog has exited/],
   ] as const

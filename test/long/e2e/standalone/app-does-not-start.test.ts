@@ -37,6 +37,6 @@ void test('the next region takes over without loss, and the report shows why', a
     drill,
   )
   assert.deepEqual([rpo['postgres']?.lostCount, splitBrain.count], [0, 0], drill)
-  const report = await readFile(join(checkout, 'drills', drill, 'report.md'), 'utf8')
+  const report = await readFile(join(checkout, 'drills', drill, 'report.html'), 'utf8')
   assert.match(report, /app\.b exited with code 1.*a server is running already/s)
 })

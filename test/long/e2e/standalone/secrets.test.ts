@@ -41,6 +41,8 @@ test('no secret appears in the results or in the output of a command', async (co
   const read = (name: string): string => readFileSync(join(drills, name), 'utf8')
   assert.match(read('latest/logs.ndjson'), /leaked \*{3}/)
   assert.match(read('latest/timeline.ndjson'), /paged \*{3}.*container-died.*\*{3}/s)
+  assert.match(read('latest/report.html'), /leaked \*{3}/)
+  assert.doesNotMatch(read('latest/report.md') + read('latest/junit.xml'), /leaked/)
   assert.equal(read('.gitignore'), '*\n')
 })
 
