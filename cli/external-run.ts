@@ -15,6 +15,7 @@ import {
 import { localClient } from '#protocol/external.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { EnvironmentError, messageOf } from '#runtime/errors.ts'
+import { quoteOutput } from '#runtime/quoted-output.ts'
 import { redactor } from '#runtime/secrets.ts'
 import { openHostWorld } from '#world/host-world.ts'
 import { liveFolder } from '#world/host/checkout.ts'
@@ -127,7 +128,10 @@ export class ExternalRun implements AsyncDisposable {
     run.removeDataAtEnd()
     const call = { method: 'POST', path: '/verify', body: { withSetup: true }, reply: verifyReply } as const
     const { problem } = await run.world.gateway.control(localClient, { ...call, timeoutMs: inspectionTimeoutMs })
-    if (problem !== null) throw new EnvironmentError(`cannot start: ${describeProblem(problem)}`)
+    if (problem !== null)
+      throw new EnvironmentError(
+        `cannot start: ${describeProblem({ ...problem, message: quoteOutput(problem.message) })}`,
+      )
     if (options.dashboard === true) await run.#startDashboard()
     resources.move()
     return run

@@ -23,6 +23,7 @@ import {
   integerParser,
   print,
   printNotice,
+  quoteLogsOption,
   rateParser,
   readInput,
 } from '../shared.ts'
@@ -43,6 +44,7 @@ interface Options extends OutOptions {
   readonly finish?: string
   readonly dashboard?: true
   readonly junit?: string
+  readonly quoteLogs?: true
 }
 
 /** Notices an outage within 50 ms. */
@@ -80,6 +82,7 @@ export function registerWatch(program: Command): void {
     .addOption(new Option('--finish <folder>', 'verify, report and clean up an unfinished watch').conflicts(settings))
     .option('--dashboard', 'serve the dashboard, which needs more memory')
     .option('--junit <file>', 'write a JUnit file')
+    .addOption(quoteLogsOption())
     .addOption(outOption())
     .option('--json', 'print the journal as JSON')
     .addHelpText('after', '\nExit codes: 0 pass, 1 fail, 2 unknown or no outage, 3 usage or environment error.')
