@@ -38,8 +38,8 @@ export interface ExternalOptions {
 
 type Definition = Pick<AgentSettings, 'topology' | 'driver' | 'secrets'>
 
-/** Connecting takes up to 10 s, and so does each later stage. */
-const inspectionTimeoutMs = 90_000
+/** Exceeds the sum of the load client's own time limits. */
+const inspectionTimeoutMs = 180_000
 
 export function newRunName(): string {
   return runPrefix + randomBytes(4).toString('hex')

@@ -23,7 +23,7 @@ interface Decision {
 export function registerCleanup(program: Command): void {
   program
     .command('cleanup')
-    .description('list the test data that earlier runs left in a real database, and remove it')
+    .description('list and remove the test data left in a real database')
     .argument('<url>', 'database URL')
     .option('--yes', 'remove it without asking for confirmation')
     .option('--run <names...>', 'also remove these runs, although they are unfinished or from another machine')

@@ -12,6 +12,7 @@ import { type Chooser, createChoosers, resolveService } from '#harness/runbook/r
 import { readRoles } from '#harness/registry.ts'
 import type { ExecSpec, HttpSpec, StartSpec } from '#protocol/custom-steps.ts'
 import { loadHostConfig } from '#runtime/config.ts'
+import { quoteOutput } from '#runtime/quoted-output.ts'
 import { type HttpResponse, sendHttpRequest } from '#runtime/http.ts'
 import { maxOutputBytes } from '#runtime/output-limit.ts'
 import { messageOf } from '#runtime/errors.ts'
@@ -212,4 +213,10 @@ export async function runCustomStep(
   // Redact first, because truncation could split a password.
   output = redact(stripVTControlCharacters(output)).trim().slice(-maxRecordedLength)
   return { output, failed: failed === null ? null : redact(failed) }
+}
+
+/** One line with the result of a step and the end of its output. */
+export function summarizeCustomStep(target: string, output: string, failed: string | null): string {
+  const excerpt = output.replaceAll(/[\s\p{Cc}]+/gu, ' ').slice(-200)
+  return `${failed ?? 'completed'} on ${target}${excerpt === '' ? '' : `: ${quoteOutput(excerpt)}`}`
 }

@@ -27,7 +27,6 @@ import { commandKind, healAftermathMs } from '#harness/measure/incidents/causes.
 import type { OperatorCommand } from '#harness/stack.ts'
 import { canChangeState } from '#protocol/external.ts'
 import { belongsTo } from '#protocol/data-set.ts'
-import { quoteOutput } from '#runtime/quoted-output.ts'
 import { AwaitedEvents, type Baseline } from './awaited-events.ts'
 import {
   createTargetScopes,
@@ -36,6 +35,7 @@ import {
   prepareHttp,
   prepareStart,
   runCustomStep,
+  summarizeCustomStep,
 } from './custom-steps.ts'
 import { type CountedAreas, trackIsolation } from './isolation.ts'
 import { LiveFaults } from './live-faults.ts'
@@ -421,8 +421,7 @@ export class StepRunner {
     hosts.allowReturn()
     const verifyLoss = host === undefined ? null : hosts.expectLoss(host, this.#startedNs.get(at)!)
     const { output, failed } = await runCustomStep(custom, redact, branch.signal)
-    const excerpt = output.replaceAll(/[\s\p{Cc}]+/gu, ' ').slice(-200)
-    const summary = `${failed ?? 'completed'} on ${custom.target}${excerpt === '' ? '' : `: ${quoteOutput(excerpt)}`}`
+    const summary = summarizeCustomStep(custom.target, output, failed)
     // Writes acked while it ran do not show recovery.
     branch.disturbedNs = await collector.note(`${kind}-ended`, summary, { ...detail, output })
     throwIfInterrupted(branch.signal)

@@ -23,7 +23,7 @@ async function reports(of: Journal): Promise<readonly [string, string, string]> 
   )
   return [
     html.replaceAll(/(<style>[^]*?<\/style>|<script[^]*?<\/script>|<[^>]*>)+/g, ' '),
-    renderMarkdown(of, { manifestSha256: 'f00d', changed: [] }),
+    renderMarkdown(of, { manifestSha256: 'f00d', changed: [] }, { quoteLogs: true }),
     renderTerminalReport(of, 'x'),
   ]
 }

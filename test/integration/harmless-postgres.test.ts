@@ -99,7 +99,9 @@ test('an event trigger, a trigger and a template are refused, and a lock does no
   const reader = new Client({ connectionString: pair.url(['primary']) })
   await reader.connect()
   await reader.query('BEGIN; SELECT FROM firedrill_set')
-  assert.match((await run.tearDown(true).finally(() => reader.end())).join(), /remain: .*lock timeout/)
+  const kept = await run.tearDown(true)
+  await reader.end()
+  assert.match(kept.join(), /remain: .*lock timeout/)
   assert.deepEqual([await run.tearDown(true), await ownTables()], [[], ''])
 })
 
@@ -131,6 +133,14 @@ test("a dry run takes SQLAlchemy's scheme, Prisma's schema and PGPASSWORD, and w
   const { exitCode, stderr } = await firedrillWith({ PGPASSWORD: pair.password }, 'watch', url, '--dry-run', '--yes')
   assert.match(stderr, /replica of .*CREATE TABLE "shop".firedrill_set/s)
   assert.deepEqual([exitCode, await ownTables()], [0, ''])
+})
+
+test('a server that takes over the same address has another name', async () => {
+  using run = await startRun(pair.url(['primary']))
+  const { node } = await add(run, 'before', timeoutMs)
+  await pair.run('pg_ctl -D primary -l primary.log restart')
+  const write = () => add(run, crypto.randomUUID()).then((result) => result.node)
+  assert.notEqual(await eventually('a write', write), node)
 })
 
 // This test is last, because it promotes the standby.

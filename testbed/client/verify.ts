@@ -71,7 +71,8 @@ export function createVerifier(
 ): (request?: VerifyRequest) => Promise<VerifyProblem | null> {
   let hasPassed = false
 
-  async function verify(deadline: Attempt, withSetup: boolean): Promise<void> {
+  async function verify(withSetup: boolean): Promise<void> {
+    let deadline = new Attempt(timeLimitMs)
     const invoke = async (invocation: Invocation): Promise<Completion> => {
       const result = await driver.invoke(invocation, deadline.remainingMs)
       if (result.outcome === 'ok') return result
@@ -81,6 +82,8 @@ export function createVerifier(
       )
     }
     if (withSetup) await driver.setup?.(deadline.remainingMs)
+    // The setup of an external system includes an inspection, which has its own time limits.
+    if (driver.testData !== undefined) deadline = new Attempt(timeLimitMs)
     if (driver.isAvailabilityOnly) return void (await invoke(availabilityCheck))
     // Once the workload has passed, a missing key indicates replication lag or a failover.
     const missing = { cause: hasPassed ? 'unavailable' : 'contract' } as const
@@ -115,6 +118,5 @@ export function createVerifier(
     hasPassed = true
   }
 
-  return ({ withSetup } = { withSetup: true }) =>
-    verify(new Attempt(timeLimitMs), withSetup).then(() => null, problemOf)
+  return ({ withSetup } = { withSetup: true }) => verify(withSetup).then(() => null, problemOf)
 }

@@ -21,7 +21,7 @@ const { external } = defineExternal('postgres://db', {}).topology
 const area = areaName.parse(plainTopology.regions[0])
 
 /** Measures 80 s of 20 writes per second, and compares the journal with the independent checker's results. */
-function watch(periods: readonly Period[], stalls: readonly Stall[] = [], rto = '10s'): Journal {
+function watch(periods: readonly Period[], stalls: readonly Stall[] = [], objectives = {}): Journal {
   const keys = new Set<string>()
   const reasons = new Map<string, string>()
   const operations = Array.from({ length: 1600 }, (_, seq): ClientOperation => {
@@ -48,7 +48,10 @@ function watch(periods: readonly Period[], stalls: readonly Stall[] = [], rto = 
     }
   })
   const load = { from: [area], rate: '20/s', reads: 0 }
-  const base = recordOf([[0, { hold: '80s' }]], operations, { objectives: { rto, rpo: '0s' }, load })
+  const base = recordOf([[0, { hold: '80s' }]], operations, {
+    objectives: { rto: '10s', rpo: '0s', ...objectives },
+    load,
+  })
   const record = {
     ...base,
     runbook: { ...base.runbook, topology: { ...plainTopology, external }, isWatch: true as const },
@@ -57,6 +60,8 @@ function watch(periods: readonly Period[], stalls: readonly Stall[] = [], rto = 
       reason: reasons.get(operation.key) ?? null,
       shed: reasons.get(operation.key) === 'the server is full',
     })),
+    // The marker shares the fate of the first write.
+    markers: base.operations.slice(0, 1),
     epochBefore: null,
     samples: [],
     stalls,
@@ -184,7 +189,7 @@ void test('a change of server without an error is an incident, and its pause is 
   ] as const
   const journal = watch(periods)
   assert.deepEqual([journal.verdict, incidentsOf(journal)], ['pass', [[10, 405, 0]]])
-  assert.notEqual(watch(periods, [], '100ms').verdict, 'pass')
+  assert.notEqual(watch(periods, [], { rto: '100ms' }).verdict, 'pass')
 })
 
 void test('servers that take turns behind a load balancer are no failover', () => {
@@ -216,4 +221,15 @@ void test('writes that firedrill withheld make the result unknown, with their re
     checks.find(({ name }) => name === 'observed throughout')!.reason,
     /sent no writes .*: the server is full/,
   )
+})
+
+void test('a new primary that lacks all writes has an RTO, and fails only if that loss misses the RPO', () => {
+  const periods = [
+    ['lost', 0, 6],
+    ['down', 6, 9],
+    ['moved', 9, 80],
+  ] as const
+  const lenient = watch(periods, [], { rpo: '5m' })
+  assert.deepEqual([lenient.verdict, incidentsOf(lenient)], ['unknown', [[6, 3005, 120]]])
+  assert.equal(watch(periods, [], { rpo: '2s' }).verdict, 'fail')
 })

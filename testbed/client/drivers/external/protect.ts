@@ -15,6 +15,8 @@ import { type Connect, type ExternalConnection, type ExternalStatus, type RunSet
 export const externalPoolSize = 4
 /** After an unsafe write, the next ones are withheld without asking the server again. */
 const withholdMs = 1000
+/** A plan and its setup take about 20 requests, each of which may cross an ocean and wait for the rate limit. */
+const setupTimeoutMs = 30_000
 
 async function loadProduct(url: DatabaseUrl, settings: RunSettings): Promise<[Connect, poolSize: number]> {
   switch (url.scheme) {
@@ -55,7 +57,8 @@ function guardConnection(link: ExternalConnection, guard: Guard): ExternalConnec
     if (!current.acceptsWrites) throw refusalOf(current)
     const { serverId } = current
     if (!guard.setups.has(serverId)) {
-      const done = link.plan(attempt).then(() => link.setup(attempt))
+      const own = new Attempt(setupTimeoutMs)
+      const done = link.plan(own).then(() => link.setup(own))
       guard.setups.set(serverId, done)
       done.catch(() => guard.setups.delete(serverId))
     }
@@ -211,7 +214,7 @@ async function inspect(driver: DatabaseDriver): Promise<Inspection> {
     if (driver.isAvailabilityOnly) return { servers, plan: null, problem: null }
     const { address, link } = onlyPrimary(found)
     driver.discovery.checkReady?.()
-    const plan = await link.plan(new Attempt(connectTimeoutMs))
+    const plan = await link.plan(new Attempt(setupTimeoutMs))
     return { servers, plan: { ...plan, server: address }, problem: null }
   } catch (error) {
     return { servers, plan: null, problem: problemOf(error) }
@@ -220,6 +223,7 @@ async function inspect(driver: DatabaseDriver): Promise<Inspection> {
 
 /** Adds `testData` to a driver of `guardDatabase`, and makes its setup require one primary. */
 export function protectSystem(driver: DatabaseDriver): DatabaseDriver {
+  let isInspected = false
   async function onPrimary<Reply>(work: (link: ExternalConnection, hasReplica: boolean) => Promise<Reply>) {
     using found = await survey(driver)
     const hasReplica = found.contacts.some(({ status }) => status?.acceptsWrites === false)
@@ -229,9 +233,10 @@ export function protectSystem(driver: DatabaseDriver): DatabaseDriver {
     ...driver,
     async setup(timeoutMs) {
       // The system may have changed while the user read the confirmation.
-      const { problem } = await inspect(driver)
+      const problem = isInspected ? null : (await inspect(driver)).problem
       if (problem?.cause === 'unavailable') throw new Error(problem.message)
       if (problem !== null) throw new DriverError(problem.message, { cause: problem.cause })
+      isInspected = true
       await driver.setup(timeoutMs)
     },
     testData: {
