@@ -59,7 +59,7 @@ export class WatchScreen implements DrillLines, Disposable {
     this.#files.operations(batch)
     for (const { outcome, intendedNs, doneNs, reason, shed, probe } of batch) {
       if (shed) {
-        if (!probe) this.#reportOnce(BigInt(intendedNs), `NOT SENT: ${reason}`)
+        if (!probe) this.#reportOnce(BigInt(intendedNs), `WITHHELD: ${reason}`)
         continue
       }
       this.#counts[outcome] += 1

@@ -41,6 +41,12 @@ export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error)
 }
 
+/** The `reason` in the body of a refused call, or else the error's message. */
+export function reasonOf(error: unknown): string {
+  const reason = error instanceof CallRefused ? (error.body as { reason?: unknown } | null)?.reason : undefined
+  return typeof reason === 'string' ? reason : messageOf(error)
+}
+
 /** Formats the first issue of a schema error, such as `load.areas.na.planned: expected ...`. */
 export function firstIssue({ issues: [issue] }: z.ZodError): string {
   const place = issue === undefined || issue.path.length === 0 ? '' : `${issue.path.join('.')}: `

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { type Leftovers, leftovers, runName } from '#protocol/external-data.ts'
 import { localClient } from '#protocol/external.ts'
-import { CallRefused, EnvironmentError } from '#runtime/errors.ts'
+import { EnvironmentError, reasonOf } from '#runtime/errors.ts'
 import { wrapWords } from '#runtime/text-table.ts'
 import { defineExternal } from '#stacks/external/definition.ts'
 import { confirm, ExternalRun, newRunName } from '../external-run.ts'
@@ -50,8 +50,7 @@ async function decide(name: string, isNamed: boolean): Promise<Decision> {
 async function list({ world }: ExternalRun): Promise<Leftovers> {
   const call = { method: 'POST', path: '/leftovers', reply: leftovers, timeoutMs: 180_000 } as const
   return world.gateway.control(localClient, call).catch((error: unknown) => {
-    if (!(error instanceof CallRefused)) throw error
-    throw new EnvironmentError(`cannot list the test data: ${(error.body as { reason?: string }).reason}`)
+    throw new EnvironmentError(`cannot list the test data: ${reasonOf(error)}`)
   })
 }
 

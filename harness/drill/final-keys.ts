@@ -6,7 +6,7 @@ import type { DataSet, Member } from '#protocol/data-set.ts'
 import { divergedPrimaries, finalReadReply } from '#protocol/driver.ts'
 import type { Check } from '#protocol/journal.ts'
 import type { Region } from '#protocol/sites.ts'
-import { messageOf } from '#runtime/errors.ts'
+import { reasonOf } from '#runtime/errors.ts'
 import { throwIfInterrupted, waitUntil } from '#runtime/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { describeStack, readRoles, stackOf } from '#harness/registry.ts'
@@ -122,7 +122,7 @@ async function readUntilStable(
     ...regions.map((region) => ({ region })),
     ...members.map(({ site, service: member }) => ({ region: site, member })),
   ]
-  const readAll = () => Promise.all(places.map((place) => readKeys(world, source, place, context).catch(messageOf)))
+  const readAll = () => Promise.all(places.map((place) => readKeys(world, source, place, context).catch(reasonOf)))
   let stable: readonly Reading[] = []
   let errors: readonly string[] = []
   await context.progress.step('Final reads', async (note) => {

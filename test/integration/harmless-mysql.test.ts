@@ -56,10 +56,13 @@ test('a writable replica gets no write, wherever it is in the URL and whether or
   await assertReplicates(one, two)
   const checksum = await sql(one, 'CHECKSUM TABLE app.orders')
   const output = await group.watch(await urlOf([two, one]))
-  assert.match(output, /replica of 127.0.0.1:3301, writable.* app.firedrill_set and app.firedrill_items remain/)
+  assert.match(
+    output,
+    /replica of 127.0.0.1:3301 \(channel link\), writable.* app.firedrill_set and app.firedrill_items remain/,
+  )
   assert.equal(await sql(one, 'CHECKSUM TABLE app.orders'), checksum)
   assert.equal(await sql(one, 'SELECT count(*) FROM app.firedrill_set'), '0')
-  await assertRefused(await urlOf([two]), /it replicates from 127.0.0.1:3301/)
+  await assertRefused(await urlOf([two]), /it replicates from 127.0.0.1:3301 \(channel link\)/)
 
   using run = await startRun(await urlOf([two, one]))
   await sql(two, 'STOP ALL SLAVES')
@@ -80,6 +83,9 @@ test('the printed statements let a restricted account watch, but only if the rep
   await sql(one, (await group.firedrill('watch', url, '--print-setup')).stdout)
   await assertReplicates(one, two)
   using run = await startRun(url)
+  assert.match(String((await run.testData!.inspect()).plan?.effects), /A replica that lacks them.* STOPS REPLICATING/)
+  // More rows than one DELETE removes.
+  await sql(one, `INSERT app.firedrill_set SELECT CONCAT('${run.name}:', seq), 0 FROM app.seq_1_to_4500`)
   assert.deepEqual(
     [run.problem, (await add(run, 'key', timeoutMs)).outcome, await run.tearDown(true)],
     [null, 'ok', []],

@@ -46,6 +46,15 @@ test('Redis', async (context) => {
     await assertUnchanged()
   })
 
+  await context.test("a key that the application's writes have evicted is not reported as lost", async () => {
+    using run = await startRun(url)
+    await add(run, 'key', timeoutMs)
+    await redis(7001, 'config set maxmemory 1')
+    await eventually('the eviction', async () => (await redis(7001, 'dbsize')) === '0')
+    await assert.rejects(run.finalRead([{ key: 'key', id: null }], timeoutMs), /has evicted keys/)
+    for (const command of ['config set maxmemory 0', 'config resetstat', 'set theirs 1']) await redis(7001, command)
+  })
+
   await context.test('cleanup spares a running watch, an unfinished one and those of other machines', async () => {
     using foreign = await startRun(url)
     const options = { cwd: group.folder, env: group.env }

@@ -47,6 +47,15 @@ test('writes are committed although the server disables autocommit, and a droppe
   assert.equal((await link.ping(attempt())).node, `${(await sql('SELECT @@hostname'))[0]}:3306`)
 })
 
+test('a global sql_select_limit does not hide stored keys', async (context) => {
+  await sql('SET GLOBAL sql_select_limit = 1')
+  context.after(() => sql('SET GLOBAL sql_select_limit = DEFAULT'))
+  const link = await open()
+  await link.setup!(attempt())
+  for (const key of ['a', 'b']) await add(link, key)
+  assert.equal((await link.find(['a', 'b'], attempt())).length, 2)
+})
+
 test('items report the values that they replace', async () => {
   const link = await open()
   await link.setup!(attempt())

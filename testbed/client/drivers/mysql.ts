@@ -39,8 +39,8 @@ const clientOptions = {
   trace: false,
   flags: ['-FOUND_ROWS', '-LOCAL_FILES'],
 }
-/** Also detects Galera and Group Replication, whose members have no replica status. */
-const startSession = `SET autocommit = 1; SHOW VARIABLES
+/** A global sql_select_limit would truncate the final read. Also detects Galera and Group Replication, whose members have no replica status. */
+const startSession = `SET autocommit = 1, sql_select_limit = 18446744073709551615; SHOW VARIABLES
   WHERE Variable_name IN ('version', 'server_uuid', 'server_uid', 'wsrep_on', 'group_replication_group_name') AND Value NOT IN ('', 'OFF')`
 /** Aurora's readers set only innodb_read_only. Since MariaDB 12, read_only is an enumeration. */
 export const isReadOnly = `(CONCAT(@@read_only) NOT IN ('0', 'OFF') OR @@innodb_read_only)`

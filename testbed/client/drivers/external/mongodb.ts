@@ -44,6 +44,12 @@ async function exists({ run }: MongodbConnection, attempt: Attempt): Promise<boo
   return (await run(attempt, listing))['cursor'].firstBatch.length > 0
 }
 
+/** An account without the privilege recognizes only a config server. */
+async function isPartOfShardedCluster({ run }: MongodbConnection, attempt: Attempt, hello: Document): Promise<boolean> {
+  const state = await run(attempt, { shardingState: 1 }, 'admin').catch(() => null)
+  return 'configsvr' in hello || state?.['enabled'] === true
+}
+
 async function claim(link: MongodbConnection, attempt: Attempt, run: string, mayCreate: boolean): Promise<void> {
   const { value } = await link.run(attempt, {
     findAndModify: collection,
@@ -119,8 +125,9 @@ export function externalMongodb(url: DatabaseUrl, { run }: RunSettings, poolSize
       hello = await link.run(attempt, { hello: 1 })
       const { setName, msg, topologyVersion, me = formatHost(address) } = hello
       const serverId = String(topologyVersion?.processId ?? me)
-      // Routers keep no data, so one in place of another is no failover.
-      if (msg === 'isdbgrid') return { ...statusOf(hello), serverId, cluster: { name: 'a sharded cluster' } }
+      // Routers keep no data, so one in place of another is no failover. They do not reveal a shard's primary.
+      const name = 'the sharded cluster'
+      if (msg === 'isdbgrid') return { ...statusOf(hello), serverId, node: name, cluster: { name } }
       const common = { ...statusOf(hello), serverId, node: nameServer(me, `process ${serverId}`) }
       isReplicaSet ||= setName !== undefined
       if (setName !== undefined || !isReplicaSet || !common.acceptsWrites) return common
@@ -139,11 +146,17 @@ export function externalMongodb(url: DatabaseUrl, { run }: RunSettings, poolSize
           ({ cursor }) => (cursor.firstBatch as Document[]).map(({ ns }) => `change stream on ${ns}`),
           () => [notVisible],
         )
+        if (hello['msg'] === 'isdbgrid') return { replicas: ['not visible through a router'], consumers }
         if (!isWritablePrimary) return { source: primary, consumers }
         return { replicas: [...hosts, ...passives].filter((host) => host !== me), consumers }
       },
       async plan(attempt) {
         requireAllMembers(url, hello)
+        const isRouter = hello['msg'] === 'isdbgrid'
+        if (!isRouter && (await isPartOfShardedCluster(link, attempt, hello)))
+          throw new Unsafe(
+            'this server belongs to a sharded cluster, whose routers would not know the collection; use a router',
+          )
         if (['admin', 'config', 'local'].includes(database))
           throw new Unsafe(
             `${database} is a system database; name another one in the URL, and add authSource=${database}`,
@@ -164,6 +177,7 @@ export function externalMongodb(url: DatabaseUrl, { run }: RunSettings, poolSize
               ? ['Creating or dropping a collection can make a mongodump that is in progress fail.']
               : []),
             'If a new primary lacks the collection, the first write creates it there.',
+            ...(isRouter ? ["A router hides its shards' elections, so a failover without errors is unknown."] : []),
           ],
         }
       },

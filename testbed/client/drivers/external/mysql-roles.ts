@@ -75,7 +75,7 @@ export class MysqlRoles {
     if (this.#peerOf(server, source) !== undefined)
       return `it and ${source.address} replicate from each other, and both are writable; set read_only on one`
     if (source.isStopped)
-      return `it is a stopped replica of ${source.address}; if it was promoted, run RESET REPLICA ALL on it`
+      return `it is a stopped replica of ${source.address}; if it was promoted, remove that source with RESET REPLICA ALL, and name the channel if there are others`
     return `it replicates from ${source.address}; add the primary to the URL`
   }
 }

@@ -58,11 +58,12 @@ function dialectOf({ variables }: MysqlConnection) {
 
 function sourcesIn(rows: readonly Record<string, unknown>[]): Source[] {
   return rows.flatMap((row) => {
-    if (String(row['Channel_Name']).startsWith('group_replication_')) return []
+    const channel = (row['Channel_Name'] ?? row['Connection_name'] ?? '') as string
+    if (channel.startsWith('group_replication_')) return []
     const ofSource = (name: string): string => String(row[`Source_${name}`] ?? row[`Master_${name}`])
     const thread = (name: string): unknown => row[`Replica_${name}_Running`] ?? row[`Slave_${name}_Running`]
     return {
-      address: `${ofSource('Host')}:${ofSource('Port')}`,
+      address: `${ofSource('Host')}:${ofSource('Port')}${channel === '' ? '' : ` (channel ${channel})`}`,
       serverId: ofSource('Server_Id'),
       isConnected: thread('IO') === 'Yes',
       isStopped: thread('IO') === 'No' && thread('SQL') === 'No',
@@ -181,8 +182,13 @@ async function plan(link: MysqlConnection, attempt: Attempt, site: Site): Promis
     'Like any client, it writes to the primary until that fails or is read-only, so set read_only first in a switchover.',
     'A replica gets writes only after RESET REPLICA ALL, or if it is in the URL, is stopped and has read_only turned off during the run.',
   ]
-  if ((await describeReplicas(link, attempt)).consumers!.length > 0)
-    effects.push('Replicas and other readers of the binary log, such as Debezium, receive the tables and their rows.')
+  const isLogged = (await describeReplicas(link, attempt)).consumers!.length > 0
+  if (isLogged)
+    effects.push('Replicas and other readers of the binary log, such as Debezium, receive all these changes.')
+  if (isLogged && marks.size > 0)
+    effects.push(
+      'The tables already exist. A replica that lacks them, because it was built from selected tables, STOPS REPLICATING at the first row. List every replica in the URL to have it checked.',
+    )
   if (missing.length > 0)
     effects.push('Creating a table can make a mysqldump or a physical backup that is in progress fail.')
   if (missing.length > 0 && link.variables.has('wsrep_on'))
@@ -226,10 +232,17 @@ function manageData(
     },
     async deleteRun(attempt, run) {
       for (const table of await findOwnTables(attempt)) {
-        const order = table === 'firedrill_set' ? '`key`' : '`key`, id'
-        const statement = `DELETE FROM ${table} WHERE \`key\` LIKE '${run}:%' ORDER BY ${order} LIMIT ${rowsPerDelete}`
-        let deleted = rowsPerDelete
-        while (deleted === rowsPerDelete) deleted = (await link.write(attempt, statement)).change.affectedRows
+        const ofRun = `FROM ${table} WHERE \`key\` LIKE '${run}:%'`
+        // A DELETE with a LIMIT would fill the error log with warnings under statement-based replication.
+        for (;;) {
+          const boundary = `SELECT HEX(\`key\`) ${ofRun} ORDER BY \`key\` LIMIT 1 OFFSET ${rowsPerDelete}`
+          const [[last] = []] = (await link.run(attempt, boundary)).rows as string[][]
+          await link.write(
+            attempt,
+            last === undefined ? `DELETE ${ofRun}` : `DELETE ${ofRun} AND \`key\` <= x'${last}'`,
+          )
+          if (last === undefined) break
+        }
       }
     },
     // mysqldump fails if a table that it has listed disappears, and an ordinary account cannot see whether one is running.

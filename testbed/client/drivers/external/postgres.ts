@@ -95,9 +95,9 @@ function publicationsQuery({ schema, version }: Site): string {
 const unlessPublished = (site: Site): string =>
   `(SELECT 1 UNION ALL SELECT 2 WHERE EXISTS (${publicationsQuery(site)}))`
 
-function explainPublished(error: unknown): never {
+function explainPublished(error: unknown, remedy = ''): never {
   if (!(error instanceof DatabaseError && error.code === '21000')) throw error
-  throw new Unsafe("firedrill's tables are now in a publication, so it does not change their rows")
+  throw new Unsafe(`firedrill's tables are now in a publication, so it does not change their rows${remedy}`)
 }
 
 interface Table {
@@ -252,7 +252,9 @@ function manageSchema(run: Run, site: Site, hadStandby: () => boolean): DataMana
         (table) =>
           `DELETE FROM ${table} WHERE key LIKE '${name}:%'; IF FOUND THEN PERFORM ${unlessPublished(site)}; END IF;`,
       )
-      if (deletions.length > 0) await run(attempt, exclusively([lockTimeout, ...deletions])).catch(explainPublished)
+      const remedy = `; once no watch needs them, run DROP TABLE ${tableList(site)}, which is not replicated`
+      if (deletions.length > 0)
+        await run(attempt, exclusively([lockTimeout, ...deletions])).catch((error) => explainPublished(error, remedy))
     },
     async release(attempt, options) {
       const tables = await findTemporary(attempt)
@@ -294,7 +296,7 @@ export function externalPostgres(url: DatabaseUrl, settings: RunSettings): Conne
     returning: (kind) => (kind === 'write' ? `${nodeColumn}, ${unlessPublished(site)}` : nodeColumn),
     nodeOf(column) {
       const [address, started] = column as [string | null, string]
-      return nameServer(address ?? 'a local socket', `the server started ${started}`)
+      return nameServer(address ?? 'a local socket', `Postgres (started ${started})`)
     },
   }
   return (address) => {

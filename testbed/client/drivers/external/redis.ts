@@ -60,7 +60,9 @@ async function plan(link: RedisConnection, attempt: Attempt, info: Info, run: st
   if ((await describe(link, attempt, info)).consumers!.length > 0)
     effects.push('Subscribers to keyspace notifications, if there are any, receive an event for each key.')
   if (Number(info.get('maxmemory')) > 0)
-    effects.push(`Each key takes about 150 bytes. Writes pause while ${100 * maxMemoryRatio}% of maxmemory is used.`)
+    effects.push(
+      `Each key takes about 150 bytes. Writes pause while ${100 * maxMemoryRatio}% of maxmemory is used, and an eviction can make the RPO unknown.`,
+    )
   return {
     creates: [],
     writes: `the keys firedrill:${run}:*, and their names in ${indexOf(run)} and ${registry}`,
@@ -75,6 +77,18 @@ export function externalRedis(url: DatabaseUrl, { run }: RunSettings): Connect {
   const infos = new Map<string, Info>()
   /** The server's index can lack a block that was evicted. */
   const written = new Set<string>()
+  /** These keys may be absent without an eviction. */
+  const unacknowledged = new Set<string>()
+  /** `evicted_keys` of each server when it was first seen. A process that only finishes a watch has no earlier count. */
+  const initialEvictions = new Map<string, number>()
+  let isSetUp = false
+
+  function hasEvicted(): boolean {
+    return [...infos].some(([serverId, info]) => {
+      const initial = isSetUp ? initialEvictions.get(serverId)! : 0
+      return info.get('maxmemory_policy')?.startsWith('allkeys') && Number(info.get('evicted_keys')) > initial
+    })
+  }
 
   return (address) => {
     const link = connectRedis(url, address, formatHost(address))
@@ -93,6 +107,7 @@ export function externalRedis(url: DatabaseUrl, { run }: RunSettings): Connect {
       const runId = info.get('run_id')?.slice(0, 8)
       serverId = runId ?? formatHost(address)
       infos.set(serverId, info)
+      if (!initialEvictions.has(serverId)) initialEvictions.set(serverId, Number(info.get('evicted_keys')))
       const acceptsWrites = info.get('role') === 'master'
       return {
         serverId,
@@ -127,11 +142,25 @@ export function externalRedis(url: DatabaseUrl, { run }: RunSettings): Connect {
         await call(attempt, 'DEL', `firedrill:${run}:`)
         await call(attempt, 'SREM', registry, `${run}:`)
         await call(attempt, 'SADD', registry, run)
+        isSetUp = true
       },
-      guardWrite(key, send) {
+      async find(keys, attempt) {
+        for (const key of keys) written.add(blockOf(key))
+        const rows = await link.find(keys, attempt)
+        const found = new Set(rows.map(([key]) => key))
+        if (keys.every((key) => found.has(key) || unacknowledged.has(key))) return rows
+        await status(attempt)
+        if (hasEvicted())
+          throw new Unsafe('the server has evicted keys, so a missing key may not have been lost; raise maxmemory')
+        return rows
+      },
+      async guardWrite(key, send) {
         requireFreeMemory(infos.get(serverId)!)
         addToIndex(key)
-        return send()
+        unacknowledged.add(key)
+        const reply = await send()
+        unacknowledged.delete(key)
+        return reply
       },
       list: async (attempt) => ({ runs: runsAmong(await call<string[]>(attempt, 'SMEMBERS', registry)), tables: [] }),
       async deleteRun(attempt, name) {
