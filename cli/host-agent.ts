@@ -18,6 +18,7 @@ import { createClientListener } from '#testbed/client/listener.ts'
 import { readCpuTimes } from '#testbed/wan/cpu-times.ts'
 import { addLedgerRoutes, Ledger } from '#testbed/wan/ledger.ts'
 import type { HostWorldSettings } from '#world/host-world.ts'
+import { removeRunEntry } from './run-ledger.ts'
 
 /** The parent's first message. Each later one is a boolean: whether to remove the test data if the parent dies. */
 export interface AgentSettings extends HostWorldSettings {
@@ -67,7 +68,7 @@ async function serve(settings: AgentSettings): Promise<void> {
   await pollFor(isIdle, cleanupWithinMs)
   const request = { runs: [settings.name], forcesDrop: false }
   const tearDown = async () => teardownReply.parse((await call('POST', '/teardown', request)).json()).problem === null
-  if (removesData) await pollFor(tearDown, cleanupWithinMs, pollMs)
+  if (removesData && (await pollFor(tearDown, cleanupWithinMs, pollMs))) removeRunEntry(settings.name)
   rmSync(settings.folder, { recursive: true, force: true })
 }
 

@@ -1,7 +1,8 @@
 // The ledger of this user's runs that may have data in an external system. `firedrill cleanup` spares every run that
 // it does not list, so a state folder that cannot be written does no harm, and is no reason to stop a run.
 import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { readdir } from 'node:fs/promises'
+import { basename, join } from 'node:path'
 import { z } from 'zod'
 import { readJsonFile } from '#runtime/files.ts'
 import { runsFolder } from '#world/host/checkout.ts'
@@ -32,6 +33,18 @@ export async function isRunning(run: string): Promise<boolean> {
 }
 
 export const readRunEntry = (run: string): Promise<RunEntry | null> => readJsonFile(fileOf(run), runEntry)
+
+/** The runs that ended without removing their data, and no longer need it. */
+export async function listAbandonedRuns(): Promise<readonly string[]> {
+  const abandoned: string[] = []
+  for (const file of await readdir(runsFolder).catch(() => [])) {
+    const run = basename(file, '.json')
+    const entry = run === file ? null : await readRunEntry(run)
+    if (entry !== null && entry.unfinishedIn === undefined && !entry.isRemoved && !(await isRunning(run)))
+      abandoned.push(run)
+  }
+  return abandoned
+}
 
 export function writeRunEntry(run: string, entry: RunEntry): void {
   try {

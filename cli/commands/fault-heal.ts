@@ -18,6 +18,7 @@ import { repeat } from '#runtime/repeat.ts'
 import { waitForWorld } from '#world/ready.ts'
 import type { RecreatedContainer } from '#protocol/service.ts'
 import { healCommandFaults } from '../command-faults.ts'
+import { listAbandonedRuns } from '../run-ledger.ts'
 import { ensureWatchdog } from '../watchdog.ts'
 import { hostConfig, printEntry, printNotice, worldOption } from '../shared.ts'
 
@@ -55,6 +56,8 @@ async function heal(fault: string | undefined, options: HealOptions, command: Co
     return
   }
   if (command.getOptionValueSource('world') !== 'cli' && (await healCommandFaults({ ...options, fault }))) {
+    for (const run of await listAbandonedRuns())
+      printNotice(`the run ${run} has left test data; to remove it, run ./firedrill cleanup URL`)
     if (fault === undefined) printNotice('to heal a world as well, run ./firedrill fault heal --world NAME')
     return
   }

@@ -1,5 +1,7 @@
 // A watch leaves replicated Redis, etcd and MongoDB systems as it found them.
 import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { MongoClient } from 'mongodb'
 import { add } from '#test/fixtures/drivers.ts'
@@ -61,12 +63,16 @@ test('Redis', async (context) => {
     using watch = startWatch([process.execPath, cliEntryPoint, 'watch', url, '--yes'], options)
     await watch.untilAcked(1)
     const name = /external-\w+/.exec(watch.output())![0]
+    // The entry of a run that was killed together with its load client.
+    using killed = await startRun(url)
+    writeFileSync(join(group.env.XDG_STATE_HOME, `firedrill/runs/${killed.name}.json`), '{}')
     const running = await group.firedrill('cleanup', url, '--yes', '--run', name)
     assert.match(running.text, new RegExp(`keep run ${name}: it is running`))
     assert.match(
       running.text,
       new RegExp(`keep run ${foreign.name}: it may be running or unfinished on another machine`),
     )
+    assert.match(running.text, new RegExp(`Removed ${killed.name}\\.`))
     watch.child.kill('SIGKILL')
     await watch.exitCode
     assert.match((await group.firedrill('cleanup', url, '--yes')).text, /it is an unfinished watch/)
