@@ -50,5 +50,4 @@ export const teardownRequest = z.object({ runs: z.array(runName), forcesDrop: z.
 export type TeardownRequest = z.infer<typeof teardownRequest>
 /** `problem` explains why data of the runs may remain. `kept` has a sentence about each object that remains by design. */
 export const teardownReply = z.object({ problem: z.string().nullable(), kept: z.array(z.string()) })
-export type TeardownReply = z.infer<typeof teardownReply>
 export const teardownTimeoutMs = 120_000

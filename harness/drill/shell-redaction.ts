@@ -56,10 +56,10 @@ function redactPart(prefix: string, text: string, suffix: string, redact: Redact
   return shown + text.slice(position)
 }
 
-/** @throws EnvironmentError if a password cannot be told from code */
+/** @throws EnvironmentError if a password cannot be distinguished from code */
 export const redactScript = (script: string, redact: Redact): string => redactPart('', script, '', redact)
 
-/** Any argument may be a script, as in `sh -c`. @throws EnvironmentError if a password cannot be told from code */
+/** Any argument may be a script, as in `sh -c`. @throws EnvironmentError if a password cannot be distinguished from code */
 export function redactArguments(argv: readonly string[], redact: Redact): string[] {
   return argv.map((word, index) => redactPart([...argv.slice(0, index), "'"].join(' '), word, "'", redact))
 }
