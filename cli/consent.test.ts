@@ -67,6 +67,12 @@ test('a request that can change something needs --allow-exec', async () => {
   assert.equal((await validate(health, { http: { url: `${health}/deep`, method: 'HEAD' } })).exitCode, 0)
 })
 
+test('a dry run shows a verify query, but no secret in it', async () => {
+  const verify = { url: 'postgres://app:hunter22@db.test/app', query: "DELETE FROM orders RETURNING '${DEPLOY_TOKEN}'" }
+  const { stdout } = await dryRun({ write: { post: `${health}?{key}` }, read: { get: `${health}?{key}` }, verify })
+  assert.match(stdout, /verify query \(DELETE FROM orders RETURNING '\*\*\*'\)/)
+})
+
 test('--yes does not skip a manual step', async () => {
   const { exitCode, stderr } = await firedrillInProcess('run', ...filesOf(health, { manual: 'Promote it.' }), '--yes')
   assert.equal(exitCode, 3)

@@ -30,6 +30,8 @@ const commandEntry = z.object({
   /** The names of the variables that the heal may depend on. Their values can be secrets, and are not stored. */
   variables: z.array(z.string()),
   withinMs: z.number(),
+  /** The run that injected it, and the hosts of its topology. */
+  system: z.object({ run: z.string(), hosts: z.array(z.string()) }).optional(),
   /** The value of `run --job`. */
   job: z.string().optional(),
   /** Set from the start of the heal: the reason why it has not succeeded. */
@@ -143,13 +145,27 @@ export async function listCommands(): Promise<readonly LedgerCommand[]> {
 
 /**
  * Waits for the heal commands that are running, which their own timeouts limit.
- * @throws FaultMayBeActive if any drill of this user has left a fault unhealed; Interrupted
+ * @param run the name of the run whose own faults may be active; null before it has started
+ * @throws FaultMayBeActive if any drill of this user has left a fault unhealed; EnvironmentError if another run has an
+ * active fault on one of the hosts; Interrupted
  */
-export async function requireHealedCommands(signal: AbortSignal): Promise<void> {
+export async function requireHealedCommands(
+  hosts: readonly string[],
+  run: string | null,
+  signal: AbortSignal,
+): Promise<void> {
   for (;;) {
     const commands = await listCommands()
     const unhealed = commands.find(({ owner }) => owner === null)
     if (unhealed !== undefined) throw new FaultMayBeActive(unhealed.entry)
+    const concurrent = commands.find(
+      ({ entry: { system, failure } }) =>
+        failure === undefined && system?.run !== run && system?.hosts.some((host) => hosts.includes(host)),
+    )
+    if (concurrent !== undefined)
+      throw new EnvironmentError(
+        `another drill's fault ${concurrent.entry.id} is active on this system, so nothing is injected; wait until that drill has ended`,
+      )
     if (commands.every(({ entry }) => entry.failure === undefined)) return
     await pause(healPollMs, signal)
   }

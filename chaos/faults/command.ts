@@ -66,7 +66,16 @@ export const commandFault: Fault<Topology, typeof options> = {
     const variables = Object.keys(loadHostConfig().environment).filter(
       (name) => words.includes(name) || selectsSystem.test(name),
     )
-    const stored = { id: idOf(entry), heal: spec.heal, cwd: process.cwd(), variables, withinMs: spec.within, job }
+    const system = { run: world.name, hosts: world.topology.external!.hosts }
+    const stored = {
+      id: idOf(entry),
+      heal: spec.heal,
+      cwd: process.cwd(),
+      variables,
+      withinMs: spec.within,
+      job,
+      system,
+    }
     const request = { entry: stored, inject: spec.inject, secrets, expiresInMs: faultDurationMs(spec) }
     const child = fork(entryPoint('chaos/watchdog/command-process.ts'), {
       detached: true,

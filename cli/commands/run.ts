@@ -214,7 +214,9 @@ async function drillIn(
     job: options.job,
   }
   if (manager === null)
-    await requireHealedCommands(options.interrupted).finally(() => options.interrupted.throwIfAborted())
+    await requireHealedCommands(loaded.runbook.topology.external!.hosts, null, options.interrupted).finally(() =>
+      options.interrupted.throwIfAborted(),
+    )
   const result = await (manager?.drill(drill) ?? drillExternal(drill, options))
   // The drill has written its summaries without the logs.
   if (options.quoteLogs) await reportDrill(options.out, result.folder, options)

@@ -26,13 +26,18 @@ function findRemoved(command: string, redacted: string): readonly (readonly [sta
   return spans
 }
 
+/** Whether the command expands its own arguments or a variable that it sets, and so may execute a hidden value. */
+function reusesOwnText(command: string): boolean {
+  const assigned = new Set(command.match(/\b\w+(?==)/g))
+  return command.matchAll(/\$\{?[!#]?([@*]|\w+)/g).some(([, name = '']) => /^[\d@*_]$/.test(name) || assigned.has(name))
+}
+
 /** `ambiguous` text could be a password, which must not be shown, as well as code, which must not be hidden. */
 function classify(before: string, removed: string, after: string): 'password' | 'code' | 'ambiguous' {
   const isVariable = /^\$[a-z_]/i.test(removed) && !before.endsWith("'")
   if (removed === mask || isVariable || isSubstitution(removed)) return 'code'
-  const isQuoted = /['"]$/.test(before) && after.startsWith(before.at(-1)!)
-  // A space can end an assignment, so that a program follows.
-  if (syntax.test(removed) || (/\s/.test(removed) && !isQuoted)) return 'ambiguous'
+  // Several words can be a whole command, even in quotes.
+  if (syntax.test(removed) || /\s/.test(removed) || reusesOwnText(before + after)) return 'ambiguous'
   if (!beforeProgram.test(before)) return 'password'
   // Test databases often have a password such as `mysql`.
   return /^[a-z]+$/.test(removed) ? 'code' : 'ambiguous'
@@ -61,5 +66,7 @@ export const redactScript = (script: string, redact: Redact): string => redactPa
 
 /** Any argument may be a script, as in `sh -c`. @throws EnvironmentError if a password cannot be distinguished from code */
 export function redactArguments(argv: readonly string[], redact: Redact): string[] {
-  return argv.map((word, index) => redactPart([...argv.slice(0, index), "'"].join(' '), word, "'", redact))
+  return argv.map((word, index) =>
+    redactPart([...argv.slice(0, index), "'"].join(' '), word, ["'", ...argv.slice(index + 1)].join(' '), redact),
+  )
 }

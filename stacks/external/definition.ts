@@ -67,7 +67,7 @@ function describeChangingRequests(driver: DriverSettings): string[] {
       .filter((request) => name === 'write' || canChangeState(request))
       .map((request) => `${name} (${request.method} to ${hostOf(request)})`),
   )
-  if (driver.kind === 'http' && driver.verify !== undefined) requests.push('verify query')
+  if (driver.kind === 'http' && driver.verify !== undefined) requests.push(`verify query (${driver.verify.query})`)
   return [...new Set(requests)]
 }
 

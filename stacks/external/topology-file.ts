@@ -3,7 +3,7 @@ import { resolve } from 'node:path'
 import { z } from 'zod'
 import { readSourceFile, type SourceFile } from '#harness/plugin.ts'
 import { loadHostConfig } from '#runtime/config.ts'
-import { findVariableSecrets } from '#runtime/secrets.ts'
+import { findVariableSecrets, redactor } from '#runtime/secrets.ts'
 import { checkOverrides, expandVariables, parseSettings } from '../compose/definition.ts'
 import { httpDriverOf, httpWorkloadSchema } from '../compose/http-workload.ts'
 import { displayPath, reject } from '../compose/source-file.ts'
@@ -43,6 +43,8 @@ export async function loadExternal(path: string, overrides: readonly string[]): 
       ),
     ]
     checkOverrides(file, [], secrets)
+    // A verify query can contain a variable, and the topology is stored.
+    system.changingRequests = system.changingRequests?.map(redactor(secrets))
     return {
       topology: { ...topology, external: system, file: file.path, overrides: file.effectiveOverrides },
       driver,

@@ -16,7 +16,7 @@ function groups(unsorted: readonly number[]): readonly (readonly [number, number
 
 /** The start of each streak of one node that follows a streak of another. A streak has 5 answers in a row over 1 s. */
 function takeovers(operations: readonly Op[]): readonly number[] {
-  const answers = operations.filter((op) => op.outcome === 'ok' && op.node !== null)
+  const answers = operations.filter((op) => op.isWrite && op.outcome === 'ok' && op.node !== null)
   const firsts = [...answers.keys()].filter((index) => answers[index]!.node !== answers[index - 1]?.node)
   const streaks = firsts
     .map((first, turn) => ({ turn, ops: answers.slice(first, firsts[turn + 1]) }))

@@ -56,9 +56,10 @@ describe('a command fault', { concurrency: true }, () => {
       assert.equal(day.read('calls'), '')
     })
 
-  test('is healed by the cleanup of its own CI job, and of no other', async () => {
+  test('blocks a second drill of its system, and is healed by the cleanup of its own CI job only', async () => {
     using day = await startGameDay([commandStep(), { hold: '5m' }])
     await day.waitForFile('down')
+    assert.match((await day.runAgain([commandStep(), { hold: '5s' }])).stderr, /another drill's fault .* is active/)
     assert.deepEqual([(await day.heal('--job', 'other')).exitCode, day.read('heals')], [0, ''])
     assert.deepEqual([(await day.heal('--job', 'own')).exitCode, day.read('heals')], [0, 'healed\n'])
   })

@@ -21,7 +21,12 @@ const { external } = defineExternal('postgres://db', {}).topology
 const area = areaName.parse(plainTopology.regions[0])
 
 /** Measures 80 s of 20 writes per second, and compares the journal with the independent checker's results. */
-function watch(periods: readonly Period[], stalls: readonly Stall[] = [], objectives = {}): Journal {
+function watch(
+  periods: readonly Period[],
+  stalls: readonly Stall[] = [],
+  objectives = {},
+  kind: 'write' | 'read' = 'write',
+): Journal {
   const keys = new Set<string>()
   const reasons = new Map<string, string>()
   const operations = Array.from({ length: 1600 }, (_, seq): ClientOperation => {
@@ -38,7 +43,7 @@ function watch(periods: readonly Period[], stalls: readonly Stall[] = [], object
     }
     return {
       area,
-      kind: 'write',
+      kind,
       key,
       ...times,
       outcome: isFailed ? 'failed' : 'ok',
@@ -232,4 +237,12 @@ void test('a new primary that lacks all writes has an RTO, and fails only if tha
   const lenient = watch(periods, [], { rpo: '5m' })
   assert.deepEqual([lenient.verdict, incidentsOf(lenient)], ['unknown', [[6, 3005, 120]]])
   assert.equal(watch(periods, [], { rpo: '2s' }).verdict, 'fail')
+})
+
+void test('reads that move to another replica are no failover, unless a connection was refused', () => {
+  const isObserved = (...periods: Period[]): boolean =>
+    watch(periods, [], {}, 'read').checks.every(({ name }) => name !== 'outage observed')
+  assert.equal(isObserved(['moved', 10, 80]), false)
+  assert.equal(isObserved(['down', 10, 10.2], ['moved', 10.2, 80]), false)
+  assert.equal(isObserved(['refused', 10, 10.2], ['moved', 10.2, 80]), true)
 })

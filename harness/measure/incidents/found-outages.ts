@@ -28,13 +28,14 @@ export function outageSpans(runbook: Runbook, operations: History['operations'])
 }
 
 /**
- * Returns when the first operation was intended that each successor of a server answered. Servers behind a load
+ * Returns when the first write was intended that each successor of a server acknowledged. Servers behind a load
  * balancer take turns, so only one that answers alone for `minTenureMs` counts.
  */
 function serverChanges(operations: History['operations']): readonly number[] {
   const tenures: { readonly node: string; readonly fromMs: number; toMs: number; count: number }[] = []
-  for (const { outcome, node, intendedMs } of operations) {
-    if (outcome !== 'ok' || node === null) continue
+  for (const { kind, outcome, node, intendedMs } of operations) {
+    // Any replica can answer a read.
+    if (kind !== 'write' || outcome !== 'ok' || node === null) continue
     if (tenures.at(-1)?.node !== node) tenures.push({ node, fromMs: intendedMs, toMs: intendedMs, count: 0 })
     const tenure = tenures.at(-1)!
     tenure.toMs = intendedMs

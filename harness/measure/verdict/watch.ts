@@ -2,6 +2,7 @@
 import type { Check } from '#protocol/journal.ts'
 import { sinceMs } from '#protocol/nanoseconds.ts'
 import { formatMs } from '#protocol/values.ts'
+import type { Cause } from '../incidents/causes.ts'
 import type { MeasurementContext } from '../incidents/context.ts'
 import { minOutageMs } from '../incidents/effects.ts'
 import { stableRecoveryMs } from '../incidents/service.ts'
@@ -12,26 +13,27 @@ const maxPauseMs = 1000
 function findMissingOutage({ record, causes, operations }: MeasurementContext): string | null {
   if (causes.length === 0) return 'clients noticed no outage and no change of server'
   if (causes[0]?.t0Ms === operations[0]?.intendedMs) return 'the first outage began before the load'
-  const servers = new Set(operations.flatMap(({ outcome, node }) => (outcome === 'ok' && node ? node : [])))
-  if (servers.size > 1) return null
-  const starts = new Set(causes.flatMap(({ t0Ms, endMs }) => (endMs - t0Ms >= minOutageMs ? t0Ms : [])))
-  if (starts.size === 0) return 'clients noticed neither a second of errors nor a new server'
+  const nodesOf = (all: typeof operations) =>
+    new Set(all.flatMap(({ outcome, node }) => (outcome === 'ok' && node ? node : [])))
+  const servers = nodesOf(operations)
+  // The first operation may have waited for a connection, so a refused one counts at any time of an outage.
+  const refusalsMs = record.operations.flatMap(({ reason, intendedNs }) =>
+    reason?.includes('ECONNREFUSED') ? sinceMs(record.originNs, intendedNs) : [],
+  )
+  const hasRefusal = ({ t0Ms, endMs }: Cause): boolean => refusalsMs.some((atMs) => t0Ms <= atMs && atMs <= endMs)
+  if (nodesOf(operations.filter(({ kind }) => kind === 'write')).size > 1) return null
+  // Reads can move to another replica for no reason.
+  if (servers.size > 1 && causes.some(hasRefusal)) return null
+  const long = causes.filter(({ t0Ms, endMs }) => endMs - t0Ms >= minOutageMs)
+  if (long.length === 0) return 'clients noticed neither a second of errors nor a new primary'
   // A server that restarts, or whose successor takes its identity, breaks its connections. One that stalls does not.
+  const starts = new Set(long.map(({ t0Ms }) => t0Ms))
   const isBroken = operations.some(
     ({ intendedMs, doneMs, outcome }) =>
       starts.has(intendedMs) && outcome !== 'ok' && doneMs - intendedMs < minOutageMs,
   )
-  // The first operation may have waited for a connection, so a refused one counts at any time of an outage.
-  const isRefused = record.operations.some(({ reason, intendedNs }) => {
-    const atMs = sinceMs(record.originNs, intendedNs)
-    return (
-      reason?.includes('ECONNREFUSED') &&
-      causes.some(({ t0Ms, endMs }) => starts.has(t0Ms) && t0Ms <= atMs && atMs <= endMs)
-    )
-  })
-  return isBroken || isRefused || servers.size === 0
-    ? null
-    : 'one server stalled and then answered again, which shows no failover'
+  if (isBroken || long.some(hasRefusal) || servers.size === 0) return null
+  return 'a server stalled, but no connection broke and no other primary answered, which shows no failover'
 }
 
 export function checkOutageObserved(context: MeasurementContext): readonly Check[] {

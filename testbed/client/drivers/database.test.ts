@@ -14,6 +14,7 @@ import { createRoleMonitor } from '../roles.ts'
 import { createVerifier } from '../verify.ts'
 import { connectTimeoutMs } from './attempt.ts'
 import { createDriver } from './drivers.ts'
+import { requestLimit } from './request-limit.ts'
 
 function encode(value: unknown): string {
   if (Array.isArray(value)) return `*${value.length}\r\n${value.map(encode).join('')}`
@@ -134,36 +135,6 @@ void describe('a database driver', { concurrency: true }, () => {
     await until(() => write().then(() => near.keys.size > 0))
   })
 
-  void it('stays on one server of an external system, although another one becomes nearer', async (context) => {
-    const [first, other] = [await fakeRedis(context), await fakeRedis(context, 'slave')]
-    const driver = await createDriver({ kind: 'url', url: `redis://${other.address},${first.address}`, run: 'run' }, 1)
-    context.after(() => driver.close())
-    await until(async () => (await add(driver, 'first')).outcome === 'ok')
-    first.delayMs = 100
-    other.role = 'master'
-    for (let round = 0; round < 12; round += 1) await add(driver, 'key')
-    assert.equal(other.keys.size, 0)
-  })
-
-  void it('checks the role behind each connection to an external system', async (context) => {
-    const [primary, replica] = [await fakeRedis(context), await fakeRedis(context, 'slave')]
-    let connections = 0
-    const balancer = createServer((socket) => {
-      connections += 1
-      pipeline(socket, connectSocket((connections % 2 === 1 ? primary : replica).port), socket, () => {})
-    })
-    const driver = await createDriver(
-      { kind: 'url', url: `redis://127.0.0.1:${await listen(context, balancer)}`, run: 'run' },
-      1,
-    )
-    context.after(() => driver.close())
-    await until(async () => {
-      await Promise.all([add(driver, 'one'), add(driver, 'two')])
-      return connections > 8 && primary.keys.size > 0
-    })
-    assert.equal(replica.keys.size, 0)
-  })
-
   void it('replaces dead connections through a proxy before they time out', async (context) => {
     const proxy = await fakeRedis(context)
     const driver = await connect(context, `redis://${proxy.address}`)
@@ -252,4 +223,44 @@ void describe('a database driver', { concurrency: true }, () => {
     }
     assert.deepEqual(events, ['promoted', 'member-down', 'member-up', 'member-down', 'demoted'])
   })
+})
+
+void it('notices a demotion although failing writes use up the request limit', async (context) => {
+  const server = await fakeRedis(context)
+  const driver = await createDriver({ kind: 'url', url: `redis://${server.address}`, run: 'run' }, 1)
+  context.after(() => driver.close())
+  await until(async () => (await add(driver, 'first')).outcome === 'ok')
+  context.mock.method(requestLimit, 'spareAtMs', () => Infinity)
+  Object.assign(server, { role: 'slave', error: 'READONLY replica' })
+  await until(async () => (await add(driver, 'key')).reason!.includes('no server accepts writes'), 5000)
+})
+
+void it('stays on one server of an external system, although another one becomes nearer', async (context) => {
+  const [first, other] = [await fakeRedis(context), await fakeRedis(context, 'slave')]
+  const driver = await createDriver({ kind: 'url', url: `redis://${other.address},${first.address}`, run: 'run' }, 1)
+  context.after(() => driver.close())
+  await until(async () => (await add(driver, 'first')).outcome === 'ok')
+  first.delayMs = 100
+  other.role = 'master'
+  for (let round = 0; round < 12; round += 1) await add(driver, 'key')
+  assert.equal(other.keys.size, 0)
+})
+
+void it('checks the role behind each connection to an external system', async (context) => {
+  const [primary, replica] = [await fakeRedis(context), await fakeRedis(context, 'slave')]
+  let connections = 0
+  const balancer = createServer((socket) => {
+    connections += 1
+    pipeline(socket, connectSocket((connections % 2 === 1 ? primary : replica).port), socket, () => {})
+  })
+  const driver = await createDriver(
+    { kind: 'url', url: `redis://127.0.0.1:${await listen(context, balancer)}`, run: 'run' },
+    1,
+  )
+  context.after(() => driver.close())
+  await until(async () => {
+    await Promise.all([add(driver, 'one'), add(driver, 'two')])
+    return connections > 8 && primary.keys.size > 0
+  })
+  assert.equal(replica.keys.size, 0)
 })

@@ -189,7 +189,13 @@ export function createDatabaseDriver(discovery: Discovery, options: DatabaseOpti
       if (isLocalRead(invocation)) localReadMs = invokedMs
       if (invocation.kind === 'write') unacknowledgedSinceMs = Math.min(unacknowledgedSinceMs, invokedMs)
       const server = (isLocalRead(invocation) ? selectReader() : undefined) ?? selectServer()
-      const result = await server.use(attempt, (link) => work(invocation, link, attempt))
+      const result = await server
+        .use(attempt, (link) => work(invocation, link, attempt))
+        .catch((error: unknown) => {
+          // Operations that fail and reconnect can use up the request limit, which suspends the regular checks.
+          if (run !== undefined) server.poll(pollMs.loaded)
+          throw error
+        })
       if (invocation.kind === 'write') unacknowledgedSinceMs = Infinity
       return result
     }

@@ -41,7 +41,8 @@ const clientOptions = {
 }
 /** A global sql_select_limit would truncate the final read. Also detects Galera and Group Replication, whose members have no replica status. */
 const startSession = `SET autocommit = 1, sql_select_limit = 18446744073709551615; SHOW VARIABLES
-  WHERE Variable_name IN ('version', 'server_uuid', 'server_uid', 'wsrep_on', 'group_replication_group_name') AND Value NOT IN ('', 'OFF')`
+  WHERE Variable_name IN ('version', 'server_uuid', 'server_uid', 'wsrep_on', 'group_replication_group_name',
+    'group_replication_single_primary_mode') AND Value NOT IN ('', 'OFF')`
 /** Aurora's readers set only innodb_read_only. Since MariaDB 12, read_only is an enumeration. */
 export const isReadOnly = `(CONCAT(@@read_only) NOT IN ('0', 'OFF') OR @@innodb_read_only)`
 /** read_only does not apply to an administrator. On a read-only server, this subquery fails and aborts its batch. */

@@ -68,7 +68,7 @@ export function externalEtcd(url: DatabaseUrl, { run }: RunSettings): Connect {
     /** Any member forwards writes to the leader, so only a new term shows an election. */
     async function acknowledge(attempt: Attempt, path: string, request: object): Promise<Result> {
       const { header } = await post(attempt, path, request)
-      return { outcome: 'ok', node: `member ${BigInt(header.member_id).toString(16)} in term ${header.raft_term}` }
+      return { outcome: 'ok', node: `the leader of term ${header.raft_term}` }
     }
 
     /** `;` follows `:` in ASCII. */

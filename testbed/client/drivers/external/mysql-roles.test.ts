@@ -53,3 +53,13 @@ void test('a cluster is a replica if one of its members replicates from elsewher
     true,
   ])
 })
+
+void test("a cluster's writes have one node until its membership changes", () => {
+  const roles = new MysqlRoles()
+  function write(member: string, view: string): string {
+    roles.update({ ...server(member, 'writable'), cluster: { name: view } })
+    return roles.nameWriter(member)
+  }
+  assert.equal(write('a', 'view 1'), write('b', 'view 1'))
+  assert.notEqual(write('b', 'view 1'), write('b', 'view 2'))
+})

@@ -30,6 +30,8 @@ interface Server extends Observation {
 
 export class MysqlRoles {
   readonly #servers = new Map<string, Server>()
+  /** The latest cluster that a member has reported, with the name of all writes to it. */
+  #view: { readonly name: string; writer?: string } | undefined
 
   /** Records the latest state of a server, and returns its role. */
   update(observed: Observation): Pick<ServerStatus, 'acceptsWrites' | 'withheld'> {
@@ -44,11 +46,22 @@ export class MysqlRoles {
     const followed = sources.find((source) => !this.#leads(server, source))
     const isPrimary = observed.isWritable && followed === undefined
     this.#servers.set(observed.identity, { ...server, isPrimary })
+    const { cluster } = observed
+    if (isPrimary && cluster?.name !== this.#view?.name) this.#view = cluster && { name: cluster.name }
     if (!observed.isWritable || followed === undefined) return { acceptsWrites: isPrimary }
     return {
       acceptsWrites: false,
-      withheld: { reason: this.#explain(server, followed), mayBePromoted: followed.isStopped },
+      withheld: { reason: this.#explain(server, followed), mayBePromoted: followed.isStopped || wasReadOnly },
     }
+  }
+
+  /**
+   * Returns the `node` of a write that `server` has acknowledged. In a cluster, it changes only with the membership,
+   * because any reconnection through a load balancer can lead to another member.
+   */
+  nameWriter(server: string): string {
+    if (this.#view === undefined) return server
+    return (this.#view.writer ??= `${this.#view.name}, first through ${server}`)
   }
 
   /** The source, if it also replicates from `server`. */

@@ -6,7 +6,7 @@ import { createMysqlTable, ownershipMarks, type TableName, tableNames } from '#p
 import { messageOf } from '#runtime/errors.ts'
 import { missingGrant } from '../access-errors.ts'
 import type { Attempt } from '../attempt.ts'
-import { DriverError } from '../driver.ts'
+import { DriverError, type Result } from '../driver.ts'
 import { connectMysql, ignoreMissingTable, isReadOnly, type MysqlConnection } from '../mysql.ts'
 import {
   type Connect,
@@ -71,6 +71,21 @@ function sourcesIn(rows: readonly Record<string, unknown>[]): Source[] {
   })
 }
 
+/** The cluster in which several members accept writes. Galera's view changes when a member joins or leaves. */
+function clusterOf(
+  variables: ReadonlyMap<string, string>,
+  galera: ReadonlyMap<string, string>,
+): Observation['cluster'] {
+  const uuid = galera.get('wsrep_cluster_state_uuid')
+  if (uuid !== undefined) {
+    const name = `Galera cluster ${uuid.slice(0, 8)}, view ${galera.get('wsrep_cluster_conf_id')}`
+    return { name, size: Number(galera.get('wsrep_cluster_size')) }
+  }
+  const group = variables.get('group_replication_group_name')
+  const hasOnePrimary = group === undefined || variables.has('group_replication_single_primary_mode')
+  return hasOnePrimary ? undefined : { name: `replication group ${group}` }
+}
+
 const isDenied = (error: unknown): boolean => error instanceof DriverError && error.details.cause !== undefined
 
 /** Needs one request. Only the read-only mode accepts an account that cannot see the replication sources. */
@@ -99,7 +114,6 @@ function createObserver(link: MysqlConnection, site: Site) {
     const [[own] = [], sourceRows = [], galeraRows = []] = reply.records()
     const galera = new Map(galeraRows.map((row) => [String(row['Variable_name']), String(row['Value'])]))
     const group = galera.get('wsrep_cluster_state_uuid') ?? variables.get('group_replication_group_name')
-    const view = galera.get('wsrep_cluster_conf_id')
     return {
       name: reply.node,
       // Galera's members, and servers that replicate with nobody, often have the same server_id.
@@ -108,14 +122,8 @@ function createObserver(link: MysqlConnection, site: Site) {
       isWritable: own!['is_read_only'] === 0 && (galera.get('wsrep_ready') ?? 'ON') === 'ON',
       sources: sourcesIn(sourceRows),
       group,
-      cluster:
-        view === undefined
-          ? group && { name: `replication group ${group}` }
-          : {
-              name: `Galera cluster ${group!.slice(0, 8)}, view ${view}`,
-              size: Number(galera.get('wsrep_cluster_size')),
-            },
-    } as Observation
+      cluster: clusterOf(variables, galera),
+    }
   }
   return observe
 }
@@ -283,6 +291,10 @@ export function externalMysql(url: DatabaseUrl, settings: RunSettings): Connect 
         if (!isPrimary && !site.isReadOnly) site.replicas.set(latest.name, await findTables(link, attempt))
         const source = latest.sources.map((each) => each.address).join(', ') || undefined
         return { source, ...(await describeReplicas(link, attempt)) }
+      },
+      async guardWrite(_key, send) {
+        const reply = await send()
+        return { ...reply, node: site.roles.nameWriter((reply as Result).node!) }
       },
       plan: (attempt) => plan(link, attempt, site),
       async setup(attempt) {

@@ -201,6 +201,16 @@ async function report(contact: Contact, contacts: readonly Contact[]): Promise<S
   return { address, role, ...details }
 }
 
+function describeUnseenMembers(contacts: readonly Contact[]): readonly string[] {
+  const members = contacts.flatMap(({ status }) => (status?.acceptsWrites ? status : []))
+  const inspected = new Set(members.map(({ serverId }) => serverId)).size
+  const { size = inspected } = members[0]?.cluster ?? {}
+  if (size <= inspected) return []
+  return [
+    `Only ${inspected} of the cluster's ${size} members were inspected. If another one replicates from elsewhere, the cluster is a replica, and these writes become ERRANT TRANSACTIONS. List every member in the URL to have that checked.`,
+  ]
+}
+
 async function inspect(driver: DatabaseDriver): Promise<Inspection> {
   using found = await survey(driver)
   const { contacts, monitors } = found
@@ -215,7 +225,8 @@ async function inspect(driver: DatabaseDriver): Promise<Inspection> {
     const { address, link } = onlyPrimary(found)
     driver.discovery.checkReady?.()
     const plan = await link.plan(new Attempt(setupTimeoutMs))
-    return { servers, plan: { ...plan, server: address }, problem: null }
+    const effects = [...plan.effects, ...describeUnseenMembers(contacts)]
+    return { servers, plan: { ...plan, effects, server: address }, problem: null }
   } catch (error) {
     return { servers, plan: null, problem: problemOf(error) }
   }
