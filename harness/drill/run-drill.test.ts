@@ -405,7 +405,7 @@ void test('a dry run shows roles, expectations and skipped steps, but no passwor
     'curl -u me:s3cret1 db',
     'redis-cli -a s3cret2',
     'mysql -ps3cret3',
-    "PGPASSWORD='x1 s3cret4' psql",
+    "PGPASSWORD='x1-s3cret4' psql",
     'curl db?token=s3cret5',
   ]
   const plan = renderPlan(
