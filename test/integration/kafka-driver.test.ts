@@ -81,11 +81,11 @@ function expectVerification(driver: ConfiguredDriver, expected: RegExp): Promise
   return retryUntilSuccess(async () => assert.match((await verify())?.message ?? 'ok', expected), 60_000)
 }
 
-async function grant(operation: 'DESCRIBE' | 'CREATE' | 'WRITE' | 'READ' | 'DELETE'): Promise<void> {
+async function grant(operation: 'DESCRIBE' | 'CREATE' | 'WRITE' | 'READ' | 'DELETE', topic?: string): Promise<void> {
   const acl = {
     resourceType: kafkajs.AclResourceTypes.TOPIC,
-    resourceName: 'firedrill',
-    resourcePatternType: kafkajs.ResourcePatternTypes.PREFIXED,
+    resourceName: topic ?? 'firedrill',
+    resourcePatternType: kafkajs.ResourcePatternTypes[topic === undefined ? 'PREFIXED' : 'LITERAL'],
     principal: 'User:app',
     host: '*',
     operation: kafkajs.AclOperationTypes[operation],
@@ -93,6 +93,17 @@ async function grant(operation: 'DESCRIBE' | 'CREATE' | 'WRITE' | 'READ' | 'DELE
   }
   await admin.createAcls({ acl: [acl] })
 }
+
+// This test is first, because the account has no other grant yet. The image lacks the tools that --print-setup calls.
+test('an account that cannot create or delete topics uses a prepared one', async (context) => {
+  const topic = 'firedrill'
+  await admin.createTopics({ topics: [{ topic, numPartitions: 1 }], waitForLeaders: false })
+  for (const operation of ['DESCRIBE', 'READ', 'WRITE'] as const) await grant(operation, topic)
+  const driver = await open(context, `kafka://app:secret@${server.authority}/${topic}?${tls}`, { run })
+  await expectVerification(driver, /^ok$/)
+  assert.match(String(await driver.testData!.teardown({ runs: [run], forcesDrop: false })), /records .* remain/)
+  await admin.deleteTopics({ topics: [topic] })
+})
 
 test('names each missing grant, reads its writes back and removes its topic', async (context) => {
   const driver = await open(context, `kafka://app:secret@${server.authority}?${tls}`, { run })
