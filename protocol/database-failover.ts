@@ -1,4 +1,4 @@
-// The emulated failover of a managed database (contributing/decisions/029).
+// The emulated failover of a managed database (contributing/fault-injection.md#emulated-database-failover).
 import { z } from 'zod'
 
 export const managedProducts = ['postgres', 'mysql', 'redis'] as const

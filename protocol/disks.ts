@@ -1,4 +1,4 @@
-// Real disks: each volume of a region is an ext4 file system on a loop device (contributing/real-disks.md).
+// Real disks: each volume of a region is an ext4 file system on a loop device (contributing/fault-injection.md#real-disks).
 import { z } from 'zod'
 import { includesTarget, type Service, type Target } from './service.ts'
 import { memorySize } from './values.ts'

@@ -1,4 +1,4 @@
-// A world on several Docker hosts (contributing/decisions/025). The WAN and the load clients run on the hub, which is the engine
+// A world on several Docker hosts (contributing/decisions.md#several-hosts). The WAN and the load clients run on the hub, which is the engine
 // of the current Docker context. Every other host is remote and is named by its context.
 import { z } from 'zod'
 import { baseDelayMs, type Layout, sitesOf } from './layout.ts'

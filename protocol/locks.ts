@@ -1,4 +1,4 @@
-// Locks on a world: leases that its WAN container stores (contributing/decisions/019-lock-leases.md).
+// Locks on a world: leases that its WAN container stores (contributing/world.md#locks).
 import { z } from 'zod'
 
 /** `driver` is taken by commands that change the world; `watchdog` by the process that cleans up after their crash. */

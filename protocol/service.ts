@@ -28,7 +28,7 @@ export function includesTarget(targets: readonly Target[], { site, service }: Ta
 
 /** Describes a container that preloads the library of `clock-skew`. */
 interface SkewableClock {
-  /** Set if the program must not be starved of CPU when its clock jumps (contributing/decisions/013). */
+  /** Set if the program must not be starved of CPU when its clock jumps (contributing/fault-injection.md#clock-skew). */
   readonly isSensitive?: true
 }
 

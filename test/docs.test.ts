@@ -183,7 +183,7 @@ void test('the shipped pages link to no page for contributors', () => {
 
 for (const folder of ['docs', 'contributing'])
   void test(`the index of ${folder} lists every page`, () => {
-    const files = globSync('**/*.md', { cwd: join(checkout, folder), exclude: ['decisions', 'README.md'] })
+    const files = globSync('**/*.md', { cwd: join(checkout, folder), exclude: ['README.md'] })
     assert.deepEqual(
       files.filter((file) => !read(`${folder}/README.md`).includes(`(${file})`)),
       [],

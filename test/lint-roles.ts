@@ -1,4 +1,4 @@
-// Checks the failover_role labels (contributing/failover-roles.md).
+// Checks the failover_role labels (contributing/world.md#the-failover_role-label).
 import '#cli/stacks.ts'
 import { join } from 'node:path'
 import { Command } from 'commander'
@@ -54,7 +54,7 @@ const script = addTopologyFile(new Command('npm run lint-roles --'))
   .addOption(worldOption())
   .addHelpText(
     'after',
-    '\nExit codes: 0 clean, 1 findings, 3 usage or environment error. See contributing/failover-roles.md.',
+    '\nExit codes: 0 clean, 1 findings, 3 usage or environment error. See contributing/world.md#the-failover_role-label.',
   )
   .action(async (file: string | undefined, options: LintOptions, command: Command) => {
     const isWorldExplicit = command.getOptionValueSource('world') === 'cli'

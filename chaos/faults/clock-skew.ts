@@ -1,4 +1,4 @@
-// Shifts the wall clock of services through a preloaded library (contributing/decisions/013).
+// Shifts the wall clock of services through a preloaded library (contributing/fault-injection.md#clock-skew).
 import { z } from 'zod'
 import { pollFor } from '#runtime/wait.ts'
 import { clockReply, type LedgerEntry } from '#protocol/wan.ts'

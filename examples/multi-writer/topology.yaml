@@ -1,4 +1,4 @@
-# A user's merge rule. See contributing/conflict-resolution.md.
+# A user's merge rule. See docs/learn/multi-writer.md.
 stack: multi-writer
 rules:
   'register:': { module: top-three.mjs }

@@ -1,4 +1,4 @@
-// Verifies that a standby receives no more WAL and finds where its WAL ends (rule 1 of contributing/safety.md).
+// Verifies that a standby receives no more WAL and finds where its WAL ends (step 3 of contributing/safety.md).
 import { compareLsns } from '#services/shared/reference/epoch.ts'
 import type { Session } from '#services/shared/clients/postgres.ts'
 import { pause, pollFor, pollUntil, retryUntilSuccess } from '#runtime/wait.ts'

@@ -1,5 +1,5 @@
 // Lets the primary of a two-node cluster commit alone. A local replication connection acts as a standby and reports all
-// WAL as flushed, which is true because Postgres only sends flushed WAL (contributing/decisions/008).
+// WAL as flushed, which is true because Postgres only sends flushed WAL (contributing/safety.md#two-regions).
 import { Client } from 'pg'
 import { lsnToBigInt } from '#services/shared/reference/epoch.ts'
 import type { Session } from '#services/shared/clients/postgres.ts'

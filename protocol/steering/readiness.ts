@@ -1,4 +1,4 @@
-// The readiness feed, by which a region's gates push their state to load balancers and DNS servers (contributing/protocol.md, "Steering").
+// The readiness feed, by which a region's gates push their state to load balancers and DNS servers (contributing/protocol.md#the-gate-and-the-app).
 // A subscriber connects to `ports.readiness` and sends one line: its heartbeat interval in ms. It then receives one line at once, at
 // every change and at every heartbeat. The line covers all data sets of the region: `orders=writable,fresh stock=readonly,stale`.
 

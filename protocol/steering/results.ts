@@ -1,4 +1,4 @@
-// The `steering` key of a journal. Times are in ms from the start of a change; see "Results" in contributing/steering.md.
+// The `steering` key of a journal. Times are in ms from the start of a change; see contributing/world.md#recovery-curves.
 import { z } from 'zod'
 import { populationNames, steeringModes } from './settings.ts'
 

@@ -7,7 +7,7 @@ for (const [prefix, rule] of Object.entries((loadTestbedConfig().topology as Mul
   if (typeof rule === 'string') continue
   const defect = await findDefect(rule.source)
   if (defect === null) continue
-  const advice = `Fix ${rule.module}; see contributing/conflict-resolution.md.`
+  const advice = `Fix ${rule.module}; see docs/learn/multi-writer.md.`
   process.stderr.write(`the merge rule for "${prefix}" is invalid, because ${defect}. ${advice}\n`)
   process.exit(1)
 }

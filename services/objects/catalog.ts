@@ -1,4 +1,4 @@
-// Reports what this store can restore, based on the files on its disk (contributing/decisions/023).
+// Reports what this store can restore, based on the files on its disk (contributing/protocol.md#backups).
 import { isDeepStrictEqual } from 'node:util'
 import type { FastifyInstance } from 'fastify'
 import { backupsQuery, type BackupsReply } from '#services/shared/reference/backups.ts'

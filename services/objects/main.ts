@@ -1,4 +1,4 @@
-// Entry point of a region's object store: runs Versity S3 Gateway and replicates the other regions (contributing/decisions/015).
+// Entry point of a region's object store: runs Versity S3 Gateway and replicates the other regions (contributing/protocol.md#backups).
 import { execFileSync, spawn } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, renameSync, statfsSync } from 'node:fs'
 import { Agent } from 'node:https'

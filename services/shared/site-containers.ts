@@ -136,7 +136,7 @@ export function siteComposeFile(
     },
     networks: bySite('site', (site, index) => ({
       internal: true,
-      // The host has no address here, so its other users cannot reach the stores (contributing/decisions/003).
+      // The host has no address here, so its other users cannot reach the stores (contributing/decisions.md#no-host-address).
       driver_opts: { 'com.docker.network.bridge.inhibit_ipv4': 'true' },
       labels: { [siteLabel]: site, [roleLabel]: stack.siteRole(site) },
       ipam: {

@@ -1,4 +1,4 @@
-// An order's attachment: its bytes in the region's object store, its checksum in the database (contributing/decisions/016).
+// An order's attachment: its bytes in the region's object store, its checksum in the database (contributing/protocol.md#attachments).
 import { hash } from 'node:crypto'
 import type { FastifyInstance } from 'fastify'
 import { request } from 'undici'

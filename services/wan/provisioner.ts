@@ -1,5 +1,5 @@
 // The provisioner accepts requests to resize a region and queues them for the watchdog, which executes them.
-// A request is persisted before it is acknowledged (contributing/decisions/014).
+// A request is persisted before it is acknowledged (contributing/protocol.md#patterns-and-the-provisioner).
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
 import type { Layout } from '#protocol/layout.ts'

@@ -1,5 +1,5 @@
 // Derives a world's compose file from the user's project. Each service in a region joins the network namespace of a
-// pod, which takes over its network settings and routes traffic for other sites through the WAN (contributing/decisions/020).
+// pod, which takes over its network settings and routes traffic for other sites through the WAN (contributing/decisions.md#pods).
 import { dirname } from 'node:path'
 import { clockFolder, clockLibrary } from '#protocol/clock-skew.ts'
 import { driverCommandPort } from '#protocol/driver.ts'
@@ -122,7 +122,7 @@ class WorldFile {
         .filter(({ kind, role }) => kind === 'stack' && role === 'steering')
         .map((service) => [composeKey(service), { mem_limit: '1g', ...this.#joinNetwork(service) }] as const),
     ])
-    // Without an address on the bridge, the host's other users cannot reach the stack (contributing/decisions/003).
+    // Without an address on the bridge, the host's other users cannot reach the stack (contributing/decisions.md#no-host-address).
     const isolation = { internal: true, driver_opts: { 'com.docker.network.bridge.inhibit_ipv4': 'true' } }
     const networks = this.#networks.map(({ name, subnet, gateway, freeRange }) => {
       const config = { subnet, gateway, ...(topology.swarm && { ip_range: freeRange() }) }

@@ -46,8 +46,8 @@ const view = (of: EpochRecord | null, agents: ObservedRoles['agents']): Observed
 })
 
 test('the reference page lists exactly the roles in the code', () => {
-  const page = readFileSync(join(checkout, 'contributing/failover-roles.md'), 'utf8')
-  const table = page.slice(page.indexOf('| value |'), page.indexOf('## What'))
+  const page = readFileSync(join(checkout, 'contributing/world.md'), 'utf8')
+  const table = page.slice(page.indexOf('| Role |'))
   const listed = [...table.matchAll(/^\| `([\w-]+)` \|/gm)].map((match) => match[1])
   assert.deepEqual(listed, [...failoverRoles])
 })

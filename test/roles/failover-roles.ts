@@ -1,5 +1,5 @@
 // Validates the `failover_role` label, which states the designed role of each container, network and volume. Pure.
-// See contributing/failover-roles.md for the values.
+// See contributing/world.md#the-failover_role-label for the values.
 import type { Topology } from '#protocol/topology.ts'
 import { roleLabel } from '#protocol/labels.ts'
 import {

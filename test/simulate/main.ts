@@ -1,4 +1,4 @@
-// The command line of the reference stack's simulator (contributing/simulator.md).
+// The command line of the reference stack's simulator (contributing/safety.md#the-simulator).
 import { Command, Option } from 'commander'
 import { maxAdditionalDataSets } from '#services/shared/reference/data-set.ts'
 import { type PatternName, patternNames } from '#services/shared/reference/patterns/patterns.ts'

@@ -1,5 +1,5 @@
 // Decides when a client sends probe writes, which measure the edges of an outage more finely than the load can.
-// contributing/measuring.md explains the limits. All times are milliseconds on one monotonic clock.
+// contributing/measuring.md defines how they count. All times are milliseconds on one monotonic clock.
 
 const burst = { durationMs: 2000, intervalMs: 20 }
 /** The interval is a fraction of the outage so far, which keeps the relative error constant. */

@@ -1,4 +1,4 @@
-// Splits a world's compose file into one per host. Pure. See contributing/decisions/025.
+// Splits a world's compose file into one per host. Pure. See contributing/decisions.md#several-hosts.
 import { hostOfSite, type SwarmPlacement, type TransitNetwork } from '#protocol/hosts.ts'
 import { uplinkOctet } from '#protocol/site-networks.ts'
 import type { Site } from '#protocol/sites.ts'

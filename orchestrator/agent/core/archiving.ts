@@ -1,5 +1,5 @@
 // Compares the stores' recovery windows with a primary's WAL, and decides what to archive, repair and report
-// (contributing/backups.md). All times are monotonic, in ms.
+// (contributing/protocol.md#backups). All times are monotonic, in ms.
 import { maxArchiveLagMs, segmentSwitchMs } from '#services/shared/reference/backups.ts'
 import { lsnToBigInt } from '#services/shared/reference/epoch.ts'
 import type { RecoveryWindows } from '#services/shared/reference/recovery.ts'

@@ -1,4 +1,4 @@
-// Controls whether the primary of a two-node cluster commits alone or waits for its standby (contributing/decisions/008).
+// Controls whether the primary of a two-node cluster commits alone or waits for its standby (contributing/safety.md#two-regions).
 import type { Region } from '#protocol/sites.ts'
 import { type CommitMode, isPair } from '#services/shared/reference/topology.ts'
 import { createCommandCaller } from '#services/shared/procedure.ts'

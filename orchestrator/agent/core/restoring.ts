@@ -1,4 +1,4 @@
-// Restores a node without data from backups when there is no primary to copy (contributing/decisions/015).
+// Restores a node without data from backups when there is no primary to copy (contributing/safety.md#restoring-a-node).
 import type { RestoreRequest } from '#services/shared/reference/agent.ts'
 import type { CommitMode } from '#services/shared/reference/topology.ts'
 import { createCommandCaller } from '#services/shared/procedure.ts'

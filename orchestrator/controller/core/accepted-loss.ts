@@ -1,4 +1,4 @@
-// Promotion after the loss of too many disks, which requires an operator's consent (contributing/decisions/002-lost-disks.md).
+// Promotion after the loss of too many disks, which requires an operator's consent (contributing/safety.md#lost-disks).
 import type { RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import { replyToOperator } from './attempt.ts'
 import { type Fence, fenceByAcceptedLoss } from './evidence.ts'

@@ -1,4 +1,4 @@
-// Tracks disk identity, so that a replacement disk is not mistaken for the original (contributing/decisions/002-lost-disks.md).
+// Tracks disk identity, so that a replacement disk is not mistaken for the original (contributing/safety.md#lost-disks).
 import type { Region } from '#protocol/sites.ts'
 import { timings } from './settings.ts'
 import type { State, Transition } from './state.ts'

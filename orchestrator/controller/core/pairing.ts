@@ -1,5 +1,5 @@
 // Two-node clusters with commit: quorum. Commits need both nodes unless the epoch record lets the primary commit alone.
-// The record is set before the primary starts committing alone, and cleared after it has stopped (contributing/decisions/008).
+// The record is set before the primary starts committing alone, and cleared after it has stopped (contributing/safety.md#two-regions).
 import type { AgentStatus } from '#services/shared/reference/agent.ts'
 import { compareLsns, type EpochRecord } from '#services/shared/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'

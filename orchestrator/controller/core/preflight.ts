@@ -1,4 +1,5 @@
-// The checks before a planned switchover. They change nothing, so a refusal is invisible to clients (contributing/decisions/024).
+// The checks before a planned switchover. They change nothing, so a refusal is invisible to clients
+// (contributing/protocol.md#switchover-and-failback).
 import { lsnToBigInt } from '#services/shared/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'
 import { answerRequest, beginAttempt } from './attempt.ts'

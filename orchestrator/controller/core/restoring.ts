@@ -1,5 +1,5 @@
 // Cold standby: if no node with data is reachable, starts a region and restores its node from backups. The node then
-// promises as usual, and the data-loss check applies to its position (contributing/decisions/015).
+// promises as usual, and the data-loss check applies to its position (contributing/safety.md#restoring-a-node).
 // Other patterns restore a node only on an operator's command (accepted-loss.ts).
 import type { RestoreReply } from '#services/shared/reference/agent.ts'
 import { isCold } from '#services/shared/reference/patterns/patterns.ts'

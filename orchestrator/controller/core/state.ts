@@ -195,7 +195,7 @@ export type Move =
       readonly device: 'none' | 'asked' | 'confirmed'
     }
 
-/** Tracks whether the primary of a two-node cluster commits alone or with its standby (contributing/decisions/008). */
+/** Tracks whether the primary of a two-node cluster commits alone or with its standby (contributing/safety.md#two-regions). */
 export interface Pairing {
   /** Set only while the record is known to let the primary commit alone. */
   readonly alone: CommitAloneGrant | null

@@ -1,5 +1,5 @@
 // Planned switchover: prepare a third node, drain the old primary, wait for the target to catch up, then fence as usual.
-// Until fencing begins, a failure aborts the move and restores the previous epoch (contributing/decisions/024).
+// Until fencing begins, a failure aborts the move and restores the previous epoch (contributing/protocol.md#switchover-and-failback).
 import type { FollowReply, PromiseReply } from '#services/shared/reference/agent.ts'
 import type { History } from '#services/shared/reference/epoch.ts'
 import type { Region } from '#protocol/sites.ts'

@@ -1,4 +1,4 @@
-// Selects the backups and WAL files that lead to the newest epoch (contributing/decisions/023). LSNs are byte offsets.
+// Selects the backups and WAL files that lead to the newest epoch (contributing/protocol.md#backups). LSNs are byte offsets.
 import type { ListedBackup } from '#services/shared/reference/backups.ts'
 import { type History, lsnToBigInt } from '#services/shared/reference/epoch.ts'
 import type { ArchiveGap, EpochManifest, RecoveryPlan } from '#services/shared/reference/recovery.ts'

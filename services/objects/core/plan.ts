@@ -1,4 +1,4 @@
-// Resolves a recovery target to an LSN, and selects the backup and the WAL files that reach it (contributing/decisions/023).
+// Resolves a recovery target to an LSN, and selects the backup and the WAL files that reach it (contributing/protocol.md#backups).
 import type { ListedBackup } from '#services/shared/reference/backups.ts'
 import { formatTarget, type RecoveryPlan, type RecoveryTarget } from '#services/shared/reference/recovery.ts'
 import { segmentNumber } from '#services/shared/reference/wal.ts'

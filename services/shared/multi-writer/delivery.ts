@@ -1,4 +1,4 @@
-// The messages between consumer groups and their sink. See contributing/event-delivery.md.
+// The messages between consumer groups and their sink. See stacks/multi-writer/README.md#event-delivery.
 import { z } from 'zod'
 import { type Layout, remoteAreasOf } from '#protocol/layout.ts'
 

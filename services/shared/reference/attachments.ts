@@ -1,4 +1,4 @@
-// The HTTP API for order attachments, and their location in the object stores (contributing/decisions/016).
+// The HTTP API for order attachments, and their location in the object stores (contributing/protocol.md#attachments).
 import { z } from 'zod'
 import { epochNumber } from './epoch-limits.ts'
 

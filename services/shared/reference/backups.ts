@@ -1,4 +1,4 @@
-// The backup APIs of the object stores and the Postgres agents (contributing/decisions/015).
+// The backup APIs of the object stores and the Postgres agents (contributing/protocol.md#backups).
 import { z } from 'zod'
 import { lsn } from './epoch.ts'
 import { regionName } from '#protocol/sites.ts'

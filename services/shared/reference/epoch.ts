@@ -59,7 +59,7 @@ export const epochRecord = z.object({
    * requires its promise. Null if both nodes have all writes, and in other topologies.
    */
   alone: regionName.nullable().default(null),
-  /** Set by an aborted switchover: no epoch above `epoch`, up to this one, will ever have a primary (contributing/decisions/024). */
+  /** Set by an aborted switchover: no epoch above `epoch`, up to this one, will ever have a primary (contributing/safety.md#switchovers). */
   abandoned: z.number().int().positive().optional(),
 })
 export type EpochRecord = z.infer<typeof epochRecord>

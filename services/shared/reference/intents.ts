@@ -1,5 +1,5 @@
 // An intent records the scaling around a planned move before its first step, so that the watchdog can complete it or
-// roll it back if the command fails (contributing/pending-operations.md). The WAN stores the intents.
+// roll it back if the command fails (contributing/protocol.md#patterns-and-the-provisioner). The WAN stores the intents.
 import { z } from 'zod'
 import { regionName } from '#protocol/sites.ts'
 

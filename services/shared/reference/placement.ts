@@ -1,5 +1,5 @@
 // The topology settings `replicas` and `stores`, which restrict a data set or a store to certain regions
-// (contributing/decisions/012). The default is all regions.
+// (contributing/protocol.md#data-sets). The default is all regions.
 import { z } from 'zod'
 import { type Region, regionName } from '#protocol/sites.ts'
 import { storeNames } from './stores.ts'

@@ -1,4 +1,4 @@
-// The API of the provisioner, which simulates a cloud control plane that scales regions (contributing/decisions/014).
+// The API of the provisioner, which simulates a cloud control plane that scales regions (contributing/protocol.md#patterns-and-the-provisioner).
 import { z } from 'zod'
 import { type Region, regionName } from '#protocol/sites.ts'
 import { epochNumber } from './epoch-limits.ts'

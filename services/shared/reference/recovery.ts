@@ -1,4 +1,4 @@
-// Recovery windows, targets and plans, which each object store computes from its contents (contributing/decisions/023).
+// Recovery windows, targets and plans, which each object store computes from its contents (contributing/protocol.md#backups).
 import { z } from 'zod'
 import { regionName } from '#protocol/sites.ts'
 import { backup } from './backups.ts'

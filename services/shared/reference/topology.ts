@@ -22,7 +22,7 @@ export const commitModes = ['quorum', 'async'] as const
 export type CommitMode = (typeof commitModes)[number]
 export const fencePaths = ['in-band', 'out-of-band'] as const
 
-/** Whether the two-region protocol applies, in which the primary may commit alone after a failure (contributing/decisions/008). */
+/** Whether the two-region protocol applies, in which the primary may commit alone after a failure (contributing/safety.md#two-regions). */
 export function isPair(regions: readonly Region[], commit: CommitMode): boolean {
   return commit === 'quorum' && regions.length === 2
 }

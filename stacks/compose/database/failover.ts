@@ -1,4 +1,4 @@
-// Emulates the failover of a managed database with one server (contributing/decisions/029).
+// Emulates the failover of a managed database with one server (contributing/fault-injection.md#emulated-database-failover).
 import { randomInt } from 'node:crypto'
 import { z } from 'zod'
 import { type Fault, FaultUnproven } from '#harness/plugin.ts'

@@ -1,4 +1,4 @@
-// Lists, takes and verifies a data set's backups. See contributing/backups.md.
+// Lists, takes and verifies a data set's backups. See contributing/protocol.md#backups.
 import type { z } from 'zod'
 import { backupReply, type BackupReply, backupsReply, type BackupsReply } from '#services/shared/reference/backups.ts'
 import { portsOf } from '#services/shared/reference/data-set.ts'

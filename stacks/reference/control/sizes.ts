@@ -1,4 +1,4 @@
-// Determines which regions are at standby size and how that affects their containers (contributing/decisions/014).
+// Determines which regions are at standby size and how that affects their containers (contributing/protocol.md#patterns-and-the-provisioner).
 import { includesTarget, type Target } from '#protocol/service.ts'
 import { hostsOf, regionsWith } from '#services/shared/reference/hosts.ts'
 import type { RegionHost } from '#services/shared/reference/host-numbers.ts'

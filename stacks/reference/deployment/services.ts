@@ -97,7 +97,7 @@ function metricsEndpoints(topology: ReferenceTopology, site: Site, service: Host
   })
 }
 
-/** The values of `roleLabel`. See contributing/failover-roles.md. */
+/** The values of `roleLabel`. See contributing/world.md#the-failover_role-label. */
 export const failoverRoles = [
   'primary',
   'standby',

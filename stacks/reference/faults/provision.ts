@@ -1,4 +1,5 @@
-// The watchdog executes the provisioner's requests, because containers have no access to Docker (contributing/decisions/014).
+// The watchdog executes the provisioner's requests, because containers have no access to Docker
+// (contributing/protocol.md#patterns-and-the-provisioner).
 import { z } from 'zod'
 import { pollFor } from '#runtime/wait.ts'
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'

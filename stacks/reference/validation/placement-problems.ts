@@ -1,4 +1,4 @@
-// Checks `replicas` and `stores` against the rest of the topology (contributing/decisions/012).
+// Checks `replicas` and `stores` against the rest of the topology (contributing/protocol.md#data-sets).
 import { firstDataSet } from '#services/shared/reference/data-set.ts'
 import type { Region } from '#protocol/sites.ts'
 import { storeNames, stores } from '#services/shared/reference/stores.ts'

@@ -2,7 +2,7 @@
 import { cold, type Mutation } from './mutation.ts'
 
 const lineage = 'services/objects/core/lineage.ts'
-const common = { breaks: 'contributing/backups.md', scheduleOptions: cold }
+const common = { breaks: 'contributing/protocol.md#backups', scheduleOptions: cold }
 
 export const archiveMutations: readonly Mutation[] = [
   {

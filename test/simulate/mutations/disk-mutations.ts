@@ -1,4 +1,4 @@
-// Mutations of the rules for replacement disks (contributing/decisions/002-lost-disks.md).
+// Mutations of the rules for replacement disks (contributing/safety.md#lost-disks).
 import { decisionsFile, evidenceFile, type Mutation, quorumOfThree, nodeStepsFile } from './mutation.ts'
 
 const disks = 'orchestrator/controller/core/disks.ts'
@@ -7,7 +7,7 @@ export const diskMutations: readonly Mutation[] = [
   {
     name: 'empty-disk-votes',
     what: 'The promise of a node that has lost its disk counts in a majority.',
-    breaks: 'contributing/decisions/002-lost-disks.md, rule 2',
+    breaks: 'contributing/safety.md#lost-disks, rule 2',
     patches: [
       {
         file: evidenceFile,
@@ -21,7 +21,7 @@ export const diskMutations: readonly Mutation[] = [
   {
     name: 'empty-disk-follows-stale',
     what: 'A node with a new disk follows in an epoch below a promise on its lost disk.',
-    breaks: 'contributing/decisions/002-lost-disks.md, rule 3',
+    breaks: 'contributing/safety.md#lost-disks, rule 3',
     patches: [
       {
         file: disks,
@@ -35,7 +35,7 @@ export const diskMutations: readonly Mutation[] = [
   {
     name: 'empty-disk-attached',
     what: 'A node that has lost its disk catches up by streaming, and counts in a majority before it has finished.',
-    breaks: 'contributing/decisions/002-lost-disks.md, rule 4',
+    breaks: 'contributing/safety.md#lost-disks, rule 4',
     patches: [
       {
         file: decisionsFile,
@@ -54,7 +54,7 @@ export const diskMutations: readonly Mutation[] = [
   {
     name: 'any-disk-original',
     what: 'A replacement disk is treated as an original disk.',
-    breaks: 'contributing/decisions/002-lost-disks.md, rule 1',
+    breaks: 'contributing/safety.md#lost-disks, rule 1',
     patches: [
       {
         file: disks,

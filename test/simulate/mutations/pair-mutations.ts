@@ -1,8 +1,8 @@
-// Mutations of contributing/decisions/008-two-regions-lose-nothing.md: when one of two nodes may commit alone.
+// Mutations of contributing/safety.md#two-regions: when one of two nodes may commit alone.
 import { evidenceFile, type Mutation, quorumOfTwo } from './mutation.ts'
 
 const pairing = 'orchestrator/controller/core/pairing.ts'
-const page = 'contributing/decisions/008-two-regions-lose-nothing.md'
+const page = 'contributing/safety.md#two-regions'
 
 export const pairMutations: readonly Mutation[] = [
   {

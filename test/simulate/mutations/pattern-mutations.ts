@@ -9,7 +9,7 @@ export const patternMutations: readonly Mutation[] = [
   {
     name: 'epoch-of-another',
     what: "A gate accepts another data set's epoch and write region.",
-    breaks: 'contributing/decisions/009-data-sets.md',
+    breaks: 'contributing/protocol.md#data-sets',
     patches: [
       {
         file: 'services/gate/core/gate-steps.ts',
@@ -23,7 +23,7 @@ export const patternMutations: readonly Mutation[] = [
   {
     name: 'restored-as-own',
     what: 'An old primary that was restored from a backup is assumed to still have all of its writes.',
-    breaks: 'contributing/safety.md, restoring',
+    breaks: 'contributing/safety.md#restoring-a-node',
     patches: [
       {
         file: 'orchestrator/controller/core/loss-check.ts',
@@ -37,7 +37,7 @@ export const patternMutations: readonly Mutation[] = [
   {
     name: 'restored-wrong-history',
     what: 'A restored node attributes all of its WAL to the previous epoch, regardless of which epoch wrote it.',
-    breaks: 'contributing/safety.md, restoring',
+    breaks: 'contributing/safety.md#restoring-a-node',
     patches: [
       {
         file: restoring,
@@ -51,7 +51,7 @@ export const patternMutations: readonly Mutation[] = [
   {
     name: 'incomplete-not-restored',
     what: 'A node whose rewind was interrupted counts as having data, and is never restored.',
-    breaks: 'contributing/safety.md, restoring',
+    breaks: 'contributing/safety.md#restoring-a-node',
     patches: [{ file: restoring, before: '!empty && incomplete === null', after: '!empty' }],
     namedBy: ['as-fresh', 'comes-back'],
     scheduleOptions: cold,
@@ -59,7 +59,7 @@ export const patternMutations: readonly Mutation[] = [
   {
     name: 'empty-despite-backups',
     what: 'An accepted loss promotes an empty node without waiting for the restore.',
-    breaks: 'contributing/safety.md, restoring',
+    breaks: 'contributing/safety.md#lost-disks',
     patches: [
       {
         file: 'orchestrator/controller/core/accepted-loss.ts',
@@ -73,7 +73,7 @@ export const patternMutations: readonly Mutation[] = [
   {
     name: 'restored-node-votes',
     what: 'With commit: quorum, a node that was restored from a backup counts towards a majority.',
-    breaks: 'contributing/safety.md, restoring',
+    breaks: 'contributing/safety.md#lost-disks',
     patches: [{ file: restoring, before: 'empty = target !== undefined', after: 'empty = false' }],
     namedBy: ['no-loss', 'no-phantom', 'comes-back', 'as-fresh'],
     scheduleOptions: pilotLight,
@@ -81,7 +81,7 @@ export const patternMutations: readonly Mutation[] = [
   {
     name: 'dead-app-keeps-primary',
     what: 'A region whose app never becomes ready remains the primary.',
-    breaks: 'contributing/safety.md, handover',
+    breaks: 'contributing/safety.md#switchovers',
     patches: [{ file: 'orchestrator/controller/core/handover.ts', before: 'overdueMs < 0', after: 'true' }],
     namedBy: ['comes-back'],
     scheduleOptions: pilotLight,
@@ -89,7 +89,7 @@ export const patternMutations: readonly Mutation[] = [
   {
     name: 'handover-to-dead-app',
     what: 'The primary is handed over to a region whose app is not known to work.',
-    breaks: 'contributing/safety.md, handover',
+    breaks: 'contributing/safety.md#switchovers',
     patches: [
       {
         file: 'orchestrator/controller/core/handover.ts',

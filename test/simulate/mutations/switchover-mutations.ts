@@ -2,7 +2,7 @@
 import { decisionsFile, type Mutation, quorumOfThree } from './mutation.ts'
 
 const core = 'orchestrator/controller/core'
-const common = { breaks: 'contributing/decisions/024-abortable-switchover.md', scheduleOptions: quorumOfThree }
+const common = { breaks: 'contributing/protocol.md#switchover-and-failback', scheduleOptions: quorumOfThree }
 
 export const switchoverMutations: readonly Mutation[] = [
   {

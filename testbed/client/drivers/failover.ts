@@ -1,4 +1,4 @@
-// The statements with which each product emulates a failover (contributing/decisions/029).
+// The statements with which each product emulates a failover (contributing/fault-injection.md#emulated-database-failover).
 import { type AdminAction, type ManagedProduct, relayCommand } from '#protocol/database-failover.ts'
 import type { DatabaseHost, DatabaseUrl } from '#protocol/database-url.ts'
 import type { Attempt } from './attempt.ts'

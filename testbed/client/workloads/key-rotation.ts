@@ -1,5 +1,5 @@
 // Chooses the keys of the shared workloads. All areas derive them from the time since the start of the load, so they
-// use the same keys without communicating. contributing/workloads.md explains the constants.
+// use the same keys without communicating. contributing/workloads.md explains the rotation.
 import { areasOf, type Layout } from '#protocol/layout.ts'
 import type { LoadPlan } from '#protocol/operation.ts'
 import type { Area } from '#protocol/sites.ts'

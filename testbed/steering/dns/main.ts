@@ -1,4 +1,4 @@
-// Entry point of a region's authoritative DNS server (contributing/steering.md, "GeoDNS").
+// Entry point of a region's authoritative DNS server (contributing/world.md#steering).
 import { createSocket } from 'node:dgram'
 import { remoteAreasOf, siteKeys } from '#protocol/layout.ts'
 import { ports } from '#protocol/sites.ts'

@@ -1,4 +1,4 @@
-// The interface of a disaster recovery pattern (contributing/adding-a-pattern.md).
+// The interface of a disaster recovery pattern (stacks/reference/README.md#adding-a-pattern).
 import type { Region } from '#protocol/sites.ts'
 import type { RegionHost } from '../host-numbers.ts'
 

@@ -1,4 +1,4 @@
-// The safety rules in contributing/real-disks.md. The tests share one world, which the last one removes.
+// The safety rules in contributing/fault-injection.md#real-disks. The tests share one world, which the last one removes.
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
