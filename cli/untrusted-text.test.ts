@@ -14,7 +14,7 @@ import { renderTerminalReport, renderTerminalSummary } from '#harness/report/scr
 import { renderHtml } from '#harness/report/html.ts'
 import { journal as journalShape } from '#protocol/journal.ts'
 import { toPrintable } from '#protocol/names.ts'
-import { goodRecord } from '#test/fixtures/histories.ts'
+import { goodRecord } from '#test/fixtures/reference-histories.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
 import { lintRoles } from '#test/rigs/firedrill.ts'

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { cloudLayout, topologyVariable } from '#test/fixtures/layouts.ts'
+import { cloudLayout } from '#test/fixtures/layouts.ts'
+import { topologyVariable } from '#test/fixtures/reference-layouts.ts'
 import { loadRegionConfig, loadWorldConfig } from '#services/shared/reference/config.ts'
 import { loadClientConfig } from './config.ts'
 

@@ -2,7 +2,8 @@ import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { standardLayout } from '#protocol/layout.ts'
-import { topologyWith, wideLayout } from '#test/fixtures/layouts.ts'
+import { wideLayout } from '#test/fixtures/layouts.ts'
+import { topologyWith } from '#test/fixtures/reference-layouts.ts'
 import { checkHostResources } from './prerequisites.ts'
 
 const gibibyte = 2 ** 30

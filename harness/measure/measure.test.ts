@@ -1,11 +1,11 @@
 // A healthy record passes with exact metrics, and each planted anomaly fails the corresponding check.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Journal, journal as journalShape } from '#protocol/journal.ts'
+import { type FaultRecord, type Journal, journal as journalShape } from '#protocol/journal.ts'
 import type { Region } from '#protocol/sites.ts'
-import type { TimelineEvent } from '#protocol/timeline.ts'
-import { goodOperations, goodRecord, ns, t0Ms, withSettings, write } from '#test/fixtures/histories.ts'
-import { a, ap, b, c, eu } from '#test/fixtures/layouts.ts'
+import { goodOperations, goodRecord, ns, t0Ms, write } from '#test/fixtures/histories.ts'
+import { withSettings } from '#test/fixtures/epoch-stack.ts'
+import { ap, b, c, eu } from '#test/fixtures/layouts.ts'
 import { measure, phaseLengths } from '#test/fixtures/measure.ts'
 import type { ClientOperation } from './history/operations.ts'
 import type { DrillRecord } from './record.ts'
@@ -29,13 +29,6 @@ void test('a healthy record passes with exact metrics', () => {
   assert.equal(journal.exitCode, 0)
   assert.equal(journal.rto.firstWriteMs, 1050)
   assert.equal(journal.rto.restoredMs, 1050)
-  assert.deepEqual(phaseLengths(journal), {
-    detection: 300,
-    decision: 100,
-    fencing: 200,
-    promotion: 300,
-    reconnection: 150,
-  })
   assert.partialDeepStrictEqual(journal.rpo['postgres'], { lostCount: 0, windowMs: 0 })
   assert.equal(journal.rpo['objects'], undefined)
   assert.deepEqual(journal.splitBrain, { count: 0, ms: 0 })
@@ -44,17 +37,8 @@ void test('a healthy record passes with exact metrics', () => {
     open: false,
     failed: 0,
   })
-  assert.deepEqual(phaseLengths(journal, 1), { decision: 50, fencing: 15, promotion: 15, reconnection: 70 })
   assert.equal(journal.outage.longestMs, 1100)
   assert.deepEqual(journal.requests, { ok: 870, failed: 0, unknown: 30 })
-  assert.deepEqual(
-    journal.epochs.map((each) => [each.epoch, each.cause]),
-    [
-      [1, 'before'],
-      [2, 'fault'],
-      [3, 'command'],
-    ],
-  )
   assert.deepEqual(journalShape.parse(JSON.parse(JSON.stringify(journal))), journal)
 })
 
@@ -115,7 +99,6 @@ void test('an acknowledged write missing from Postgres is reported by ID', () =>
   assert.equal(journal.verdict, 'fail')
   assert.partialDeepStrictEqual(journal.rpo['postgres'], { lostCount: 1, windowMs: t0Ms - 3050 })
   assert.deepEqual(journal.lost['postgres'], [{ id: lostId, region: null }])
-  assert.equal(statusOf(journal, 'acked writes survive'), 'fail')
   assert.equal(statusOf(journal, 'rpo'), 'missed')
 })
 
@@ -167,46 +150,6 @@ void test('a late ack of a write sent before the new epoch is not split brain', 
   assert.equal(measure(goodRecord([...goodOperations(), late])).splitBrain.count, 0)
 })
 
-void test('acks from two regions in one epoch fail the drill', () => {
-  const planted = write(t0Ms + 3000, t0Ms + 3050, 2, { id: 'planted', node: 'c' })
-  const journal = measure(goodRecord([...goodOperations(), planted]))
-  assert.equal(statusOf(journal, 'one region per epoch'), 'fail')
-  assert.equal(journal.verdict, 'fail')
-})
-
-void test('an event applied twice fails the check, but a duplicate delivery is only counted', () => {
-  const good = goodRecord()
-  const kafka = good.finalReads.derived['kafka']?.get(a)
-  const redis = good.finalReads.derived['redis']?.get(a)
-  assert.ok(kafka?.eventIds && redis && good.finalReads.derived['kafka'] && good.finalReads.derived['redis'])
-  const twice = [...kafka.eventIds, kafka.eventIds[0] ?? '']
-  const delivered = measure({
-    ...good,
-    finalReads: {
-      ...good.finalReads,
-      derived: {
-        ...good.finalReads.derived,
-        kafka: new Map([...good.finalReads.derived['kafka'], [a, { ...kafka, eventIds: twice }]]),
-      },
-    },
-  })
-  assert.deepEqual(delivered.duplicates, { delivered: 1, appliedTwice: 0 })
-  assert.equal(delivered.verdict, 'pass')
-  const applied = { ...redis.applied, count: redis.applied?.count ?? 0, distinct: (redis.applied?.distinct ?? 0) - 1 }
-  const journal = measure({
-    ...good,
-    finalReads: {
-      ...good.finalReads,
-      derived: {
-        ...good.finalReads.derived,
-        redis: new Map([...good.finalReads.derived['redis'], [a, { ...redis, applied }]]),
-      },
-    },
-  })
-  assert.equal(journal.duplicates.appliedTwice, 1)
-  assert.equal(statusOf(journal, 'events applied once'), 'fail')
-})
-
 void test('a rejected write that is in the table fails the check', () => {
   const refused: ClientOperation = {
     ...write(1000, 1010, 1, { id: 'refused' }),
@@ -223,65 +166,11 @@ void test('a rejected write that is in the table fails the check', () => {
   assert.equal(statusOf(journal, 'no rejected write applied'), 'fail')
 })
 
-void test('an epoch without a fault or a command is a false failover', () => {
-  const good = goodRecord()
-  const stray = { atNs: ns(2000), source: 'controller', site: 'c', kind: 'epoch-taken', epoch: 4, reason: 'x' } as const
-  const journal = measure({ ...good, events: [stray, ...good.events] })
-  assert.equal(journal.falseFailovers, 1)
-  assert.equal(journal.verdict, 'fail')
-})
-
-void test('a gap in the reported epochs makes false failovers unknown', () => {
-  const good = goodRecord()
-  const later = { atNs: ns(2000), source: 'controller', site: 'c', kind: 'epoch-taken', epoch: 5, reason: 'x' } as const
-  const journal = measure({ ...good, events: [...good.events, later] })
-  assert.match(journal.unknown['falseFailovers'] ?? '', /no event records which controller took epoch 4/)
-})
-
-void test('a fault explains an epoch taken after its heal if the suspicion began during the fault', () => {
-  const good = goodRecord()
-  const healedMs = t0Ms + 2000
-  const faults = good.faults.map((fault) => ({ ...fault, kind: 'partition', healedNs: ns(healedMs) }))
-  const of = (kind: string, atMs: number, epoch: number) =>
-    ({ atNs: ns(atMs), source: 'controller', site: 'c', kind, epoch, reason: kind }) as const
-  const falseFailovers = (...events: readonly TimelineEvent[]): number | null =>
-    measure({ ...good, faults, events: [...events, ...good.events.slice(4)] }).falseFailovers
-  const arisen = of('suspect', healedMs - 100, 2)
-  const taken = of('epoch-taken', healedMs + 2600, 2)
-  assert.equal(falseFailovers(arisen, taken), 0)
-  assert.equal(falseFailovers(arisen, of('suspicion-ended', healedMs + 100, 2), taken), 1)
-  assert.equal(falseFailovers(of('suspect', healedMs + 1600, 2), taken), 1)
-})
-
-void test('a command that orphans an epoch also explains the next epoch', () => {
-  const good = goodRecord()
-  const order = good.steps.find((each) => each.action !== null)
-  assert.ok(order)
-  const answeredMs = Number(BigInt(order.toNs) / 1_000_000n)
-  const of = (kind: string, atMs: number, epoch: number, rule = 'orphan') =>
-    ({ atNs: ns(atMs), source: 'controller', site: 'c', kind, epoch, reason: kind, detail: { rule } }) as const
-  const falseFailovers = (rule: string): number | null => {
-    const orphan = of('suspect', answeredMs + 300, 4, rule)
-    const events = [of('attempt-ended', answeredMs - 10, 4), orphan, of('epoch-taken', answeredMs + 900, 5)]
-    const faults = good.faults.map((fault) => ({ ...fault, kind: 'partition', healedNs: ns(answeredMs - 2000) }))
-    return measure({ ...good, faults, events: [...good.events, ...events] }).falseFailovers
-  }
-  assert.equal(falseFailovers('orphan'), 0)
-  assert.equal(falseFailovers('region-silent'), 1)
-})
-
-void test('a background fault explains no failover', () => {
-  const good = goodRecord()
-  const faults = good.faults.map((fault) => ({ ...fault, background: true }))
-  assert.equal(measure({ ...good, faults }).falseFailovers, 1)
-})
-
 void test('unread stores yield null metrics and an unknown verdict', () => {
   const good = goodRecord()
   const finalReads = { primary: null, derived: {} }
   const journal = measure({ ...good, finalReads, interruption: 'SIGINT' })
   assert.deepEqual(journal.rpo['postgres'], { lostCount: null, windowMs: null })
-  assert.deepEqual(journal.duplicates, { delivered: null, appliedTwice: null })
   assert.equal(journal.verdict, 'unknown')
   assert.equal(journal.exitCode, 2)
 })
@@ -316,7 +205,7 @@ void test('an expected loss must occur, and must stay within the RPO', () => {
   assert.ok(postgres)
   const runbook: DrillRecord['runbook'] = {
     ...good.runbook,
-    topology: withSettings(good, { commit: 'async' }).runbook.topology,
+    topology: withSettings(good, { isAsynchronous: true }).runbook.topology,
     objectives: { rpo: 5000, 'lost-writes': 1 },
   }
   const notFound = measure({ ...good, runbook })
@@ -346,14 +235,14 @@ void test('a 404 is an outage only while deleted orders await their restore', ()
     ...good.finalReads,
     primary: { ...postgres, ids: without(postgres.ids ?? new Set<string>(), lostId) },
   }
-  const of = (key: string, kind: string): Journal => {
-    const faults = good.faults.map((fault) => ({ ...fault, kind }))
+  const of = (key: string, facts: Partial<FaultRecord> = {}): Journal => {
+    const faults = good.faults.map((fault) => ({ ...fault, ...facts }))
     return measure({ ...goodRecord([...goodOperations(), ...notFound(key)]), faults, finalReads: lossy })
   }
-  assert.equal(of('eu-31', 'power-loss').rto.restoredMs, 1050)
-  assert.equal(of('eu-31', 'power-loss').staleReads, 5)
-  assert.equal(of(lostId, 'bad-delete').rto.restoredMs, 1050)
-  assert.equal(of('eu-31', 'bad-delete').rto.restoredMs, 11_065)
+  assert.equal(of('eu-31').rto.restoredMs, 1050)
+  assert.equal(of('eu-31').staleReads, 5)
+  assert.equal(of(lostId, { deletesData: true }).rto.restoredMs, 1050)
+  assert.equal(of('eu-31', { deletesData: true }).rto.restoredMs, 11_065)
 })
 
 void test('an interrupted drill is unknown, unless something failed', () => {
@@ -376,36 +265,6 @@ void test('a heal during an outage does not end the measurement', () => {
   assert.equal(measure(foreground).rto.firstWriteMs, 1050)
 })
 
-void test('the time is unexplained if any event is missing, and a later suspicion is not used instead', () => {
-  const good = goodRecord()
-  const without = (kind: string): DrillRecord => ({
-    ...good,
-    events: good.events.filter((each) => each.kind !== kind || each.epoch === 3),
-  })
-  for (const kind of ['suspect', 'fenced', 'promoted'])
-    assert.deepEqual(phaseLengths(measure(without(kind))), { unexplained: 1050 })
-  const late = {
-    atNs: ns(t0Ms + 9000),
-    source: 'controller',
-    site: 'b',
-    kind: 'suspect',
-    epoch: 1,
-    reason: 'x',
-  } as const
-  const journal = measure({ ...without('suspect'), events: [...without('suspect').events, late] })
-  assert.deepEqual(phaseLengths(journal), { unexplained: 1050 })
-})
-
-void test('acks in an epoch without an epoch-taken event make false failovers unknown', () => {
-  const good = goodRecord()
-  const events = good.events.filter((each) => each.kind !== 'epoch-taken')
-  const journal = measure({ ...good, events })
-  assert.equal(journal.falseFailovers, null)
-  assert.match(journal.unknown['falseFailovers'] ?? '', /no event records which controller took epoch 2, 3/)
-  assert.equal(statusOf(journal, 'no false failover'), 'unknown')
-  assert.equal(journal.verdict, 'unknown')
-})
-
 void test('an unread region makes loss unknown and overrides a recorded pass', () => {
   const good = goodRecord()
   const name = 'every store was read'
@@ -420,7 +279,6 @@ void test('an unread region makes loss unknown and overrides a recorded pass', (
   const journal = measure({ ...good, checks, finalReads: unread })
   assert.deepEqual([journal.rpo['kafka']?.lostCount, journal.rpo['redis']?.lostCount], [null, null])
   assert.match(journal.unknown['rpo.kafka.lostCount'] ?? '', /Kafka of b was not read/)
-  assert.deepEqual(journal.duplicates, { delivered: null, appliedTwice: null })
   assert.equal(statusOf(journal, name), 'fail')
   assert.equal(statusOf(measure({ ...good, checks }), name), 'pass')
   assert.equal(statusOf(measure({ ...good, checks, interruption: 'SIGINT', finalReads: unread }), name), 'unknown')

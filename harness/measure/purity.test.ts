@@ -1,16 +1,19 @@
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
+import { globSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
+import { shippedStacks } from '#test/rigs/core-copy.ts'
 
 const root = join(import.meta.dirname, '..', '..')
 
 /** Includes indirect imports, which the linter does not see. */
-function importsOf(entry: string): readonly string[] {
-  const modules = new Set([entry])
+function importsOf(...entries: readonly string[]): readonly string[] {
+  const modules = new Set(entries)
   for (const file of modules) {
-    if (!file.endsWith('.ts')) continue
-    for (const [, name = ''] of readFileSync(join(root, file), 'utf8').matchAll(/ from '(\S+)'$/gm))
+    if (!/\.tsx?$/.test(file)) continue
+    for (const [, name = ''] of readFileSync(join(root, file), 'utf8').matchAll(
+      /(?: from |^import |\bimport\()'(\S+)'/gm,
+    ))
       modules.add(name.startsWith('.') ? join(dirname(file), name) : name.replace('#', ''))
   }
   return [...modules]
@@ -21,4 +24,15 @@ void test('measuring imports no registry, world, fault or file system', () => {
   assert.ok(modules.includes('harness/workloads/check.ts'))
   const impure = modules.filter((name) => /^(harness\/registry|world\/|chaos\/|services\/|node:fs)/.test(name))
   assert.deepEqual(impure, [])
+})
+
+void test('the tests of measuring, rules and diagnosis import no shipped stack', () => {
+  const tests = globSync('harness/{measure,rules,workloads,diagnose}/**/*.test.ts', { cwd: root })
+  assert.ok(importsOf(...tests).includes('test/fixtures/plain-stack.ts'))
+  const isShipped = (file: string): boolean => shippedStacks.some((folder) => file.startsWith(`${folder}/`))
+  assert.deepEqual(
+    tests.filter((file) => importsOf(file).some(isShipped)),
+    [],
+    'use test/fixtures/plain-stack.ts or epoch-stack.ts, or move the test to the stack',
+  )
 })

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { measure } from '#test/fixtures/measure.ts'
-import { goodRecord } from '#test/fixtures/histories.ts'
+import { goodRecord } from '#test/fixtures/reference-histories.ts'
 import { renderTerminalSummary } from './screen.ts'
 
 const journal = measure(goodRecord())

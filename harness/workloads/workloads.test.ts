@@ -1,5 +1,4 @@
 // Shared workloads from the record to the reports.
-import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

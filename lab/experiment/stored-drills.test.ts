@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Journal } from '#protocol/journal.ts'
-import { goodRecord } from '#test/fixtures/histories.ts'
+import { goodRecord } from '#test/fixtures/reference-histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { renderText } from './render.ts'
 import { resultOfDrills } from './stored-drills.ts'

@@ -7,7 +7,7 @@ import { test, type TestContext } from 'node:test'
 import { measure } from '#test/fixtures/measure.ts'
 import { writeRecord } from '#harness/record/drill-folder.ts'
 import { writeManifest } from '#harness/record/drill-manifest.ts'
-import { goodRecord } from '#test/fixtures/histories.ts'
+import { goodRecord } from '#test/fixtures/reference-histories.ts'
 import { withSecondDataSet } from '#test/fixtures/data-sets.ts'
 import { recomputeSoak, saveSoak } from './soak-folder.ts'
 

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createLog } from '#runtime/log.ts'
-import { a, b, ordersDataSet } from '#test/fixtures/layouts.ts'
+import { a, b } from '#test/fixtures/layouts.ts'
+import { ordersDataSet } from '#test/fixtures/reference-layouts.ts'
 import { Gate } from './gate.ts'
 
 const nobody = (): Promise<never> => Promise.reject(new Error('unreachable'))

@@ -207,8 +207,11 @@ export interface Ack extends Op {
   readonly sent: number
 }
 
+/** `epochs` is the stack of test/fixtures/epoch-stack.ts. */
+export const stacksWithEpochs = ['reference', 'epochs']
+
 export function hasEpochs({ runbook }: RecordFile): boolean {
-  return runbook.topology.stack === 'reference'
+  return stacksWithEpochs.includes(runbook.topology.stack)
 }
 
 /** Every step of the runbook by its path, such as `method[4].parallel[0][1]`. */

@@ -10,6 +10,7 @@ import { stackFactsOf } from '#harness/record/stack-facts.ts'
 import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
 import { methodLeaves } from '#protocol/runbook-steps.ts'
 import { passingChecks } from '../fixtures/histories.ts'
+import { agreeingStores } from '../fixtures/reference-histories.ts'
 import {
   type ClientOverload,
   type GeneratedOperation,
@@ -303,7 +304,8 @@ export function recordOf(
     faults: faultsOf(plan, ns),
     steps: stepsOf(plan, runbook, ns),
     finalReads: finalReadsOf(draft, generated),
-    ...passingChecks,
+    checks: passingChecks,
+    stackEvidence: agreeingStores,
     stalls: draft.stalls.map(({ from, to }) => ({
       part: 'machine',
       kind: 'suspend',

@@ -1,6 +1,6 @@
 // Finds lost writes by store and incident, split-brain writes, and IDs returned for more than one write.
 import { inEffectNs, type Cause, restoresOf } from './causes.ts'
-import { type Ack, type FinalReadsFile, nanoseconds, type RecordFile } from './files.ts'
+import { type Ack, type FinalReadsFile, nanoseconds, type RecordFile, stacksWithEpochs } from './files.ts'
 
 type StorePlacement = RecordFile['runbook']['topology']
 
@@ -11,7 +11,7 @@ function regionsWith(store: string, placement: StorePlacement): readonly string[
 /** The stores that are in some region. The first is the source of truth. */
 export function storesOf(placement: StorePlacement): readonly [string, ...string[]] {
   if (placement.stack === 'multi-writer') return ['postgres']
-  if (placement.stack !== 'reference') return ['database']
+  if (!stacksWithEpochs.includes(placement.stack)) return ['database']
   return ['postgres', ...['kafka', 'redis', 'objects'].filter((store) => regionsWith(store, placement).length > 0)]
 }
 
@@ -190,6 +190,7 @@ export function duplicates(
   delivered: number | null
   appliedTwice: number | null
 } {
+  if (placement.stack !== 'reference') return { delivered: null, appliedTwice: null }
   const kafka = wasFullyRead('kafka', reads, placement) ? (reads.derived['kafka'] ?? null) : null
   const redis = wasFullyRead('redis', reads, placement) ? (reads.derived['redis'] ?? {}) : null
   const sum = (counts: readonly number[]): number => counts.reduce((total, each) => total + each, 0)

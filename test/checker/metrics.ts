@@ -203,12 +203,13 @@ function ackValues(
   isComplete: boolean,
 ): { readonly values: Values; readonly atLeast: Record<string, number> } {
   const withEpochs = hasEpochs(drill.files.record)
+  const hasOrderIds = drill.files.record.runbook.topology.stack === 'reference' && drill.files.shared === undefined
   const times = splitBrainAcks(drill)
     .map(({ done }) => done)
     .sort((left, right) => left - right)
   const found = {
     'splitBrain.count': times.length,
-    ...(withEpochs && drill.files.shared === undefined ? { 'shared order ids': countDuplicateIds(drill.acks) } : {}),
+    ...(hasOrderIds ? { 'shared order ids': countDuplicateIds(drill.acks) } : {}),
   }
   if (isComplete && (withEpochs ? drill.acks : times).length > 0)
     return { values: { ...found, 'splitBrain.ms': ms((times.at(-1) ?? 0) - (times[0] ?? 0)) }, atLeast: {} }

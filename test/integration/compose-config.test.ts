@@ -16,7 +16,7 @@ import { roleLabel } from '#protocol/labels.ts'
 import { configuredRole } from '#stacks/reference/deployment/services.ts'
 import { readTopology } from '#world/topology-environment.ts'
 import { loadWorldConfig } from '#services/shared/reference/config.ts'
-import { loadSiteConfig } from '../fixtures/layouts.ts'
+import { loadSiteConfig } from '../fixtures/reference-layouts.ts'
 import { referenceComposeFile } from '../fixtures/compose-files.ts'
 
 interface Effective {

@@ -25,7 +25,7 @@ import type { CommitMode } from '#services/shared/reference/topology.ts'
 import { paths } from '#orchestrator/agent/paths.ts'
 import { CallRefused } from '#runtime/errors.ts'
 import { call } from '#runtime/http.ts'
-import { siteVariables } from '../fixtures/layouts.ts'
+import { siteVariables } from '../fixtures/reference-layouts.ts'
 import { eventually, Rig, type RigNetwork, type StartedRigContainer } from './rig.ts'
 
 const { regions } = standardLayout

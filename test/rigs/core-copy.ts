@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import { checkout } from '#world/host/checkout.ts'
 
-const shippedStacks = ['stacks/reference', 'stacks/multi-writer', 'orchestrator', 'services']
+export const shippedStacks = ['stacks/reference', 'stacks/multi-writer', 'orchestrator', 'services']
 export const fakeCompose = './test/fixtures/fake-compose.ts'
 const linked = ['node_modules', '.firedrill']
 /** The tests are omitted too, because many of them use the reference stack as their example. */

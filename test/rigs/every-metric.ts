@@ -18,7 +18,7 @@ import { settingsOf } from '#test/fixtures/core-states.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { addFenceMetrics } from '#services/wan/routes.ts'
 import { measure } from '#test/fixtures/measure.ts'
-import { goodRecord } from '../fixtures/histories.ts'
+import { goodRecord } from '../fixtures/reference-histories.ts'
 import { threeIncidents } from '../fixtures/planted-journals.ts'
 
 export interface MetricDescription {

@@ -7,7 +7,8 @@ import { lastOctet, siteHosts } from '#services/shared/site-addresses.ts'
 import { ports as sitePorts, type Region, type Site } from '#protocol/sites.ts'
 import { type AgentStatus, agentStatus, type Origins, type TrafficOverrides } from '#protocol/steering/agent.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
-import { a, topologyVariable } from '#test/fixtures/layouts.ts'
+import { a } from '#test/fixtures/layouts.ts'
+import { topologyVariable } from '#test/fixtures/reference-layouts.ts'
 import { regionHosts } from '#services/shared/reference/host-numbers.ts'
 import {
   eventually,

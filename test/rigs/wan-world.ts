@@ -6,7 +6,7 @@ import { hostsOf } from '#services/shared/reference/hosts.ts'
 import { lastOctet, siteHosts } from '#services/shared/site-addresses.ts'
 import { ports, type Site } from '#protocol/sites.ts'
 import { wanSysctls } from '#protocol/wan.ts'
-import { standardPlan, topologyVariable } from '../fixtures/layouts.ts'
+import { standardPlan, topologyVariable } from '../fixtures/reference-layouts.ts'
 import { eventually, type ImageName, Rig, type RigContainer, type RigNetwork, type StartedRigContainer } from './rig.ts'
 
 const sites = sitesOf(standardLayout)

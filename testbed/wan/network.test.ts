@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { sitesOf } from '#protocol/layout.ts'
-import { standardPlan } from '#test/fixtures/layouts.ts'
+import { standardPlan } from '#test/fixtures/reference-layouts.ts'
 import { siteAddressing, wanAddress } from '#services/wan/site-addressing.ts'
 import { connectTarget } from './connect.ts'
 import { classifyInterfaces } from './network.ts'

@@ -8,14 +8,8 @@ import { layoutSchema, sitesOf, standardLayout } from '#protocol/layout.ts'
 import { hostsOf } from '#services/shared/reference/hosts.ts'
 import { addressOf, siteHosts } from '#services/shared/site-addresses.ts'
 import { ports, type Site } from '#protocol/sites.ts'
-import {
-  cloudLayout,
-  loadSiteConfig,
-  smallLayout,
-  topologyWith,
-  wideLayout,
-  witnessedLayout,
-} from '#test/fixtures/layouts.ts'
+import { cloudLayout, smallLayout, wideLayout, witnessedLayout } from '#test/fixtures/layouts.ts'
+import { loadSiteConfig, topologyWith } from '#test/fixtures/reference-layouts.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { composeText } from '#cli/compose-text.ts'
 import { environmentOf, referenceComposeFile } from '#test/fixtures/compose-files.ts'

@@ -3,19 +3,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Journal } from '#protocol/journal.ts'
 import type { Operation } from '#protocol/operation.ts'
-import {
-  goodOperations,
-  goodRecord,
-  ns,
-  recordOf,
-  regularOperations,
-  t0Ms,
-  withSettings,
-  write,
-} from '#test/fixtures/histories.ts'
-import { a, ap, b, c, eu, na } from '#test/fixtures/layouts.ts'
+import { goodOperations, goodRecord, ns, recordOf, regularOperations, t0Ms, write } from '#test/fixtures/histories.ts'
+import { ap, eu, na } from '#test/fixtures/layouts.ts'
 import { measure } from '#test/fixtures/measure.ts'
-import { agreementIn } from '#stacks/reference/analysis/evidence.ts'
 import type { ClientOperation } from './operations.ts'
 import type { DrillRecord } from '../record.ts'
 
@@ -64,7 +54,6 @@ void test('missing operations make every metric that they could affect unknown',
   assert.equal(journal.rpo['postgres']?.lostCount, null)
   assert.equal(journal.rto.areas[eu]?.restoredMs, 1050)
   assert.equal(statusOf(journal, 'load as planned'), 'unknown')
-  assert.equal(statusOf(journal, 'acked writes survive'), 'unknown')
 })
 
 void test('a confirmed loss fails the drill even if operations are missing', () => {
@@ -217,13 +206,6 @@ void test('too many shed operations make the load check unknown', () => {
   assert.equal(statusOf(journal, 'load as planned'), 'unknown')
 })
 
-void test('an order ID returned for several writes fails the drill', () => {
-  const one = goodOperations().map((each): ClientOperation => (each.id === null ? each : { ...each, id: 'the-one' }))
-  const journal = measure(goodRecord(one))
-  assert.equal(statusOf(journal, 'one order id per write'), 'fail')
-  assert.equal(journal.verdict, 'fail')
-})
-
 void test('an expectation includes hanging requests, and is unknown without operations', () => {
   const plan = [
     [0, { hold: '5s' }],
@@ -255,53 +237,6 @@ void test('a machine stall makes metrics unknown only if it overlaps an outage',
   const outside = measure({ ...record, stalls: [stall(1000, 600)] })
   assert.equal(outside.verdict, 'pass')
   assert.equal(outside.stalls.length, 1)
-})
-
-void test('false failovers are unknown if controller events were not collected', () => {
-  const journal = measure({ ...goodRecord(), eventErrors: ['controller.b: the gateway is gone'] })
-  assert.equal(journal.falseFailovers, null)
-  assert.equal(statusOf(journal, 'no false failover'), 'unknown')
-})
-
-void test('stores that differ fail the drill, and stores that were not compared make it unknown', () => {
-  const agree = {
-    store: 'postgres',
-    regions: [a, b, c],
-    rows: 900,
-    differing: 0,
-    differences: [],
-    orders: [],
-    unread: null,
-  } as const
-  const others = agreementIn(goodRecord()).filter(({ store }) => store !== 'postgres')
-  const of = (more: object): Journal => measure({ ...goodRecord(), stackEvidence: [{ ...agree, ...more }, ...others] })
-  assert.equal(of({}).verdict, 'pass')
-  assert.match(
-    of({}).checks.find(({ name }) => name === 'stores of all regions agree')?.reason ?? '',
-    /^postgres of a, b, c: \d+ rows agree; kafka of a, b, c: \d+ events since the drill began agree; redis of a, b, c: \d+ projections agree$/,
-  )
-  assert.equal(of({ differing: 1, differences: ['order x: b has 2, c has 3'] }).verdict, 'fail')
-  assert.equal(of({ unread: 'region c does not answer' }).verdict, 'unknown')
-  assert.equal(of({ regions: [a, b] }).verdict, 'unknown')
-  const without = (stackEvidence: unknown, interruption: string | null = null): string | undefined =>
-    statusOf(measure({ ...goodRecord(), stackEvidence, interruption }), 'stores of all regions agree')
-  assert.deepEqual([without(others), without([]), without([], 'SIGINT')], ['unknown', 'unknown', undefined])
-  const record = goodRecord()
-  const ids = new Set([...(record.finalReads.primary?.ids ?? [])].filter((id) => id !== 'eu-30'))
-  const lossy = (commit: 'async' | 'quorum', differing: number, orders = ['eu-30']): string | undefined =>
-    statusOf(
-      measure({
-        ...record,
-        runbook: withSettings(record, { commit }).runbook,
-        finalReads: { ...record.finalReads, primary: { ids, keys: new Set() } },
-        stackEvidence: agreementIn(record).map((each) =>
-          each.store === 'redis' ? { ...each, differing, orders, differences: ['order eu-30: of no row'] } : each,
-        ),
-      }),
-      'stores of all regions agree',
-    )
-  assert.deepEqual([lossy('async', 3), lossy('async', 4), lossy('quorum', 1)], ['pass', 'fail', 'fail'])
-  assert.equal(lossy('async', 2, ['eu-30', 'another']), 'fail', 'differences without a description also count')
 })
 
 void test('the longest gap is unknown only if a WAN stall overlaps it', () => {

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { registerStack } from '#harness/registry.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { areaName } from '#protocol/sites.ts'
+import { externalStack } from '#stacks/external/stack.ts'
 import { toDrillFiles } from '#test/checker/as-files.ts'
 import { differences, type JournalFile } from '#test/checker/journal-metrics.ts'
 import { computeCheckerMetrics } from '#test/checker/metrics.ts'
@@ -9,6 +11,9 @@ import { recordOf } from '#test/fixtures/histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import type { ClientOperation } from '../history/operations.ts'
+
+// It defines the fault kind `command`.
+registerStack(externalStack)
 
 type Plan = Parameters<typeof recordOf>[0]
 const area = areaName.parse(plainTopology.regions[0])

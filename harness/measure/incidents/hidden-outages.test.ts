@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Journal } from '#protocol/journal.ts'
 import type { Operation } from '#protocol/operation.ts'
-import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
+import { runbook } from '#protocol/runbook.ts'
 import {
   goodOperations,
   goodRecord,
@@ -401,7 +401,7 @@ void test('an excused outage of known length is reported in preference to one of
     }
   }
   const store = { lostCount: 0, windowMs: 0, atLeast: 0, unknown: null }
-  const [rto] = evaluateObjectives(referenceRunbookSchema.shape.objectives.parse({ rto: '8s' }), {
+  const [rto] = evaluateObjectives(runbook.shape.objectives.parse({ rto: '8s' }), {
     incidents: [outage('short', unknownTiming('a client was late')), outage('long', measuredTiming(78_000))],
     longestGap: measuredTiming(0),
     longestGapExcuse: () => null,

@@ -409,47 +409,6 @@ void test('a fault that ends before its heal fails the check, but a planned expi
   assert.equal(statusOf(measure(blind), 'faults active until healed'), 'unknown')
 })
 
-void test('a fault that cannot cause a failover does not explain a new epoch', () => {
-  const taken = { atNs: ns(7000), source: 'controller', site: 'b', kind: 'epoch-taken', epoch: 2, reason: 'x' } as const
-  const falseFailovers = (fault: Record<string, unknown>): number | null => {
-    const plan = [
-      [0, { hold: '5s' }],
-      [5000, { fault: { id: 'it', ...fault } }],
-      [6000, { hold: '24s' }],
-    ] as const
-    const record = recordOf(plan, regularOperations({ everyMs: 100, endMs: 30_000 }))
-    return measure({ ...record, events: [taken] }).falseFailovers
-  }
-  assert.equal(falseFailovers({ kind: 'clock-skew', target: 'app.c', by: '+90s' }), 1)
-  assert.equal(falseFailovers({ kind: 'redis-empty', target: 'redis.a' }), 1)
-  assert.equal(falseFailovers({ kind: 'power-loss', target: 'region c' }), 1)
-  assert.equal(falseFailovers({ kind: 'container-kill', target: 'controller.b' }), 1)
-  assert.equal(falseFailovers({ kind: 'power-loss', target: 'region a' }), 0)
-  assert.equal(falseFailovers({ kind: 'container-kill', target: 'postgres.a' }), 0)
-  assert.equal(falseFailovers({ kind: 'container-kill', target: 'controller.b, etcd.c' }), 0)
-  assert.equal(falseFailovers({ kind: 'partition', target: 'a -> b' }), 0)
-  assert.equal(falseFailovers({ kind: 'link-degrade', target: 'all', loss: 0.1 }), 0)
-})
-
-void test('a healed fault explains new epochs only within the detection lag', () => {
-  const plan = [
-    [0, { hold: '5s' }],
-    [5000, { fault: { id: 'still', kind: 'container-pause', target: 'app.*' } }],
-    [6000, { hold: '4s' }],
-    [10_000, { heal: 'still' }],
-    [11_000, { hold: '19s' }],
-  ] as const
-  const record = recordOf(plan, regularOperations({ everyMs: 100, endMs: 30_000 }))
-  const [fault] = record.faults
-  const healedMs = Number(fault?.healedNs) / 1e6
-  const falseFailovers = (afterMs: number): number | null => {
-    const atNs = ns(healedMs + afterMs)
-    const taken = { atNs, source: 'controller', site: 'b', kind: 'epoch-taken', epoch: 2, reason: 'x' } as const
-    return measure({ ...record, events: [taken] }).falseFailovers
-  }
-  assert.deepEqual([500, 1400, 1600].map(falseFailovers), [0, 0, 1])
-})
-
 void test('if all operations are missing, the reason is "not collected" rather than "not planned"', () => {
   const { unknown } = measure({ ...goodRecord(), operations: [] })
   assert.match(unknown['rto.firstWriteMs'] ?? '', /^not collected: /)

@@ -1,10 +1,10 @@
-// A momentary fault explains failovers only until its target has recovered.
+// A momentary fault explains outages only until its target has recovered.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ns, recordOf, regularOperations } from '#test/fixtures/histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
 
-void test('a failover long after recovery from a crash is a false failover', () => {
+void test('an outage long after recovery from a crash is unexplained', () => {
   const record = recordOf(
     [
       [0, { hold: '10s' }],
@@ -13,28 +13,10 @@ void test('a failover long after recovery from a crash is a false failover', () 
     ],
     regularOperations({ everyMs: 100, endMs: 310_000, out: [[200_000, 203_000]], epochs: [203_000] }),
   )
-  const event = (atMs: number, kind: string, epoch: number) =>
-    ({ atNs: ns(atMs), source: 'controller', site: 'b', kind, epoch, reason: kind }) as const
-  const events = [event(200_300, 'suspect', 1), event(200_400, 'epoch-taken', 2)]
-  const journal = (recoveredNs: string | null) =>
-    measure({
-      ...record,
-      events,
-      faults: record.faults.map((fault) => ({
-        ...fault,
-        momentary: true,
-        recoveredNs,
-        healBeganNs: ns(310_000),
-        healedNs: ns(310_500),
-      })),
-    })
-  const result = journal(ns(12_000))
-  assert.equal(result.falseFailovers, 1)
+  const recovered = { momentary: true, recoveredNs: ns(12_000), healBeganNs: ns(310_000), healedNs: ns(310_500) }
+  const { incidents } = measure({ ...record, faults: record.faults.map((fault) => ({ ...fault, ...recovered })) })
   assert.deepEqual(
-    result.incidents.map(({ cause }) => cause),
+    incidents.map(({ cause }) => cause),
     ['fault', 'unexplained'],
   )
-  assert.equal(result.verdict, 'fail')
-  // If no recovery was observed, the fault can explain any later failover.
-  assert.equal(journal(null).falseFailovers, 0)
 })

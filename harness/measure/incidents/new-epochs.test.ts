@@ -1,8 +1,8 @@
-// Attribution of epochs to incidents and to faults that have already ended.
+// Attribution of epochs to incidents.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { FaultRecord, Journal } from '#protocol/journal.ts'
-import { goodRecord, ns, recordOf, regularOperations } from '#test/fixtures/histories.ts'
+import type { Journal } from '#protocol/journal.ts'
+import { ns, recordOf, regularOperations } from '#test/fixtures/histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
 
 const cut = { fault: { id: 'one', kind: 'partition', target: 'region a' } }
@@ -56,41 +56,4 @@ void test('a failover that a later fault interrupts ends with the first ack of t
   const claim = { atNs: ns(8400), source: 'controller' as const, site: 'b', kind: 'epoch-taken', epoch: 2, reason: '' }
   const [failover] = measure({ ...base, events: [claim] }).incidents
   assert.ok(Math.abs((failover?.firstWriteMs ?? 0) - 7000) < 300, `${failover?.firstWriteMs}`)
-})
-
-void test('a power loss explains an epoch taken shortly after the controller restarts', () => {
-  const base = recordOf([[0, { hold: '40s' }]], regularOperations({ everyMs: 100, endMs: 40_000, out: [], epochs: [] }))
-  const [template] = goodRecord().faults
-  assert.ok(template)
-  const lost: FaultRecord = {
-    ...template,
-    kind: 'power-loss',
-    target: 'region a',
-    firstNs: ns(10_000),
-    lastNs: ns(10_000),
-    endedNs: ns(15_000),
-    endedBy: 'it expired (for: 5s)',
-    expired: true,
-    healedNs: ns(18_000),
-    healBeganNs: ns(39_000),
-  }
-  const falseFailovers = (takenMs: number, fault: FaultRecord): number | null => {
-    const taken = {
-      atNs: ns(takenMs),
-      source: 'controller' as const,
-      site: 'a',
-      kind: 'epoch-taken',
-      epoch: 2,
-      reason: '',
-    }
-    const events = [taken, { ...taken, kind: 'promoted', detail: { region: 'a' } }]
-    return measure({ ...base, events, faults: [fault] }).falseFailovers
-  }
-  assert.equal(falseFailovers(22_000, lost), 0)
-  // The region was not fully recovered until 18 s.
-  assert.equal(falseFailovers(27_000, lost), 0)
-  assert.equal(falseFailovers(30_000, lost), 1)
-  // The fault was ended externally, long before its planned heal.
-  assert.equal(falseFailovers(27_000, { ...lost, healedNs: ns(39_500) }), 1)
-  assert.equal(falseFailovers(22_000, { ...lost, kind: 'partition' }), 1)
 })

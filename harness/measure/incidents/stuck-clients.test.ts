@@ -18,7 +18,7 @@ function audited(scenario: Scenario) {
 const minorities: Record<string, Scenario> = {
   'one group of 20': { movesMs: ({ group }) => (group === 7 ? Infinity : 1000) },
   'the writes of one group': {
-    stack: 'reference',
+    hasPrimary: true,
     movesMs: ({ group, kind }) => (group === 7 && kind === 'write' ? Infinity : 1000),
   },
   'a 5 % population': {

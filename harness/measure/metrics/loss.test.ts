@@ -4,9 +4,9 @@ import { test } from 'node:test'
 import type { Region } from '#protocol/sites.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
 import type { Journal } from '#protocol/journal.ts'
-import { goodRecord, recordOf, regularOperations, withSettings, write } from '#test/fixtures/histories.ts'
+import { goodRecord, recordOf, regularOperations, write } from '#test/fixtures/histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
-import { agreementIn } from '#stacks/reference/analysis/evidence.ts'
+import { withSettings } from '#test/fixtures/epoch-stack.ts'
 import type { ClientOperation } from '../history/operations.ts'
 import type { DrillRecord } from '../record.ts'
 
@@ -154,15 +154,13 @@ void test('a store must be read in exactly the regions that host it', () => {
   const good = goodRecord()
   const measured = (redis: readonly Region[], read: readonly Region[]): Journal => {
     const held = [...(good.finalReads.derived['redis'] ?? [])].filter(([region]) => read.includes(region))
-    const compared = agreementIn(good).map((each) => (each.store === 'redis' ? { ...each, regions: read } : each))
     return measure({
       ...good,
-      runbook: withSettings(good, { stores: { redis } }).runbook,
+      runbook: withSettings(good, { redisRegions: redis }).runbook,
       finalReads: {
         ...good.finalReads,
         derived: { ...good.finalReads.derived, redis: read.length === 0 ? null : new Map(held) },
       },
-      stackEvidence: compared.filter(({ regions }) => regions.length > 0),
     })
   }
   const summarize = (journal: Journal): unknown => [

@@ -105,7 +105,7 @@ void test('there is no prediction if the region returns, or under weights', () =
 
 void test('writes of the reference stack follow the new primary', () => {
   const [all, reads, writes] = changeOf({
-    stack: 'reference',
+    hasPrimary: true,
     events: [...detected, ...['b', 'c'].map((site) => steeringEvent(9000, site, 'writes-moved', { to: 'b' }))],
     movesMs: (each) => expiring(each.kind === 'read' ? 2000 : 9000, 30_000)(each),
   }).recovery

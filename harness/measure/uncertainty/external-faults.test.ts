@@ -148,25 +148,6 @@ void test('an outage caused only by an external fault is reported with its recov
   assert.match(screen, /docker-pause\.1 \(outside: docker-pause of app\.a, extern.* 10\.00 s .*-2\.\d+ s/)
 })
 
-void test('an external fault explains the failovers that it can cause', () => {
-  const base = record([[10_000, 12_000], short], [])
-  const taken = {
-    atNs: ns(11_000),
-    source: 'controller' as const,
-    site: 'b',
-    kind: 'epoch-taken',
-    epoch: 2,
-    reason: '',
-  }
-  const withEpoch = { ...base, events: [taken, { ...taken, kind: 'promoted', detail: { region: 'b' } }] }
-  assert.equal(measure(withEpoch).falseFailovers, 1)
-  assert.equal(measure({ ...withEpoch, faults: [...base.faults, outsideFault(10_000, 12_000)] }).falseFailovers, 0)
-  const ofWan = { ...outsideFault(10_000, 12_000), target: 'wan' }
-  assert.equal(measure({ ...withEpoch, faults: [...base.faults, ofWan] }).falseFailovers, 0)
-  const ofOther = { ...outsideFault(10_000, 12_000), target: 'redis.c' }
-  assert.equal(measure({ ...withEpoch, faults: [...base.faults, ofOther] }).falseFailovers, 1)
-})
-
 void test('an external fault needs no heal step and is listed separately from injected faults', () => {
   const journal = measure(record([short], [outsideFault(10_000, null)]))
   assert.equal(checkOf(journal, 'faults active until healed'), 'pass: cut')

@@ -5,7 +5,6 @@ import { busyMachineWarning } from '#harness/report/format.ts'
 import { renderTerminalSummary } from '#harness/report/screen.ts'
 import { goodRecord, ns, recordOf, regularOperations, starvedSamples, write } from '#test/fixtures/histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
-import { stackFactsOf } from '#harness/record/stack-facts.ts'
 import type { DrillRecord } from '../record.ts'
 import { Starvation } from './starvation.ts'
 
@@ -83,9 +82,8 @@ void test('the target of a fault is ignored until 30 s after the heal', () => {
   assert.deepEqual(waits, [10_000, 5400, 5400, 5400])
 })
 
-void test('a service with a CPU limit from the pattern is ignored', () => {
-  const topology = { ...starved.runbook.topology, pattern: 'warm-standby' } as const
-  assert.equal(waitMs({ ...starved, stack: stackFactsOf(topology) }), undefined)
+void test('a service with a deliberate CPU limit is ignored', () => {
+  assert.equal(waitMs({ ...starved, stack: { ...starved.stack, throttledServices: ['gate'] } }), undefined)
 })
 
 void test('a slow operation is explained only if the delay covers its excess latency', () => {

@@ -38,7 +38,7 @@ void test('a write lost in another data set fails the drill and is attributed to
   assert.deepEqual([verdict, exitCode], ['fail', 1])
   assert.deepEqual([dataSets['orders']?.verdict, dataSets['stock']?.verdict], ['pass', 'fail'])
   assert.deepEqual([rpo['postgres']?.lostCount, dataSets['stock']?.rpo['postgres']?.lostCount], [0, 1])
-  assert.match(checks.find(({ name }) => name === 'data set stock')?.reason ?? '', /acked writes survive/)
+  assert.match(checks.find(({ name }) => name === 'data set stock')?.reason ?? '', /rpo: postgres 1 lost/)
 })
 
 // Both data sets use the same areas, sequence numbers and keys, so the first could hide a defect of the second.
@@ -54,7 +54,6 @@ for (const [defect, change, verdict] of [
   ['a missing operation', { operations: stock.operations.slice(1) }, 'unknown'],
   ['an empty history', { operations: [] }, 'unknown'],
   ['an unread store', { finalReads: emptyFinalReads }, 'fail'],
-  ['a missing event', { eventErrors: ['controller.b is not responding'] }, 'unknown'],
 ] as const)
   void test(`${defect} in the second data set alone gives ${verdict}`, () => {
     const journal = journalWith({ ...stock, ...change })

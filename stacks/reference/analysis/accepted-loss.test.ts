@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Journal } from '#protocol/journal.ts'
-import { failbackMs, goodRecord, ns, recordOf, regularOperations, t0Ms } from '#test/fixtures/histories.ts'
+import { failbackMs, ns, regularOperations, t0Ms } from '#test/fixtures/histories.ts'
+import { goodRecord, recordOf } from '#test/fixtures/reference-histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
 

@@ -5,7 +5,7 @@ import { environmentFacts } from '#harness/report/environment.ts'
 import { regionName } from '#protocol/sites.ts'
 import { computeCheckerMetrics } from '#test/checker/metrics.ts'
 import { toDrillFiles } from '#test/checker/as-files.ts'
-import { goodRecord } from '#test/fixtures/histories.ts'
+import { goodRecord } from '#test/fixtures/reference-histories.ts'
 import '#cli/stacks.ts'
 
 void test('events that precede their cause within the clock error change only the lengths of phases', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { goodRecord } from '#test/fixtures/histories.ts'
+import { goodRecord } from '#test/fixtures/reference-histories.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { agreementIn, type StoreAgreement } from './evidence.ts'
 import { checkStoresAgree } from './store-agreement.ts'

@@ -8,7 +8,8 @@ import type { Region } from '#protocol/sites.ts'
 import { EpochStore } from '#orchestrator/controller/epoch-store.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { Etcd } from '#services/shared/clients/etcd.ts'
-import { a, b, c, siteVariables } from '#test/fixtures/layouts.ts'
+import { a, b, c } from '#test/fixtures/layouts.ts'
+import { siteVariables } from '#test/fixtures/reference-layouts.ts'
 import { eventually, Rig, type RigNetwork, type StartedRigContainer } from '#test/rigs/rig.ts'
 
 const { regions } = standardLayout
