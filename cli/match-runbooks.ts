@@ -1,6 +1,6 @@
-// Finds the built-in runbooks that fit a topology, for `list` and `run --all`.
-import { selectedStack } from '#harness/runbook/topology-file.ts'
-import { loadRunbooks, shippedRunbooks } from '#harness/runbook/validate.ts'
+// Finds the runbooks that fit a topology, for `list` and `run --all`.
+import { fileOfTopology, selectedStack } from '#harness/runbook/topology-file.ts'
+import { isShippedRunbook, loadRunbooks, namedRunbooks } from '#harness/runbook/validate.ts'
 import { standardLayout } from '#protocol/layout.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { Topology, TopologySettings } from '#protocol/topology.ts'
@@ -16,6 +16,8 @@ export interface TopologySelection {
 
 export interface RunbookMatch {
   readonly name: string
+  /** Absent for a built-in runbook. */
+  readonly projectFile?: string
   /** Absent if it is invalid with the topology. */
   readonly runbook?: Runbook
   /** The reason why it does not fit. */
@@ -44,5 +46,11 @@ export async function matchRunbooks(selection: TopologySelection): Promise<reado
       return { name, runbook, misfit: `it requires the regions ${own.regions.join()}` }
     return { name, runbook }
   }
-  return Promise.all((await shippedRunbooks()).map(match))
+  const named = await namedRunbooks(fileOfTopology(topology ?? world))
+  return Promise.all(
+    [...named].map(async ([name, file]) => {
+      const found = await match(name)
+      return isShippedRunbook(file) ? found : { ...found, projectFile: file }
+    }),
+  )
 }

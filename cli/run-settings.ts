@@ -1,5 +1,6 @@
 // The options that change a runbook, and the command line that reproduces a drill.
 import { dirname, join } from 'node:path'
+import { projectRunbooks } from '#harness/runbook/project.ts'
 import { setsTopology } from '#harness/runbook/topology-overrides.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { deploymentOf } from '#world/registry.ts'
@@ -31,7 +32,8 @@ export function settingsOf({ steering, rate, set }: RunSettings): readonly strin
 export function commandOf(loaded: LoadedRunbook, options: RunSettings, seed: number): string[] {
   const isShipped = dirname(loaded.file) === join(checkout, 'runbooks')
   const { topology: used } = loaded.runbook
-  const argv = ['./firedrill', 'run', isShipped ? loaded.name : loaded.file]
+  const shippedName = projectRunbooks(used.file).has(loaded.name) ? `runbooks/${loaded.name}.yaml` : loaded.name
+  const argv = ['./firedrill', 'run', isShipped ? shippedName : loaded.file]
   // State an inherited topology, because a different world may be running when the command is repeated.
   if (options.topology === undefined) argv.push(...deploymentOf(used).commandOptions(used))
   else argv.push('--topology', options.topology)

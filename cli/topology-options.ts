@@ -6,7 +6,7 @@ import { formatProblem } from '#harness/runbook/problems.ts'
 import { parseValueOrText } from '#harness/runbook/read-yaml.ts'
 import { checkTopology, loadTopology, withOverrides } from '#harness/runbook/topology-file.ts'
 import { EnvironmentError, refuseExternal } from '#runtime/errors.ts'
-import { findTopology, topologyName } from './project.ts'
+import { findTopology, topologyName } from '#harness/runbook/project.ts'
 
 export interface TopologyOptions {
   readonly topology?: string

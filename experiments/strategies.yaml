@@ -26,6 +26,8 @@ variants:
     write-path: &leader { coordinator: leader, quorum-rounds: 1 }
   - name: etcd
     topology: examples/etcd/topology.yaml
+    # The other variants have no objectives either.
+    set: { topology.objectives: {} }
     write-path: *leader
   - name: cassandra-local-one
     topology: examples/cassandra/topology.yaml

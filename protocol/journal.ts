@@ -1,5 +1,6 @@
 // The schema of a drill's journal.json. The stable keys for scripts come first. `null` means "not measured", never zero.
 import { z } from 'zod'
+import { objectiveSource } from './objective-source.ts'
 import { failoverEvidence } from './database-failover.ts'
 import { diagnosis, logSource, roleChange } from './diagnosis.ts'
 import { entryName, operatorCommands } from './names.ts'
@@ -319,7 +320,6 @@ export const findingKinds = [
   'reused-world',
   'not-covered',
   'small-sample',
-  'default-objective',
 ] as const
 
 /** A fact that qualifies the verdict without affecting it. `message` consists of whole sentences. */
@@ -346,6 +346,8 @@ const dataSetJournal = z.object({
   /** The data set that the metrics describe. */
   dataSet: entryName,
   objectives: z.array(objectiveResult),
+  /** Where each limit came from, and the stated limits that did not apply. */
+  objectiveSources: z.array(objectiveSource).optional(),
   /** At the top level, this includes the findings of all data sets. */
   findings: z.array(finding).default([]),
   epochs: z.array(observedEpoch),

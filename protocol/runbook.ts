@@ -4,6 +4,7 @@ import { z } from 'zod'
 import { anomalyKinds } from './consistency.ts'
 import { messageAnomalyKinds } from './delivery.ts'
 import { anyText, lineOfText, nonEmptyText, operatorCommands } from './names.ts'
+import { objectiveSource } from './objective-source.ts'
 import { regionName, regionNameRule } from './sites.ts'
 import { execSpec, httpSpec, probeSpec, startSpec } from './custom-steps.ts'
 import { shiftSpec, trafficKinds, trafficRegion } from './steering/commands.ts'
@@ -399,11 +400,18 @@ function lastDuration(text: string): number {
 
 export const parameterName = /^[a-z][a-z0-9-]*$/
 
+/** The blocks in which a runbook or a topology states limits. */
+export interface StatedLimits {
+  readonly objectives?: Objectives | undefined
+  readonly 'steady-state-hypothesis'?: StatedDefaults['steady-state-hypothesis']
+}
+
 /** Values for the settings that a runbook omits. Durations are in ms. */
 export interface RunbookDefaults {
+  /** The stack's own, for runbooks with `from-topology`. */
   readonly objectives: Objectives
-  /** The names of the objectives that nobody chose for this stack. */
-  readonly genericObjectives?: readonly string[]
+  /** The limits in the topology file, which apply to every runbook. */
+  readonly stated?: StatedLimits
   readonly 'steady-state-hypothesis': z.infer<typeof hypothesis>
   readonly within: Readonly<Record<AwaitedEvent, number>>
   readonly timeout: number
@@ -418,18 +426,6 @@ export const runbookDefaultsShape = {
 }
 export type StatedDefaults = z.infer<z.ZodObject<typeof runbookDefaultsShape>>
 
-export function mergeRunbookDefaults(base: RunbookDefaults, stated: StatedDefaults): RunbookDefaults {
-  const steady = base['steady-state-hypothesis']
-  const { p99 = steady.p99, 'success-rate': rate = steady['success-rate'] } = stated['steady-state-hypothesis'] ?? {}
-  return {
-    objectives: { ...base.objectives, ...stated.objectives },
-    genericObjectives: (base.genericObjectives ?? []).filter((name) => !(name in (stated.objectives ?? {}))),
-    'steady-state-hypothesis': { 'success-rate': rate, p99 },
-    within: { ...base.within, ...stated.within },
-    timeout: stated.timeout ?? base.timeout,
-  }
-}
-
 const regionCount = z
   .number()
   .int()
@@ -442,7 +438,7 @@ const stackOverrides = z.strictObject({
   objectives: objectives
     .meta({ id: 'objectives' })
     .optional()
-    .meta({ description: "The objectives that replace the stack's defaults for `from-topology`." }),
+    .meta({ description: 'Objectives for this stack. They replace its defaults.' }),
   within: runbookDefaultsShape.within.meta({ description: 'Default `wait-for` timeouts by event.' }),
   'region-count': regionCount,
 })
@@ -470,9 +466,9 @@ export const runbookFile = z.strictObject({
   objectives: objectives
     .extend({
       'from-topology': z
-        .boolean()
+        .literal(true, "expected true (the topology's own objectives always apply)")
         .optional()
-        .meta({ description: "Use the topology's objectives. The other keys override them." }),
+        .meta({ description: "Add the default objectives of the topology's stack, such as `rto: 120s`." }),
     })
     .default({})
     .meta({ description: 'The targets that the drill must meet to pass.' }),
@@ -498,7 +494,7 @@ export const runbook = runbookFile.omit({ stacks: true }).extend({
   objectives: objectives.default({}),
   /** Set by `watch`: operations are evenly spaced, and outages are expected without a step that causes them. */
   isWatch: z.literal(true).optional(),
-  genericObjectives: z.array(z.string()).readonly().optional(),
+  objectiveSources: z.array(objectiveSource).optional(),
   'steady-state-hypothesis': hypothesis,
   method: stepList(step),
   rollback: z.array(stepOf({ ...rollbackKeys, ...loadedKeys }, rollbackKinds)).default([]),

@@ -7,6 +7,7 @@ import { exitCodes } from '#protocol/journal.ts'
 import { formatCount, positiveDurationText } from '#protocol/values.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
 import { deploymentOf } from '#world/registry.ts'
+import { describeUnapplied } from '#harness/report/objective-sources.ts'
 import { shellQuote } from '#world/topology-environment.ts'
 import { type OutOptions, requireWritableOut } from '../out-option.ts'
 import { createInterruptSignal, parseSlo, print, printNotice, stillRunningHint } from '../shared.ts'
@@ -60,6 +61,7 @@ export async function soak(forMs: number, options: SoakOptions): Promise<void> {
   const topology = await topologyFromOptions(options)
   const stated = await mergeTopologyOptions(options)
   const loaded = generateSoak({ seed, forMs, mtbfMs, mttrMs, rate, topology, stated })
+  for (const note of describeUnapplied(loaded.runbook.objectiveSources)) printNotice(note)
   if (options.dryRun === true) return print(loaded.text)
   const command = ['./firedrill', 'fuzz', '--soak', `${forMs / 1000}s`]
   command.push('--mtbf', `${mtbfMs / 1000}s`, '--mttr', `${mttrMs / 1000}s`, '--rate', `${rate}`, '--seed', `${seed}`)

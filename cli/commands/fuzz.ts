@@ -3,6 +3,7 @@ import type { Command } from 'commander'
 import { defaultFuzzRate, generateSchedule } from '#lab/fuzz/schedule.ts'
 import { fuzzProfileOf } from '#lab/fuzz/profile.ts'
 import { describeStack } from '#harness/registry.ts'
+import { describeUnapplied } from '#harness/report/objective-sources.ts'
 import { topologyOptions } from '#world/topology-environment.ts'
 import { runFuzz } from '#lab/fuzz/run-fuzz.ts'
 import type { Progress } from '#harness/drill/progress.ts'
@@ -69,6 +70,8 @@ async function fuzz(options: FuzzCommandOptions, command: Command): Promise<void
   const maxRunMs = fuzzProfileOf(topology).within.run
   const runs =
     options.only === undefined ? Array.from({ length: options.runs }, (_, index) => index + 1) : [options.only]
+  const { runbook } = generateSchedule({ ...options, seed, run: runs[0]!, topology, stated })
+  for (const note of describeUnapplied(runbook.objectiveSources)) printNotice(note)
   if (options.dryRun === true) {
     for (const run of runs)
       print(`---\n# run ${run} of seed ${seed}\n${generateSchedule({ ...options, seed, run, topology, stated }).text}`)

@@ -13,7 +13,7 @@ import { checkout } from '#world/host/checkout.ts'
 import { shellQuote } from '#world/topology-environment.ts'
 import { draftTopology } from '../init/draft.ts'
 import { type StarterFile, starterFiles } from '../init/starter-files.ts'
-import { findUpwards, runbookFolder, topologyName } from '../project.ts'
+import { findUpwards, runbookFolder, topologyName } from '#harness/runbook/project.ts'
 import { hostConfig, print, printNotice } from '../shared.ts'
 import { collectRepeatedOption } from '../topology-options.ts'
 

@@ -28,11 +28,13 @@ interface ListOptions {
 interface Entry extends Partial<Pick<Runbook, 'description' | 'owner' | 'tags'>> {
   readonly name: string
   readonly title: string
+  /** Only for a runbook of the project. */
+  readonly file?: string | undefined
 }
 
 export function registerList(program: Command): void {
   addTopologyFile(program.command('list'))
-    .description('list the built-in runbooks, topologies or fault kinds')
+    .description("list the project's and the built-in runbooks, the topologies or the fault kinds")
     .addArgument(new Argument('[category]', 'category to list').choices(categories).default('runbooks'))
     .argument('[kind]', 'with faults: show the targets and parameters of this fault kind')
     .option('--all', 'also list the runbooks that do not fit the topology')
@@ -63,17 +65,20 @@ async function printRunbooks(options: ListOptions): Promise<void> {
   const topology = options.topology === undefined ? undefined : await loadTopology(options.topology)
   const world = topology === undefined ? await readExistingTopology(options.world) : null
   const matches = await matchRunbooks({ topology, world, set: [] })
-  const shown = matches.filter(({ misfit }) => options.all === true || misfit === undefined)
+  const shown = matches.filter(
+    ({ misfit, projectFile }) => options.all === true || misfit === undefined || projectFile !== undefined,
+  )
   printEntries(await Promise.all(shown.map(runbookEntry)), options)
   if (shown.length < matches.length)
     printNotice(`${matches.length - shown.length} more runbooks need another --topology; --all lists them`)
 }
 
-async function runbookEntry({ name, runbook }: RunbookMatch): Promise<Entry> {
+async function runbookEntry({ name, projectFile: file, runbook, misfit }: RunbookMatch): Promise<Entry> {
+  if (file !== undefined && misfit !== undefined) return { name, file, title: `(cannot run: ${misfit})` }
   const loaded = runbook ?? (await loadRunbooks([name], { set: [], canApprove: true })).valid[0]?.runbook
   if (loaded === undefined) return { name, title: '(needs another --topology)' }
   const { title, description, owner, tags } = loaded
-  return { name, title, description, owner, tags }
+  return { name, file, title, description, owner, tags }
 }
 
 function printEntries(entries: readonly Entry[], { json }: ListOptions): void {
@@ -102,6 +107,11 @@ async function printFaultKinds(kind: string | undefined, options: ListOptions): 
 
 function formatEntries(entries: readonly Entry[]): string {
   return alignColumns(
-    entries.map(({ name, title, tags = [] }) => [name, tags.length === 0 ? title : `${title} [${tags.join(', ')}]`]),
+    entries.map(({ name, title, file, tags = [] }) => {
+      const words = [title]
+      if (tags.length > 0) words.push(`[${tags.join(', ')}]`)
+      if (file !== undefined) words.push(`(${file})`)
+      return [name, words.join(' ')]
+    }),
   ).join('\n')
 }

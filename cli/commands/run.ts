@@ -15,12 +15,12 @@ import { renderJunit } from '#harness/report/junit.ts'
 import { reportDrill } from '#harness/report/past-drill.ts'
 import type { DrillResult } from '#harness/drill/run-drill.ts'
 import { type LoadedRunbook, loadRunbooks } from '#harness/runbook/validate.ts'
-import { loadTopology, reloadTopology } from '#harness/runbook/topology-file.ts'
+import { loadTopology, reloadTopology, withCurrentDefaults } from '#harness/runbook/topology-file.ts'
 import { dataSetJournals, type Journal } from '#protocol/journal.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
 import { RunbookInvalid } from '#harness/runbook/problems.ts'
-import { projectRunbooks } from '../project.ts'
+import { defaultRunbooks } from '#harness/runbook/project.ts'
 import { canPrompt, promptYesNo } from '../prompt.ts'
 import { readExistingTopology } from '../existing-topology.ts'
 import { drillExternal, type ExternalOptions } from '../external-run.ts'
@@ -62,9 +62,9 @@ export function registerRun(program: Command): void {
   const command = program
     .command('run')
     .description('run drills and measure their RTO and RPO')
-    .argument('[runbooks...]', 'built-in runbook names such as region-loss, or files (default: those in gamedays/)')
+    .argument('[runbooks...]', 'runbook names such as region-loss, or files (default: those in gamedays/)')
     .addOption(worldOption())
-    .option('--all', 'run all built-in runbooks')
+    .option('--all', "run the project's and the built-in runbooks that fit the topology")
     .addOption(runbookSettingOption())
     .addOption(steeringModeOption())
     .option('--rate <number>', 'operations per second; short for --set load.rate=<number>/s', rateParser(1))
@@ -91,7 +91,7 @@ export function registerRun(program: Command): void {
 }
 
 async function run(stated: readonly string[], options: RunOptions): Promise<void> {
-  const names = stated.length > 0 || options.all === true ? stated : projectRunbooks(options.topology)
+  const names = stated.length > 0 || options.all === true ? stated : defaultRunbooks(options.topology)
   const present = await findInheritedTopology(options)
   if (isExperiment(options)) {
     if ((options.all ?? options.approveInDashboard) !== undefined)
@@ -147,9 +147,9 @@ async function planOf(loaded: LoadedRunbook): Promise<string> {
 async function findInheritedTopology(options: RunOptions): Promise<Topology | null> {
   // CI machines use --all --recreate, and must not inherit the topology of a previous job.
   const isFresh = options.all === true && options.recreate === true
-  return options.topology !== undefined || setsSites(options) || isFresh
-    ? null
-    : await readExistingTopology(options.world)
+  if (options.topology !== undefined || setsSites(options) || isFresh) return null
+  const existing = await readExistingTopology(options.world)
+  return existing && withCurrentDefaults(existing)
 }
 
 /** Validates all runbooks before the first one runs. @throws RunbookInvalid */
@@ -173,7 +173,7 @@ async function loadAll(
   const wanted = options.all === true ? await listCompatibleRunbooks(loadOptions) : names
   if (wanted.length === 0)
     throw new EnvironmentError(
-      'specify a runbook or --all; ./firedrill list runbooks shows the built-in runbooks, and ./firedrill init creates one for your compose file',
+      'specify a runbook or --all; ./firedrill list runbooks shows the available ones, and ./firedrill init creates one for your compose file',
     )
   const { valid, problems } = await loadRunbooks(wanted, loadOptions)
   if (problems.length > 0) throw new RunbookInvalid(problems)
@@ -182,14 +182,16 @@ async function loadAll(
   return valid
 }
 
-/** Returns the built-in runbooks that fit the topology and should pass, and prints those that it skips. */
+/** Returns the runbooks that fit the topology and should pass, and prints those that it skips. */
 async function listCompatibleRunbooks(selection: TopologySelection): Promise<readonly string[]> {
   const all = await matchRunbooks(selection)
   // If no runbook fits, the topology itself is invalid. Loading one runbook reports why.
   if (all.every(({ misfit }) => misfit !== undefined)) return ['region-loss']
   const names: string[] = []
-  for (const { name, runbook, misfit } of all) {
-    if (misfit !== undefined) printNotice(`skipping ${name}: ${misfit}`)
+  for (const { name, projectFile, runbook, misfit } of all) {
+    // Skipping an invalid runbook of the project would pass without its objectives. Loading it reports the problem.
+    if (projectFile !== undefined && runbook === undefined) names.push(name)
+    else if (misfit !== undefined) printNotice(`skipping ${name}: ${misfit}`)
     else if (runbook?.tags.includes('expected-to-fail')) printNotice(`skipping ${name}: it is expected to fail`)
     else names.push(name)
   }

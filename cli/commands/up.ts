@@ -5,6 +5,7 @@ import { describeTopology } from '#harness/runbook/describe-topology.ts'
 import { connectEngine, requireEngine } from '#world/docker/docker-engine.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
 import { planUp } from '#world/up.ts'
+import { runbookDefaultsShape } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { buildImages } from '#world/images/build-images.ts'
 import { removeOldImages } from '#world/images/old-images.ts'
@@ -56,10 +57,14 @@ async function up(options: UpOptions): Promise<void> {
   if (options.buildOnly === true) return build(await topologyFromOptions(options))
   if (options.printCompose === true) return print(await composeText(await topologyFromOptions(options)))
   // Plain `up` must not replace a world of another stack with the default one.
-  const isPlain = options.topology === undefined && Object.keys(await mergeTopologyOptions(options)).length === 0
+  const stated = await mergeTopologyOptions(options)
+  const isPlain = options.topology === undefined && Object.keys(stated).length === 0
   const existing = isPlain ? await readExistingTopology(options.world) : null
   const topology = existing !== null && stackOf(existing) !== plugins[0] ? existing : await topologyFromOptions(options)
   for (const note of topologyNotes(topology)) printNotice(note)
+  const unstored = Object.keys(stated).filter((key) => key in runbookDefaultsShape)
+  if (unstored.length > 0)
+    printNotice(`note: a world does not store ${unstored.join(', ')}; state them for each run, with --topology FILE`)
   if (options.dryRun === true) {
     const engine = await requireEngine(hostConfig())
     print(await planUp(engine.docker, options.world, topology, options.recreate === true))

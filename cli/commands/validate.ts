@@ -1,12 +1,13 @@
 import { stat } from 'node:fs/promises'
 import type { Command } from 'commander'
+import { describeUnapplied } from '#harness/report/objective-sources.ts'
 import { runbookSchema } from '#harness/runbook/schema.ts'
-import { loadTopology, topologyNotes } from '#harness/runbook/topology-file.ts'
-import { loadRunbooks, shippedRunbooks } from '#harness/runbook/validate.ts'
+import { fileOfTopology, loadTopology, topologyNotes } from '#harness/runbook/topology-file.ts'
+import { loadRunbooks, namedRunbooks } from '#harness/runbook/validate.ts'
 import { EnvironmentError, environmentExitCode } from '#runtime/errors.ts'
 import { RunbookInvalid } from '#harness/runbook/problems.ts'
 import { orShipped } from '#world/host/checkout.ts'
-import { projectRunbooks, yamlFilesIn } from '../project.ts'
+import { defaultRunbooks, yamlFilesIn } from '#harness/runbook/project.ts'
 import { redactError } from '../redact-error.ts'
 import { print, printNotice } from '../shared.ts'
 import { addTopologyFile, runbookSettingOption, topologyFromOptions } from '../topology-options.ts'
@@ -15,7 +16,7 @@ export function registerValidate(program: Command): void {
   const command = program
     .command('validate')
     .description('check runbooks or a topology for errors')
-    .argument('[runbooks...]', 'built-in runbook names such as region-loss, files or folders (default: gamedays/)')
+    .argument('[runbooks...]', 'runbook names such as region-loss, files or folders (default: gamedays/)')
     .option('--json', 'print { valid, validFiles, problems } as JSON')
     .option('--allow-exec', 'accept commands on this machine, and HTTP requests that can change an external system')
     .option('--schema', 'print the JSON Schema of runbooks, for editors')
@@ -37,7 +38,7 @@ interface ValidationResult {
 }
 
 async function validate(stated: readonly string[], options: ValidateOptions): Promise<void> {
-  const names = stated.length > 0 ? stated : projectRunbooks(options.topology)
+  const names = stated.length > 0 ? stated : defaultRunbooks(options.topology)
   if (options.schema === true) return print(runbookSchema())
   if (names.length === 0 && options.topology === undefined)
     throw new EnvironmentError('specify a runbook, a folder, --topology or --schema')
@@ -59,8 +60,14 @@ async function validateFiles(names: readonly string[], options: ValidateOptions)
     return { validFiles: [options.topology], problems: [] }
   }
   const topology = options.topology === undefined ? undefined : await loadTopology(options.topology)
-  const files = (await Promise.all(names.map(orShipped).map(expandFolder))).flat()
+  const named = await namedRunbooks(fileOfTopology(topology))
+  // As in `run`, a runbook's name takes precedence over a path.
+  const files = (
+    await Promise.all(names.map(async (name) => (named.has(name) ? [name] : expandFolder(orShipped(name)))))
+  ).flat()
   const { valid, problems } = await loadRunbooks(files, { ...options, topology, canApprove: true })
+  for (const { file, runbook } of valid)
+    for (const note of describeUnapplied(runbook.objectiveSources)) printNotice(`${file}: ${note}`)
   return { validFiles: valid.map(({ file }) => file), problems }
 }
 
@@ -70,10 +77,10 @@ function toFailedResult(error: unknown): ValidationResult {
   throw error
 }
 
-/** Expands a folder to the YAML files directly in it. As in `run`, a built-in runbook name takes precedence over a path. */
+/** Expands a folder to the YAML files directly in it. */
 async function expandFolder(name: string): Promise<readonly string[]> {
   const stats = await stat(name).catch(() => null)
-  if (stats?.isDirectory() !== true || (await shippedRunbooks()).includes(name)) return [name]
+  if (stats?.isDirectory() !== true) return [name]
   const files = yamlFilesIn(name)
   if (files.length === 0)
     throw new EnvironmentError(`folder ${name} contains no .yaml or .yml files; create a runbook with ./firedrill init`)

@@ -3,6 +3,7 @@ import { join, resolve } from 'node:path'
 import { getHeapStatistics } from 'node:v8'
 import { type Command, Option } from 'commander'
 import { createDrillFolder, drillName } from '#harness/record/drill-folder.ts'
+import { byDefault, sourceOf, statementsIn } from '#harness/runbook/limits.ts'
 import { parseDatabaseUrl } from '#protocol/database-url.ts'
 import { registerStack } from '#harness/registry.ts'
 import { defaultMaxRate, localArea } from '#protocol/external.ts'
@@ -125,7 +126,11 @@ function runbookOf(definition: ExternalDefinition, options: Options): Runbook {
     'steady-state-hypothesis': { 'success-rate': '>= 99%', p99: '<= 1s' },
     method: [{ hold: `${hold}ms` }],
   })
-  return { ...fixed, title: `Watch of ${target}`, topology, objectives: { rto, rpo }, isWatch: true }
+  const objectives = { rto, rpo }
+  const objectiveSources = statementsIn({ objectives }, ([, name]) =>
+    Object.hasOwn(options, name!) ? { kind: 'option', source: `--${name}` } : byDefault(),
+  ).map((statement) => sourceOf(statement, 'applied'))
+  return { ...fixed, title: `Watch of ${target}`, topology, objectives, objectiveSources, isWatch: true }
 }
 
 /** The command line for the report, without the URL. */

@@ -1,4 +1,5 @@
 // Runs several runbooks in sequence, one drill each. Runbooks with the same topology share a world.
+import { objectiveSourceFacts } from '#harness/report/objective-sources.ts'
 import { exitCodes } from '#protocol/journal.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { renderTable } from '#runtime/text-table.ts'
@@ -82,7 +83,14 @@ export function renderSummary(outcomes: readonly GameDayOutcome[]): string {
     if (refused !== null) return [`  ${loaded.name}: ${refused}`]
     const why = result?.journal.interruption ?? null
     const findings = result?.journal.findings.map(({ message }) => `    ! ${message}`) ?? []
-    return [`  ${loaded.name}: ${result?.folder}${why === null ? '' : ` (ended early: ${why})`}`, ...findings]
+    const sources = objectiveSourceFacts(loaded.runbook.objectiveSources).map(
+      ({ label, text, level }) => `    ${level === undefined ? '' : '! '}${label}: ${text}`,
+    )
+    return [
+      `  ${loaded.name}: ${result?.folder}${why === null ? '' : ` (ended early: ${why})`}`,
+      ...sources,
+      ...findings,
+    ]
   })
   const totalMs = outcomes.reduce((sum, each) => sum + each.tookMs, 0)
   return [table, '', ...folders, '', `${outcomes.length} runbooks in ${formatMs(totalMs)}`].join('\n')

@@ -1,4 +1,5 @@
 // Describes what a drill would do, for `run --dry-run`. Pure.
+import { describeAppliedSources, describeUnapplied } from '#harness/report/objective-sources.ts'
 import { toLogEntry } from '#protocol/names.ts'
 import { hasRole, nominalTarget } from '#harness/runbook/role-targets.ts'
 import type { Topology } from '#protocol/topology.ts'
@@ -127,24 +128,9 @@ function rollbackLines(runbook: Runbook): readonly string[] {
   return [...steps, '  then any remaining faults are healed and the load stops']
 }
 
-function describeObjectives({ objectives }: Runbook): string {
-  const timed = new Set([
-    'rto',
-    'rto-first-write',
-    'app-recovery',
-    'rpo',
-    'longest-gap',
-    'failback-gap',
-    'convergence',
-    'delivery-delay',
-    'drain-time',
-  ])
-  const { anomalies, ...others } = objectives
-  const descriptions = Object.entries({ ...others, ...anomalies }).map(([name, value]) => {
-    if (typeof value === 'object') return `${name} >= ${value.atLeast}`
-    return `${name} ${name === 'lost-writes' ? '>= ' : ''}${timed.has(name) ? formatExactMs(Number(value)) : value}`
-  })
-  return descriptions.join('; ') || 'none (measure only)'
+function describeObjectives({ objectiveSources = [], 'steady-state-hypothesis': hypothesis }: Runbook): string {
+  const limits = objectiveSources.filter(({ name, status }) => status === 'applied' && !(name in hypothesis))
+  return limits.map(({ name, limit }) => `${name} ${limit}`).join('; ') || 'none (measure only)'
 }
 
 /** @param secrets the stack's passwords, which a step may repeat */
@@ -161,6 +147,7 @@ export function renderPlan(
   const { minMs, maxMs } = durationOf(runbook)
   const questions = methodLeaves(runbook).filter(({ step }) => step.manual !== undefined)
   const row = (title: string, text: string): string => `${title.padEnd(12)} ${text}`
+  const sources = [describeAppliedSources(runbook.objectiveSources), ...describeUnapplied(runbook.objectiveSources)]
   const parameterLines = Object.entries(runbook.parameters).map(([key, each]) => {
     const about = typeof each === 'object' && each.description !== undefined ? `  (${each.description})` : ''
     return `  ${key} = ${String(parameters[key])}${about}`
@@ -179,6 +166,7 @@ export function renderPlan(
       `success >= ${formatExactPercent(hypothesis['success-rate'])}, p99 <= ${formatExactMs(hypothesis.p99)}`,
     ),
     row('objectives', describeObjectives(runbook)),
+    ...sources.filter(Boolean).map((text) => row('', text)),
     row(
       'aborts when',
       conditions === undefined

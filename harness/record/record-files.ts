@@ -9,6 +9,7 @@ import { check, environment, faultRecord, stall, stepRecord } from '#protocol/jo
 import { siteEntries } from '#protocol/layout.ts'
 import { nanoseconds } from '#protocol/nanoseconds.ts'
 import { operation } from '#protocol/operation.ts'
+import { objectiveSource } from '#protocol/objective-source.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { areaName, regionName } from '#protocol/sites.ts'
 import { storedTopology } from '#protocol/topology.ts'
@@ -28,6 +29,7 @@ const validatedRunbook = z.looseObject({
   title: z.string(),
   topology: storedTopology,
   objectives: z.record(z.string(), z.unknown()),
+  objectiveSources: z.array(objectiveSource).optional(),
   load: z.looseObject({ from: z.array(z.string()), rate: z.number().positive().max(maxTotalRate) }),
   'steady-state-hypothesis': z.looseObject({ 'success-rate': z.number(), p99: z.number() }),
   method: z.array(z.looseObject({})),

@@ -6,6 +6,7 @@ import { summarizeConsistency, summarizeTables } from './consistency.ts'
 import { alignColumns } from '#runtime/text-table.ts'
 import type { DiagnosisSummary } from './diagnosis.ts'
 import { rpoHeadline, rtoHeadline } from './headlines.ts'
+import { objectiveSourceFacts } from './objective-sources.ts'
 import { objectiveFacts } from './results.ts'
 import { diagnosesOf, sectionsOf } from './sections.ts'
 import { summarizeSteering } from './steering.ts'
@@ -118,7 +119,7 @@ function summaryMetricRows(journal: Journal): readonly string[] {
 }
 
 /**
- * Renders the verdict, objectives, RTO, RPO and report path in at most 15 lines plus the tables, findings and diagnoses, without a trailing newline.
+ * Renders the verdict, objectives, RTO, RPO and report path in at most 15 lines plus the tables, sources, findings and diagnoses, without a trailing newline.
  * @param changed warnings about files that were modified after the drill
  */
 export function renderTerminalSummary(journal: Journal, folder: string, changed: readonly string[] = []): string {
@@ -134,9 +135,10 @@ export function renderTerminalSummary(journal: Journal, folder: string, changed:
   const tail = ['', ...summaryMetricRows(journal), row('Report', `${folder}/report.html`)]
   const maxLines = maxSummaryLines + summarizeTables(journal).length
   const results = summaryResultRows(journal, maxLines - head.length - checks.length - tail.length)
+  const sources = objectiveSourceFacts(journal.objectiveSources).flatMap(factRows)
   const findings = findingFacts(journal).flatMap(factRows)
   const diagnoses = diagnosesOf(journal).main.flatMap(diagnosisLines)
-  return [...head, ...results, ...checks, ...findings, ...diagnoses, ...tail].map(sanitizeLine).join('\n')
+  return [...head, ...results, ...checks, ...sources, ...findings, ...diagnoses, ...tail].map(sanitizeLine).join('\n')
 }
 
 function verdictLine({ verdict, title, runbook, seed, world }: Journal): string {

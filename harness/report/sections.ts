@@ -8,6 +8,7 @@ import { type DiagnosisSummary, summarizeDiagnosis } from './diagnosis.ts'
 import { environmentFacts } from './environment.ts'
 import { lostIds } from './format-metrics.ts'
 import { describeOwnership } from './format.ts'
+import { objectiveSourceFacts } from './objective-sources.ts'
 import { areasTable, incidentObjectivesTable, incidentsTable } from './incidents.ts'
 import { collectionTable, warningsOf } from './measurement-warnings.ts'
 import { checksTable, faultsTable, metricFacts, objectiveFacts } from './results.ts'
@@ -57,7 +58,11 @@ export function sectionsOf(journal: Journal, changed: readonly string[], maxInci
     {
       id: 'results',
       title: 'Objectives and findings',
-      facts: [...objectiveFacts(journal), ...warningsOf(journal, changed)],
+      facts: [
+        ...objectiveFacts(journal),
+        ...objectiveSourceFacts(journal.objectiveSources),
+        ...warningsOf(journal, changed),
+      ],
     },
     { id: 'diagnosis', title: 'Diagnosis', diagnoses: main },
     tableSection('data-sets', dataSetsTable(journal)),

@@ -1,8 +1,6 @@
 // Finds the parts of a runbook that its stack does not support.
 import { faultOf, supportsFault } from '#chaos/library.ts'
 import { appsOf, describeStack, supportedCommands } from '#harness/registry.ts'
-import { anomalyKindsOf } from '#protocol/consistency.ts'
-import { messageAnomalyKinds } from '#protocol/delivery.ts'
 import { isSharedWorkload } from '#protocol/workload.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import type { Runbook, SingleStep } from '#protocol/runbook.ts'
@@ -73,31 +71,18 @@ export function unsupportedInStep(topology: Topology, step: SingleStep): Unsuppo
   return null
 }
 
-function* workloadProblems({ topology, load, objectives }: Runbook): Generator<Problem> {
+function* workloadProblems({ topology, load }: Runbook): Generator<Problem> {
   const { workload, consistency } = load
   const { consistencyLevels: levels = [] } = describeStack(topology)
   if (consistency !== undefined && !levels.includes(consistency)) {
     const remedy = levels.length === 0 ? 'It has no levels, so remove this key.' : `Use ${levels.join(' or ')}.`
     yield { path: ['load', 'consistency'], message: `this topology has no consistency level ${consistency}. ${remedy}` }
   }
-  const misfit = (path: Path, remedy = 'Choose another load.workload'): Problem => ({
-    path,
-    message: `${String(path.at(-1))} does not apply to the ${workload} workload. ${remedy}, or remove this key.`,
-  })
-  if (objectives.linearizable !== undefined && workload !== 'register')
-    yield misfit(['objectives', 'linearizable'], 'Use workload: register')
-  for (const name of ['delivery-delay', 'drain-time'])
-    if (name in objectives && workload !== 'queue') yield misfit(['objectives', name], 'Use workload: queue')
-  let kinds: readonly string[] = workload === 'queue' ? messageAnomalyKinds : ['stale-reads']
-  if (isSharedWorkload(workload)) kinds = ['lost-updates', ...anomalyKindsOf(workload)]
-  else {
-    if (load.keys !== undefined) yield misfit(['load', 'keys'])
-    if ('convergence' in objectives) yield misfit(['objectives', 'convergence'])
-  }
-  for (const kind of Object.keys(objectives.anomalies ?? {}))
-    if (!kinds.includes(kind)) yield misfit(['objectives', 'anomalies', kind], `Use one of ${kinds.join(', ')}`)
-    else if (load.reads === 0 && ['stale-reads', 'read-your-writes', 'monotonic-reads'].includes(kind))
-      yield { path: ['objectives', 'anomalies', kind], message: 'this objective needs reads. Raise load.reads.' }
+  if (load.keys !== undefined && !isSharedWorkload(workload))
+    yield {
+      path: ['load', 'keys'],
+      message: `keys does not apply to the ${workload} workload. Choose another load.workload, or remove this key.`,
+    }
 }
 
 function entryRegionsOf(topology: Topology): readonly Region[] {

@@ -4,10 +4,7 @@ import { maxFaultIdLength } from '#protocol/names.ts'
 import {
   type FileStep,
   maxSteps,
-  mergeRunbookDefaults,
-  type Objectives,
   type Runbook,
-  type RunbookDefaults,
   type RunbookFile,
   type StatedDefaults,
   type Step,
@@ -15,7 +12,8 @@ import {
 import type { Topology } from '#protocol/topology.ts'
 import { expansionLimit, maxExpandedLength } from '#protocol/values.ts'
 import { unsupportedInStep } from './capabilities.ts'
-import { allLeaves, mapLeaves, type Path } from '#protocol/runbook-steps.ts'
+import { mapLeaves, type Path } from '#protocol/runbook-steps.ts'
+import { applyLimits, type LimitContext, type LimitedRunbook } from './objectives.ts'
 import type { Problem } from './problems.ts'
 
 const leavesOf = (steps: readonly FileStep[]): readonly FileStep[] =>
@@ -96,22 +94,6 @@ function unroll(
   })
 }
 
-function objectivesOf(file: RunbookFile, runbook: Runbook, stated: StatedDefaults): Objectives {
-  const { 'from-topology': isInherited = false, ...own } = file.objectives
-  const ofStack = file.stacks[runbook.topology.stack]?.objectives
-  const inherited = Object.entries({
-    ...(ofStack ?? describeStack(runbook.topology).defaults.objectives),
-    ...stated.objectives,
-  }).filter(([name]) => isInherited && (ofStack === undefined || name in ofStack))
-  const failbacks = allLeaves(runbook).filter(({ step }) => step.action?.kind === 'failback')
-  // An explicit failback objective without any failback step is an error, which is reported later.
-  const applies = (name: string): boolean =>
-    !name.startsWith('failback') ||
-    failbacks.some(({ step }) => step.skipped === undefined) ||
-    (name in own && failbacks.length === 0)
-  return Object.fromEntries([...inherited, ...Object.entries(own)].filter(([name]) => applies(name)))
-}
-
 /** A skipped fault leaves no recovery to wait for, and no reason to restart the apps after its heal. */
 function skipFollowUps(method: readonly Step[]): Step[] {
   return method.map((step, index) => {
@@ -129,13 +111,11 @@ export function completeRunbook(
   file: RunbookFile,
   topology: Topology,
   stated: StatedDefaults,
-): { readonly runbook: Runbook; readonly pathInFile: (path: Path) => Path } {
+  context: LimitContext,
+): LimitedRunbook & { readonly pathInFile: (path: Path) => Path } {
   const { stacks, ...shared } = file
-  const defaults = [
-    stacks[topology.stack] ?? {},
-    stated,
-    { 'steady-state-hypothesis': file['steady-state-hypothesis'], objectives: file.objectives },
-  ].reduce<RunbookDefaults>((base, each) => mergeRunbookDefaults(base, each), describeStack(topology).defaults)
+  const { defaults } = describeStack(topology)
+  const within = { ...defaults.within, ...stacks[topology.stack]?.within, ...stated.within }
   const skippedFaults = new Map<string | undefined, string>()
   const completeStep = (step: FileStep, isInOptional = false): Step => {
     const { optional = isInOptional, only: _only, except: _except, 'wait-for': awaited, parallel, ...rest } = step
@@ -144,7 +124,7 @@ export function completeRunbook(
     const full =
       awaited === undefined
         ? rest
-        : { ...rest, 'wait-for': { ...awaited, within: awaited.within ?? defaults.within[awaited.event] } }
+        : { ...rest, 'wait-for': { ...awaited, within: awaited.within ?? within[awaited.event] } }
     const skipped = skippedFaults.get(step.heal) ?? (optional ? unsupportedInStep(topology, full)?.message : undefined)
     if (skipped === undefined) return full
     if (step.fault !== undefined) skippedFaults.set(step.fault.id, skipped)
@@ -156,7 +136,7 @@ export function completeRunbook(
     topology,
     load: describeStack(topology).isAvailabilityOnly ? { ...file.load, reads: 1 } : file.load,
     'steady-state-hypothesis': defaults['steady-state-hypothesis'],
-    genericObjectives: defaults.genericObjectives ?? [],
+    objectives: {},
     method: skipFollowUps(unrolled.method.map(({ step }) => completeStep(step))),
     rollback: unrolled.rollback.map(({ step }) => completeStep(step)),
   }
@@ -165,5 +145,5 @@ export function completeRunbook(
     const origin = block === 'method' || block === 'rollback' ? unrolled[block][Number(index)] : undefined
     return origin === undefined ? path : [...origin.path, ...rest]
   }
-  return { runbook: { ...runbook, objectives: objectivesOf(file, runbook, stated) }, pathInFile }
+  return { ...applyLimits(runbook, file, defaults.stated ?? stated, context), pathInFile }
 }

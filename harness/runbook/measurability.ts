@@ -3,10 +3,10 @@
 import type { Objectives, Runbook } from '#protocol/runbook.ts'
 import { expectedOperations } from '#protocol/runbook-load.ts'
 import { formatExactMs, formatMs, maxAreaRate, maxDrillMs, maxTotalRate } from '#protocol/values.ts'
-import { allLeaves, type LeafStep, mayDisturb, type Path, precedes, trafficCommandOf } from '#protocol/runbook-steps.ts'
+import { allLeaves, type LeafStep, mayDisturb, type Path, precedes } from '#protocol/runbook-steps.ts'
 import type { Problem } from './problems.ts'
 import { durationOf, watchedMs } from './duration.ts'
-import { describeStack } from '#harness/registry.ts'
+import { disturbs } from './applicability.ts'
 
 /** A target must span this many mean gaps between operations, which limits the uncertainty to a third of the target. */
 const minGapsPerTarget = 3
@@ -21,23 +21,10 @@ const operationsInWindow = 5
 const needsWrites = 'this needs writes, but load.reads is 1. Lower load.reads.'
 
 type Name = keyof Objectives
-const writeObjectives: readonly Name[] = [
-  'rto-first-write',
-  'rpo',
-  'lost-writes',
-  'longest-gap',
-  'failback-gap',
-  'anomalies',
-  'linearizable',
-  'convergence',
-]
-const outageObjectives: readonly Name[] = ['rto', 'rto-first-write']
-const failbackObjectives: readonly Name[] = ['failback-gap', 'failback-failed']
 
 /** @param totalLoad the load in the user's file, to which hints refer; `runbook.load` may be one data set's part of it */
 export function measurabilityProblems(runbook: Runbook, totalLoad: Runbook['load']): readonly Problem[] {
   return [
-    ...existenceProblems(runbook),
     ...lossProblems(runbook),
     ...abortConditionProblems(runbook),
     ...lengthProblems(runbook),
@@ -50,49 +37,6 @@ export function measurabilityProblems(runbook: Runbook, totalLoad: Runbook['load
 }
 
 const at = (name: Name): Path => ['objectives', name]
-
-function missingFor(names: readonly Name[], { objectives }: Runbook, needed: string, remedy = 'Add one'): Problem[] {
-  return names
-    .filter((name) => objectives[name] !== undefined)
-    .map((name) => ({
-      path: at(name),
-      message: `${name} cannot be measured without ${needed}. ${remedy}, or remove this objective.`,
-    }))
-}
-
-/** Whether RTO is measured from this step. Background faults are excluded, and a failback has separate metrics. */
-function disturbs(leaf: LeafStep): boolean {
-  const { fault, action, exec, http, manual } = leaf.step
-  return (
-    (exec ?? http ?? manual) !== undefined ||
-    (leaf.path[0] === 'method' && trafficCommandOf(leaf.step) !== undefined) ||
-    fault?.background === false ||
-    action?.kind === 'switchover' ||
-    action?.kind === 'failover'
-  )
-}
-
-function* existenceProblems(runbook: Runbook): Generator<Problem> {
-  const leaves = allLeaves(runbook)
-  if (!leaves.some(({ step }) => step.fault?.kind === 'database-failover' && !step.fault.background))
-    yield* missingFor(['app-recovery'], runbook, 'a database-failover fault')
-  if (leaves.some(({ step }) => step.restart !== undefined))
-    yield* missingFor(['longest-gap'], runbook, 'continuous service', 'Remove the restart steps')
-  if (describeStack(runbook.topology).isAvailabilityOnly)
-    yield* missingFor(writeObjectives, runbook, 'writes', 'Replace "check" in the topology with "write" and "read"')
-  else if (runbook.load.reads === 1)
-    yield* missingFor(writeObjectives, runbook, 'a load that writes', 'Set load.reads below 1')
-  if (runbook.load.reads === 0)
-    yield* missingFor(['convergence', 'delivery-delay', 'drain-time'], runbook, 'reads', 'Raise load.reads')
-  if (!leaves.some(disturbs))
-    yield* missingFor(outageObjectives, runbook, 'a non-background fault, a switchover or a failover')
-  if (!leaves.some(({ step }) => mayDisturb(step)))
-    yield* missingFor(['lost-writes'], runbook, 'a fault or an action that can lose writes')
-  if (!leaves.some(({ step }) => step.fault?.background === false || step.exec?.['loses-host']))
-    yield* missingFor(['convergence', 'drain-time'], runbook, 'a non-background fault that is healed')
-  if (!leaves.some(({ step }) => step.action?.kind === 'failback'))
-    yield* missingFor(failbackObjectives, runbook, 'an action: failback')
-}
 
 /** An RPO is meaningful only if the drill performs enough writes. */
 function lossProblems({ load, objectives, method, rollback }: Runbook): readonly Problem[] {

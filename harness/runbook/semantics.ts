@@ -21,6 +21,7 @@ import { dormantServicesOf, standbyClaims } from '#world/registry.ts'
 import { claimOn } from '#protocol/claims.ts'
 import { loadFromAreas } from '#protocol/data-set.ts'
 import { conflictWithStack } from '#chaos/conflicts.ts'
+import { applicabilityProblems } from './applicability.ts'
 import { unsupportedInFault } from './capabilities.ts'
 import { measurabilityProblems } from './measurability.ts'
 import type { Problem } from './problems.ts'
@@ -55,6 +56,7 @@ export function semanticProblems(loaded: Runbook, permissions: Permissions): rea
     ...restoreProblems(runbook),
     ...misfitProblems(leaves, runbook.topology),
     ...uncausedStepProblems(leaves, runbook),
+    ...applicabilityProblems(runbook),
     ...loadProblems(runbook),
   ]
 }

@@ -2,7 +2,7 @@
 import { dirname } from 'node:path'
 import { LineCounter } from 'yaml'
 import { z } from 'zod'
-import { registeredStacks, stackOf } from '#harness/registry.ts'
+import { describeStack, registeredStacks, stackOf } from '#harness/registry.ts'
 import { electorateOf } from '#protocol/layout.ts'
 import { runbookDefaultsShape } from '#protocol/runbook.ts'
 import { storedTopology, type Topology, type TopologySettings } from '#protocol/topology.ts'
@@ -30,6 +30,11 @@ export function isWholeTopology(settings: unknown): settings is Topology {
   return registeredStacks().some((stack) => stack.name === name && stack.schema === undefined)
 }
 
+/** Only a whole topology remembers its file. */
+export function fileOfTopology(settings: unknown): string | undefined {
+  return isWholeTopology(settings) ? settings.file : undefined
+}
+
 /**
  * Applies `--set` options, in which the prefix `topology.` is optional.
  * @throws RunbookInvalid if an option is malformed, or a whole topology becomes invalid
@@ -46,6 +51,12 @@ export async function withOverrides(settings: TopologySettings, options: readonl
 export async function reloadTopology(topology: Topology, moreOverrides: readonly string[] = []) {
   const { file, overrides = [] } = topology
   return file === undefined ? undefined : stackOf(topology).load?.(file, [...overrides, ...moreOverrides])
+}
+
+/** A world stores its topology when it is created, but the objectives in the file may have changed since. */
+export async function withCurrentDefaults(world: Topology): Promise<Topology> {
+  const current = (await reloadTopology(world))?.topology
+  return current === undefined ? world : Object.assign({}, world, { defaults: describeStack(current).defaults })
 }
 
 type SettingsSchema = z.ZodObject & z.ZodType<Topology>

@@ -45,7 +45,7 @@ void test('expect is validated, and allowed only in a hold step', () => {
 void test('an unknown runbook name suggests the nearest one and points to list', async () => {
   await assert.rejects(loadRunbook('region-los', { set: [], canApprove: true }), {
     message:
-      'unknown runbook "region-los" (did you mean "region-loss"?). Run "./firedrill list" to see the built-in runbooks, or give the path of a YAML file.',
+      'unknown runbook "region-los" (did you mean "region-loss"?). Run "./firedrill list" to see the runbooks, or give the path of a YAML file.',
   })
 })
 

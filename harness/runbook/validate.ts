@@ -1,6 +1,6 @@
 // Loads and validates runbooks, reporting every problem with its file, line and column.
 import { existsSync } from 'node:fs'
-import { basename, dirname, join, sep } from 'node:path'
+import { basename, dirname, join, relative, resolve, sep } from 'node:path'
 import { type Document, isMap, isScalar, isSeq, LineCounter } from 'yaml'
 import { z } from 'zod'
 import { describeStack, stackOf } from '#harness/registry.ts'
@@ -33,6 +33,7 @@ import { overrideSteering } from './steering-setting.ts'
 import {
   checkedDraft,
   configurableStacks,
+  fileOfTopology,
   isWholeTopology,
   schemaFor,
   selectedStack,
@@ -44,6 +45,9 @@ import {
 import { overrideLink, setsTopology } from './topology-overrides.ts'
 import { refuseOtherFile } from './file-kind.ts'
 import { shippedNames } from './option-file.ts'
+import { projectRunbooks } from './project.ts'
+import { LimitOrigins } from './limit-origins.ts'
+import type { LimitContext } from './objectives.ts'
 import { faultOf } from '#chaos/library.ts'
 import { defaultDiskSize } from '#protocol/disks.ts'
 
@@ -56,6 +60,8 @@ export interface ValidateOptions {
   readonly canApprove: boolean
   /** `--allow-exec`: permit commands on the host, and requests that can change an external system. */
   readonly allowExec?: boolean | undefined
+  /** The command that generated the runbook. */
+  readonly generatedBy?: string
 }
 
 /** Limits the cost of resolving a path, which is quadratic in its length. */
@@ -78,27 +84,34 @@ export async function shippedRunbooks(): Promise<readonly string[]> {
   return shippedNames({ folder: 'runbooks' })
 }
 
-async function locate(nameOrPath: string): Promise<string> {
-  const shipped = join(shippedFolder, `${nameOrPath}.yaml`)
-  if (/^[\w-]+$/.test(nameOrPath) && existsSync(shipped)) return shipped
-  const path = orShipped(nameOrPath)
+/** The files of all runbooks that have a name. The project's come first, and hide built-in ones of the same name. */
+export async function namedRunbooks(topologyFile: string | undefined): Promise<ReadonlyMap<string, string>> {
+  const own = projectRunbooks(topologyFile)
+  const shipped = (await shippedRunbooks()).filter((name) => !own.has(name))
+  return new Map([...own, ...shipped.map((name) => [name, join(shippedFolder, `${name}.yaml`)] as const)])
+}
+
+export const isShippedRunbook = (file: string): boolean => resolve(file).startsWith(shippedFolder + sep)
+
+async function locate(nameOrPath: string, topologyFile: string | undefined): Promise<string> {
+  const named = await namedRunbooks(topologyFile)
+  const path = named.get(nameOrPath) ?? orShipped(nameOrPath)
   if (existsSync(path)) return path
   if (/[/.]/.test(nameOrPath))
     throw new RunbookInvalid([
-      `${toPrintable(nameOrPath)}: no such file. Check the path, or run "./firedrill list" to see the built-in runbooks.`,
+      `${toPrintable(nameOrPath)}: no such file. Check the path, or run "./firedrill list" to see the runbooks.`,
     ])
-  const names = await shippedRunbooks()
   throw new RunbookInvalid([
-    `unknown runbook ${JSON.stringify(nameOrPath)}${didYouMean(nameOrPath, names)}. Run "./firedrill list" to see the built-in runbooks, or give the path of a YAML file.`,
+    `unknown runbook ${JSON.stringify(nameOrPath)}${didYouMean(nameOrPath, [...named.keys()])}. Run "./firedrill list" to see the runbooks, or give the path of a YAML file.`,
   ])
 }
 
 /**
- * @param nameOrPath a shipped name (`region-loss`) or a path to a YAML file
+ * @param nameOrPath the name of a project's or built-in runbook (`region-loss`), or a path to a YAML file
  * @throws RunbookInvalid
  */
 export async function loadRunbook(nameOrPath: string, options: ValidateOptions): Promise<LoadedRunbook> {
-  return parseSource(await readSource(nameOrPath), options)
+  return parseSource(await readSource(nameOrPath, fileOfTopology(options.topology)), options)
 }
 
 interface Source {
@@ -111,10 +124,10 @@ interface Source {
   readonly optionPrefix?: string
 }
 
-async function readSource(nameOrPath: string): Promise<Source> {
-  const file = await locate(nameOrPath)
-  const isShipped = file.startsWith(shippedFolder + sep)
-  const shown = isShipped ? `runbooks/${basename(file)}` : toPrintable(file)
+async function readSource(nameOrPath: string, topologyFile: string | undefined): Promise<Source> {
+  const file = await locate(nameOrPath, topologyFile)
+  const isShipped = isShippedRunbook(file)
+  const shown = toPrintable(isShipped ? relative(checkout, file) : file)
   return { file, shown, isShipped, text: await readText(file) }
 }
 
@@ -128,7 +141,7 @@ async function parseSource(source: Source, options: ValidateOptions): Promise<Lo
     topology = await withOverrides(topology, set.filter(setsTopology))
     set = set.filter((option) => !setsTopology(option))
   }
-  const parsed = parseWithLocations(source, { ...options, topology, set })
+  const parsed = parseWithLocations(source, { ...options, topology, set }, options.topology)
   if (!lacksDisks(parsed.runbook)) return { name, file: toPrintable(file), ...parsed }
   return parseSource(source, { ...options, set: [...options.set, `topology.disks=${defaultDiskSize}`] })
 }
@@ -144,7 +157,7 @@ function lacksDisks(runbook: Runbook): boolean {
  * @throws RunbookInvalid
  */
 export async function inheritedTopology(nameOrPath: string, world: Topology): Promise<TopologySettings> {
-  const { shown, text } = await readSource(nameOrPath)
+  const { shown, text } = await readSource(nameOrPath, world.file)
   const document = readYaml(shown, text, new LineCounter())
   if ((document.getIn(['topology', 'stack']) ?? world.stack) !== world.stack) return {}
   selectStack(document, world.stack)
@@ -174,7 +187,7 @@ export async function loadRunbooks(
   for (const name of names)
     try {
       const optionPrefix = names.length === 1 ? '' : `${toPrintable(name)}: `
-      const source = { ...(await readSource(name)), optionPrefix }
+      const source = { ...(await readSource(name, fileOfTopology(options.world ?? options.topology))), optionPrefix }
       const topology = options.world == null ? options.topology : await inheritedTopology(name, options.world)
       valid.push(await parseSource(source, { ...options, topology }))
     } catch (error) {
@@ -192,9 +205,11 @@ export function parseRunbook(file: string, text: string, options: ValidateOption
   return parseWithLocations({ file, shown: file, text }, options).runbook
 }
 
+/** @param original `options.topology` before any `--set` was applied to it */
 function parseWithLocations(
   { shown: file, text, isShipped = false, optionPrefix = '' }: Source,
   options: ValidateOptions,
+  original = options.topology,
 ): Pick<LoadedRunbook, 'runbook' | 'locations'> {
   const lineCounter = new LineCounter()
   const document = readYaml(file, text, lineCounter)
@@ -206,9 +221,14 @@ function parseWithLocations(
   const overridden = options.set.findLast((each) => each.startsWith('topology.stack='))?.split('=')[1]
   const stack = overridden ?? topology['stack'] ?? document.getIn(['topology', 'stack'])
   const stackProblems = selectStack(document, selectedStack({ stack }), isShipped)
-  const changed = applyOptions(document, whole === null ? withoutRunbookDefaults(topology) : {}, set, optionPrefix)
-  const placeOf = (problem: Problem): string =>
-    optionBehind(problem, changed) ?? formatLocation(file, document, lineCounter, problem)
+  const origins = new LimitOrigins(document, { file, isShipped, generatedBy: options.generatedBy }, whole)
+  if (isWholeTopology(original)) origins.noteTopologyBefore(original)
+  const settings = whole === null ? withoutRunbookDefaults(topology) : {}
+  const changed = applyOptions(document, settings, set, optionPrefix, origins)
+  const placeOf = (problem: Problem, inherited: ReadonlyMap<string, string> = new Map()): string =>
+    optionBehind(problem, inherited) ??
+    optionBehind(problem, changed) ??
+    formatLocation(file, document, lineCounter, problem)
   const excess = expansionProblem(document)
   if (excess !== null) throw new RunbookInvalid([`${placeOf(excess)}: ${formatProblem(excess)}`])
   const { problems: parameterProblems, templates, skipped } = substituteParameters(document, used)
@@ -216,9 +236,10 @@ function parseWithLocations(
     runbook,
     problems: ownProblems,
     pathInFile,
+    topologySources,
   }: CheckedRunbook = stackProblems.length > 0
     ? { runbook: null, problems: stackProblems }
-    : checkRunbook(toPlain(document, file), dirname(file), whole, options)
+    : checkRunbook(toPlain(document, file), dirname(file), whole, options, origins.context(templates))
   // A value with an undeclared parameter would also fail the schema, so report only the parameter.
   const unfilled = new Set([...skipped, ...parameterProblems.map((each) => formatPath(each.path))])
   const problems = [...parameterProblems, ...ownProblems.filter((each) => !unfilled.has(formatPath(each.path)))]
@@ -235,7 +256,7 @@ function parseWithLocations(
       const template = templates.get(formatPath(problem.path))
       const from =
         template === undefined || unfilled.has(formatPath(problem.path)) ? '' : ` (from ${truncate(template)})`
-      return `${placeOf(problem)}: ${formatProblem(problem)}${from}`
+      return `${placeOf(problem, topologySources)}: ${formatProblem(problem)}${from}`
     }),
     problems.length - maxReportedProblems,
   )
@@ -248,6 +269,7 @@ interface CheckedRunbook {
   readonly runbook: Runbook | null
   readonly problems: readonly Problem[]
   readonly pathInFile?: (path: Path) => Path
+  readonly topologySources?: ReadonlyMap<string, string>
 }
 
 const runbookSchemaFor = memoize((fault: z.ZodType<FaultSpec>) =>
@@ -260,6 +282,7 @@ function checkRunbook(
   folder: string,
   whole: Topology | null,
   options: ValidateOptions,
+  limits: LimitContext,
 ): CheckedRunbook {
   const blocks = isMapping(plain) ? plain : {}
   const setsOnlyDisks = Object.keys(blocks['topology'] ?? {}).join() === 'disks'
@@ -290,13 +313,14 @@ function checkRunbook(
   const topology = whole ?? withResolvedLinks(parsed.data.topology, draft)
   const incomplete = completionProblems(parsed.data, topology)
   if (incomplete.length > 0) return { runbook: null, problems: incomplete }
-  const { runbook, pathInFile } = completeRunbook(parsed.data, topology, stated)
-  const unsupported = capabilityProblems(runbook)
+  const completed = completeRunbook(parsed.data, topology, stated, limits)
+  const { runbook, pathInFile } = completed
+  const unsupported = [...completed.problems, ...capabilityProblems(runbook)]
   const problems = unsupported.length > 0 ? unsupported : semanticProblems(runbook, options)
   // Report a repeated step only for the first round in which it is wrong.
   const byOrigin = [...Map.groupBy(problems, ({ path }) => formatPath(pathInFile(path))).values()]
   const distinct = byOrigin.flatMap((group) => group.filter(({ path }) => path[1] === group[0]?.path[1]))
-  return { runbook, pathInFile, problems: distinct.map((each) => ({ ...each, path: pathInFile(each.path) })) }
+  return { ...completed, problems: distinct.map((each) => ({ ...each, path: pathInFile(each.path) })) }
 }
 
 /** Returns the option that changed each path. @throws RunbookInvalid */
@@ -305,9 +329,10 @@ function applyOptions(
   topology: TopologySettings,
   set: readonly string[],
   prefix: string,
+  origins: LimitOrigins,
 ): ReadonlyMap<string, string> {
   try {
-    const changes = [...applyTopology(document, topology), ...applySettings(document, set)]
+    const changes = [...applyTopology(document, topology), ...applySettings(document, set, origins)]
     return new Map(changes.map(([path, option]) => [path, prefix + option]))
   } catch (error) {
     if (!(error instanceof RunbookInvalid)) throw error
@@ -337,7 +362,11 @@ function applyTopology(document: Document, stated: TopologySettings): readonly (
 }
 
 /** Applies `--set` values to the document, and returns the option that changed each path, for error messages. */
-function applySettings(document: Document, settings: readonly string[]): ReadonlyMap<string, string> {
+function applySettings(
+  document: Document,
+  settings: readonly string[],
+  origins: LimitOrigins,
+): ReadonlyMap<string, string> {
   const changed = new Map<string, string>()
   for (const setting of settings) {
     const shown = truncate(setting)
@@ -352,7 +381,9 @@ function applySettings(document: Document, settings: readonly string[]): Readonl
       ])
     const keys = [...(match[1] ?? '').matchAll(/\[(\d+)\]|[\w-]+(?: <?-> [\w-]+)?/g)]
     const path = keys.map(([key, index]) => (index === undefined ? key : Number(index)))
-    changed.set(applyOne(document, path, match[2] ?? '', shown), `--set ${shown}`)
+    const changedPath = applyOne(document, path, match[2] ?? '', shown)
+    changed.set(changedPath, `--set ${shown}`)
+    origins.noteSetting(changedPath)
   }
   return changed
 }

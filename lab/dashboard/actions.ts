@@ -18,7 +18,7 @@ import { messageOf, refuseExternal } from '#runtime/errors.ts'
 import { readLiveDrill } from '#harness/drill/live-drill.ts'
 import { healWorld } from '#harness/drill/heal-world.ts'
 import { checkFaultSemantics, injectManualFault } from '#harness/runbook/manual-fault.ts'
-import { type LoadedRunbook, loadRunbooks, shippedRunbooks } from '#harness/runbook/validate.ts'
+import { type LoadedRunbook, loadRunbooks, namedRunbooks } from '#harness/runbook/validate.ts'
 import { stackOf } from '#harness/registry.ts'
 import { describeTopologyMismatch, requiresApproval } from './catalogue.ts'
 import { readForm } from './fault-form.ts'
@@ -199,8 +199,8 @@ export class DashboardActions {
   }
 
   async #loadForDrill(runbook: string, set: readonly string[]): Promise<LoadedRunbook> {
-    if (!(await shippedRunbooks()).includes(runbook)) refuseField('runbook', 'expected one of the shipped runbooks')
     const world = this.#watch.observed.topology
+    if (!(await namedRunbooks(world?.file)).has(runbook)) refuseField('runbook', 'expected one of the listed runbooks')
     const { valid, problems } = await loadRunbooks([runbook], { world, set, canApprove: true })
     if (valid[0] !== undefined) return valid[0]
     const fieldProblems = problems.map((message) => ({ field: 'set', message }))

@@ -1,12 +1,12 @@
-// Lists the built-in runbooks for the dashboard, with their parameters and their differences from this world's topology.
+// Lists the runbooks for the dashboard, with their parameters and their differences from this world's topology.
 import type { Topology } from '#protocol/topology.ts'
-import { type LoadedRunbook, loadRunbooks, shippedRunbooks } from '#harness/runbook/validate.ts'
+import { type LoadedRunbook, loadRunbooks, namedRunbooks } from '#harness/runbook/validate.ts'
 import { topologyDifferences } from '#protocol/topology-difference.ts'
 import { allLeaves } from '#protocol/runbook-steps.ts'
 import type { RunbookEntry, RunbookParameter } from './model/catalogue.ts'
 
 export async function runbookCatalogue(topology: Topology): Promise<readonly RunbookEntry[]> {
-  const names = await shippedRunbooks()
+  const names = [...(await namedRunbooks(topology.file)).keys()]
   const entries = await Promise.all(names.toSorted().map((name) => entryOf(name, topology)))
   return entries.filter((each) => each !== null)
 }

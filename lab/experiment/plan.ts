@@ -2,6 +2,7 @@
 import { hash } from 'node:crypto'
 import { redactRunbook, runbookRedactor } from '#harness/drill/redaction.ts'
 import { formatExactPercent } from '#harness/report/format-metrics.ts'
+import { describeUnapplied } from '#harness/report/objective-sources.ts'
 import { allLeaves } from '#protocol/runbook-steps.ts'
 import { formatMs } from '#protocol/values.ts'
 import { countTargetChoices } from '#harness/runbook/role-targets.ts'
@@ -114,11 +115,15 @@ async function trialsOf(
       runbook,
       configuration: digest(
         [withoutSecrets(loaded.runbook), targetChoice],
-        ['file', 'label', 'overrides', 'objectives'],
+        ['file', 'label', 'overrides', 'objectives', 'objectiveSources'],
       ),
       targetGroup,
       procedure: procedureOf(withoutSecrets(loaded.runbook)),
-      notes: [...conditionsOf(loaded.runbook), variant.note ?? []].flat(),
+      notes: [
+        ...conditionsOf(loaded.runbook),
+        ...describeUnapplied(loaded.runbook.objectiveSources),
+        variant.note ?? [],
+      ].flat(),
       facts: variant.facts,
       planned: definition.runs,
       runs: [],

@@ -81,7 +81,8 @@ function scenarioLimits(topology: Topology): CompleteProfile['within'] {
 export function fuzzCriteria(topology: Topology): Partial<RunbookInput> {
   const { defaults, stores } = describeStack(topology)
   const criteria: Partial<RunbookInput> = {}
-  if (defaults.objectives.rpo === 0) criteria.objectives = stores[0]?.isDurable === false ? {} : { rpo: '0s' }
+  if ((defaults.stated?.objectives?.rpo ?? defaults.objectives.rpo) === 0)
+    criteria.objectives = stores[0]?.isDurable === false ? {} : { rpo: '0s' }
   // Such a stack must also become steady while faults are still active.
   if (stackOf(topology).mustSurvive !== undefined)
     criteria['steady-state-hypothesis'] = { 'success-rate': '>= 95%', p99: '<= 3s' }

@@ -1,4 +1,5 @@
 // Deterministically generates a runbook of random faults and operator commands from a seed and a run number.
+import { runbookDefaultsShape } from '#protocol/runbook.ts'
 import { stringify } from 'yaml'
 import { isWholeTopology, withoutRunbookDefaults } from '#harness/runbook/topology-file.ts'
 import type { Topology, TopologySettings } from '#protocol/topology.ts'
@@ -130,7 +131,9 @@ export function renderRunbook(file: string, input: { readonly topology: Topology
   const whole = isWholeTopology(topology) ? topology : undefined
   const block = whole === undefined ? withoutRunbookDefaults(input.topology) : undefined
   const text = stringify({ ...input, topology: block }, { lineWidth: 120, aliasDuplicateObjects: false })
-  return { text, runbook: parseRunbook(file, text, { set: [], canApprove: false, topology: whole }) }
+  const defaults = Object.fromEntries(Object.entries(input.topology).filter(([key]) => key in runbookDefaultsShape))
+  const options = { set: [], canApprove: false, topology: whole ?? defaults, generatedBy: 'fuzz' }
+  return { text, runbook: parseRunbook(file, text, options) }
 }
 
 function generateFaults(

@@ -4,7 +4,6 @@ import { globSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import type { RunbookInvalid } from '#harness/runbook/problems.ts'
-import { loadTopology } from '#harness/runbook/topology-file.ts'
 import { loadRunbooks } from '#harness/runbook/validate.ts'
 import { parseDatabaseUrl } from '#protocol/database-url.ts'
 import { threeDatabases, threeRegions, writeProject } from '#test/fixtures/compose-project.ts'
@@ -271,18 +270,3 @@ for (const [workload, bypassed] of [
     })
     assert.deepEqual((await loadDefinition(join(folder, 'topology.yaml'))).topology.bypassed, bypassed)
   })
-
-test('an objective is generic unless the topology or the runbook sets it', async (context) => {
-  const genericWith = async (objectives: string, ...set: string[]) => {
-    const folder = writeProject(context, { 'topology.yaml': `${threeRegions}\nobjectives: ${objectives}` })
-    const { valid } = await loadRunbooks(['region-loss'], {
-      topology: await loadTopology(join(folder, 'topology.yaml')),
-      set,
-      canApprove: true,
-    })
-    return valid[0]?.runbook.genericObjectives
-  }
-  assert.deepEqual(await genericWith('{ rpo: 0s }'), ['rto'])
-  assert.deepEqual(await genericWith('{ rto: 120s }'), [])
-  assert.deepEqual(await genericWith('{}', 'objectives.rto=5s'), [])
-})

@@ -4,11 +4,11 @@ import { type DatabaseUrl, formatHost, parseDatabaseUrl } from '#protocol/databa
 import { databaseUrlOf, type DriverSettings } from '#protocol/driver.ts'
 import { canChangeState, defaultMaxRate, type ExternalSystem, localArea } from '#protocol/external.ts'
 import { type HttpTemplate, splitUrl } from '#protocol/http-template.ts'
-import { genericDefaults } from '#protocol/generic-defaults.ts'
+import { genericDefaults, mergeRunbookDefaults } from '#protocol/generic-defaults.ts'
 import { layoutSchema } from '#protocol/layout.ts'
 import { lineOfText } from '#protocol/names.ts'
 import { totalRate } from '#protocol/runbook-load.ts'
-import { mergeRunbookDefaults, type RunbookDefaults, runbookDefaultsShape } from '#protocol/runbook.ts'
+import { type RunbookDefaults, runbookDefaultsShape } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { maxTotalRate } from '#protocol/values.ts'
 import { loadHostConfig } from '#runtime/config.ts'
@@ -32,7 +32,10 @@ export const settingsSchema = z.strictObject({
   ...runbookDefaultsShape,
 })
 /** The generic latency limit allows for an emulated WAN on a busy laptop. This one is also that of `watch`. */
-const defaults = mergeRunbookDefaults(genericDefaults, { 'steady-state-hypothesis': { p99: 1000 } })
+const defaults: RunbookDefaults = {
+  ...genericDefaults,
+  'steady-state-hypothesis': { ...genericDefaults['steady-state-hypothesis'], p99: 1000 },
+}
 
 /** Fewer requests per second would not cover the status checks. */
 const minMaxRate = 10

@@ -21,7 +21,7 @@ export function withDataSets(own: Journal, others: readonly Journal[]): Journal 
   // Findings about the runbook or the world are the same for every data set.
   const findings = others.flatMap((other) =>
     other.findings
-      .filter(({ kind }) => !['reused-world', 'not-covered', 'default-objective'].includes(kind))
+      .filter(({ kind }) => !['reused-world', 'not-covered'].includes(kind))
       .map(({ kind, message }) => ({ kind, message: `Data set ${other.dataSet}: ${message}` })),
   )
   return {

@@ -20,13 +20,6 @@ void test('lost writes are a finding unless they miss the objective', () => {
   assert.equal(messagesOf('lost-writes', clean, { objectives: {} }), '')
 })
 
-void test('only a generic objective that applies is reported as a default', () => {
-  const objectives = { rto: 120_000 }
-  assert.match(messagesOf('default-objective', clean, { objectives, genericObjectives: ['rto'] }), /rto .*120/)
-  assert.equal(messagesOf('default-objective', clean, { objectives }), '')
-  assert.equal(messagesOf('default-objective', clean, { objectives: {}, genericObjectives: ['rto'] }), '')
-})
-
 void test('a skipped fault is a finding, and its heal is not', () => {
   const step = { at: 'method[9]', fromNs: ns(1), toNs: ns(1), failed: null, action: null, skipped: 'unsupported' }
   const steps = [...clean.steps, ...['fault', 'heal', 'wait-for'].map((kind) => ({ ...step, kind, title: kind }))]

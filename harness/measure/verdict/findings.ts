@@ -40,12 +40,6 @@ function changesByHeal({ context }: DrillMetrics): readonly string[] {
   })
 }
 
-function defaultObjectives({ record }: History, objectives: readonly ObjectiveResult[]): readonly string[] {
-  return objectives
-    .filter(({ name }) => record.runbook.genericObjectives?.includes(name))
-    .map(({ name, target }) => `The ${name} objective (${target}) is only a default. Set your own in the topology.`)
-}
-
 /** Waits, heals, restarts and the failback only follow up on other steps, so skipping them leaves no scenario untested. */
 function skippedSteps({ record }: History): readonly string[] {
   const failbacks = methodLeaves(record.runbook).flatMap(({ at, step }) => (step.action?.kind === 'failback' ? at : []))
@@ -154,7 +148,6 @@ export function findingsOf(metrics: DrillMetrics, objectives: readonly Objective
       ...untriedStandbys(context),
       ...keptNames(context),
     ],
-    'default-objective': defaultObjectives(context, objectives),
   }
   return findingKinds.flatMap((kind) => [...new Set(messages[kind])].map((message) => ({ kind, message })))
 }

@@ -197,6 +197,7 @@ export function reportDetails(metrics: AnalyzedMetrics, reasons: Reasons) {
     durationMs: sinceMs(record.originNs, record.endNs),
     topology: { ...record.runbook.topology },
     parameters: parameterValues(record.runbook),
+    objectiveSources: record.runbook.objectiveSources,
     thresholds: { ...thresholds, windowMs },
     t0: headline === undefined ? null : { ns: headline.cause.t0Ns.toString(), widthMs: headline.cause.widthMs },
     loadNs: record.load === null ? null : { from: record.load.fromNs.toString(), to: record.load.toNs.toString() },

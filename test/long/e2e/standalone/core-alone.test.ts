@@ -24,7 +24,14 @@ test('the core passes region-loss on etcd without the shipped stacks', async () 
   const firedrill = (...argv: string[]) =>
     runProcess([process.execPath, 'cli/main.ts', ...argv, '--world', world], { cwd: copy.path })
   try {
-    const options = ['--topology', 'examples/etcd/topology.yaml', '--set', 'objectives={ rpo: 0s }']
+    const options = [
+      '--topology',
+      'examples/etcd/topology.yaml',
+      '--set',
+      'objectives={ rpo: 0s }',
+      '--set',
+      'topology.objectives={}',
+    ]
     const { stdout, stderr } = await firedrill('run', 'region-loss', ...options, '--no-dashboard', '--json')
     assert.notEqual(stdout, '', stderr)
     assertPassed(journalShape.parse(JSON.parse(stdout)))

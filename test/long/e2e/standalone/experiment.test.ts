@@ -26,6 +26,7 @@ method:
 const experiment = `
 title: Election timeouts
 topology: examples/etcd/topology.yaml
+set: { objectives.rto: 30s }
 variants:
   - { name: default }
   - { name: slow, set: { environment.ELECTION_TIMEOUT: 4000 } }

@@ -1,0 +1,32 @@
+// Describes where a drill's limits came from, and which stated limits did not apply.
+import type { ObjectiveSource } from '#protocol/objective-source.ts'
+import type { Fact } from './content.ts'
+
+/** For example `rto, rpo from firedrill.yaml; app-recovery from the defaults`. Empty if no limit applied. */
+export function describeAppliedSources(sources: readonly ObjectiveSource[] = []): string {
+  const applied = sources.filter(({ status }) => status === 'applied')
+  return [...Map.groupBy(applied, ({ source }) => source)]
+    .map(([source, limits]) => `${limits.map(({ name }) => name).join(', ')} from ${source}`)
+    .join('; ')
+}
+
+export function unappliedFacts(sources: readonly ObjectiveSource[] = []): readonly Fact[] {
+  return sources.flatMap(({ name, limit, source, status, reason }): Fact[] => {
+    if (status === 'applied') return []
+    const stated = `${name} ${limit} from ${source}`
+    if (status === 'not-applicable')
+      return [{ label: 'not applicable', text: `${stated}: ${reason}`, level: 'warning' }]
+    const winner = sources.find((other) => other.name === name && other.status === 'applied')
+    const outcome = winner === undefined ? 'removed by --set' : `${winner.limit} applies`
+    return [{ label: 'overridden', text: `${stated}: ${outcome}`, level: 'warning' }]
+  })
+}
+
+export function describeUnapplied(sources: readonly ObjectiveSource[] | undefined): readonly string[] {
+  return unappliedFacts(sources).map(({ label, text }) => `${label}: ${text}`)
+}
+
+export function objectiveSourceFacts(sources: readonly ObjectiveSource[] | undefined): readonly Fact[] {
+  const text = describeAppliedSources(sources)
+  return [...(text === '' ? [] : [{ label: 'Limits', text }]), ...unappliedFacts(sources)]
+}
