@@ -34,7 +34,7 @@ interface Entry extends Partial<Pick<Runbook, 'description' | 'owner' | 'tags'>>
 
 export function registerList(program: Command): void {
   addTopologyFile(program.command('list'))
-    .description("list the project's and the built-in runbooks, the topologies or the fault kinds")
+    .description('list the runbooks, built-in topologies or fault kinds')
     .addArgument(new Argument('[category]', 'category to list').choices(categories).default('runbooks'))
     .argument('[kind]', 'with faults: show the targets and parameters of this fault kind')
     .option('--all', 'also list the runbooks that do not fit the topology')
