@@ -2,7 +2,7 @@
 import { hash, randomInt } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { renderPage } from '#lab/experiment/page.ts'
+import { importJsx } from '#harness/report/bundle.ts'
 import type { Plan, Trial } from '#lab/experiment/plan.ts'
 import { renderJunit, renderMarkdown } from '#lab/experiment/render.ts'
 import { findResult, readResult, type Result, type Run, runOf, writeResult } from '#lab/experiment/result.ts'
@@ -122,6 +122,7 @@ export async function runExperiment(plan: Plan, options: ExperimentOptions): Pro
   const save = async (): Promise<void> => {
     await createResultsFolder(options.out)
     await writeResult(folder, result)
+    const { renderPage } = await importJsx(() => import('#lab/experiment/page.tsx'))
     await writeFile(join(folder, 'report.html'), renderPage(result))
     await writeFile(join(folder, 'report.md'), renderMarkdown(result, options))
     await writeSummaries(result, options)

@@ -30,14 +30,14 @@ const literals = [
 function literalsIn(file: string, text: string): readonly string[] {
   return text.split('\n').flatMap((line, index) => {
     if (/^\s*(\/\/|\/?\*|#)/.test(line) || /^\s*(examples: |\{ target: )|such as|\.\/firedrill /.test(line)) return []
-    const code = file.endsWith('.ts') ? line.replaceAll(/"[^"]*"/g, '') : line
+    const code = /\.tsx?$/.test(file) ? line.replaceAll(/"[^"]*"/g, '') : line
     return literals.some((each) => each.test(code)) ? [`${file}:${index + 1}: ${line.trim()}`] : []
   })
 }
 
 void test('product code does not hard-code site names', () => {
   const exclude = ['**/*.test.ts', '**/node_modules/**', '**/planted-by-a-test/**', ...exemptFiles]
-  const files = globSync(`{${folders}}/**/*.{ts,sh}`, { cwd: checkout, exclude })
+  const files = globSync(`{${folders}}/**/*.{ts,tsx,sh}`, { cwd: checkout, exclude })
   assert.ok(files.length > 300, `only ${files.length} source files were found`)
   assert.deepEqual(
     files.flatMap((file) => literalsIn(file, readFileSync(join(checkout, file), 'utf8'))),

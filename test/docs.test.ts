@@ -142,7 +142,7 @@ void test('every command that a message or a comment suggests exists', async () 
     return command.commands.length === 0 || command.commands.some((known) => known.name() === next)
   }
   const exclude = ['node_modules', 'drills', 'dist', '**/*.test.ts']
-  const hints = globSync('**/{*.ts,*.yaml,*.yml,Dockerfile}', { cwd: checkout, exclude }).flatMap((file) =>
+  const hints = globSync('**/{*.ts,*.tsx,*.yaml,*.yml,Dockerfile}', { cwd: checkout, exclude }).flatMap((file) =>
     [...read(file).matchAll(/\.\/firedrill ([a-z][\w-]+)(?: ([\w-]+))?/g)].map(([, name = '', next]) => ({
       file,
       name,

@@ -26,7 +26,7 @@ const forbidden: readonly (readonly [string, string, string?])[] = [
   ['harness/measure', "import '../../registry.ts'"],
   ['harness/measure', "import '#world/registry.ts'"],
   ['harness/measure', "import 'node:fs/promises'"],
-  ['harness/record', "import '#harness/report/html.ts'"],
+  ['harness/record', "import '#harness/report/html.tsx'"],
   ['harness/drill', "import '#lab/fuzz/schedule.ts'"],
   ['harness/drill', "import '../../plugin.ts'"],
   ['lab', "import '#stacks/reference/stack.ts'"],

@@ -91,7 +91,10 @@ void test('no bundled module finds files or libraries relative to its own source
 })
 
 void test('the package has neither tests nor the sources of the host, and has the licenses of its libraries', () => {
-  assert.deepEqual(globSync(['**/*.test.ts', '{cli,harness,lab,stacks,world,chaos}/**/*.ts'], { cwd: installed }), [])
+  assert.deepEqual(
+    globSync(['**/*.test.ts', '{cli,harness,lab,stacks,world,chaos}/**/*.{ts,tsx}'], { cwd: installed }),
+    [],
+  )
   assert.doesNotMatch(bundled.join('\n'), /^test\/|\/simulation\//m)
   const licenses = read(installed, 'THIRD-PARTY-LICENSES.txt')
   for (const name of ['zod', 'uplot', '@fastify/helmet'])

@@ -8,8 +8,8 @@ import { sinceMs, type Span, spanSince } from '#protocol/nanoseconds.ts'
 import { percentile } from '#harness/measure/incidents/service.ts'
 import { clockOf } from './clock.ts'
 import { truncate } from './format.ts'
-import type { Range } from './ui/plot.ts'
-import type { ErrorSeries } from './ui/timeline.ts'
+import type { Range } from './ui/plot.tsx'
+import type { ErrorSeries } from './ui/timeline.tsx'
 
 /** Lanes and errors have a finer resolution than rates and percentiles, which need several operations. */
 const ticksPerSlice = 4

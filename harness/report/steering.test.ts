@@ -1,16 +1,18 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { h } from 'preact'
+import type { VNode } from 'preact'
 import { renderToString } from 'preact-render-to-string'
 import { measure } from '#test/fixtures/measure.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
 import { a } from '#test/fixtures/layouts.ts'
 import { type Scenario, steeredRecord } from '#test/fixtures/steered-histories.ts'
-import { renderHtml } from './html.ts'
+import { renderHtml } from '#test/fixtures/html.ts'
 import { renderMarkdown } from './markdown.ts'
 import { reportInput } from './report-input.ts'
 import { renderTerminalReport, renderTerminalSummary } from './screen.ts'
-import { curvesView } from './ui/recovery-curves.ts'
+import { importJsx } from './bundle.ts'
+
+const { curvesView } = await importJsx(() => import('./ui/recovery-curves.tsx'))
 
 async function report(scenario: Scenario) {
   const record = steeredRecord(scenario)
@@ -39,5 +41,5 @@ void test('the terminal summary has a steering line, except in a default drill',
 void test('a prediction that ends beyond the chart keeps its slope', () => {
   const prediction = { uniform: { fromMs: 0, toMs: 42_000 }, matches: true, reason: '' }
   const chart = curvesView('x', [{ label: 'y', curve: [{ ms: 10_000, low: 20, high: 25 }], prediction }])
-  assert.match(renderToString(h('div', {}, chart)), /\[\[0,0\],\[42,100\]\].*range.*\[0,10\.5\]/)
+  assert.match(renderToString(chart as VNode), /\[\[0,0\],\[42,100\]\].*range.*\[0,10\.5\]/)
 })

@@ -2,9 +2,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { hostileText, inputWith, journal, logAt, nsAt, requestAt } from '#test/fixtures/logged-report.ts'
 import { journalWithMissingOperations } from '#test/fixtures/planted-journals.ts'
-import { renderHtml } from './html.ts'
-import { timelineData } from './timeline-data.ts'
-import type { TimelineData } from './ui/timeline.ts'
+import { renderHtml } from '#test/fixtures/html.ts'
+import { importJsx } from './bundle.ts'
+import type { TimelineData } from './ui/timeline.tsx'
+
+const { timelineData } = await importJsx(() => import('./timeline-data.ts'))
 
 const barsOf = ({ lanes }: TimelineData, prefix: string): string[] =>
   lanes

@@ -4,8 +4,8 @@ import { clockOf } from './clock.ts'
 import type { ReportInput } from './report-input.ts'
 import { lagBytes } from './replication-lag.ts'
 import { faultBars, lanesOf } from './timeline-lanes.ts'
-import { colorAt, type Line, type Plot, type Range } from './ui/plot.ts'
-import { type Entry, inlineJson, type TimelineData } from './ui/timeline.ts'
+import { colorAt, type Line, type Plot, type Range } from './ui/plot.tsx'
+import { type Entry, inlineJson, type TimelineData } from './ui/timeline.tsx'
 
 /** Leaves room for the lanes and plots in a report of 5 MB. */
 const maxEntryBytes = 2e6

@@ -8,8 +8,8 @@ import { phaseLabel } from './diagnosis.ts'
 import { faultEndNs } from './measurement-warnings.ts'
 import type { ReportInput } from './report-input.ts'
 import { describeFault } from './results.ts'
-import type { Range } from './ui/plot.ts'
-import type { Bar, Lane } from './ui/timeline.ts'
+import type { Range } from './ui/plot.tsx'
+import type { Bar, Lane } from './ui/timeline.tsx'
 
 /** A bar of requests continues across a pause of up to this length. */
 const maxPauseS = 2

@@ -6,7 +6,7 @@ import type { DrillRecord } from '#harness/measure/record.ts'
 import { writeRecord, writeWorldFiles } from '#harness/record/drill-folder.ts'
 import { checkManifest, writeManifest } from '#harness/record/drill-manifest.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { renderHtml } from './html.ts'
+import { importJsx } from './bundle.ts'
 import { renderJunit } from './junit.ts'
 import { renderMarkdown } from './markdown.ts'
 import { type RawReport, type ReportData, reportInput } from './report-input.ts'
@@ -20,6 +20,7 @@ export async function writeReport(
   readOperations: () => RawReport['operations'],
   options: SummaryOptions = {},
 ): Promise<void> {
+  const { renderHtml } = await importJsx(() => import('./html.tsx'))
   const writePage = async (name: string, journal: Journal): Promise<void> =>
     writeFile(join(folder, name), renderHtml(await reportInput({ ...raw, journal, operations: readOperations() })))
   await writePage('report.html', raw.journal)

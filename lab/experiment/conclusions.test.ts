@@ -3,10 +3,12 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { describeOrder, describeWorstTarget, judgeGate, verdictOfExperiment } from './conclusions.ts'
 import { measured, type Measurement, notApplicable, summarize, textual, unknown } from './measurement.ts'
-import { renderPage } from './page.ts'
+import { importJsx } from '#harness/report/bundle.ts'
 import { renderJunit, renderMarkdown, renderText } from './render.ts'
 import type { Result, Series } from './result.ts'
 import { quoteOutput } from '#runtime/quoted-output.ts'
+
+const { renderPage } = await importJsx(() => import('./page.tsx'))
 
 const never: Measurement = { status: 'not recovered', low: 1000 }
 const cutOff: Measurement = { status: 'at least', low: 1000 }

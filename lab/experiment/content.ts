@@ -1,7 +1,7 @@
 // Arranges a result as tables, plots and notes, for all output formats.
 import { parse } from 'node:path'
 import type { ReportTable } from '#harness/report/content.ts'
-import type { Curve } from '#harness/report/ui/recovery-curves.ts'
+import type { Curve } from '#harness/report/ui/recovery-curves.tsx'
 import {
   describeCleanRuns,
   describeIdenticalVariants,

@@ -1,6 +1,6 @@
 // Defines <line-plot>, which draws the `Plot` in its data-plot attribute.
 import uPlot from 'uplot'
-import { colors, type Line, type Plot } from '../ui/plot.ts'
+import { colors, type Line, type Plot } from '../ui/plot.tsx'
 
 const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 4 })
 

@@ -1,7 +1,7 @@
 // Per-second charts of each client area's load and errors, with fault periods shaded.
 import { h, type ComponentChild } from 'preact'
 import '#harness/report/browser/plot-element.ts'
-import { colors, type Line, plotView } from '#harness/report/ui/plot.ts'
+import { colors, type Line, plotView } from '#harness/report/ui/plot.tsx'
 import { formatMs, formatRatio } from '../model/format.ts'
 import type { AreaState, DashboardState, LoadState } from '../model/state.ts'
 import { metricView } from './panels.ts'

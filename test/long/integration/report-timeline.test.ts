@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import type { Page } from 'playwright-core'
-import { renderHtml } from '#harness/report/html.ts'
+import { renderHtml } from '#test/fixtures/html.ts'
 import { hostileText, inputWith, logAt, requestAt } from '#test/fixtures/logged-report.ts'
 import { openChromium } from '#test/rigs/chromium.ts'
 

@@ -1,9 +1,9 @@
 // Plots recovery curves: the percentage of affected clients that had recovered, over time.
-import { type ComponentChild, h } from 'preact'
+import type { ComponentChild } from 'preact'
 import type { Journal } from '#protocol/journal.ts'
 import type { CurvePoint, Prediction } from '#protocol/steering/results.ts'
 import { recoveryLabel, steeringTables } from '../steering.ts'
-import { colorAt, type Line, plotView } from './plot.ts'
+import { colorAt, type Line, plotView } from './plot.tsx'
 
 export interface Curve {
   readonly label: string
@@ -39,6 +39,6 @@ export function steeringViews(journal: Journal): ComponentChild[] {
   return steeringTables(journal).map((table) => {
     const curves = table.recovery.map((recovery) => ({ ...recovery, label: recoveryLabel(recovery) }))
     const byKind = Map.groupBy(curves, ({ population, requests }) => (population === 'all' ? 'all' : requests))
-    return [h('h3', {}, table.title), [...byKind].map(([kind, own]) => curvesView(`Recovery (${kind})`, own))]
+    return [<h3>{table.title}</h3>, [...byKind].map(([kind, own]) => curvesView(`Recovery (${kind})`, own))]
   })
 }

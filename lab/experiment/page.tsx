@@ -1,31 +1,54 @@
 // Renders an experiment as an HTML page. Its links are relative to the folder of the drills.
 import { distribution } from '#harness/report/distribution.ts'
-import { type ComponentChild, h } from 'preact'
-import { foldView, tableView } from '#harness/report/ui/blocks.ts'
-import { renderDocument } from '#harness/report/ui/document.ts'
-import { plotView } from '#harness/report/ui/plot.ts'
-import { curvesView } from '#harness/report/ui/recovery-curves.ts'
+import type { ComponentChild } from 'preact'
+import { foldView, tableView } from '#harness/report/ui/blocks.tsx'
+import { renderDocument } from '#harness/report/ui/document.tsx'
+import { plotView } from '#harness/report/ui/plot.tsx'
+import { curvesView } from '#harness/report/ui/recovery-curves.tsx'
 import { measurementOf } from './conclusions.ts'
 import { contentOf, type DotPlot, rowsOf } from './content.ts'
 import { medianOf, valueOf } from './measurement.ts'
 import { metrics } from './metrics.ts'
 import type { Result } from './result.ts'
 
-const paragraph = (text: string): ComponentChild => h('p', {}, text)
+const paragraph = (text: string): ComponentChild => <p>{text}</p>
 const reportHref = (drill: string): string => `${encodeURIComponent(drill)}/report.html`
 
 function renderDots(plot: DotPlot): ComponentChild {
   const at = (position: number): string => `${(100 * position).toFixed(1)}%`
   const rows = plot.rows.map(({ name, dots, median }) => {
     const marks = dots.map(({ position, isOpen, label, drill }) => {
-      const dot = h('circle', { cx: at(position), cy: 12, r: 6, class: isOpen ? 'open' : '' }, h('title', {}, label))
-      return drill === undefined ? dot : h('a', { href: reportHref(drill), 'aria-label': label }, dot)
+      const dot = (
+        <circle cx={at(position)} cy={12} r={6} class={isOpen ? 'open' : ''}>
+          <title>{label}</title>
+        </circle>
+      )
+      return drill === undefined ? (
+        dot
+      ) : (
+        <a href={reportHref(drill)} aria-label={label}>
+          {dot}
+        </a>
+      )
     })
-    const line = median !== undefined && h('line', { x1: at(median), x2: at(median), y2: 24 })
-    return h('div', {}, name, h('svg', { role: 'group' }, line, marks))
+    const line = median !== undefined && <line x1={at(median)} x2={at(median)} y2={24} />
+    return (
+      <div>
+        {name}
+        <svg role="group">
+          {line}
+          {marks}
+        </svg>
+      </div>
+    )
   })
   const caption = `${plot.caption}. The line is the median, and a ring is a lower bound.`
-  return h('figure', { class: 'dots' }, h('figcaption', {}, caption), rows)
+  return (
+    <figure class="dots">
+      <figcaption>{caption}</figcaption>
+      {rows}
+    </figure>
+  )
 }
 
 function renderScatter(result: Result): ComponentChild {
@@ -77,7 +100,7 @@ export function renderPage(result: Result): string {
   })
   return renderDocument(
     heading,
-    h('h1', {}, heading),
+    <h1>{heading}</h1>,
     lead.map(paragraph),
     renderScatter(result),
     parts,

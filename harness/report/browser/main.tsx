@@ -1,9 +1,9 @@
 // The script of a report: draws the plots, and replaces the static timeline by one with a selectable time range.
-import { type ComponentChild, h, render } from 'preact'
+import { type ComponentChild, render } from 'preact'
 import { useState } from 'preact/hooks'
-import { plotView, type Range } from '../ui/plot.ts'
-import { lanesView, placement, type TimelineData } from '../ui/timeline.ts'
-import { errorsView, Logs } from './lists.ts'
+import { plotView, type Range } from '../ui/plot.tsx'
+import { lanesView, placement, type TimelineData } from '../ui/timeline.tsx'
+import { errorsView, Logs } from './lists.tsx'
 import './plot-element.ts'
 
 interface Selection {
@@ -35,27 +35,36 @@ function SelectableLanes({ data, view, select }: Selection): ComponentChild {
       setDrag(null)
     },
   }
-  const overlay = h('div', { class: 'overlay' }, drag && h('div', { style: placement(ordered(drag), view) }))
-  return h('div', { class: 'selectable', ...handlers }, lanesView(data, view, overlay))
+  const overlay = <div class="overlay">{drag && <div style={placement(ordered(drag), view)} />}</div>
+  return (
+    <div class="selectable" {...handlers}>
+      {lanesView(data, view, overlay)}
+    </div>
+  )
 }
 
 function controlsView({ data, view: [from, to], select }: Selection): ComponentChild {
   const lengthS = to - from
   const field = (label: string, value: number, rangeWith: (value: number) => Range): ComponentChild => {
     const onChange = ({ target }: Event): void => select(rangeWith((target as HTMLInputElement).valueAsNumber))
-    return h('label', {}, label, h('input', { type: 'number', step: 'any', value, onChange }))
+    return (
+      <label>
+        {label}
+        <input type="number" step="any" value={value} onChange={onChange} />
+      </label>
+    )
   }
-  const button = (label: string, range: Range): ComponentChild => h('button', { onClick: () => select(range) }, label)
-  return h(
-    'div',
-    { class: 'controls' },
-    h('h2', {}, 'Timeline'),
-    h('span', { class: 'soft' }, 'Drag across the lanes to zoom and to filter the errors and logs.'),
-    field('From (s)', from, (value) => [value, value < to ? to : value + lengthS]),
-    field('To (s)', to, (value) => [value > from ? from : value - lengthS, value]),
-    button('Zoom out', [from - lengthS / 2, to + lengthS / 2]),
-    data.outage && button('Outage', data.outage),
-    button('Whole drill', data.whole),
+  const button = (label: string, range: Range): ComponentChild => <button onClick={() => select(range)}>{label}</button>
+  return (
+    <div class="controls">
+      <h2>Timeline</h2>
+      <span class="soft">Drag across the lanes to zoom and to filter the errors and logs.</span>
+      {field('From (s)', from, (value) => [value, value < to ? to : value + lengthS])}
+      {field('To (s)', to, (value) => [value > from ? from : value - lengthS, value])}
+      {button('Zoom out', [from - lengthS / 2, to + lengthS / 2])}
+      {data.outage && button('Outage', data.outage)}
+      {button('Whole drill', data.whole)}
+    </div>
   )
 }
 
@@ -65,18 +74,20 @@ function Timeline({ data }: { readonly data: TimelineData }): ComponentChild {
     if (to - from > 0.002) setView([Number(from.toFixed(3)), Number(to.toFixed(3))])
   }
   const plots = data.plots.map((plot) => plotView({ ...plot, range: view }))
-  return [
-    controlsView({ data, view, select }),
-    h(SelectableLanes, { data, view, select }),
-    errorsView(data, view),
-    h(Logs, { data, view }),
-    h('div', { class: 'plots' }, plots),
-  ]
+  return (
+    <>
+      {controlsView({ data, view, select })}
+      <SelectableLanes data={data} view={view} select={select} />
+      {errorsView(data, view)}
+      <Logs data={data} view={view} />
+      <div class="plots">{plots}</div>
+    </>
+  )
 }
 
 const section = document.getElementById('timeline')
 if (section !== null) {
   const data = JSON.parse(section.querySelector('script')!.text) as TimelineData
   section.replaceChildren()
-  render(h(Timeline, { data }), section)
+  render(<Timeline data={data} />, section)
 }

@@ -1,7 +1,7 @@
-// The timeline's data and its lanes, which need no script. browser/main.ts adds zooming, logs and plots.
+// The timeline's data and its lanes, which need no script. browser/main.tsx adds zooming, logs and plots.
 // All times are in seconds from the report's time origin.
-import { type ComponentChild, h } from 'preact'
-import type { Plot, Range } from './plot.ts'
+import type { ComponentChild } from 'preact'
+import type { Plot, Range } from './plot.tsx'
 
 export interface Bar {
   readonly range: Range
@@ -57,26 +57,41 @@ function ticksOf([from, to]: Range): number[] {
 
 /** @param overlay covers the tracks */
 export function lanesView({ lanes, zero }: TimelineData, view: Range, overlay?: ComponentChild): ComponentChild {
-  const rowView = (name: string, content: ComponentChild): ComponentChild =>
-    h('div', { class: 'lane' }, h('span', { title: name }, name), h('div', { class: 'track' }, content))
+  const rowView = (name: string, content: ComponentChild): ComponentChild => (
+    <div class="lane">
+      <span title={name}>{name}</span>
+      <div class="track">{content}</div>
+    </div>
+  )
   const barView = ({ range, kind, text }: Bar): ComponentChild => {
     const title = `${text || kind}: ${range[0]} s to ${range[1]} s`
-    return h('div', { class: `bar ${kind}`, style: placement(range, view), title }, text)
+    return (
+      <div class={`bar ${kind}`} style={placement(range, view)} title={title}>
+        {text}
+      </div>
+    )
   }
   const rows = lanes.map(({ name, bars }) => {
     const visible = bars.filter(({ range }) => range[1] >= view[0] && range[0] <= view[1])
     return visible.length > 0 && rowView(name, visible.map(barView))
   })
-  const ticks = ticksOf(view).map((atS) =>
-    h('span', { class: 'tick', style: placement([atS, atS], view) }, `${Number(atS.toFixed(4))} s`),
-  )
-  const keys = ['ok', 'slow', 'mixed', 'failed'].map((state) => [h('i', { class: state }), state])
+  const ticks = ticksOf(view).map((atS) => (
+    <span class="tick" style={placement([atS, atS], view)}>{`${Number(atS.toFixed(4))} s`}</span>
+  ))
+  const keys = ['ok', 'slow', 'mixed', 'failed'].map((state) => [<i class={state} />, state])
   const caption = `Seconds from ${zero}. Requests by scheduled time, writes above reads:`
-  return h(
-    'figure',
-    {},
-    h('div', { class: 'lanes' }, rowView('', ticks), rows, overlay),
-    h('figcaption', {}, caption, keys),
+  return (
+    <figure>
+      <div class="lanes">
+        {rowView('', ticks)}
+        {rows}
+        {overlay}
+      </div>
+      <figcaption>
+        {caption}
+        {keys}
+      </figcaption>
+    </figure>
   )
 }
 
@@ -84,12 +99,12 @@ export function lanesView({ lanes, zero }: TimelineData, view: Range, overlay?: 
 export const inlineJson = (value: unknown): string => JSON.stringify(value).replaceAll('<', '\\u003c')
 
 export function timelineView(data: TimelineData): ComponentChild {
-  return h(
-    'section',
-    { id: 'timeline', class: 'card', 'aria-label': 'Timeline' },
-    h('h2', {}, 'Timeline'),
-    lanesView(data, data.outage ?? data.whole),
-    h('p', { class: 'soft' }, 'Enable scripts for zooming, plots and logs, or read logs.ndjson and timeline.ndjson.'),
-    h('script', { type: 'application/json', dangerouslySetInnerHTML: { __html: inlineJson(data) } }),
+  return (
+    <section id="timeline" class="card" aria-label="Timeline">
+      <h2>Timeline</h2>
+      {lanesView(data, data.outage ?? data.whole)}
+      <p class="soft">Enable scripts for zooming, plots and logs, or read logs.ndjson and timeline.ndjson.</p>
+      <script type="application/json" dangerouslySetInnerHTML={{ __html: inlineJson(data) }} />
+    </section>
   )
 }

@@ -1,8 +1,8 @@
 // The client errors, log lines and events in the selected time range.
-import { type ComponentChild, h } from 'preact'
+import type { ComponentChild } from 'preact'
 import { useState } from 'preact/hooks'
-import type { Range } from '../ui/plot.ts'
-import type { TimelineData } from '../ui/timeline.ts'
+import type { Range } from '../ui/plot.tsx'
+import type { TimelineData } from '../ui/timeline.tsx'
 
 const pageSize = 300
 
@@ -10,7 +10,13 @@ const contains = ([from, to]: Range, atS: number): boolean => atS >= from && atS
 const valueOf = ({ target }: Event): string => (target as HTMLInputElement).value
 
 function rowView(number: string, source: string, text: string): ComponentChild {
-  return h('li', {}, h('span', { class: 'number' }, number), h('span', { class: 'soft' }, source), h('samp', {}, text))
+  return (
+    <li>
+      <span class="number">{number}</span>
+      <span class="soft">{source}</span>
+      <samp>{text}</samp>
+    </li>
+  )
 }
 
 export function errorsView({ errors }: TimelineData, view: Range): ComponentChild {
@@ -24,12 +30,18 @@ export function errorsView({ errors }: TimelineData, view: Range): ComponentChil
     const period = `${group[0]!.atS.toFixed(1)} s to ${group.at(-1)!.atS.toFixed(1)} s`
     return rowView(`${total} ×`, period, `${reason} (from ${areas})`)
   })
-  if (rows.length === 0) return h('h3', {}, 'No client errors were recorded in this range')
-  const note = h('span', { class: 'soft' }, 'One example stands for all messages that differ only in numbers.')
-  return [
-    h('div', { class: 'controls' }, h('h3', {}, 'Client errors'), note),
-    h('ol', { class: 'entries errors', tabIndex: 0 }, rows),
-  ]
+  if (rows.length === 0) return <h3>No client errors were recorded in this range</h3>
+  return (
+    <>
+      <div class="controls">
+        <h3>Client errors</h3>
+        <span class="soft">One example stands for all messages that differ only in numbers.</span>
+      </div>
+      <ol class="entries errors" tabIndex={0}>
+        {rows}
+      </ol>
+    </>
+  )
 }
 
 export function Logs({ data, view }: { readonly data: TimelineData; readonly view: Range }): ComponentChild {
@@ -42,17 +54,31 @@ export function Logs({ data, view }: { readonly data: TimelineData; readonly vie
   )
   const rows = matches.slice(0, limit).map(([atS, source, text]) => rowView(`${atS.toFixed(3)} s`, source, text))
   const services = [...new Set(data.entries.map(([, source]) => source))].sort()
-  const options = ['', ...services].map((value) => h('option', { value }, value || 'all'))
+  const options = ['', ...services].map((value) => <option value={value}>{value || 'all'}</option>)
   const onInput = (event: Event): void => setSearch(valueOf(event).toLowerCase())
-  const controls = h(
-    'div',
-    { class: 'controls' },
-    h('h3', {}, 'Logs and events'),
-    h('span', { class: 'soft', role: 'status' }, `Showing ${rows.length} of ${matches.length} in this range`),
-    matches.length > limit && h('button', { onClick: () => setLimit(2 * limit) }, 'Show more'),
-    h('label', {}, 'Service', h('select', { onChange: (event: Event) => setService(valueOf(event)) }, options)),
-    h('label', {}, 'Search', h('input', { type: 'search', onInput })),
+  const omissions = data.omissions.map((sentence) => (
+    <p>
+      <small>{sentence}</small>
+    </p>
+  ))
+  return (
+    <div class="logs">
+      <div class="controls">
+        <h3>Logs and events</h3>
+        <span class="soft" role="status">{`Showing ${rows.length} of ${matches.length} in this range`}</span>
+        {matches.length > limit && <button onClick={() => setLimit(2 * limit)}>Show more</button>}
+        <label>
+          Service<select onChange={(event: Event) => setService(valueOf(event))}>{options}</select>
+        </label>
+        <label>
+          Search
+          <input type="search" onInput={onInput} />
+        </label>
+      </div>
+      <ol class="entries" tabIndex={0}>
+        {rows}
+      </ol>
+      {omissions}
+    </div>
   )
-  const omissions = data.omissions.map((sentence) => h('p', {}, h('small', {}, sentence)))
-  return h('div', { class: 'logs' }, controls, h('ol', { class: 'entries', tabIndex: 0 }, rows), omissions)
 }

@@ -1,5 +1,13 @@
 // Describes a plot as plain data. In the browser, browser/plot-element.ts draws it with uPlot.
-import { type ComponentChild, h } from 'preact'
+import type { ComponentChild } from 'preact'
+
+declare module 'preact' {
+  namespace JSX {
+    interface IntrinsicElements {
+      'line-plot': { readonly 'data-plot': string }
+    }
+  }
+}
 
 /** Mid-tones, which are legible in both themes and on paper. */
 export const colors = {
@@ -53,6 +61,10 @@ export function plotView(plot: Plot): ComponentChild {
     .map((line, index) => ({ color: colorAt(index), ...line }))
     .filter(({ points }) => points.some(([, y]) => y !== null))
   if (lines.length === 0) return null
-  const canvas = h('line-plot', { 'data-plot': JSON.stringify({ ...plot, lines }) })
-  return h('figure', { class: 'plot' }, h('figcaption', {}, plot.title), canvas)
+  return (
+    <figure class="plot">
+      <figcaption>{plot.title}</figcaption>
+      <line-plot data-plot={JSON.stringify({ ...plot, lines })} />
+    </figure>
+  )
 }

@@ -1,0 +1,114 @@
+// The HTML form of the building blocks in content.ts. Preact escapes all text.
+import type { ComponentChild } from 'preact'
+import type { Fact, ReportTable, Section, Value } from '../content.ts'
+import type { DiagnosisSummary } from '../diagnosis.ts'
+
+const marks = { pass: '✓', met: '✓', fail: '✕', missed: '✕', unknown: '?', warning: '!', error: '!' } as const
+
+/** Includes a symbol, so that the status does not depend on color alone. */
+export function statusView(status: keyof typeof marks, text: string = status): ComponentChild {
+  return <span class={`state ${status}`}>{`${marks[status]} ${text}`}</span>
+}
+
+function cellView(value: Value): ComponentChild {
+  if (typeof value !== 'object') return value
+  if ('status' in value) return statusView(value.status)
+  if ('href' in value) return <a href={value.href}>{value.text}</a>
+  const detail = 'detail' in value ? value.detail : value.why
+  return [value.text, detail !== null && <small>{` ${detail}`}</small>]
+}
+
+const isNumeric = (value?: Value): boolean => typeof value === 'number' || (typeof value === 'object' && 'why' in value)
+
+export function tableView({ note, columns, rows }: ReportTable): ComponentChild {
+  const classes = columns.map((_, column) => (rows.every((row) => isNumeric(row[column])) ? 'number' : undefined))
+  const head = columns.map((name, column) => (
+    <th scope="col" class={classes[column]}>
+      {name}
+    </th>
+  ))
+  const cell = (value: Value, column: number): ComponentChild => {
+    const Cell = column === 0 ? 'th' : 'td'
+    return <Cell class={classes[column]}>{cellView(value)}</Cell>
+  }
+  const body = rows.map((row) => <tr>{row.map(cell)}</tr>)
+  // A scrollable region must be focusable by keyboard.
+  return (
+    <div class="table" tabIndex={0}>
+      <table>
+        <caption>{note}</caption>
+        <thead>
+          <tr>{head}</tr>
+        </thead>
+        <tbody>{body}</tbody>
+      </table>
+    </div>
+  )
+}
+
+function factView({ label, text, level, isCommand, file, lines }: Fact): ComponentChild {
+  let value: ComponentChild = isCommand ? <code>{text}</code> : text
+  if (file !== undefined) value = <a href={encodeURIComponent(file)}>{text}</a>
+  return (
+    <>
+      <dt>{level ? statusView(level, label) : label}</dt>
+      <dd>
+        {value}
+        {lines && <pre>{lines.join('\n')}</pre>}
+      </dd>
+    </>
+  )
+}
+
+/** Only the first one is unfolded, to leave room for the timeline. */
+function diagnosisView({ heading, rows, sentences }: DiagnosisSummary, index: number): ComponentChild {
+  const settingView = (setting: string | null): ComponentChild =>
+    setting !== null && (
+      <span class="setting">
+        setting <code>{setting}</code>
+      </span>
+    )
+  const phases = rows.map(({ duration, phase, evidence, setting, isLongest }) => (
+    <li class={isLongest ? 'longest' : undefined}>
+      <b class="number">{duration}</b>
+      <b>{phase}</b>
+      <samp>{evidence}</samp>
+      {settingView(setting)}
+    </li>
+  ))
+  const notes = sentences.map(({ text, setting, isCause }) => (
+    <p class={isCause ? 'cause' : 'soft'}>
+      {text} {settingView(setting)}
+    </p>
+  ))
+  return (
+    <details class="diagnosis fold" open={index === 0}>
+      <summary>
+        <h2>{heading}</h2>
+      </summary>
+      <ol>{phases}</ol>
+      {notes}
+    </details>
+  )
+}
+
+/** Empty if the section has no content. */
+export function sectionContent({ title, facts = [], diagnoses = [], tables = [] }: Section): ComponentChild[] {
+  const content = diagnoses.map(diagnosisView)
+  if (facts.length > 0) content.unshift(<dl class="facts">{facts.map(factView)}</dl>)
+  for (const table of tables)
+    if (table.rows.length > 0) content.push(table.title !== title && <h3>{table.title}</h3>, tableView(table))
+  return content
+}
+
+/** The ID is on the content, because a browser unfolds the section when a link points inside it. */
+export function foldView(id: string, title: string, content: ComponentChild, open = false): ComponentChild {
+  return (
+    <details class="card fold" open={open}>
+      <summary>
+        <h2>{title}</h2>
+      </summary>
+      <div id={id}>{content}</div>
+    </details>
+  )
+}
