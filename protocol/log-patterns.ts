@@ -16,7 +16,7 @@ export const logPattern = z
     phase: lineOfText.optional(),
     cause: lineOfText.optional(),
     setting: lineOfText.optional(),
-    when: z.enum(['no-failover', 'primary-available', 'lost-in-failover', 'lost-in-restart']).optional(),
+    when: z.enum(['no-failover', 'primary-available', 'lost-in-failover', 'lost-in-restart', 'returning']).optional(),
     after: regularExpression.optional(),
     unless: regularExpression.optional(),
     'members-only': z.boolean().optional(),

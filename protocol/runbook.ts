@@ -269,6 +269,10 @@ export const objectives = z.strictObject({
     description:
       'Maximum time for which the app stays down once the database is back from a `database-failover`. Default: 10s.',
   }),
+  'region-return': someTime.optional().meta({
+    description:
+      'Maximum time from a heal until the clients that were cut off with their region are served again. Default: 60s, or `rto` if that is longer.',
+  }),
   rpo: duration.optional().meta({
     description:
       'Recovery point objective: maximum age of the oldest lost write at the time of the fault. `0` means that no store may lose an acknowledged write.',
@@ -311,6 +315,10 @@ export type Objectives = z.infer<typeof objectives>
 
 /** This objective applies to every database failover, even if the runbook omits it. */
 export const appRecoveryLimitMs = (stated: Objectives): number => stated['app-recovery'] ?? 10_000
+
+/** This objective applies to every region that returns. Its default leaves time for the region's processes to start. */
+export const regionReturnLimitMs = (stated: Objectives): number =>
+  stated['region-return'] ?? Math.max(60_000, stated.rto ?? 0)
 
 /** Parses a percentage without dividing: in floating point 99.9 / 100 exceeds 0.999, so 999 of 1000 would fail. */
 const percent = (text: string): number => Number(`${/[\d.]+/.exec(text)?.[0]}e-2`)

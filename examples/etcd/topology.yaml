@@ -5,4 +5,5 @@ regions:
   eu-central-1: [etcd2]
   ap-southeast-2: [etcd3]
 workload: etcd://etcd1,etcd2,etcd3
-objectives: { rto: 5s, rpo: 0s }
+# A member that returns can drop requests until 30 s after its fault; see README.md.
+objectives: { rto: 5s, region-return: 30s, rpo: 0s }

@@ -8,6 +8,7 @@ import { restoreSteps } from '#harness/measure/incidents/causes.ts'
 import { exitsDuring } from '#harness/measure/history/exits.ts'
 import type { FaultRecord } from '#protocol/journal.ts'
 import { sinceMs } from '#protocol/nanoseconds.ts'
+import { regionReturnLimitMs } from '#protocol/runbook.ts'
 
 type Causes = Diagnosis['causes']
 
@@ -124,6 +125,25 @@ function lostWrites(outage: Outage, lost: readonly AckedWrite[]): Causes {
   ]
 }
 
+/** Explains the time that the areas which this incident isolated needed after the heal. */
+function slowReturns({ context, incident, lines, patterns, t0Ms }: Outage): Causes {
+  return [...incident.areas].flatMap(([area, { isolation }]): Causes => {
+    if (isolation === null || !incident.cause.isolatedAreas.includes(area)) return []
+    const { healMs, toMs, afterHeal } = isolation
+    if (afterHeal.ms === null || afterHeal.ms < settleMs) return []
+    const delay = `Clients in ${area} needed ${formatMs(afterHeal.ms)} after the heal`
+    // Any region logs errors while it starts, so only the second half of the time is evidence.
+    const late = lines.filter(({ atMs }) => t0Ms + atMs > (healMs + toMs) / 2 && t0Ms + atMs < toMs)
+    const known = patterns.flatMap((pattern) => {
+      const { when, cause, setting = null } = pattern
+      const [line] = when === 'returning' && cause !== undefined ? findMatches(pattern, late) : []
+      return line === undefined ? [] : { summary: `${delay}: ${cause}`, evidence: evidenceOf(line), setting }
+    })
+    if (known.length > 0 || afterHeal.ms <= regionReturnLimitMs(context.record.runbook.objectives)) return known
+    return [{ summary: delay, evidence: repeatedError(late, () => true), setting: null }]
+  })
+}
+
 function appExits({ context, incident }: Outage, failover: FaultRecord): Causes {
   const [exit] = exitsDuring(context.record, failover)
   if (exit === undefined) return []
@@ -178,5 +198,6 @@ export function causesOf(outage: Outage, failures: readonly Line[], split: reado
     ...known,
     ...lostWrites(outage, otherLost),
     ...generic,
+    ...slowReturns(outage),
   ]
 }

@@ -11,10 +11,11 @@ import { europe, plainRecord, promotedAt, us } from '#test/fixtures/plain-histor
 type Log = readonly (readonly [seconds: number, service: string, text: string])[]
 
 /** Times are in seconds from the fault, which cuts db1 off until 30 s. */
-function drill(log: Log, { promoted = 25, served = 25.5, settings = {}, isFenced = true } = {}) {
+function drill(log: Log, { promoted = 25, served = 25.5, returned = 0, settings = {}, isFenced = true } = {}) {
   const record = plainRecord((sentMs, isLocal) => {
     if (sentMs < 10_000) return 'db1'
     if (!isFenced && isLocal && sentMs < 40_000) return 'db1 lost'
+    if (isLocal && sentMs < 10_000 + 1000 * returned) return 'timeout'
     return sentMs < 10_000 + 1000 * served ? 'timeout' : 'db2'
   })
   const members = [
@@ -175,4 +176,12 @@ void test('lines that do not concern the failover neither end a wait nor explain
   assert.equal(phases.find(({ name }) => name === 'reconnection')?.evidence?.service, 'gate')
   const quoted = (lines: Log) => drill(lines, { promoted: 31, served: 31.5 }).causes[0]!.evidence?.service
   assert.deepEqual([quoted(log), quoted([...log, [7, 'dog', 'refusing to promote db2']])], [undefined, 'dog'])
+})
+
+void test('a slow return is explained by a line from its second half', () => {
+  const dropped =
+    '{"msg":"dropped internal Raft message since sending buffer is full","remote-peer-name":"pipeline","remote-peer-active":true}'
+  const causesAt = (seconds: number) => drill([[seconds, 'db1', dropped]], { returned: 47 }).causes
+  assert.match(causesAt(42)[0]!.summary, /^Clients in us-east-1 needed 1[67]\.\d+ s after the heal: etcd's peers/)
+  assert.deepEqual(causesAt(33), [])
 })

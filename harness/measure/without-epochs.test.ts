@@ -149,15 +149,14 @@ void test('without a final read, the RTO is unverified, and can miss its objecti
   assert.equal(unread(outage(10_000, 35_000)).objectives[0]?.status, 'missed')
 })
 
-void test('an isolated area must recover after the heal, and counts again once it has', () => {
+void test('an isolated area must recover after the heal, and a relapse is part of its return', () => {
   const localOutage = (isDown: (ms: number) => boolean): Journal =>
     measure(plainRecord((ms, isLocal) => (isLocal && isDown(ms) ? 'timeout' : 'db2')))
-  assert.deepEqual(problems(localOutage((ms) => ms >= 10_000)), ['rto', 'service recovered'])
+  assert.deepEqual(problems(localOutage((ms) => ms >= 10_000)), ['rto', 'region-return', 'service recovered'])
   assert.deepEqual(causes(localOutage((ms) => between(ms, 10_000, 45_000))), ['fault'])
-  assert.deepEqual(causes(localOutage((ms) => between(ms, 10_000, 45_000) || between(ms, 55_000, 58_000))), [
-    'fault',
-    'heal',
-  ])
+  const relapse = localOutage((ms) => between(ms, 10_000, 45_000) || between(ms, 55_000, 58_000))
+  assert.deepEqual(causes(relapse), ['fault'])
+  assertNear(relapse.rto.areas[us]?.isolated?.afterHealMs, 18_000)
 })
 
 void test('if every area is isolated, none is excluded', () => {

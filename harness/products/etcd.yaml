@@ -13,3 +13,8 @@ patterns:
     when: no-failover
     unless: 'became leader at term|elected leader'
     cause: etcd had no quorum to elect a leader
+  # In 3.5.16, the read timeout of a peer stream has no effect, and the keepalive is fixed (client/pkg/transport).
+  # Until its peers reconnect, a member can send only 4 messages per round trip, and drops the rest.
+  - match: 'dropped internal Raft message.*"remote-peer-name":"pipeline","remote-peer-active":true'
+    when: returning
+    cause: etcd's peers replace their dead streams only after a TCP keepalive, 30 s after the fault

@@ -53,6 +53,8 @@ function* unexercisedBySteps(runbook: Runbook): Generator<Inapplicable> {
   const leaves = allLeaves(runbook).filter(({ step }) => step.skipped === undefined)
   if (!leaves.some(({ step }) => step.fault?.kind === 'database-failover' && !step.fault.background))
     yield* missingFor(['app-recovery'], runbook, 'a database-failover fault')
+  if (!leaves.some(({ step }) => step.fault !== undefined && step.fault['permanent'] !== true))
+    yield* missingFor(['region-return'], runbook, 'a fault that is healed')
   if (leaves.some(({ step }) => step.restart !== undefined))
     yield* missingFor(['longest-gap'], runbook, 'continuous service', 'Remove the restart steps')
   if (runbook.load.reads === 1 && !describeStack(runbook.topology).isAvailabilityOnly)

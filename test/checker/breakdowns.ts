@@ -4,7 +4,7 @@ import type { Span } from './collected.ts'
 import { nanoseconds, type Op } from './files.ts'
 import { isOfNext, type Drill, type IncidentMetrics } from './incidents.ts'
 import { isExcluded } from './isolation.ts'
-import { isFailedOrSlow, windowsOf, type Thresholds } from './restored.ts'
+import { isFailedOrSlow, isOutage, windowsOf, type Thresholds } from './restored.ts'
 
 const warmUp = 5e9
 
@@ -26,9 +26,7 @@ function outagesIn(
     const next = windows.findIndex(({ isGood }, other) => other > index && isGood)
     const { last } = windows[next === -1 ? windows.length - 1 : next - 1] ?? window
     const bad = operations.slice(window.first).filter((op) => op.intended <= last && isFailedOrSlow(op, thresholds))
-    const failed = bad.filter(({ outcome }) => outcome !== 'ok').length
-    const start = bad[0]?.intended ?? 0
-    return failed > 1 || (bad.at(-1)?.intended ?? 0) - start >= 3e9 ? start : []
+    return isOutage(bad) ? bad[0]!.intended : []
   })
 }
 
@@ -63,10 +61,11 @@ export function firstBreakdown(drill: Drill, incidents: readonly IncidentMetrics
 export function isExplained({ files: { record }, isolations }: Drill, at: number): boolean {
   const origin = BigInt(record.originNs)
   return record.faults.some((fault) => {
-    const heal = healOf(fault, origin)
+    const returning = isolations.find((each) => each.fault === fault && !each.isBlackout)
+    const heal = returning?.heal ?? healOf(fault, origin)
     if (at < heal) return !fault.background && at >= nanoseconds(fault.firstNs, origin)
     const verified = fault.recoveredNs ?? fault.healedNs
-    const returns = isolations.filter((each) => each.heal === heal && each.afterHeal !== null).map(({ to }) => to)
-    return at <= Math.max(verified ? nanoseconds(verified, origin) : heal, ...returns) + inEffectNs
+    const aftermath = Math.max(verified ? nanoseconds(verified, origin) : heal, heal) + inEffectNs
+    return at <= Math.max(aftermath, returning?.due ?? -Infinity)
   })
 }

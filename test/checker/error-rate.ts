@@ -2,6 +2,7 @@
 import { healOf } from './causes.ts'
 import { nanoseconds } from './files.ts'
 import { type Drill, judgedRounds } from './incidents.ts'
+import { isExcluded } from './isolation.ts'
 import { firstStretch } from './restored.ts'
 
 interface ErrorRate {
@@ -12,14 +13,15 @@ interface ErrorRate {
   readonly high: number
 }
 
-function lastChange({ files: { record }, causes, load }: Drill): number {
+function lastChange({ files: { record }, causes, load, isolations }: Drill): number {
   const origin = BigInt(record.originNs)
   const starts = record.faults
     .filter(({ background }) => !background)
     .map(({ firstNs }) => nanoseconds(firstNs, origin))
-  const heals = record.faults
-    .filter(({ background, isolatedAreas = [] }) => !background || isolatedAreas.length > 0)
-    .map((fault) => healOf(fault, origin))
+  const heals = [
+    ...record.faults.filter(({ background }) => !background).map((fault) => healOf(fault, origin)),
+    ...isolations.map(({ heal }) => heal),
+  ]
   return Math.max(load.from, ...[...starts, ...heals, ...causes.map(({ t0 }) => t0)].filter((at) => at < load.to))
 }
 
@@ -49,7 +51,10 @@ function rateInRound(drill: Drill): ErrorRate | null {
   const { rate, ramp, sample: stated } = drill.files.record.runbook.load
   const perSecond = (Math.min(rate, ramp?.from ?? rate) * served.length) / judged.size
   const size = stated ?? Math.round(Math.min(7 / (1 - thresholds.successRate), 1000, 30 * perSecond))
-  const sample = candidates.sort((left, right) => left.intended - right.intended).slice(-size)
+  const sample = candidates
+    .sort((left, right) => left.intended - right.intended)
+    .slice(-size)
+    .filter((op) => op.outcome === 'ok' || !isExcluded(op, isolations, [...judged.keys()]))
   if (sample.length === 0) return null
   const failed = sample.filter(({ outcome }) => outcome !== 'ok').length
   return { operations: sample.length, failed, ...wilsonInterval(failed, sample.length) }

@@ -139,7 +139,7 @@ export function indexDrill(files: DrillFiles): Drill {
   const judged = new Map(
     [...areas].map(([name, area]) => [name, judgedOperations({ files, causes, thresholds }, area.operations)]),
   )
-  const isolations = isolationsOf(record, judged, thresholds, load.to)
+  const isolations = isolationsOf(record, { judged, thresholds, loadEnd: load.to, causes, restarts })
   const names = [...areas.keys()]
   const counted = [...areas.values()].flatMap((area) =>
     area.operations.filter((op) => !isExcluded(op, isolations, names)),

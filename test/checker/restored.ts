@@ -5,7 +5,7 @@ import type { Span } from './collected.ts'
 const windowNs = 3e9
 const minWindowOperations = 5
 /** After this long of continuous good service, recovery is final. */
-const settledNs = 30e9
+export const settledNs = 30e9
 
 export interface Thresholds {
   readonly successRate: number
@@ -58,6 +58,12 @@ export function isFailedOrSlow(op: Op, { p99 }: Thresholds): boolean {
   return op.outcome !== 'ok' || op.done - op.intended > p99
 }
 
+/** Whether these failed or slow operations are more than noise. */
+export function isOutage(bad: readonly Op[]): boolean {
+  const failed = bad.filter(({ outcome }) => outcome !== 'ok').length
+  return failed > 1 || (bad.at(-1)?.intended ?? 0) - (bad[0]?.intended ?? 0) >= windowNs
+}
+
 /**
  * Evaluates the window that starts at index `first` against the success rate and the p99 limit (nearest rank).
  */
@@ -104,14 +110,16 @@ interface Stretch extends Span {
   readonly broken: number
 }
 
+type StretchQuery = Pick<RecoveryQuery, 'operations' | 't0' | 'begins' | 'thresholds'>
+
 /** If another incident starts at `horizon`, returns the first operation still pending then. */
-function firstOpen({ operations, begins = [], thresholds }: RecoveryQuery, horizon: number): Op | undefined {
+function firstOpen({ operations, begins = [], thresholds }: StretchQuery, horizon: number): Op | undefined {
   if (!begins.includes(horizon)) return undefined
   return operations.find((op) => op.intended < horizon && outcomeTime(op, thresholds) >= horizon)
 }
 
 /** Returns the healthy periods before `horizon`, in chronological order. */
-function stretchesBy(all: readonly Window[], query: RecoveryQuery, horizon: number): readonly Stretch[] {
+export function stretchesBy(all: readonly Window[], query: StretchQuery, horizon: number): readonly Stretch[] {
   // Ignore everything from the first operation that was still pending when the next incident started.
   const open = firstOpen(query, horizon)
   const windows = all.filter(
@@ -123,11 +131,7 @@ function stretchesBy(all: readonly Window[], query: RecoveryQuery, horizon: numb
   })
 }
 
-function stretchFrom(
-  begin: Window,
-  broken: number,
-  { operations, t0, thresholds }: Pick<RecoveryQuery, 'operations' | 't0' | 'thresholds'>,
-): Stretch {
+function stretchFrom(begin: Window, broken: number, { operations, t0, thresholds }: StretchQuery): Stretch {
   let next = begin.first
   while (next < operations.length && isFailedOrSlow(operations[next] as Op, thresholds)) next += 1
   const firstGood = operations[next]
@@ -253,11 +257,10 @@ export function computeRecovery(query: RecoveryQuery): RecoveryResult {
   return unrecovered(windows, query, isWriteless)
 }
 
-/** The first stretch with the span's start as t0. Null if there is none, and undefined if no window could be evaluated. */
-export function firstStretch(judged: readonly Op[], span: Span, thresholds: Thresholds): Stretch | null | undefined {
+/** The first stretch with the span's start as t0. Null if there is none. */
+export function firstStretch(judged: readonly Op[], span: Span, thresholds: Thresholds): Stretch | null {
   const operations = judged.filter(({ intended, isSporadic }) => !isSporadic && intended >= span.from)
   const windows = windowsOf(operations, span.from, thresholds).filter(({ end }) => end <= span.to)
-  if (windows.length === 0) return undefined
   const first = windows.find(({ isGood }) => isGood)
   return first === undefined ? null : stretchFrom(first, Infinity, { operations, t0: span.from, thresholds })
 }

@@ -9,12 +9,10 @@ import { type Cause, healAftermathMs, observedCause } from './causes.ts'
 import { type FaultEnd, faultEnds, type FaultSpan, faultSpans } from '../history/fault-spans.ts'
 import type { MeasurementContext } from './context.ts'
 import { type ObservedIncident, observeIncident } from './recovery.ts'
-import { ServiceHistory, type Thresholds, windowMs } from './service.ts'
+import { minFailures, ServiceHistory, type Thresholds, windowMs } from './service.ts'
 
 /** Grace period at the start of the load, while clients connect and caches fill. */
 const warmUpMs = 5000
-/** Minimum number of failed operations that counts as an outage. */
-const minFailures = 2
 
 interface Breakdown {
   readonly area: Area
@@ -52,13 +50,6 @@ function quietPeriods(
   return zones
 }
 
-/** Slow operations spread over less than a window, or a single failed one, are noise. */
-function isOutage(service: ServiceHistory, fromMs: number, toMs: number): boolean {
-  const inside = service.operations.slice(service.indexAt(fromMs), service.indexAt(toMs, true))
-  const failed = inside.filter(({ outcome }) => outcome !== 'ok').length
-  return failed >= minFailures || toMs - fromMs >= windowMs
-}
-
 /** Excludes operations still in flight when the next incident starts, because they count toward that incident. */
 function operationsInPeriod(
   { services, thresholds, isCounted }: MeasurementContext,
@@ -78,7 +69,7 @@ function breakdownsIn(context: MeasurementContext, area: Area, zone: QuietPeriod
   let wasAvailable = !zone.isFirst
   let current: Omit<Breakdown, 'area'> | null = null
   const close = (): void => {
-    if (current !== null && isOutage(service, current.fromMs, current.toMs)) found.push({ area, ...current })
+    if (current !== null && service.isOutage(current.fromMs, current.toMs)) found.push({ area, ...current })
     current = null
   }
   for (const { first, end, startMs } of service.windows(zone.fromMs, zone.toMs)) {
@@ -134,7 +125,7 @@ export function endsInOutage({ services, load }: MeasurementContext, area: Area)
   const bad = service
     .bad()
     .filter(({ intendedMs }) => intendedMs >= load.toMs - 2 * windowMs && intendedMs <= load.toMs)
-  return isOutage(service, bad[0]?.intendedMs ?? load.toMs, bad.at(-1)?.intendedMs ?? load.toMs)
+  return service.isOutage(bad[0]?.intendedMs ?? load.toMs, bad.at(-1)?.intendedMs ?? load.toMs)
 }
 
 /** Whether CPU starvation explains most failed or slow operations in the span, leaving too few in any area for an outage. */

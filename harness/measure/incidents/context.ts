@@ -133,7 +133,7 @@ export function createMeasurementContext(history: History): MeasurementContext {
   const services = new Map(
     areas.map((area) => [area, observeService(tried(area), record.runbook, record.stack.hasEpochs, causes, waitedOut)]),
   )
-  const isolations = isolationsOf(history, services)
+  const isolations = isolationsOf(history, services, causes, restarts)
   const isCounted = (operation: ClientOperation): boolean =>
     isMeasured(operation) && !isExcluded(isolations, areas, operation)
   const withProbes = [...served, ...probes]

@@ -1,8 +1,9 @@
 // Stage 2: divides a history into incidents, each with a cause, a start (t0) and a horizon.
+import { regionReturnLimitMs } from '#protocol/runbook.ts'
 import type { History } from '../history/history.ts'
 import { breakdownIncidents } from './breakdowns.ts'
 import { faultEnds, faultSpans } from '../history/fault-spans.ts'
-import { withUniqueIds } from './causes.ts'
+import { healAftermathMs, withUniqueIds } from './causes.ts'
 import { createMeasurementContext, type MeasurementContext } from './context.ts'
 import { type ObservedIncident, observeIncident } from './recovery.ts'
 
@@ -16,12 +17,12 @@ export function findIncidents(history: History): Incidents {
   const { record } = history
   const context = createMeasurementContext(history)
   const ofCauses = context.causes.map((cause) => observeIncident(context, cause))
-  // A heal is not over until the areas that its fault isolated have returned.
+  // A region can disturb the others for as long as it may take to return, however long it did take.
   const ends = faultEnds(record).map((end) => {
-    const returned = context.isolations.filter(
-      ({ healMs, afterHealMs }) => healMs === end.fromMs && afterHealMs !== null,
-    )
-    return { ...end, toMs: Math.max(end.toMs, ...returned.map(({ toMs }) => toMs)) }
+    const healMs = context.isolations.find(({ fault, isBlackout }) => fault === end.fault && !isBlackout)?.healMs
+    if (healMs === undefined) return end
+    const dueMs = healMs + regionReturnLimitMs(record.runbook.objectives)
+    return { ...end, fromMs: healMs, toMs: Math.max(end.toMs, dueMs - healAftermathMs) }
   })
   const suspects = { ends, inForce: faultSpans(record), originNs: record.originNs }
   const all = [...ofCauses, ...breakdownIncidents(context, ofCauses, suspects)]

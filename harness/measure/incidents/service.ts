@@ -18,6 +18,8 @@ export function thresholdsOf({ 'steady-state-hypothesis': hypothesis }: Runbook)
 /** A window spans this long, and is extended until it contains at least `minWindowOperations` operations. */
 export const windowMs = 3000
 export const minWindowOperations = 5
+/** Minimum number of failed operations that counts as an outage. */
+export const minFailures = 2
 /** After this long of continuous good service, recovery is final and later errors belong to another incident. */
 export const stableRecoveryMs = 30_000
 
@@ -139,6 +141,13 @@ export class ServiceHistory {
     let last = end
     while (last < this.#intended.length && this.#intended[last] === this.#intended[end - 1]) last += 1
     return last
+  }
+
+  /** Judges the span from one bad operation to another. Slow ones within a window, or a single failed one, are noise. */
+  isOutage(fromMs: number, toMs: number): boolean {
+    const inside = this.operations.slice(this.indexAt(fromMs), this.indexAt(toMs, true))
+    const failed = inside.filter(({ outcome }) => outcome !== 'ok').length
+    return failed >= minFailures || toMs - fromMs >= windowMs
   }
 
   /** Scheduled time of the last failed or slow operation in [fromMs, untilMs); null if there is none. */

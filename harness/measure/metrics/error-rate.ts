@@ -21,12 +21,14 @@ export function takeSample(areas: readonly AreaService[], span: Span, size: numb
 
 /** The sample after the last fault, command or heal, from the areas that are not isolated at the end. */
 function sampleOfRound(context: MeasurementContext): readonly ClientOperation[] {
-  const { record, load, causes, endsMs, isolations, services } = context
+  const { record, load, causes, endsMs, isolations, services, isCounted } = context
   const changes = [...causes.map(({ lastMs }) => lastMs), ...endsMs, ...isolations.map(({ healMs }) => healMs)]
   const fromMs = Math.max(load.fromMs, ...changes.filter((atMs) => atMs < load.toMs))
   const isolated = new Set(isolations.filter(({ toMs }) => toMs >= load.toMs).map(({ area }) => area))
   const areas = [...services].flatMap(([area, service]) => (isolated.has(area) ? [] : service))
-  return takeSample(areas, { fromMs, toMs: load.toMs }, sampleSize(record.runbook, areas.length))
+  const sample = takeSample(areas, { fromMs, toMs: load.toMs }, sampleSize(record.runbook, areas.length))
+  // The errors of an area that has not yet returned count towards the time of its return.
+  return sample.filter((operation) => operation.outcome === 'ok' || isCounted(operation))
 }
 
 /** The first sample with the highest error rate among the rounds between restarts. */

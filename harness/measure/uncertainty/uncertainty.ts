@@ -2,12 +2,14 @@
 import type { StoreLoss } from '#protocol/journal.ts'
 import type { Area } from '#protocol/sites.ts'
 import type { Span } from '#protocol/nanoseconds.ts'
+import { expectsFinalOutage } from '#protocol/runbook-steps.ts'
 import { countOrLowerBound, type MeasuredCount } from '#protocol/counts.ts'
 import type { StoreLossMetrics } from '../verdict/evaluate-objective.ts'
 import { type Timing, unknownTiming, widenBounds, widenLowerBound, worstOf } from '../timing.ts'
 import { missingIn } from '../history/collection.ts'
 import type { History } from '../history/history.ts'
 import { type MeasurementContext, roundAt } from '../incidents/context.ts'
+import type { Isolation } from '../incidents/isolation.ts'
 import { countedAreas, mapAreas, type ObservedArea } from '../incidents/recovery.ts'
 import type { LossReport } from '../metrics/loss.ts'
 import { gapTime, type PlainIncident, type PlainMetrics, type PlainTime } from '../metrics/metrics.ts'
@@ -30,8 +32,16 @@ export interface MeasuredIncident extends Omit<PlainIncident, 'areas' | 'firstWr
   readonly cutOff: CutOff
 }
 
+/** An isolation that was healed while the load ran. */
+export interface RegionReturn extends Pick<Isolation, 'area' | 'healMs' | 'afterHeal'> {
+  readonly faultId: string
+  /** The drill did not wait for the area, so the lack of a return is no defect. */
+  readonly isUnawaited: boolean
+}
+
 export interface DrillMetrics extends Omit<PlainMetrics, 'incidents'> {
   readonly incidents: readonly MeasuredIncident[]
+  readonly returns: readonly RegionReturn[]
   readonly gap: Timing
   /** By store name, starting with the source of truth. */
   readonly stores: Readonly<Record<string, StoreLossMetrics>>
@@ -123,6 +133,20 @@ function adjustIncident(context: MeasurementContext, incident: PlainIncident): M
   }
 }
 
+/** Omits external faults, which no objective judges, and blackouts, which the RTO does. */
+function returnsOf(context: MeasurementContext): readonly RegionReturn[] {
+  const { isolations, load, record } = context
+  const mayEndInOutage = record.interruption !== null || expectsFinalOutage(record.runbook)
+  return isolations.flatMap(({ area, fault, healMs, afterHeal, isBlackout, isSuperseded }) => {
+    if (healMs >= load.toMs || fault.outside || isBlackout) return []
+    // A disturbance can only delay the return, so the upper bound remains valid.
+    const disturbed = disturbance(context, { fromMs: healMs, toMs: healMs + afterHeal.lowMs }, 'of the return')
+    const timing = widenLowerBound(afterHeal, disturbed.hasStall === true ? afterHeal.lowMs : disturbed.ms)
+    const isUnawaited = isSuperseded || (afterHeal.ms === null && mayEndInOutage)
+    return { area, faultId: fault.id, healMs, afterHeal: timing, isUnawaited }
+  })
+}
+
 /** @param loss the store's total loss, or the part of one incident */
 export function adjustLoss(history: History, { unread }: LossReport, loss: StoreLoss): StoreLossMetrics {
   const doubt = history.missing ?? history.lossDoubt ?? null
@@ -135,6 +159,7 @@ export function addUncertainty(plain: PlainMetrics): DrillMetrics {
   return {
     ...plain,
     incidents: incidents.map((each) => adjustIncident(roundAt(context, each.cause.t0Ms), each)),
+    returns: returnsOf(context),
     gap: unlessUnverified(context, adjust(context, gapTime(gapSpan, context.load), 0)),
     stores: Object.fromEntries(losses.map((each) => [each.name, adjustLoss(context, each, each.loss)])),
     excuses: excusesOf(context.record),

@@ -16,7 +16,7 @@ const noFailover = failingIf(({ atMs, isLocal, healMs }) => !isLocal && atMs >= 
 void test('an outage that ends with its fault can miss a time objective, but meets none', () => {
   const limits = (limit: string) => ({ rto: limit, 'rto-first-write': limit, 'longest-gap': limit })
   const journal = modelledDrill(noFailover, { forMs: 30_000, objectives: limits('60s') })
-  for (const { status, measured } of journal.objectives)
+  for (const { status, measured } of journal.objectives.filter(({ name }) => name !== 'region-return'))
     assert.match(`${status}: ${measured}`, /^unknown: at least [23]\d\.\d+ s; no failover was observed/)
   assert.match(renderTerminalSummary(journal, 'folder'), /RTO +at least 29/)
   assert.equal(modelledDrill(noFailover, { forMs: 30_000, objectives: limits('20s') }).verdict, 'fail')
@@ -57,9 +57,9 @@ void test('a region that returns broken fails the drill, and the incident belong
 
 void test('the drill waits for a region that returns slowly, and reports it', () => {
   const slow = failingIf(({ atMs, isLocal, healMs }) => isLocal && atMs > faultMs && atMs < healMs + 50_000)
-  const { verdict, findings, errorRate } = modelledDrill(failover(slow), { objectives: { rto: '15s' } })
+  const { verdict, objectives, errorRate } = modelledDrill(failover(slow), { objectives: { rto: '15s' } })
   assert.deepEqual([verdict, errorRate?.operations, errorRate?.failed], ['pass', 700, 0])
-  assert.match(JSON.stringify(findings), /needed (49|50)\.\d+ s after the heal/)
+  assert.match(JSON.stringify(objectives), /(49|50)\.\d+ s after the heal/)
 })
 
 void test('one outage after the heal restarts the sample, and recurring outages fail it', () => {

@@ -1,7 +1,6 @@
 // Findings: facts that do not affect the verdict, but that a reader needs in order to interpret it.
 import { type Finding, findingKinds, type ObjectiveResult } from '#protocol/journal.ts'
 import { sendsProbes } from '#harness/runbook/load-sample.ts'
-import { formatMs } from '#protocol/values.ts'
 import { methodLeaves } from '#protocol/runbook-steps.ts'
 import type { History } from '../history/history.ts'
 import { compareSurvivorReads } from '../metrics/loss.ts'
@@ -74,7 +73,7 @@ function untriedStandbys({ record: { faults, runbook, targetChoice }, stack }: H
 }
 
 function availabilityFindings({ context, incidents, staleReads }: DrillMetrics): readonly string[] {
-  const { rto, anomalies } = context.record.runbook.objectives
+  const { anomalies } = context.record.runbook.objectives
   const messages: string[] = []
   for (const { cause, cutOff, restored } of incidents)
     if (
@@ -90,11 +89,6 @@ function availabilityFindings({ context, incidents, staleReads }: DrillMetrics):
       )
   for (const { cause, restored } of incidents)
     if (cause.kind === 'heal') messages.push(`The ${cause.title}: ${formatTiming(restored)}.`)
-  for (const { area, afterHealMs } of context.isolations)
-    if (afterHealMs !== null && afterHealMs > (rto ?? Infinity))
-      messages.push(
-        `Clients in ${area} needed ${formatMs(afterHealMs)} after the heal, which the RTO does not include.`,
-      )
   for (const [standby, count] of Object.entries(context.record.finalReads.behind ?? {}))
     messages.push(
       `The standby ${standby} lacks ${count} writes and was not catching up. Check which primary it follows.`,

@@ -52,7 +52,7 @@ function recoveryByArea({ areas }: MeasuredIncident, path: string, reasons: Reas
   return Object.fromEntries(
     mapAreas(areas, (each, area) => ({
       ...recoveryOf(each, `${path}.areas.${area}`, reasons),
-      ...(each.isolation === null ? {} : { isolated: { afterHealMs: each.isolation.afterHealMs } }),
+      ...(each.isolation === null ? {} : { isolated: { afterHealMs: each.isolation.afterHeal.ms } }),
     })),
   )
 }

@@ -26,6 +26,7 @@ import { findingsOf } from './findings.ts'
 import { type AnalyzedMetrics, internalMetrics, journalMetrics, reportDetails } from './journal.ts'
 import { objectiveResults } from './objectives.ts'
 import { Reasons } from './reasons.ts'
+import { regionReturn } from './region-return.ts'
 import { sampleChecks } from './sample-checks.ts'
 import { appRecovery } from './app-recovery.ts'
 import { checkDataOnDisks } from './unsynced-data.ts'
@@ -84,6 +85,7 @@ export function reachVerdict(metrics: AnalyzedMetrics): Journal {
   const objectives = [
     ...recovery.objectives,
     ...objectiveResults(metrics),
+    ...regionReturn(metrics),
     ...consistencyObjectives(metrics.context, metrics.staleReads),
     ...evaluateExpectations(metrics),
   ]
