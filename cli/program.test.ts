@@ -32,6 +32,8 @@ for (const [line, expected] of [
   ['list --topology examples/etcd/topology.yaml --all', /^kafka-loss +\w/m],
   ['list topologies', /^([a-z-]+ +[A-Z].+\n)+$/],
   ['list topologies --json', /"name": "one-region",\s+"title": "One region/],
+  ['list rules', /^objective\n {2}app-recovery +Once[^]*^ {2}stores-agree +After/m],
+  ['list rules rto', /^rto\n[^]*remedy[^]*unknown if/],
   ['list faults', /^power-loss +\w/m],
   ['list faults partition', /^partition: .*\n {2}target /],
   ['run region-loss --topology standard --dry-run --rate 123', /\b123\b/],
@@ -47,6 +49,7 @@ for (const [line, expected] of [
 for (const [line, expected] of [
   ['help reprot', /unknown command 'reprot' \(did you mean "report"\?\)/],
   ['list faults partiton', /did you mean "partition"/],
+  ['list rules rtoo', /there is no rule "rtoo"/],
   ['list runbooks extra', /takes no argument/],
   ['fault inject powerloss region a', /did you mean "power-loss"/],
   ['report --soak no-such-soak', /no drill with a journal\.json/],

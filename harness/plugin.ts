@@ -21,7 +21,6 @@ export { HostUnreachable } from '#world/swarm/host-client.ts'
 export { recreateCommand } from '#world/topology-environment.ts'
 
 // Drills.
-export { checkAllStoresRead } from './measure/verdict/checks.ts'
 export type { CommandWatcher, FinalStateContext, FinalStateReader, OperatorCommand } from './stack.ts'
 export { watchRivalPrimaries } from './drill/recovery-wait.ts'
 
@@ -44,6 +43,9 @@ export type { Analysis, AnalysisInput, AnalyzedIncident } from './measure/analys
 export type { AckedWrite } from './measure/history/operations.ts'
 export type { DrillRecord } from './measure/record.ts'
 export type { StackDescription } from './stack.ts'
+
+// Rules.
+export { alwaysApplies, fail, noneOf, type Outcome, pass, type Rule, unknown } from './rules/rule.ts'
 
 // Status and fuzzing.
 export type { StatusContext } from './stack.ts'

@@ -7,14 +7,18 @@ import type { DataSets, Roles } from '#protocol/data-set.ts'
 import { labelledConditions } from '#runtime/wait.ts'
 import { listServices, registerDeployment } from '#world/registry.ts'
 import { operatorCommands } from '#protocol/names.ts'
+import { coreRules } from './rules/table.ts'
 import type { Stack, StackDescription } from './stack.ts'
-import type { Analysis, AnalysisInput } from './measure/analysis.ts'
 import type { Service } from '#protocol/service.ts'
 
 const stacks = new Map<string, Stack>()
 
+/** @throws RangeError if one of its rules has the ID of another */
 export function registerStack(stack: Stack): void {
-  const { name, faults = [] } = stack
+  const { name, faults = [], rules = [] } = stack
+  const ids = [...coreRules, ...rules].map(({ id }) => id)
+  const repeated = ids.find((id, index) => ids.indexOf(id) !== index)
+  if (repeated !== undefined) throw new RangeError(`the stack ${name} defines the rule ${repeated} a second time`)
   stacks.set(name, stack)
   registerDeployment(stack)
   registerFaults(name, faults)
@@ -46,10 +50,6 @@ export function dataSetsOf(topology: Topology): DataSets {
 /** The services that `restart: apps` restarts. */
 export function appsOf(topology: Topology): readonly Service[] {
   return listServices(topology).filter(({ isApp, kind }) => isApp && kind === 'stack')
-}
-
-export function analyzeWithStack(input: AnalysisInput): Analysis {
-  return stackOf(input.topology).analyze?.(input) ?? {}
 }
 
 export function readRoles(world: RunningWorld, dataSet = dataSetsOf(world.topology)[0]): Promise<Roles> {

@@ -7,7 +7,7 @@ import type { ActionSpec, RunbookDefaults } from '#protocol/runbook.ts'
 import type { Region, Site } from '#protocol/sites.ts'
 import type { Topology, TopologySettings } from '#protocol/topology.ts'
 import type { WorkloadName } from '#protocol/workload.ts'
-import type { Failure } from '#runtime/failure.ts'
+import type { Failure } from '#protocol/evidence.ts'
 import type { Deployment } from '#world/deployment.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import type { ContainerState, StackState } from '#protocol/stack-state.ts'
@@ -17,6 +17,7 @@ import type { Store } from '#protocol/stack-facts.ts'
 import type { Note, Progress } from './drill/progress.ts'
 import type { Analysis, AnalysisInput } from './measure/analysis.ts'
 import type { DrillRecord } from './measure/record.ts'
+import type { Rule } from './rules/rule.ts'
 import type { Problem } from './runbook/problems.ts'
 import type { FuzzProfile } from './fuzz-profile.ts'
 
@@ -83,8 +84,6 @@ export interface FinalStateContext {
   /** The regions that a permanent fault keeps down. They must not be read. */
   readonly lostRegions: readonly Region[]
   readonly events: DrillRecord['events']
-  /** Whether the drill ended early. */
-  readonly isInterrupted: boolean
   /** Classifies an error as a real failure or as an effect of the test environment. */
   readonly failureOf: (error: unknown) => Promise<Failure>
   /** Reads the written keys back through the services that have `readsKeys`. */
@@ -93,10 +92,12 @@ export interface FinalStateContext {
   readonly signal: AbortSignal
 }
 
-/** The contents of the stores after a drill. `checks` reports any store that could not be read. */
-export interface FinalState extends Pick<DrillRecord, 'finalReads' | 'checks' | 'tables'> {
+/** The contents of the stores after a drill. */
+export interface FinalState extends Pick<DrillRecord, 'finalReads' | 'tables'> {
+  /** One for each store that could not be read. */
+  readonly readFailures: readonly Failure[]
   readonly exports?: DrillRecord['exports']
-  /** JSON data for the stack's `analyze`. */
+  /** JSON data for the stack's rules and `analyze`. */
   readonly stackEvidence?: unknown
   /** The topology to record, if it omits stores that were stopped on purpose. */
   readonly topology?: Topology
@@ -191,7 +192,9 @@ export interface Stack<T extends Topology = Topology> extends Deployment<T>, Fuz
   reset?(world: RunningWorld<T>, note: Note, signal: AbortSignal): Promise<readonly string[]>
   /** Additional fault kinds, and replacements for those that fit any stack. */
   readonly faults?: readonly Fault<T>[]
-  /** The stack's own checks, phases and tables for one data set of a drill. Pure. */
+  /** The stack's own rules. They count towards the verdict, and appear in each of its journals. */
+  readonly rules?: readonly Rule<AnalysisInput<T>>[]
+  /** The stack's own phases and tables for one data set of a drill. Pure. */
   analyze?(input: AnalysisInput<T>): Analysis
 
   // The CLI and the dashboard.

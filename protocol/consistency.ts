@@ -80,8 +80,10 @@ export const consistency = z.object({
   reads: z.number(),
   overwritten: z.number(),
   staleAgeMs: z.object({ median: z.number(), p99: z.number(), max: z.number() }).nullable(),
-  /** The longest time from a heal until reads reflected all earlier writes; null without a heal. */
-  convergence: z.object({ minMs: z.number(), maxMs: z.number().nullable(), reason: z.string().nullable() }).nullable(),
+  /** The longest time from a heal until reads reflected all earlier writes; null without a heal. It began at `fromMs`. */
+  convergence: z
+    .object({ fromMs: z.number(), minMs: z.number(), maxMs: z.number().nullable(), reason: z.string().nullable() })
+    .nullable(),
   /** The first few of each kind. anomalies.ndjson has all of them. */
   examples: z.array(anomaly),
   linearizability: linearizability.optional(),

@@ -1,5 +1,4 @@
-// Counts that missing data can leave unknown, and their evaluation.
-import type { Check, ObjectiveResult } from './journal.ts'
+// Counts that missing data can leave unknown.
 
 /** A count that may be unknown. In that case `unknown` gives the reason and `atLeast` a lower bound. */
 export interface MeasuredCount {
@@ -23,17 +22,6 @@ export function countOrLowerBound(
 export function formatMeasuredCount({ count, atLeast, unknown }: MeasuredCount): string {
   if (count !== null) return String(count)
   return `unknown: ${unknown ?? 'not measured'}${atLeast > 0 ? `; at least ${atLeast}` : ''}`
-}
-
-export function judgeCount({ count, atLeast }: MeasuredCount, max: number): ObjectiveResult['status'] {
-  if (count !== null) return count <= max ? 'met' : 'missed'
-  return atLeast > max ? 'missed' : 'unknown'
-}
-
-/** A safety check that a count is zero. An unknown count also fails if its lower bound is above zero. */
-export function checkZeroCount(name: string, counted: MeasuredCount, description: string): Check {
-  const status = ({ met: 'pass', missed: 'fail', unknown: 'unknown' } as const)[judgeCount(counted, 0)]
-  return { name, kind: 'safety', status, reason: `${description}: ${formatMeasuredCount(counted)}` }
 }
 
 /** Wraps a count of anomalies among the acked writes. Without any, a count of zero would be meaningless. */

@@ -128,10 +128,10 @@ export const finalReadRequest = z.object({
   /** Requests `listed`. */
   prefix: z.string().optional(),
 })
-/** Part of the reason in that 503. */
-export const divergedPrimaries = 'accept writes but have different keys'
 export const finalReadReply = z.object({
   present: z.array(z.string()),
+  /** If several servers accept writes and disagree, the keys of each. `present` then has the keys of any. */
+  byServer: z.record(z.string(), z.array(z.string())).optional(),
   /** True if the requested `member` does not accept writes. */
   isStandby: z.boolean().optional(),
   /** The keys whose stored value differs from the written one, if the driver reads values. */
@@ -139,3 +139,4 @@ export const finalReadReply = z.object({
   /** The key of each row that starts with `prefix`. A `verify.query` also finds repeated and unrequested keys. */
   listed: z.array(z.string()).optional(),
 })
+export type FinalReadReply = z.infer<typeof finalReadReply>

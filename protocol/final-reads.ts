@@ -20,8 +20,10 @@ export interface FinalReads {
   readonly sides?: ReadonlyMap<string, ReadonlySet<string> | null> | undefined
   /** The keys that have several rows, that have a wrong value, and that no collected write sent. */
   readonly badRows?: Readonly<Record<'duplicated' | 'altered' | 'unexpected', readonly string[]>> | undefined
-  /** The number of surviving writes that each standby still lacked when it had stopped catching up, if any. */
-  readonly behind?: Readonly<Record<string, number>> | undefined
+  /** The number of keys that the clients of only some regions could read; absent if the regions were not compared. */
+  readonly regionalKeys?: number | undefined
+  /** For each standby that was read, the primary's keys that it still lacked when it had stopped catching up. */
+  readonly standbyLacks?: Readonly<Record<string, readonly string[]>> | undefined
   /** The other stores, by name. An omitted store was not read. */
   readonly derived: Readonly<Record<string, ReadonlyMap<Region, StoreContents> | null>>
   readonly deliveries?: FinalDeliveries | undefined

@@ -5,6 +5,7 @@ import { failoverEvidence } from './database-failover.ts'
 import { diagnosis, logSource, roleChange } from './diagnosis.ts'
 import { entryName, operatorCommands } from './names.ts'
 import { consistency, resultTable } from './consistency.ts'
+import { ruleResult } from './rules.ts'
 import { areaName, regionName } from './sites.ts'
 import { trafficKinds } from './steering/commands.ts'
 import { steeringResults } from './steering/results.ts'
@@ -32,19 +33,6 @@ export const containerExit = z.object({
   /** The end of its output, oldest line first. Untrusted. */
   lastLines: z.array(z.string()),
 })
-
-/** The result of one objective. The target and the measured value are formatted for display. */
-const objectiveResult = z.object({
-  name: z.string(),
-  target: z.string(),
-  measured: z.string(),
-  status: z.enum(['met', 'missed', 'unknown']),
-  /** The result for each incident that the objective applies to. The top-level `measured` is the worst of them. */
-  incidents: z
-    .array(z.object({ id: z.string(), measured: z.string(), status: z.enum(['met', 'missed', 'unknown']) }))
-    .default([]),
-})
-export type ObjectiveResult = z.infer<typeof objectiveResult>
 
 const observedEpoch = z.object({
   epoch: z.number(),
@@ -217,15 +205,6 @@ export const machineLoad = z.object({
 })
 export type MachineLoadSummary = z.infer<typeof machineLoad>
 
-export const check = z.object({
-  name: z.string(),
-  /** `safety`: the data is correct. `liveness`: the service is available. `validity`: the drill can be trusted. */
-  kind: z.enum(['safety', 'liveness', 'validity']),
-  status: z.enum(['pass', 'fail', 'unknown']),
-  reason: z.string(),
-})
-export type Check = z.infer<typeof check>
-
 export const incidentCauses = [
   'fault',
   'switchover',
@@ -312,20 +291,6 @@ export const stall = z.object({
 })
 export type Stall = z.infer<typeof stall>
 
-/** In order of importance. */
-export const findingKinds = [
-  'lost-writes',
-  'two-primaries',
-  'availability',
-  'reused-world',
-  'not-covered',
-  'small-sample',
-] as const
-
-/** A fact that qualifies the verdict without affecting it. `message` consists of whole sentences. */
-const finding = z.object({ kind: z.enum(findingKinds), message: z.string() })
-export type Finding = z.infer<typeof finding>
-
 /** The reads or the writes of one client area. */
 const clientResults = z.object({
   /** The median latency before the first fault or command. */
@@ -345,11 +310,10 @@ const dataSetJournal = z.object({
   world: z.string(),
   /** The data set that the metrics describe. */
   dataSet: entryName,
-  objectives: z.array(objectiveResult),
+  /** One result for every rule of the core and of the stack. The verdict is the worst of them. */
+  rules: z.array(ruleResult).readonly(),
   /** Where each limit came from, and the stated limits that did not apply. */
-  objectiveSources: z.array(objectiveSource).optional(),
-  /** At the top level, this includes the findings of all data sets. */
-  findings: z.array(finding).default([]),
+  objectiveSources: z.array(objectiveSource).default([]),
   epochs: z.array(observedEpoch),
   rto: z.object({
     firstWriteMs: ms,
@@ -443,7 +407,6 @@ const dataSetJournal = z.object({
   wanBytes: count,
   faults: z.array(faultRecord),
   steps: z.array(stepRecord),
-  checks: z.array(check),
   /** Lost writes by store name. `id` is the key if the final read has no IDs, or `KEY TYPE VALUE`. `region` is null for the first store. */
   lost: z.record(z.string(), z.array(z.object({ id: z.string(), region: regionName.nullable() }))),
   /** Keys of writes that were reported as rejected but exist in the final primary. */
@@ -457,7 +420,7 @@ const dataSetJournal = z.object({
   interruption: z.string().nullable(),
 })
 
-/** The metrics describe the first data set. The verdict, the checks and the findings cover all of them. */
+/** The metrics describe the first data set. The verdict and the rules cover all of them. */
 export const journal = dataSetJournal.extend({
   /** The results of each data set alone; absent if there is only one. */
   dataSets: z.record(entryName, dataSetJournal).optional(),

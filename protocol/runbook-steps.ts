@@ -94,3 +94,10 @@ export function expectsFinalOutage(runbook: Runbook): boolean {
   const last = methodLeaves(runbook).findLast(({ step }) => (step.hold ?? step.heal) !== undefined)
   return last?.step.expect?.acked !== undefined && last.step.expect.from === undefined
 }
+
+/** The method's steps that emulate the failover of a database, including those that are skipped. */
+export function emulatedFailovers(runbook: Runbook): readonly SingleStep[] {
+  return methodLeaves(runbook).flatMap(({ step }) =>
+    step.fault?.kind === 'database-failover' && !step.fault.background ? step : [],
+  )
+}

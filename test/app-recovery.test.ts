@@ -14,7 +14,6 @@ import type { Journal, Verdict } from '#protocol/journal.ts'
 import { toDrillFiles } from './checker/as-files.ts'
 import { differences, journalFile } from './checker/journal-metrics.ts'
 import { computeCheckerMetrics } from './checker/metrics.ts'
-import { unsupportedVerdicts } from './checker/verdicts.ts'
 import { writeProject } from './fixtures/compose-project.ts'
 import { ns } from './fixtures/histories.ts'
 import { measure, phaseLengths } from './fixtures/measure.ts'
@@ -25,12 +24,12 @@ import {
   withCheck,
   withWrites,
 } from './fixtures/modelled-failovers.ts'
+import { objectivesOf } from '#harness/report/rules.ts'
 
 /** Also compares the journal with the independent checker. */
 function checked(record: DrillRecord): Journal {
   const [journal, files] = [measure(record), toDrillFiles(record)]
   assert.deepEqual(differences(computeCheckerMetrics(files), journalFile.parse(journal)), [])
-  assert.deepEqual(unsupportedVerdicts(files, [], journal), [])
   return journal
 }
 
@@ -107,8 +106,8 @@ test('reads that hide the database behind a cache or a 404 do not pass', async (
 test('an app that acknowledges failed writes fails without an rpo objective', async () => {
   const journal = checked(await modelledFailovers({ respond: recoversAfter(0, 'lost') }))
   assert.equal(journal.verdict, 'fail')
-  assert.match(journal.objectives[0]!.measured, /\d+ acknowledged writes lost \(silent\)/)
-  assert.match(journal.objectives[0]!.target, /missing data/)
+  assert.match(objectivesOf(journal)[0]!.reason, /\d+ acknowledged writes lost \(silent\)/)
+  assert.match(objectivesOf(journal)[0]!.target!, /missing data/)
 })
 
 test('idle read-only connections pass only in a pool that the workload covers and that discarded one', async () => {
@@ -159,12 +158,11 @@ test('a wait that is shorter than the objective gives unknown', async () => {
     assert.equal(checked(await modelledFailovers(model, options)).verdict, 'unknown')
 })
 
-test('missing evidence gives unknown, and the checker rejects a pass without it', async () => {
+test('missing evidence gives unknown', async () => {
   const record = await modelledFailovers({})
   for (const key of ['connections', 'databaseBackNs']) {
     const partial = { ...record, faults: record.faults.map((fault) => ({ ...fault, [key]: undefined })) }
     assert.equal(measure(partial).verdict, 'unknown')
-    assert.equal(unsupportedVerdicts(toDrillFiles(partial), [], measure(record)).length, 4)
   }
 })
 

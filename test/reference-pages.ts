@@ -1,8 +1,11 @@
-// Generates the CLI, runbook and fault references from the command-line parser and the runbook's JSON Schema.
+// Generates the references from the command-line parser, the runbook's JSON Schema and the table of rules.
 import type { Command, Option } from 'commander'
 import { stringify } from 'yaml'
 import { createProgram } from '#cli/program.ts'
 import { allFaults, supportsFault } from '#chaos/library.ts'
+import { kindSummaries, listRules } from '#cli/rule-screen.ts'
+import { excuses } from '#harness/rules/excuses.ts'
+import { ruleKinds } from '#protocol/rules.ts'
 import runbookSchema from '../runbooks/runbook.schema.json' with { type: 'json' }
 
 interface Schema {
@@ -161,9 +164,33 @@ function runbookKeysPage(): string {
 }
 
 /** Returns Markdown by file name in docs/reference. */
+function rulesPage(): string {
+  const sections = ruleKinds.flatMap((kind) => {
+    const rows = listRules()
+      .filter((rule) => rule.kind === kind)
+      .map(({ id, stack, summary, remedy, excusedBy }) => {
+        const name = stack === null ? code(id) : `${code(id)} (${stack} stack)`
+        return `| ${name} | ${summary} | ${remedy} | ${excusedBy.join(', ')} |`
+      })
+    const table = ['| Rule | Passes if | Remedy | Excused by |', '|---|---|---|---|', ...rows].join('\n')
+    return [`## ${sentence(kind).slice(0, -1)} rules`, kindSummaries[kind], table]
+  })
+  return page(
+    'Rules',
+    'These rules, and nothing else, decide the [verdict](../explanation/rto-and-rpo.md#the-verdict). Each has an entry in the `rules` of every `journal.json`, with a reason and the status `pass`, `fail`, `unknown`, `warning` or `not-applicable`. A rule that lacks its evidence, or that throws an error, is `unknown`. `firedrill list rules` prints this list.',
+    ...sections,
+    '## Excuses',
+    'A failure becomes `unknown` if the rule accepts one of these causes, and the cause can explain all that went wrong. An excuse never gives a pass.',
+    Object.entries(excuses)
+      .map(([name, { summary }]) => `- ${code(name)}: ${summary}`)
+      .join('\n'),
+  )
+}
+
 export async function referencePages(): Promise<Readonly<Record<string, string>>> {
   return {
     'cli.md': commandsPage(await createProgram()),
+    'rules.md': rulesPage(),
     'faults.md': faultsPage(),
     'runbook-schema.md': runbookKeysPage(),
   }

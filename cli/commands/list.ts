@@ -12,11 +12,12 @@ import { loadRunbooks } from '#harness/runbook/validate.ts'
 import { checkFaultKind } from '../fault-kind.ts'
 import { formatFaultDetails } from '../fault-screen.ts'
 import { readExistingTopology } from '../existing-topology.ts'
+import { formatRuleDetails, formatRules, listRules } from '../rule-screen.ts'
 import { print, printNotice, worldOption } from '../shared.ts'
 import { addTopologyFile, topologyFromOptions } from '../topology-options.ts'
 import { matchRunbooks, type RunbookMatch } from '../match-runbooks.ts'
 
-const categories = ['runbooks', 'topologies', 'faults'] as const
+const categories = ['runbooks', 'topologies', 'faults', 'rules'] as const
 
 interface ListOptions {
   readonly world: string
@@ -34,9 +35,9 @@ interface Entry extends Partial<Pick<Runbook, 'description' | 'owner' | 'tags'>>
 
 export function registerList(program: Command): void {
   addTopologyFile(program.command('list'))
-    .description('list the runbooks, built-in topologies or fault kinds')
+    .description('list the runbooks, built-in topologies, fault kinds or rules')
     .addArgument(new Argument('[category]', 'category to list').choices(categories).default('runbooks'))
-    .argument('[kind]', 'with faults: show the targets and parameters of this fault kind')
+    .argument('[name]', 'with faults or rules: show the details of this one')
     .option('--all', 'also list the runbooks that do not fit the topology')
     .option('--json', 'print the result as JSON')
     .addOption(worldOption())
@@ -55,6 +56,7 @@ async function list(
   if (options.all === true && category !== 'runbooks')
     throw new EnvironmentError(`--all applies only to runbooks; omit it for ${category}`)
   if (category === 'faults') return printFaultKinds(kind, options)
+  if (category === 'rules') return printRules(kind, options)
   if (kind !== undefined)
     throw new EnvironmentError(`list ${category} takes no argument; remove ${JSON.stringify(kind)}`)
   if (category === 'runbooks') return printRunbooks(options)
@@ -103,6 +105,17 @@ async function printFaultKinds(kind: string | undefined, options: ListOptions): 
   if (kind !== undefined) return print(formatFaultDetails(kinds, faultDurationParameter))
   print(formatEntries(kinds.map((each) => ({ name: each.kind, title: each.summary }))))
   printNotice('for targets and parameters, run ./firedrill list faults KIND')
+}
+
+function printRules(id: string | undefined, { json }: ListOptions): void {
+  const all = listRules()
+  const rules = all.filter((rule) => id === undefined || rule.id === id)
+  if (rules[0] === undefined)
+    throw new EnvironmentError(`there is no rule ${JSON.stringify(id)}; run ./firedrill list rules`)
+  if (json === true) return print(JSON.stringify(rules, null, 2))
+  if (id !== undefined) return print(formatRuleDetails(rules[0]))
+  print(formatRules(rules))
+  printNotice('for the remedy and the excuses of a rule, run ./firedrill list rules ID')
 }
 
 function formatEntries(entries: readonly Entry[]): string {

@@ -1,7 +1,7 @@
 // Explains each incident, as a pure function of the record and the log patterns (docs/reference/diagnosis.md).
 import { toClientOperation } from '#harness/measure/history/operations.ts'
 import { roleChangesOf } from '#harness/measure/metrics/roles.ts'
-import type { AnalyzedMetrics } from '#harness/measure/verdict/journal.ts'
+import type { Drill } from '#harness/measure/measure.ts'
 import type { Diagnosis } from '#protocol/diagnosis.ts'
 import type { LogPattern } from '#protocol/log-patterns.ts'
 import { templateOf } from '#protocol/log-template.ts'
@@ -49,7 +49,7 @@ function groupErrors(failures: readonly Failure[]): Diagnosis['errors'] {
 }
 
 /** Returns an entry for each incident; null if there is nothing to explain. The topology's patterns take precedence. */
-export function diagnose(metrics: AnalyzedMetrics, builtIn: readonly LogPattern[]): readonly (Diagnosis | null)[] {
+export function diagnose(metrics: Drill, builtIn: readonly LogPattern[]): readonly (Diagnosis | null)[] {
   const { context, incidents, split } = metrics
   if (incidents[0] === undefined) return []
   const settings = context.record.runbook.topology.diagnosis

@@ -2,7 +2,7 @@
 import { faultSpans } from '#harness/measure/history/fault-spans.ts'
 import type { MeasurementContext } from '#harness/measure/incidents/context.ts'
 import type { MeasuredIncident } from '#harness/measure/uncertainty/uncertainty.ts'
-import type { AnalyzedMetrics } from '#harness/measure/verdict/journal.ts'
+import type { Drill } from '#harness/measure/measure.ts'
 import type { Diagnosis, PhaseEnd, RoleChange } from '#protocol/diagnosis.ts'
 import type { LogPattern } from '#protocol/log-patterns.ts'
 import { sinceMs, type Span } from '#protocol/nanoseconds.ts'
@@ -22,7 +22,7 @@ export interface Term extends Span {
 }
 
 /** The observations of the whole drill, with the times of `lines` in ms from its origin. */
-export interface Observations extends AnalyzedMetrics {
+export interface Observations extends Drill {
   readonly lines: readonly Line[]
   readonly roles: readonly RoleChange[]
   readonly patterns: readonly LogPattern[]

@@ -122,14 +122,10 @@ void test('a met condition aborts with its reason and fails the check; an unmet 
   await abortWatch.stop()
   assert.match(String(abortWatch.signal.reason), /abort condition: no-acks-for: no write was acked for 5\.00 s/)
   assert.deepEqual(reasons, ['no write was acked for 5.00 s (limit 5.00 s)'])
-  assert.deepEqual(abortWatch.checks(), [
-    {
-      name: 'abort condition',
-      kind: 'liveness',
-      status: 'fail',
-      reason: 'no-acks-for: no write was acked for 5.00 s (limit 5.00 s)',
-    },
-  ])
+  assert.deepEqual(abortWatch.evidence?.trigger, {
+    reason: 'no-acks-for: no write was acked for 5.00 s (limit 5.00 s)',
+    isSystemAtFault: true,
+  })
   const calm = new AbortWatch({
     conditions: abortConditions.parse({ 'no-acks-for': '6s', epochs: '> 3' }),
     view: () => Promise.resolve(view),
@@ -139,14 +135,7 @@ void test('a met condition aborts with its reason and fails the check; an unmet 
   calm.start()
   await calm.stop()
   assert.ok(!calm.signal.aborted)
-  assert.deepEqual(calm.checks(), [
-    {
-      name: 'abort condition',
-      kind: 'liveness',
-      status: 'pass',
-      reason: 'none of these was met: no-acks-for 6.00 s; epochs > 3',
-    },
-  ])
+  assert.partialDeepStrictEqual(calm.evidence, { trigger: null, probeErrors: [] })
 })
 
 void test('the check is unknown after a gap in polling or in client data', async (context) => {
@@ -171,9 +160,7 @@ void test('the check is unknown after a gap in polling or in client data', async
     abortWatch.start()
     await polled.promise
     await abortWatch.stop()
-    const [check] = abortWatch.checks()
-    assert.equal(check?.status, 'unknown')
-    assert.match(check.reason, /^the conditions could not be evaluated for 20\.\d\d s$/)
+    assert.equal(Math.floor(abortWatch.evidence!.unmonitoredMs / 1000), 20)
     context.mock.restoreAll()
   }
 })
@@ -197,6 +184,6 @@ void test('aborts when all clients stay silent, even without conditions; a respo
   }
   assert.equal(polls, 35)
   assert.match(String(abortWatch.signal.reason), /all clients stopped responding, so nothing can be measured/)
-  assert.deepEqual(abortWatch.checks(), [])
+  assert.equal(abortWatch.evidence, undefined)
   await abortWatch.stop()
 })

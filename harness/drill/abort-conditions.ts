@@ -32,8 +32,8 @@ export interface AbortTrigger {
   readonly condition: keyof AbortConditions
   /** Describes the observed value and the limit. */
   readonly reason: string
-  /** True if the drill stops because the condition could not be evaluated. */
-  readonly isExcused?: boolean
+  /** False if the drill stops because the condition could not be evaluated. */
+  readonly isSystemAtFault?: boolean
 }
 
 /** @returns the first condition that is met, or null */

@@ -1,23 +1,13 @@
 // Runs alongside a runbook's steps. Aborts the method when an abort condition is met or all clients stop responding.
 import timers from 'node:timers/promises'
 import type { ProbeSpec } from '#protocol/custom-steps.ts'
-import { checkFromFailures, type Failure } from '#runtime/failure.ts'
-import type { Check } from '#protocol/journal.ts'
+import type { Evidence, Failure } from '#protocol/evidence.ts'
 import type { AbortConditions } from '#protocol/runbook.ts'
-import { formatMs } from '#protocol/values.ts'
-import {
-  type AbortTrigger,
-  type AbortView,
-  describeAbortConditions,
-  describeProbe,
-  findAbortTrigger,
-} from './abort-conditions.ts'
+import { type AbortTrigger, type AbortView, describeProbe, findAbortTrigger } from './abort-conditions.ts'
 import { repeat } from '#runtime/repeat.ts'
 
 const pollIntervalMs = 500
 const probeIntervalMs = 1000
-/** The check is `unknown` if the conditions could not be evaluated for longer than this. */
-const maxBlindMs = 10_000
 /** Limit on consecutive polls without a client response. A time limit would also fire when this process is paused. */
 const maxSilentPolls = 20
 
@@ -65,20 +55,15 @@ export class AbortWatch {
     await this.#running
   }
 
-  /** Returns no check if the runbook has no abort conditions or the method never started. */
-  checks(): readonly Check[] {
-    const { conditions } = this.#options
-    if (conditions === undefined || !this.#started) return []
+  /** Undefined if the runbook has no abort conditions or the method never started. */
+  get evidence(): Evidence['abort'] {
+    if (this.#options.conditions === undefined || !this.#started) return undefined
     const reached = this.#reached
-    const gaps = [...this.#neverPassed.values()]
-    if (this.#unmonitoredMs > maxBlindMs)
-      gaps.push(`the conditions could not be evaluated for ${formatMs(this.#unmonitoredMs)}`)
-    const failures =
-      reached === null
-        ? gaps.map((reason) => ({ reason, isExcused: true }))
-        : [{ reason: `${reached.condition}: ${reached.reason}`, isExcused: reached.isExcused === true }]
-    const passed = `none of these was met: ${describeAbortConditions(conditions).join('; ')}`
-    return [checkFromFailures('abort condition', failures, { kind: 'liveness', passed })]
+    const trigger = reached && {
+      reason: `${reached.condition}: ${reached.reason}`,
+      isSystemAtFault: reached.isSystemAtFault ?? true,
+    }
+    return { trigger, probeErrors: [...this.#neverPassed.values()], unmonitoredMs: this.#unmonitoredMs }
   }
 
   /** A probe that cannot be evaluated also stops the drill, because it no longer protects anything. */

@@ -6,7 +6,7 @@ import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { AwaitedEvents } from './awaited-events.ts'
 import type { Collector } from './collector.ts'
 
-void test('a sample that is never completed makes the drill unknown', async ({ mock }) => {
+void test('a sample that is never completed is recorded with its unmet conditions', async ({ mock }) => {
   const runbook = { ...recordOf([[0, { hold: '5s' }]], []).runbook, topology: plainTopology }
   const events = new AwaitedEvents(
     createFakeWorld(plainTopology),
@@ -19,7 +19,5 @@ void test('a sample that is never completed makes the drill unknown', async ({ m
     nowMs += 3_600_000
     return ['eu has not recovered']
   })
-  assert.partialDeepStrictEqual(await events.waitForSample([0n], new AbortController().signal, () => {}), [
-    { name: 'stable at the end', status: 'unknown', reason: 'timed out: eu has not recovered' },
-  ])
+  assert.deepEqual(await events.waitForSample([0n], new AbortController().signal, () => {}), ['eu has not recovered'])
 })

@@ -2,7 +2,6 @@
 import { toClientOperation } from '#harness/measure/history/operations.ts'
 import { firstEffectMs } from '#harness/measure/incidents/effects.ts'
 import { stableRecoveryMs, windowMs } from '#harness/measure/incidents/service.ts'
-import type { Check } from '#protocol/journal.ts'
 import { describeStack, readProblems, stackOf, waitLimitMs } from '#harness/registry.ts'
 import { appRecoveryLimitMs, type AwaitedEvent } from '#protocol/runbook.ts'
 import { labelledConditions, pause, waitUntil } from '#runtime/wait.ts'
@@ -147,12 +146,16 @@ export class AwaitedEvents {
 
   /**
    * Waits until every area has recovered from the last change and the error rate has been sampled.
-   * @returns an `unknown` check after a timeout. The operations decide whether the drill fails.
+   * @returns the conditions that were unmet at the end of the wait; undefined if there is nothing to wait for
    */
-  async waitForSample(changesNs: readonly bigint[], signal: AbortSignal, note: Note): Promise<readonly Check[]> {
+  async waitForSample(
+    changesNs: readonly bigint[],
+    signal: AbortSignal,
+    note: Note,
+  ): Promise<readonly string[] | undefined> {
     const [{ runbook }] = this.#collector.loads
     // The errors of a restarted app are no evidence about its recovery.
-    if (expectsFinalOutage(runbook) || runbook.method.at(-1)?.restart !== undefined) return []
+    if (expectsFinalOutage(runbook) || runbook.method.at(-1)?.restart !== undefined) return undefined
     const sinceNs = changesNs.reduce((latest, ns) => (ns > latest ? ns : latest))
     const sampleMs = sampleDurationMs(runbook, this.#counted(runbook.load.from).length)
     const withinMs = sampleMs + waitLimitMs(runbook.topology, 'steady', 0)
@@ -161,8 +164,7 @@ export class AwaitedEvents {
     // A service that has recovered in time may finish its sample.
     if (unmet.length > 0 && (await this.missingForSteadyState(sinceNs)).length === 0)
       unmet = await waitUntil(poll, stableRecoveryMs, signal, note, samplePollMs)
-    const reason = `timed out: ${unmet.join('; ')}`
-    return unmet.length === 0 ? [] : [{ name: 'stable at the end', kind: 'liveness', status: 'unknown', reason }]
+    return unmet
   }
 
   async #primaries(): Promise<readonly string[]> {

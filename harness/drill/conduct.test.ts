@@ -129,7 +129,7 @@ async function run(
     ...ended,
     interruption,
     load: collector.loads[0].result,
-    checks: [...abortWatch.checks(), ...ended.checks],
+    evidence: { ...ended.evidence, abort: abortWatch.evidence },
     world: fake,
     steps,
     loadEnd,
@@ -138,18 +138,12 @@ async function run(
 }
 
 const rollback = [{ hold: '1ms' }]
-const rolledBack = { name: 'rollback', kind: 'liveness', status: 'pass', reason: 'all 1 steps completed' }
-const watched = {
-  name: 'nothing from outside',
-  kind: 'validity',
-  status: 'pass',
-  reason: 'no external interference was detected',
-}
 
 void test('runs the rollback after a successful method and reports no interruption', async () => {
-  const { interruption, checks, steps, load, loadEnd } = await run({ method: [{ hold: '1ms' }], rollback })
+  const { interruption, evidence, steps, load, loadEnd } = await run({ method: [{ hold: '1ms' }], rollback })
   assert.equal(interruption, null)
-  assert.deepEqual(checks, [rolledBack, watched])
+  assert.deepEqual(evidence.rollbackFailures, [])
+  assert.equal(typeof evidence.unmonitoredMs, 'number')
   assert.deepEqual(
     steps.takenFor('orders').map(({ at }) => at),
     ['method[0]', 'rollback[0]'],
@@ -160,20 +154,13 @@ void test('runs the rollback after a successful method and reports no interrupti
 })
 
 void test('an abort condition interrupts a hold, is recorded, fails its check and triggers the rollback', async () => {
-  const { interruption, checks, received, steps } = await run({
+  const { interruption, evidence, received, steps } = await run({
     method: [{ hold: '60s' }, { hold: '1ms' }],
     'abort-when': { 'no-acks-for': '1s' },
     rollback,
   })
   assert.match(interruption ?? '', /^abort condition: no-acks-for: no write was acked for/)
-  assert.deepEqual(
-    checks.map(({ name: each, status }) => [each, status]),
-    [
-      ['abort condition', 'fail'],
-      ['rollback', 'pass'],
-      ['nothing from outside', 'pass'],
-    ],
-  )
+  assert.partialDeepStrictEqual(evidence, { abort: { trigger: { isSystemAtFault: true } }, rollbackFailures: [] })
   assert.match(received.join('\n'), /^load: .*\naborted: no write was acked for .*\nrollback: 1 steps$/)
   assert.deepEqual(
     steps.takenFor('orders').map(({ at, failed }) => [at, failed === null]),
@@ -188,7 +175,7 @@ void test('runs the rollback after Ctrl-C or a denied approval, and reports its 
   const interrupting = new AbortController()
   setTimeout(() => interrupting.abort(new Error('interrupted by SIGINT')), 20)
   const interrupted = await run({ method: [{ hold: '60s' }], rollback }, interrupting.signal)
-  assert.deepEqual([interrupted.interruption, interrupted.checks], ['interrupted by SIGINT', [rolledBack, watched]])
+  assert.deepEqual([interrupted.interruption, interrupted.evidence.rollbackFailures], ['interrupted by SIGINT', []])
   const refused = await run({
     method: [{ manual: 'Really?' }],
     rollback: [{ 'wait-for': { event: 'home-primary', within: '1ms' } }, ...rollback],
@@ -198,7 +185,7 @@ void test('runs the rollback after Ctrl-C or a denied approval, and reports its 
     refused.received.join('\n'),
     /manual: Really\? \(declined by kim\)\nrollback: 2 steps\nrollback-failed: /,
   )
-  assert.equal(refused.checks[0]?.status, 'fail')
+  assert.equal(refused.evidence.rollbackFailures?.[0]?.isSystemAtFault, true)
   assert.equal(refused.steps.takenFor('orders').at(-1)?.at, 'rollback[1]')
 })
 
@@ -222,14 +209,15 @@ void test("times the end of the load by the harness's clock if the WAN is lost, 
 
 void test('the rollback check is unknown if it fails while the WAN is unreachable', async () => {
   const unmet = [{ 'wait-for': { event: 'home-primary', within: '1ms' } }]
-  const { checks } = await run({ method: [{ hold: '60ms' }], rollback: unmet }, undefined, silenceTheWan)
-  assert.equal(checks[0]?.status, 'unknown')
-  assert.match(checks[0].reason, /home-primary: .* \(the WAN did not respond either\)$/)
+  const { evidence } = await run({ method: [{ hold: '60ms' }], rollback: unmet }, undefined, silenceTheWan)
+  const [failure] = evidence.rollbackFailures ?? []
+  assert.equal(failure?.isSystemAtFault, false)
+  assert.match(failure.reason, /home-primary: .* \(the WAN did not respond either\)$/)
 })
 
 void test('neither rolls back nor stops the load after losing the lock', async () => {
   const lost = new AbortController()
-  const { interruption, checks, steps, loadEnd, load } = await run(
+  const { interruption, evidence, steps, loadEnd, load } = await run(
     { method: [{ hold: '60s' }], rollback },
     lost.signal,
     (world) => {
@@ -243,7 +231,7 @@ void test('neither rolls back nor stops the load after losing the lock', async (
     lost.signal,
   )
   assert.equal(interruption, 'world default was taken over by somebody')
-  assert.deepEqual(checks, [watched])
+  assert.equal(evidence.rollbackFailures, undefined)
   assert.deepEqual(
     steps.takenFor('orders').map(({ at }) => at),
     ['method[0]'],

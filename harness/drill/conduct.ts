@@ -1,11 +1,10 @@
 // Runs the part of a drill that is under load: the method, the abort conditions, the rollback and the cleanup.
 import { lostRegionsOf } from '#chaos/affected-regions.ts'
-import type { Check } from '#protocol/journal.ts'
+import type { Evidence, Failure } from '#protocol/evidence.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { noOverrides } from '#protocol/steering/commands.ts'
 import { messageOf } from '#runtime/errors.ts'
-import { checkFromFailures } from '#runtime/failure.ts'
 import { createLoadPlan } from '#harness/runbook/load-plan.ts'
 import { Interrupted } from '#runtime/wait.ts'
 import type { Collector } from './collector.ts'
@@ -35,7 +34,7 @@ export interface ExecutionContext {
 }
 
 export interface ExecutionResult {
-  readonly checks: readonly Check[]
+  readonly evidence: Evidence
   /** The reasons why the drill ended early. */
   readonly interruptions: readonly string[]
 }
@@ -43,7 +42,7 @@ export interface ExecutionResult {
 /** Runs the method. Then rolls back, heals the faults and stops the load, even on failure, unless the lock was lost. */
 export async function executeDrill(run: ExecutionContext): Promise<ExecutionResult> {
   const { options, collector, abortWatches, steps, live } = run
-  const checks: Check[] = []
+  const evidence: Evidence = {}
   const interruptions: string[] = []
   try {
     await steps.liveFaults.start()
@@ -55,7 +54,7 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
   } finally {
     await Promise.all(abortWatches.map((abortWatch) => abortWatch.stop()))
     live.rollingBack()
-    checks.push(...(await rollBack(run)))
+    evidence.rollbackFailures = await rollBack(run)
     await options.progress.step('Heal and end the load', async (note) => {
       if (options.lost?.aborted === true) {
         await leaveLoad(collector)
@@ -67,7 +66,7 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
         if (!interruptions.some((reason) => reason.endsWith(error))) interruptions.push(error)
       await steps.waitForCommands()
       try {
-        if (interruptions.length === 0) checks.push(...(await steps.waitForSample(note)))
+        if (interruptions.length === 0) evidence.unmetAtEnd = await steps.waitForSample(note)
       } catch (error) {
         interruptions.push(describeInterruption(error))
       }
@@ -77,22 +76,20 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
       for (const { reason } of collector.loads.flatMap(({ result }) => Object.values(result?.areas ?? {})))
         if (reason !== null) note(reason)
     })
-    if (!steps.faults.some(({ permanent }) => permanent)) checks.push(await steps.liveFaults.stop())
+    if (!steps.faults.some(({ permanent }) => permanent)) evidence.unmonitoredMs = await steps.liveFaults.stop()
     live.checking()
   }
-  return { checks, interruptions }
+  return { evidence, interruptions }
 }
 
 /** Heals the permanent faults, which stayed active and monitored during the final reads. Awaits no recovery. */
-export async function returnLostRegions({ options, steps }: ExecutionContext): Promise<readonly Check[]> {
-  if (!steps.faults.some(({ permanent }) => permanent)) return []
-  if (options.lost?.aborted === true) return [await steps.liveFaults.stop()]
-  const errors = await options.progress.step('Heal the permanent faults', (note) =>
+export async function returnLostRegions({ options, steps }: ExecutionContext): Promise<Evidence> {
+  if (!steps.faults.some(({ permanent }) => permanent)) return {}
+  if (options.lost?.aborted === true) return { unmonitoredMs: await steps.liveFaults.stop() }
+  const permanentHealErrors = await options.progress.step('Heal the permanent faults', (note) =>
     steps.liveFaults.healRest(note, true),
   )
-  const failures = errors.map((reason) => ({ reason, isExcused: true }))
-  const healed = checkFromFailures('permanent faults healed', failures, { kind: 'validity', passed: 'after the reads' })
-  return [healed, await steps.liveFaults.stop()]
+  return { permanentHealErrors, unmonitoredMs: await steps.liveFaults.stop() }
 }
 
 async function beginLoad({ options, drill, collector }: ExecutionContext): Promise<void> {
@@ -126,19 +123,16 @@ async function leaveLoad(collector: Collector): Promise<void> {
   for (const load of collector.loads) load.abandon(atNs, 'another command has locked the world')
 }
 
-/** Runs the rollback steps and returns a check of whether they all succeeded. */
-async function rollBack({ options, collector, steps }: ExecutionContext): Promise<readonly Check[]> {
+/** Returns the failures of the rollback's steps; undefined if it did not run. */
+async function rollBack({ options, collector, steps }: ExecutionContext): Promise<readonly Failure[] | undefined> {
   const { rollback } = options.loaded.runbook
-  if (rollback.length === 0 || options.lost?.aborted === true) return []
+  if (rollback.length === 0 || options.lost?.aborted === true) return undefined
   // An unreachable clock must not prevent the rollback.
   await collector.note('rollback', `${rollback.length} steps`).catch(() => {})
   const failures = await steps.rollback(options.lost)
-  const check = checkFromFailures('rollback', failures, {
-    kind: 'liveness',
-    passed: `all ${rollback.length} steps completed`,
-  })
-  if (failures.length > 0) await collector.note('rollback-failed', check.reason).catch(() => {})
-  return [check]
+  const reasons = failures.map(({ reason }) => reason).join('; ')
+  if (failures.length > 0) await collector.note('rollback-failed', reasons).catch(() => {})
+  return failures
 }
 
 export function describeInterruption(error: unknown): string {

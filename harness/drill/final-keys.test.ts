@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { FinalStateContext } from '#harness/stack.ts'
 import type { Member } from '#protocol/data-set.ts'
-import { divergedPrimaries } from '#protocol/driver.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { readFinalKeys } from './final-keys.ts'
 
@@ -15,35 +14,46 @@ const oneWrite = {
   operations: [{ kind: 'write', key: 'x', sentNs: '1' }],
 } as unknown as FinalStateContext
 
-/** Each argument lists a region's successive readings, one letter per key. Null is a failed read. */
+/**
+ * Each argument lists a region's successive readings, one letter per key. Null is a failed read.
+ * @returns the keys, the number of failed reads, and the number of keys that only some regions have
+ */
 async function read(withinMs: number, ...regions: (string | null)[][]): Promise<readonly unknown[]> {
   const control = (host: string) => {
     const keys = regions[Number(host.at(-1))]?.shift()
     return keys == null ? Promise.reject(new Error('unreachable')) : Promise.resolve({ present: keys.split('') })
   }
   const world = { topology: { regions: Object.keys(regions) }, gateway: { control }, sleep: () => Promise.resolve() }
-  const { finalReads, checks } = await readFinalKeys(world as unknown as RunningWorld, source, oneWrite, withinMs)
-  return [finalReads.primary && [...finalReads.primary.keys].join(''), ...checks.map(({ status }) => status)]
+  const { finalReads, readFailures } = await readFinalKeys(world as unknown as RunningWorld, source, oneWrite, withinMs)
+  return [finalReads.primary && [...finalReads.primary.keys].join(''), readFailures.length, finalReads.regionalKeys]
 }
 
 test('a write that is rolled back after the first read is not present', async () => {
-  assert.deepEqual(await read(60_000, ['xy', 'x', 'x'], ['xy', 'x', 'x']), ['x', 'pass', 'pass'])
+  assert.deepEqual(await read(60_000, ['xy', 'x', 'x'], ['xy', 'x', 'x']), ['x', 0, 0])
 })
 
-test('regions that keep different data fail a check, and only their common keys are present', async () => {
-  assert.deepEqual(await read(-1, ['xy', 'xy'], ['xz', 'xz']), ['x', 'pass', 'fail'])
+test('regions that keep different data are recorded, and only their common keys are present', async () => {
+  assert.deepEqual(await read(-1, ['xy', 'xy'], ['xz', 'xz']), ['x', 0, 2])
 })
 
 test('an unreadable region is not mistaken for an empty one', async () => {
-  assert.deepEqual(await read(-1, ['xy', 'xy'], [null, null]), ['xy', 'unknown', 'unknown'])
-  assert.deepEqual(await read(-1, ['xy', 'x'], [null, null]), [null, 'unknown'])
+  assert.deepEqual(await read(-1, ['xy', 'xy'], [null, null]), ['xy', 1, 0])
+  assert.deepEqual(await read(-1, ['xy', 'x'], [null, null]), [null, 2, undefined])
 })
 
-test('external servers that both accept writes and have different keys fail a check', async () => {
-  const control = () => Promise.reject(new Error(`one and other ${divergedPrimaries}`))
-  const world = { topology: { regions: ['local'], external: {} }, gateway: { control }, sleep: () => Promise.resolve() }
-  const { checks } = await readFinalKeys(world as unknown as RunningWorld, source, oneWrite, -1)
-  assert.partialDeepStrictEqual(checks, [{ name: 'servers agree', status: 'fail' }])
+test('servers behind the driver that accept writes and differ are the sides of a split brain', async () => {
+  const operations = Array.from({ length: 501 }, (_, index) => ({ kind: 'write', key: `k${index}`, sentNs: '1' }))
+  // Only the second batch differs.
+  const control = async (_host: string, { body }: { body: { writes: unknown[] } }) =>
+    body.writes.length > 1 ? { present: ['k0'] } : { present: ['k500'], byServer: { one: [], other: ['k500'] } }
+  for (const external of [undefined, {}]) {
+    const world = { topology: { regions: ['local'], external }, gateway: { control }, sleep: () => Promise.resolve() }
+    const context = { ...oneWrite, events: [], operations } as unknown as FinalStateContext
+    const { finalReads, readFailures } = await readFinalKeys(world as unknown as RunningWorld, source, context, -1)
+    assert.deepEqual(Object.fromEntries(finalReads.sides!), { one: new Set(['k0']), other: new Set(['k0', 'k500']) })
+    assert.equal(finalReads.primary?.keys.size, 2)
+    assert.equal(readFailures.length, external ? 1 : 0)
+  }
 })
 
 /** `old` in east and the promoted `new` in west are both primary. `stored` has the rows by member or by region. */
@@ -103,8 +113,8 @@ test('repeated rows and rows that nobody sent are recorded', async () => {
   assert.deepEqual(badRows, { duplicated: ['a'], altered: [], unexpected: ['?'] })
 })
 
-test('a standby that lacks an older write than it has fails a check, but one that only lags does not; its wrong values count', async () => {
-  const failedChecks = async (standby: string, altered: string[] = []): Promise<readonly string[]> => {
+test('the keys that a standby lacks are recorded, and its wrong values count', async () => {
+  const lacks = async (standby: string, altered: string[] = []) => {
     const control = async (_host: string, { body }: { body: { member?: string } }) =>
       body.member ? { present: standby.split(''), altered, isStandby: true } : { present: ['a', 'b', 'c'] }
     const world = { topology: { regions: ['east'] }, gateway: { control }, sleep: () => Promise.resolve() }
@@ -123,16 +133,15 @@ test('a standby that lacks an older write than it has fails a check, but one tha
       signal: AbortSignal.any([]),
       operations,
     } as unknown as FinalStateContext
-    const { checks, finalReads } = await readFinalKeys(
+    const { finalReads } = await readFinalKeys(
       world as unknown as RunningWorld,
       { service: 'client', port: 9000, members },
       context,
       -1,
     )
-    assert.deepEqual(finalReads.behind, { db2: 2 })
     assert.deepEqual(finalReads.badRows?.altered, altered)
-    return checks.filter(({ status }) => status !== 'pass').map(({ reason }) => reason)
+    return finalReads.standbyLacks
   }
-  assert.deepEqual(await failedChecks('c'), ['db2 lacks 2 acked writes although it has later ones'])
-  assert.deepEqual(await failedChecks('a', ['a']), [])
+  assert.deepEqual(await lacks('c'), { db2: ['a', 'b'] })
+  assert.deepEqual(await lacks('a', ['a']), { db2: ['b', 'c'] })
 })

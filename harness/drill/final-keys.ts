@@ -1,10 +1,8 @@
 // Reads the keys of the `set` workload back in every region, and from every member.
 import type { FinalReads } from '#protocol/final-reads.ts'
-import { checkAllStoresRead } from '#harness/measure/verdict/checks.ts'
 import type { FinalState, FinalStateContext } from '#harness/stack.ts'
 import type { DataSet, Member } from '#protocol/data-set.ts'
-import { divergedPrimaries, finalReadReply } from '#protocol/driver.ts'
-import type { Check } from '#protocol/journal.ts'
+import { type FinalReadReply, finalReadReply } from '#protocol/driver.ts'
 import type { Region } from '#protocol/sites.ts'
 import { reasonOf } from '#runtime/errors.ts'
 import { throwIfInterrupted, waitUntil } from '#runtime/wait.ts'
@@ -21,7 +19,7 @@ const call = { method: 'POST', path: '/final-read', reply: finalReadReply, timeo
 /** Two primaries do not converge, so their reads only need to be stable. */
 const splitWithinMs = 4000
 
-export type KeyContext = Omit<FinalStateContext, 'readKeys' | 'failureOf' | 'isInterrupted'>
+export type KeyContext = Omit<FinalStateContext, 'readKeys' | 'failureOf'>
 
 interface KeySource {
   /** The service that answers POST /final-read in each region. */
@@ -33,7 +31,16 @@ interface KeySource {
 
 /** A region's view through its driver, or one of its members. */
 type Place = Readonly<{ region: Region; member?: string }>
-type Reading = Place & NonNullable<FinalReads['badRows']> & Readonly<{ keys: ReadonlySet<string>; isStandby: boolean }>
+
+interface Side extends Place {
+  readonly keys: ReadonlySet<string>
+}
+
+interface Reading extends Side, NonNullable<FinalReads['badRows']> {
+  readonly isStandby: boolean
+  /** The servers behind the driver, if several accept writes and their keys differ; otherwise empty. */
+  readonly diverged: readonly Side[]
+}
 
 /** @throws if the place is unreadable */
 async function readKeys(
@@ -48,7 +55,7 @@ async function readKeys(
     .map(({ key, id, value }) => ({ key, id, value }))
   // An external app is read one key at a time, within its rate limit.
   const timeoutMs = call.timeoutMs + (1000 * batchSize) / (world.topology.external?.maxLoad ?? Infinity)
-  const replies = []
+  const replies: FinalReadReply[] = []
   for (let from = 0; from < writes.length; from += batchSize) {
     throwIfInterrupted(context.signal)
     const prefix = from === 0 ? `${context.drill}-` : undefined
@@ -57,8 +64,11 @@ async function readKeys(
   }
   const rows = Map.groupBy(replies[0]?.listed ?? [], String)
   const sent = new Set(context.operations.map(({ key }) => key))
+  const servers = new Set(replies.flatMap(({ byServer = {} }) => Object.keys(byServer)))
+  const keysOf = (server: string) => new Set(replies.flatMap(({ byServer, present }) => byServer?.[server] ?? present))
   return {
     ...place,
+    diverged: [...servers].map((member) => ({ region: place.region, member, keys: keysOf(member) })),
     isStandby: replies.some(({ isStandby }) => isStandby),
     keys: new Set(replies.flatMap(({ present }) => present)),
     duplicated: [...rows].flatMap(([key, copies]) => (copies.length > 1 ? key : [])),
@@ -68,14 +78,14 @@ async function readKeys(
 }
 
 /** A string is the reason why a read failed. */
-function areEqual(left: Reading | string | undefined, right: Reading | string | undefined): boolean {
+function areEqual(left: Side | string | undefined, right: Side | string | undefined): boolean {
   return typeof left === 'object' && typeof right === 'object' && left.keys.symmetricDifference(right.keys).size === 0
 }
 
 const differ = (readings: readonly Reading[]): boolean => readings.some((reading) => !areEqual(reading, readings[0]))
 
 /** The source of truth is the side that was promoted last or, if no promotion was observed, the one with the most keys. */
-function splitReads(readings: readonly Reading[], { events }: KeyContext): Pick<FinalReads, 'primary' | 'sides'> {
+function splitReads(readings: readonly Side[], { events }: KeyContext): Pick<FinalReads, 'primary' | 'sides'> {
   const promotionIndex = ({ member, region }: Place): number =>
     events.findLastIndex(
       ({ kind, detail }) => kind === 'promoted' && detail?.[member ? 'service' : 'region'] === (member ?? region),
@@ -83,7 +93,7 @@ function splitReads(readings: readonly Reading[], { events }: KeyContext): Pick<
   const [successor] = readings.toSorted(
     (left, right) => promotionIndex(right) - promotionIndex(left) || right.keys.size - left.keys.size,
   )
-  const nameOf = (side: Reading): string =>
+  const nameOf = (side: Side): string =>
     readings.flatMap((other) => (areEqual(side, other) ? (other.member ?? other.region) : [])).join(' and ')
   return { primary: { keys: successor!.keys }, sides: new Map(readings.map((side) => [nameOf(side), side.keys])) }
 }
@@ -94,21 +104,6 @@ function mayBeSuperseded({ keys }: Reading, { events, operations }: KeyContext):
   return operations.some(
     ({ key, outcome, sentNs }) => outcome === 'ok' && BigInt(sentNs ?? 0) > promotedNs && !keys.has(key),
   )
-}
-
-/** A lagging standby lacks only the latest writes. One with a gap would lose data in the next failover. */
-function checkStandbys(standbys: readonly Reading[], kept: ReadonlySet<string>, { operations }: KeyContext): Check[] {
-  const acks = operations.filter(({ key, outcome }) => outcome === 'ok' && kept.has(key))
-  const problems = standbys.flatMap(({ member, keys }) => {
-    const newestNs = acks
-      .filter(({ key }) => keys.has(key))
-      .reduce((latest, { sentNs }) => Math.max(latest, Number(sentNs)), 0)
-    const { length } = acks.filter(({ key, doneNs }) => !keys.has(key) && Number(doneNs) < newestNs)
-    return length === 0 ? [] : `${member} lacks ${length} acked writes although it has later ones`
-  })
-  return problems.length === 0
-    ? []
-    : [{ name: 'standbys complete', kind: 'safety', status: 'fail', reason: problems.join('; ') }]
 }
 
 /** Reads until two consecutive rounds agree, because a member that rejoins may still roll writes back. */
@@ -138,9 +133,10 @@ async function readUntilStable(
         const reason = failure ?? 'the data is still changing'
         return areEqual(latest[index], previous[index]) ? [] : `${region}: ${reason}`
       })
-      return errors.length > 0 || differ(stable.filter(({ isStandby }) => !isStandby))
-        ? ['waiting for the reads to agree']
-        : []
+      const writable = stable.filter(({ isStandby }) => !isStandby)
+      const isSettled =
+        errors.length === 0 && !differ(writable) && writable.every(({ diverged }) => diverged.length === 0)
+      return isSettled ? [] : ['waiting for the reads to agree']
     }
     await waitUntil(poll, withinMs, context.signal, note, 0)
   })
@@ -165,13 +161,8 @@ export async function readFinalKeys(
   const operations = context.operations.filter(
     ({ kind, sentNs, outcome }) => kind === 'write' && (sentNs !== null || outcome === 'ok'),
   )
-  const checkRead = (reasons: readonly string[]): Check =>
-    checkAllStoresRead(
-      reasons.map((reason) => ({ reason, isExcused: true })),
-      false,
-    )
   if (operations.length === 0)
-    return { finalReads: { primary: { keys: new Set() }, sides, derived: {} }, checks: [checkRead([])] }
+    return { finalReads: { primary: { keys: new Set() }, sides, derived: {} }, readFailures: [] }
   const written = { ...context, operations }
   const limitMs = sides ? Math.min(withinMs, splitWithinMs) : withinMs
   const { stable: readings, errors } = await readUntilStable(world, { ...source, regions, members }, written, limitMs)
@@ -184,33 +175,35 @@ export async function readFinalKeys(
   ]
   const badRows = { duplicated: inAny('duplicated'), altered: inAny('altered'), unexpected: inAny('unexpected') }
   const reads: FinalReads = { primary: null, sides, badRows, derived: {} }
+  const stateOf = (found: Partial<FinalReads>, reasons = errors): FinalState => ({
+    finalReads: { ...reads, ...found },
+    // The reader cannot tell whether the store or the testbed failed.
+    readFailures: reasons.map((reason) => ({ reason, isSystemAtFault: false })),
+  })
   const { direct = [], views = [] } = Object.groupBy(stable, ({ member }) => (member ? 'direct' : 'views'))
-  if (differ(direct)) return { finalReads: { ...reads, ...splitReads(direct, context) }, checks: [checkRead([])] }
-  const read = checkRead(errors)
-  if (sides && differ(views)) return { finalReads: { ...reads, ...splitReads(views, context) }, checks: [read] }
-  if (world.topology.external && errors.some((error) => error.includes(divergedPrimaries))) {
-    const reason = `split brain: several servers ${divergedPrimaries}`
-    return { finalReads: reads, checks: [read, { name: 'servers agree', kind: 'safety', status: 'fail', reason }] }
-  }
-  if (views.length === 0) return { finalReads: reads, checks: [read] }
+  const isExternal = world.topology.external !== undefined
+  if (differ(direct)) return stateOf(splitReads(direct, context), [])
+  const diverged = views.find((view) => view.diverged.length > 0)?.diverged
+  // An incomplete read keeps the test data in an external system, where each side must be cleaned up.
+  if (diverged !== undefined)
+    return stateOf(
+      splitReads(diverged, context),
+      isExternal ? ['the servers disagree, so none is the source of truth'] : [],
+    )
+  if (sides && differ(views)) return stateOf(splitReads(views, context))
+  if (views.length === 0) return stateOf({})
   if (sides && direct.length < primaries.length && mayBeSuperseded(views[0]!, written))
-    return { finalReads: reads, checks: [checkRead([`the driver reads only one of ${primaries.join(' and ')}`])] }
+    return stateOf({}, [`the driver reads only one of ${primaries.join(' and ')}`])
 
   const keySets = views.map(({ keys }) => keys)
   const keys = keySets.reduce((common, next) => common.intersection(next))
-  const differing = keySets.reduce((any, next) => any.union(next)).size - keys.size
-  const agree: Check = {
-    name: 'regions agree',
-    kind: 'safety',
-    status: differing > 0 ? 'fail' : read.status,
-    reason: `${differing} keys are visible in some regions only`,
-  }
-  const lags = standbys.map((standby) => [standby.member!, keys.difference(standby.keys).size] as const)
-  const behind = Object.fromEntries(lags.filter(([, count]) => count > 0))
-  return {
-    finalReads: { ...reads, primary: { keys }, behind },
-    checks: world.topology.external ? [read] : [read, agree, ...checkStandbys(standbys, keys, written)],
-  }
+  // An external system has one client, and its members are not read directly.
+  if (isExternal) return stateOf({ primary: { keys } })
+  const regionalKeys = keySets.reduce((any, next) => any.union(next)).size - keys.size
+  const standbyLacks = Object.fromEntries(
+    standbys.map((standby) => [standby.member!, [...keys.difference(standby.keys)]]),
+  )
+  return stateOf({ primary: { keys }, regionalKeys, standbyLacks })
 }
 
 export function keyReadersOf(topology: Topology): readonly Service[] {

@@ -1,8 +1,7 @@
-// Checks one data set after the load has ended: verifies that the world has recovered and reads the stores.
-import { checkAllStoresRead, checkWorldIsFresh, type WorldDifferences } from '#harness/measure/verdict/checks.ts'
+// Inspects one data set after the load has ended: waits for the world to recover, and reads the stores.
 import { describeStack, stackOf, waitLimitMs } from '#harness/registry.ts'
 import type { FinalState, FinalStateContext, FinalStateReader } from '#harness/stack.ts'
-import type { Check } from '#protocol/journal.ts'
+import type { Evidence, WorldDifferences } from '#protocol/evidence.ts'
 import { isSharedWorkload } from '#protocol/workload.ts'
 import { waitUntil } from '#runtime/wait.ts'
 import { dormantTargets, findService, listServices } from '#world/registry.ts'
@@ -22,18 +21,17 @@ import { readKeysBack } from './final-keys.ts'
 const recoveryTimeoutMs = 90_000
 const minAgreementMs = 30_000
 
-interface Inspection extends Pick<
-  FinalStateContext,
-  'drill' | 'progress' | 'signal' | 'isInterrupted' | 'lostRegions'
-> {
+interface Inspection extends Pick<FinalStateContext, 'drill' | 'progress' | 'signal' | 'lostRegions'> {
   readonly collector: Collector
   readonly readFinalState: FinalStateReader | undefined
   readonly world: RunningWorld
   readonly steps: StepRunner
 }
 
+export interface InspectedState extends Omit<FinalState, 'readFailures'>, Pick<Evidence, 'readFailures' | 'world'> {}
+
 /** @throws Interrupted, or Error if the world is unreachable */
-export async function inspectFinalState(load: DataSetLoad, context: Inspection): Promise<FinalState> {
+export async function inspectFinalState(load: DataSetLoad, context: Inspection): Promise<InspectedState> {
   if (load.runbook.load.workload !== 'queue') return inspectStores(load, context)
   const { topology } = load.dataSet
   const region = topology.regions.find((name) => !context.lostRegions.includes(name))
@@ -47,16 +45,15 @@ export async function inspectFinalState(load: DataSetLoad, context: Inspection):
   return { ...state, finalReads: { ...finalReads, primary, deliveries } }
 }
 
-async function inspectStores(load: DataSetLoad, context: Inspection): Promise<FinalState> {
+async function inspectStores(load: DataSetLoad, context: Inspection): Promise<InspectedState> {
   const { dataSet, operations, markers = [] } = load
   const { collector } = context
   const subject = dataSet.topology.external ? 'system' : 'world'
-  const fresh = await context.progress.step(`Verify that the ${subject} has recovered`, (note) =>
-    context.lostRegions.length > 0 ? checkSurvivors(load, context) : checkFresh(load, context, note),
+  const world = await context.progress.step(`Verify that the ${subject} has recovered`, (note) =>
+    context.lostRegions.length > 0 ? inspectSurvivors(load, context) : awaitFreshWorld(load, context, note),
   )
-  if (describeStack(dataSet.topology).isAvailabilityOnly)
-    return { finalReads: { primary: null, derived: {} }, checks: [fresh] }
-  const shared = await readSharedKeys(load, context, fresh)
+  if (describeStack(dataSet.topology).isAvailabilityOnly) return { finalReads: { primary: null, derived: {} }, world }
+  const shared = await readSharedKeys(load, context, world)
   const reading: Omit<FinalStateContext, 'readKeys'> = {
     ...context,
     operations: shared === null ? [...markers, ...operations] : markers,
@@ -65,12 +62,10 @@ async function inspectStores(load: DataSetLoad, context: Inspection): Promise<Fi
   }
   const readKeys = () => readKeysBack(context.world, dataSet, reading)
   const state = await (context.readFinalState?.({ ...reading, readKeys }) ?? readKeys())
-  if (shared === null) return { ...state, checks: [...state.checks, fresh] }
-  const failures = shared.errors.map((reason) => ({ reason, isExcused: true }))
-  const own = checkAllStoresRead(failures, context.isInterrupted)
-  const read = state.checks.find(({ name, status }) => name === own.name && status !== 'pass') ?? own
-  const checks = [read, ...state.checks.filter(({ name }) => name !== own.name), fresh]
-  return { ...state, finalReads: { ...state.finalReads, replicas: shared.replicas }, checks }
+  if (shared === null) return { ...state, world }
+  const unread = shared.errors.map((reason) => ({ reason, isSystemAtFault: false }))
+  const readFailures = [...state.readFailures, ...unread]
+  return { ...state, finalReads: { ...state.finalReads, replicas: shared.replicas }, readFailures, world }
 }
 
 function lostServices({ world, lostRegions }: Inspection) {
@@ -78,23 +73,27 @@ function lostServices({ world, lostRegions }: Inspection) {
 }
 
 /** A stack without one of its regions is never healthy, so only the surviving containers and their roles are checked. */
-async function checkSurvivors({ dataSet }: DataSetLoad, context: Inspection): Promise<Check> {
-  const { world, steps } = context
+async function inspectSurvivors({ dataSet }: DataSetLoad, context: Inspection): Promise<WorldDifferences> {
+  const { world } = context
   const stopped = [...(await dormantTargets(world)), ...lostServices(context)]
   const dead = listNonRunningContainers(dataSet.topology, await world.containers(), stopped)
   const hasSeveralPrimaries =
     describeStack(dataSet.topology).hasPrimary && (await readPrimaries(world, dataSet)).length > 1
   const state = hasSeveralPrimaries ? ['several surviving members claim to be primary'] : []
-  const check = checkWorldIsFresh({ dead, state, left: [], hasSeveralPrimaries }, steps.faults)
-  return check.status === 'pass' ? { ...check, reason: 'all containers of the surviving regions are running' } : check
+  return { dead, state, left: [], hasSeveralPrimaries, isOfSurvivors: true }
 }
 
-async function readSharedKeys({ runbook, dataSet, operations }: DataSetLoad, context: Inspection, fresh: Check) {
+async function readSharedKeys(
+  { runbook, dataSet, operations }: DataSetLoad,
+  context: Inspection,
+  { dead, state, left }: WorldDifferences,
+) {
   const { workload } = runbook.load
   if (!isSharedWorkload(workload)) return null
   const keys = new Set(operations.flatMap(({ kind, key }) => (kind === 'write' ? key : [])))
   // A world that has not recovered has already used up the stack's time limit.
-  const withinMs = fresh.status === 'pass' ? waitLimitMs(dataSet.topology, 'resynced', minAgreementMs) : minAgreementMs
+  const hasRecovered = dead.length + state.length + left.length === 0
+  const withinMs = hasRecovered ? waitLimitMs(dataSet.topology, 'resynced', minAgreementMs) : minAgreementMs
   const dormant: string[] = (await dormantTargets(context.world)).flatMap((target) =>
     findService(dataSet.topology, target)?.isDormant ? target.service : (target.site ?? []),
   )
@@ -104,14 +103,14 @@ async function readSharedKeys({ runbook, dataSet, operations }: DataSetLoad, con
 }
 
 /**
- * Checks that the world equals a fresh one: all containers run, the stack is healthy and no fault remains. If the drill
+ * Waits until the world equals a fresh one: all containers run, the stack is healthy and no fault remains. If the drill
  * ended with a failback, the primary must also be in the home region.
  */
-async function checkFresh(
+async function awaitFreshWorld(
   { dataSet, runbook }: DataSetLoad,
   { world, steps, signal }: Inspection,
   note: Note,
-): Promise<Check> {
+): Promise<WorldDifferences> {
   const { topology } = dataSet
   const atHome = expectsHomePrimary(runbook, steps.takenFor(dataSet.name))
   let problems: Omit<WorldDifferences, 'hasSeveralPrimaries'> = { dead: [], state: [], left: [] }
@@ -134,7 +133,5 @@ async function checkFresh(
   const withinMs = isHealed ? waitLimitMs(topology, 'resynced', recoveryTimeoutMs) : 0
   await waitUntil(poll, withinMs, signal, note, undefined, watchRivalPrimaries(world, dataSet))
   const hasSeveralPrimaries = problems.state.length > 0 && (await hasSeveralWriters(world, dataSet))
-  const check = checkWorldIsFresh({ ...problems, hasSeveralPrimaries }, steps.faults)
-  const reason = 'a test request succeeded and no faults remain; the replicas were not inspected'
-  return topology.external && check.status === 'pass' ? { ...check, reason } : check
+  return { ...problems, hasSeveralPrimaries }
 }

@@ -2,17 +2,17 @@
 import { existsSync } from 'node:fs'
 import { open, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { measure } from '#harness/measure/measure.ts'
+import { computeJournal } from '#harness/journal/journal.ts'
 import { type DrillRecord, emptyFinalReads } from '#harness/measure/record.ts'
-import { everyStoreRead } from '#harness/measure/verdict/checks.ts'
 import { diagnoseWithProducts } from '#harness/products/products.ts'
 import { parseRecord } from '#harness/record/record-files.ts'
-import { analyzeWithStack, dataSetsOf } from '#harness/registry.ts'
+import { dataSetsOf, stackOf } from '#harness/registry.ts'
 import { operationsOf, readJournal, readObservations, requireRegularFiles } from '#harness/report/past-drill.ts'
 import { saveResults } from '#harness/report/write-report.ts'
 import { runName } from '#protocol/external-data.ts'
 import { localArea } from '#protocol/external.ts'
 import type { Journal } from '#protocol/journal.ts'
+import { resultOf } from '#protocol/rules.ts'
 import { EnvironmentError, messageOf } from '#runtime/errors.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { readKeysBack } from './final-keys.ts'
@@ -61,8 +61,8 @@ export async function readWatch(folder: string): Promise<DrillRecord> {
 }
 
 /** Whether the test data is no longer needed. */
-export function isVerified({ stack, checks }: Journal): boolean {
-  return stack.isAvailabilityOnly ?? checks.some(({ name, status }) => name === everyStoreRead && status === 'pass')
+export function isVerified(journal: Journal): boolean {
+  return journal.stack.isAvailabilityOnly ?? resultOf(journal, 'stores-read').status === 'pass'
 }
 
 /**
@@ -82,7 +82,7 @@ export async function finishWatch(
   const operations = await Array.fromAsync(operationsOf(folder))
   let record = withKnownEnd({ ...(await readWatch(folder)), ...(await readObservations(folder)), operations })
   if (!record.stack.isAvailabilityOnly) {
-    const { finalReads, checks } = await readKeysBack(world, dataSetsOf(world.topology)[0], {
+    const { finalReads, readFailures } = await readKeysBack(world, dataSetsOf(world.topology)[0], {
       ...record,
       operations: [...(record.markers ?? []), ...operations],
       lostRegions: [],
@@ -93,10 +93,10 @@ export async function finishWatch(
       throw new EnvironmentError(
         `this database has none of the keys of ${record.drill}. Either it lost them all, or it is another database; check the URL`,
       )
-    record = { ...record, finalReads, checks }
+    record = { ...record, finalReads, evidence: { readFailures } }
   }
   return progress.step('Write the report', async () => {
-    const journal = measure(record, analyzeWithStack, diagnoseWithProducts)
+    const journal = computeJournal(record, stackOf(record.runbook.topology), diagnoseWithProducts)
     await saveResults(folder, record, journal, world)
     return journal
   })

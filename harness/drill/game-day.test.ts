@@ -7,6 +7,7 @@ import { durationOf } from '#harness/runbook/duration.ts'
 import { groupByTopology, renderGameDayJunit, renderSummary, runGameDay, worstExitCode } from './game-day.ts'
 import { renderPlan } from './plan.ts'
 import type { DrillResult } from './run-drill.ts'
+import { withResult } from '#test/fixtures/results.ts'
 
 const load = (name: string): Promise<LoadedRunbook> => loadRunbook(name, { set: [], canApprove: false })
 const runbooks = await Promise.all(['region-loss', 'region-loss-lagging', 'region-freeze'].map(load))
@@ -49,9 +50,9 @@ void test('continues after a refused drill, and reports it as a JUnit error with
 })
 
 void test('the summary shows the findings of a drill that passed', () => {
-  const journal = { ...passed.journal, findings: [{ kind: 'lost-writes' as const, message: 'Writes were lost.' }] }
+  const journal = withResult(passed.journal, 'tolerated-loss', { status: 'warning', reason: 'Writes were lost.' })
   const outcome = { loaded: runbooks[0]!, startedAt: '', tookMs: 0, result: { ...passed, journal }, refused: null }
-  assert.match(renderSummary([outcome]), /! Writes were lost/)
+  assert.match(renderSummary([outcome]), /! tolerated-loss: Writes were lost/)
 })
 
 void test('starts no further drill after Ctrl-C, but reports each one', async () => {

@@ -1,5 +1,6 @@
 // Runs several runbooks in sequence, one drill each. Runbooks with the same topology share a world.
 import { objectiveSourceFacts } from '#harness/report/objective-sources.ts'
+import { findingsOf } from '#harness/report/rules.ts'
 import { exitCodes } from '#protocol/journal.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { renderTable } from '#runtime/text-table.ts'
@@ -82,7 +83,7 @@ export function renderSummary(outcomes: readonly GameDayOutcome[]): string {
   const folders = outcomes.flatMap(({ loaded, result, refused }) => {
     if (refused !== null) return [`  ${loaded.name}: ${refused}`]
     const why = result?.journal.interruption ?? null
-    const findings = result?.journal.findings.map(({ message }) => `    ! ${message}`) ?? []
+    const findings = result ? findingsOf(result.journal).map(({ id, reason }) => `    ! ${id}: ${reason}`) : []
     const sources = objectiveSourceFacts(loaded.runbook.objectiveSources).map(
       ({ label, text, level }) => `    ${level === undefined ? '' : '! '}${label}: ${text}`,
     )

@@ -2,12 +2,10 @@ import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
 import { containerFaultStatus } from '#protocol/fault-status.ts'
-import { excuseHostLoss } from '#harness/measure/verdict/checks.ts'
 import { parseRunbook } from '#harness/runbook/validate.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { FakeHost, withRemoteHost } from '#test/fixtures/fake-host.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
-import { goodRecord } from '#test/fixtures/histories.ts'
 import { watchHosts } from './host-watch.ts'
 
 const topology = withRemoteHost(referenceTopology.parse({}))
@@ -46,20 +44,6 @@ void test('an unreachable container neither confirms nor ends a fault', () => {
     containerFaultStatus([{ site: topology.home, service: 'app' }], 'dead', { ...snapshot, containers }),
     'unseen',
   )
-})
-
-void test('a loss excuses a later abort, but neither an earlier one nor a safety violation', async () => {
-  const hosts = watchWithoutDocker()
-  await hosts.during(() => Promise.resolve())
-  const statuses = (atNs: string) => {
-    const events = [{ atNs, source: 'harness', site: 'harness', kind: 'aborted', reason: '', detail: {} } as const]
-    return excuseHostLoss({ ...goodRecord(), faults: hosts.faults, events }, [
-      { name: 'abort condition', kind: 'liveness', status: 'fail', reason: '' },
-      { name: 'no split brain', kind: 'safety', status: 'fail', reason: '' },
-    ]).map(({ status }) => status)
-  }
-  assert.deepEqual(statuses('1'), ['fail', 'fail'])
-  assert.deepEqual(statuses('9000000000'), ['unknown', 'fail'])
 })
 
 void test('loses-host must name a host of the topology', async () => {

@@ -3,7 +3,8 @@ import { claimsOfOtherFaults } from '#chaos/conflicts.ts'
 import { startStoppedContainers } from '#chaos/proof/containers.ts'
 import type { FaultSnapshot } from '#protocol/fault-status.ts'
 import { clockRequestIntervalMs, findShortLinks, maxSilenceMs, remoteHostsOf } from '#protocol/hosts.ts'
-import { type Check, faultRecord, type FaultRecord } from '#protocol/journal.ts'
+import type { Evidence } from '#protocol/evidence.ts'
+import { faultRecord, type FaultRecord } from '#protocol/journal.ts'
 import { areasOf } from '#protocol/layout.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { retryUntilSuccess, withTimeout } from '#runtime/wait.ts'
@@ -38,7 +39,7 @@ export function watchHosts(world: RunningWorld, collector: Pick<Collector, 'note
   const { topology } = world
   const faults: FaultRecord[] = []
   const [lost, stopping] = [new AbortController(), new AbortController()]
-  const links: Check = { name: 'link delays', kind: 'validity', status: 'pass', reason: 'no real path was too long' }
+  let shortLinks: readonly string[] = []
   const lastListedNs = new Map<string, bigint>()
   /** Planned losses that no later script or heal can have ended, by host. */
   const mustStayDown = new Map<string, FaultRecord>()
@@ -83,7 +84,7 @@ export function watchHosts(world: RunningWorld, collector: Pick<Collector, 'note
     for (const host of hosts) detectLoss(host)
     for (const host of all) detectEarlyReturn(host)
     const [reason] = findShortLinks(topology, new Map(hosts.map(({ name, roundTripMs }) => [name, roundTripMs])))
-    if (reason !== undefined) Object.assign(links, { status: 'unknown', reason })
+    if (reason !== undefined) shortLinks = [reason]
   }
 
   return {
@@ -92,11 +93,11 @@ export function watchHosts(world: RunningWorld, collector: Pick<Collector, 'note
     /** Aborted when a host is lost unexpectedly, or does not return from a planned loss. */
     signal: lost.signal,
     /** Polls during `work` and once more, because a step can fail before the loss that caused it is detected. */
-    async during<Result>(work: () => Promise<Result>): Promise<[Result, ...Check[]]> {
-      if (topology.swarm === undefined) return [await work()]
+    async during<Result>(work: () => Promise<Result>): Promise<[Result, Evidence]> {
+      if (topology.swarm === undefined) return [await work(), {}]
       repeat({ everyMs: timesMs.poll, immediate: true, signal: stopping.signal }, poll)
       const finished = work().then((result) => poll().then(() => result))
-      return [await finished.finally(() => stopping.abort()), links]
+      return [await finished.finally(() => stopping.abort()), { shortLinks }]
     },
     /** The Docker events of a lost host are not interference, and a listing that it blocks is not a monitoring gap. */
     withoutLosses({ events, containers, ...rest }: FaultSnapshot): FaultSnapshot {

@@ -77,9 +77,9 @@ void test('publishes the progress of all steps, including branches and rollback,
     ['done', 'skipped', 'failed', 'running'],
   )
   live.ended('rollback[0]', null)
-  await live.close('fail', 'abort condition')
+  await live.close('fail', 'abort-conditions')
   const { state, verdict, interruption, pid } = await waitForState((drill) => drill.state === 'ended')
-  assert.deepEqual([state, verdict, interruption, pid], ['ended', 'fail', 'abort condition', process.pid])
+  assert.deepEqual([state, verdict, interruption, pid], ['ended', 'fail', 'abort-conditions', process.pid])
 })
 
 void test('accepts an answer from the file only for the current question, and cancels the terminal prompt', async () => {
@@ -127,8 +127,8 @@ void test('withdraws the question when the drill is aborted', async () => {
   const ending = new AbortController()
   const rejection = assert.rejects(live.confirmPrompt('Really?', neverAnswer, ending.signal))
   await waitForState((drill) => drill.approval !== null)
-  ending.abort(new Error('abort condition'))
+  ending.abort(new Error('abort-conditions'))
   await rejection
   assert.equal((await waitForState((drill) => drill.approval === null)).approval, null)
-  await live.close(null, 'abort condition')
+  await live.close(null, 'abort-conditions')
 })

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { maxUnmonitoredMs } from '#harness/rules/evidence.ts'
 import { test, type TestContext } from 'node:test'
 import { redactor } from '#runtime/secrets.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
@@ -185,7 +186,7 @@ void test('records the exit code and a bounded, escaped log of a container that 
   const faults = new LiveFaults({ world, drill: 'd', redact, collector: { note }, hosts: watchHosts(world, { note }) })
   await faults.start()
   world.emit('app.b', 'die')
-  assert.equal((await faults.stop()).status, 'pass')
+  assert.ok((await faults.stop()) < maxUnmonitoredMs)
   const lastLines = [...Array<string>(7).fill('***'), `${'x'.repeat(299)}…`, '  at f', '\\u001b[2Jboom']
   assert.deepEqual([details, faults.records], [[{ container: 'app.b', exitCode: 7, lastLines }], []])
 })

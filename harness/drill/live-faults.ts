@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isolatedAreas } from '#chaos/affected-regions.ts'
 import { faultName, type FaultSpec, isPermanent } from '#protocol/faults.ts'
-import type { Check, FaultRecord } from '#protocol/journal.ts'
+import type { FaultRecord } from '#protocol/journal.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { sanitizeLine } from '#protocol/names.ts'
 import { listServices } from '#world/registry.ts'
@@ -19,7 +19,6 @@ import { FaultMonitor } from '#chaos/watchdog/fault-monitor.ts'
 import { messageOf } from '#runtime/errors.ts'
 import type { Redact } from '#runtime/secrets.ts'
 import { withTimeout } from '#runtime/wait.ts'
-import { checkExternalFaultMonitoring } from '#harness/measure/verdict/checks.ts'
 import { truncate } from '#harness/report/format.ts'
 import { formatMs } from '#protocol/values.ts'
 import { targetName } from '#protocol/service.ts'
@@ -118,15 +117,15 @@ export class LiveFaults {
     return this.#watch.start()
   }
 
-  /** Polls a last time and returns a check of whether monitoring had gaps. External faults are listed in `records`. */
-  async stop(): Promise<Check> {
+  /** Polls a last time and returns the longest gap in the monitoring, in ms. External faults are listed in `records`. */
+  async stop(): Promise<number> {
     this.#stopped = true
     clearTimeout(this.#renewing)
     await this.#watch.poll()
     this.#watch.stop()
     this.#outside.finish()
     await Promise.all(this.#exitRecordings)
-    return checkExternalFaultMonitoring(this.#outside.unmonitoredMs)
+    return this.#outside.unmonitoredMs
   }
 
   /** Reads the log at once, because a restart would append to it. Never rejects. */

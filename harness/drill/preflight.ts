@@ -2,7 +2,7 @@
 import { faultOf } from '#chaos/library.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
 import { dataSetsOf, stackOf, waitLimitMs } from '#harness/registry.ts'
-import type { Check } from '#protocol/journal.ts'
+import type { Evidence } from '#protocol/evidence.ts'
 import { methodLeaves } from '#protocol/runbook-steps.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
 import { messageOf, UserError } from '#runtime/errors.ts'
@@ -14,7 +14,7 @@ import type { FinalStateReader } from '#harness/stack.ts'
 import { dormantTargets } from '#world/registry.ts'
 import { topologyDifferences } from '#protocol/topology-difference.ts'
 import { loadedAreas } from './load.ts'
-import { checkSharedClock } from './one-clock.ts'
+import { compareClocks } from './one-clock.ts'
 
 /** The drill cannot start because the world is unhealthy, is busy or has a different topology. Exit code 3. */
 export class DrillRefused extends UserError {
@@ -31,7 +31,7 @@ export interface DataSetBaseline {
 
 interface DrillBaseline {
   readonly carried: WanTraffic
-  readonly clock: Check
+  readonly clocks: Evidence['clocks']
   readonly dataSets: readonly DataSetBaseline[]
 }
 
@@ -103,6 +103,6 @@ export async function runPreflight(
   return {
     dataSets: await Promise.all(baselines),
     carried: await readWanTraffic(world),
-    clock: await checkSharedClock(world, await dormantTargets(world)),
+    clocks: await compareClocks(world, await dormantTargets(world)),
   }
 }

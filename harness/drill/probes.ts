@@ -1,7 +1,7 @@
 // Evaluates the HTTP and Prometheus probes of `abort-when`.
 import { z } from 'zod'
 import type { ProbeSpec } from '#protocol/custom-steps.ts'
-import type { Failure } from '#runtime/failure.ts'
+import type { Failure } from '#protocol/evidence.ts'
 import { checkResponse, prepareRequest, type TargetScope } from './custom-steps.ts'
 import type { WorldClock } from './world-clock.ts'
 
@@ -18,7 +18,8 @@ export async function evaluateProbe(
   { http, prometheus }: ProbeSpec,
   clock: Pick<WorldClock, 'failureOf'>,
 ): Promise<Failure | null> {
-  const toFailure = (reason: string | null): Failure | null => (reason === null ? null : { reason, isExcused: false })
+  const toFailure = (reason: string | null): Failure | null =>
+    reason === null ? null : { reason, isSystemAtFault: true }
   if (http === undefined) return toFailure(await checkThresholds(scope, prometheus!))
   const { send } = await prepareRequest(scope, http, timeoutMs)
   return send().then(

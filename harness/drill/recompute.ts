@@ -7,10 +7,10 @@ import { EnvironmentError, messageOf } from '#runtime/errors.ts'
 import { journalText } from '#harness/record/drill-folder.ts'
 import { checkManifest, type IntegrityResult } from '#harness/record/drill-manifest.ts'
 import { firedrillVersion } from '#harness/record/environment.ts'
-import { measure } from '#harness/measure/measure.ts'
+import { computeJournal } from '#harness/journal/journal.ts'
 import { diagnoseWithProducts } from '#harness/products/products.ts'
 import { parseRecord } from '#harness/record/record-files.ts'
-import { analyzeWithStack } from '#harness/registry.ts'
+import { stackOf } from '#harness/registry.ts'
 import { type DrillRecord, splitByDataSet } from '#harness/measure/record.ts'
 import { diffJournalResults } from '#harness/report/differences.ts'
 import { findDrill, operationsOf, readObservations, requireRegularFiles } from '#harness/report/past-drill.ts'
@@ -40,7 +40,7 @@ export async function recomputeDrill(drillsFolder: string, drill: string | undef
   await requireRegularFiles(folder)
   const integrity = await checkManifest(folder)
   const record = await readRecord(folder)
-  const journal = measure(record, analyzeWithStack, diagnoseWithProducts)
+  const journal = computeJournal(record, stackOf(record.runbook.topology), diagnoseWithProducts)
   // Messages may be reworded between versions. The manifest still detects any edit to the stored text.
   const mismatches = diffJournalResults(await readFile(join(folder, 'journal.json'), 'utf8'), journalText(journal))
   const different =

@@ -89,7 +89,7 @@ async function initialRecord(options: WatchOptions, load: DataSetLoad, originNs:
     steps: [],
     exports: [],
     eventErrors: [],
-    checks: [],
+    evidence: {},
   })
 }
 

@@ -6,11 +6,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { MockAgent } from 'undici'
-import { checkAllStoresRead } from '#harness/measure/verdict/checks.ts'
+import type { Failure } from '#protocol/evidence.ts'
 import { type LoadedRunbook, parseRunbook } from '#harness/runbook/validate.ts'
 import type { Stack } from '#harness/stack.ts'
 import { dataSetsOf, registerStack, stackOf } from '#harness/registry.ts'
-import type { Check } from '#protocol/journal.ts'
 import { areasOf } from '#protocol/layout.ts'
 import { type LoadPlan, type Operation, operation } from '#protocol/operation.ts'
 import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
@@ -28,6 +27,9 @@ import type { Area } from '#protocol/sites.ts'
 import { renderPlan } from './plan.ts'
 import { type DrillOptions, runDrill } from './run-drill.ts'
 import { recomputeDrill } from './recompute.ts'
+import { checksOf, findingsOf, objectivesOf, problemsOf } from '#harness/report/rules.ts'
+import { resultOf } from '#protocol/rules.ts'
+import { statusOf } from '#test/fixtures/results.ts'
 
 const topology = { ...plainTopology, stack: 'simulated' }
 const areas = areasOf(topology)
@@ -61,12 +63,7 @@ function load(fields: object, own = topology): LoadedRunbook {
 }
 
 /** A partition cuts off db1, which keeps acknowledging its own area's writes and loses them. `promote` promotes db2. */
-function simulate(
-  own: Topology,
-  claimants: string[],
-  host?: FakeHost,
-  readStores = () => checkAllStoresRead([], false),
-) {
+function simulate(own: Topology, claimants: string[], host?: FakeHost, readStores = (): readonly Failure[] => []) {
   const fake = createFakeWorld(host ? withRemoteHost(own) : own)
   const portOf = (area: Area) => dataSetsOf(own).find((dataSet) => dataSet.areas.includes(area))!.controlPort
   const plans = new Map<string, LoadPlan>()
@@ -160,7 +157,7 @@ function simulate(
       async () =>
       async ({ lostRegions }) => {
         assert.deepEqual(lostRegions, fake.ledger.some(({ kind }) => kind === 'power-loss') ? [topology.home] : [])
-        return { finalReads: { primary: { keys: stored }, derived: {} }, checks: [readStores()] }
+        return { finalReads: { primary: { keys: stored }, derived: {} }, readFailures: readStores() }
       },
   })
   return { world, fake, lost }
@@ -170,7 +167,7 @@ async function drill(
   fields: object,
   claimants = ['db1'],
   host?: FakeHost,
-  readStores?: () => Check,
+  readStores?: () => readonly Failure[],
   options: Partial<DrillOptions> = {},
 ) {
   const { world, fake, lost } = simulate(options.loaded?.runbook.topology ?? topology, claimants, host, readStores)
@@ -219,7 +216,7 @@ void describe('a drill without epochs', { concurrency: true }, () => {
     ]
     const { journal } = await drill({ method }, undefined, undefined, undefined, { targetChoice: 1, leadInMs: 2000 })
     assert.partialDeepStrictEqual(journal.faults, [{ target: 'region ap-southeast-2', members: ['db3 (standby)'] }])
-    assert.doesNotMatch(JSON.stringify(journal.findings), /Only one standby/)
+    assert.doesNotMatch(JSON.stringify(findingsOf(journal)), /Only one standby/)
     assert.ok(BigInt(journal.steps[0]!.fromNs) - BigInt(journal.originNs!) >= 2_000_000_000n)
   })
 
@@ -242,7 +239,7 @@ void describe('a drill without epochs', { concurrency: true }, () => {
     assert.ok(lost.size > 0)
     const [read] = journal.beforeHeal ?? []
     assert.ok(read !== undefined && read.missing > 0 && read.missing === read.missingAtEnd, JSON.stringify(read))
-    assert.partialDeepStrictEqual(journal.checks, [{ name: 'earlier data survives', status: 'pass' }])
+    assert.partialDeepStrictEqual(journal.rules, [{ id: 'earlier-data-survives', status: 'pass' }])
     assert.deepEqual(new Set(journal.lost['database']?.map(({ id }) => id)), lost)
     assert.equal(journal.steps.at(-1)?.skipped, 'unsupported')
     assert.match(timeline, /completed on db2.eu-central-1: ‹promoted with \*\*\*/)
@@ -268,7 +265,7 @@ void describe('a drill without epochs', { concurrency: true }, () => {
     const { journal } = await drill({ method: [{ fault }, promote, waitFor('failover-complete')] })
     assert.equal(journal.interruption, null)
     assert.ok(BigInt(journal.faults[0]!.healBeganNs!) > BigInt(journal.steps.at(-1)!.toNs))
-    assert.partialDeepStrictEqual(journal.checks, [{ name: 'permanent faults healed', status: 'pass' }])
+    assert.partialDeepStrictEqual(journal.rules, [{ id: 'permanent-faults-healed', status: 'pass' }])
   })
 
   void test('counts neither the claim nor the acks of a primary that is cut off', async () => {
@@ -325,23 +322,23 @@ void describe('a drill without epochs', { concurrency: true }, () => {
         rollback: [waitFor('resynced', '1h'), onHost('true')],
       }
       const { journal } = await drill(fields, ['db1'], new FakeHost())
-      assert.equal(journal.verdict, 'unknown', JSON.stringify(journal.checks))
-      assert.equal(journal.checks[0]?.reason, `host lab-2 became unreachable: its ${part} does not respond`)
+      assert.equal(journal.verdict, 'unknown', JSON.stringify(problemsOf(journal)))
+      assert.equal(journal.interruption, `host lab-2 became unreachable: its ${part} does not respond`)
       assert.partialDeepStrictEqual(journal.steps.at(-1), { at: 'rollback[1]', failed: null })
     })
 
   for (const [verdict, problems] of [
     ['fail', []],
-    ['unknown', [{ reason: 'db1 is unreachable', isExcused: false }]],
+    ['unknown', [{ reason: 'db1 is unreachable', isSystemAtFault: true }]],
   ] as const)
     void test(`lost writes give ${verdict} if a host is lost with ${problems.length} stores unread`, async () => {
       const host = new FakeHost()
       const fields = { objectives: { rpo: '0s' }, method: [cut, { hold: '1s' }, { heal: 'cut' }] }
       const { journal } = await drill(fields, ['db1'], host, () => {
         host.isDockerDown = true
-        return checkAllStoresRead(problems, false)
+        return problems
       })
-      assert.deepEqual([journal.verdict, journal.objectives[0]?.status === 'missed'], [verdict, verdict === 'fail'])
+      assert.deepEqual([journal.verdict, objectivesOf(journal)[0]?.status === 'fail'], [verdict, verdict === 'fail'])
     })
 
   void test('names the host first when a fault cannot reach its Docker', async () => {
@@ -367,24 +364,22 @@ void describe('a drill without epochs', { concurrency: true }, () => {
     assert.partialDeepStrictEqual(journal.faults, [{ outside: false, isolatedAreas: ['us-east-1'] }])
     assert.deepEqual(
       // The simulated clients have no clock.
-      journal.checks.filter(
-        ({ status, kind, name }) => kind !== 'safety' && name !== 'times of one clock' && status !== 'pass',
-      ),
+      checksOf(journal).filter(({ status, kind, id }) => kind !== 'safety' && id !== 'one-clock' && status !== 'pass'),
       [],
     )
     // A real stall of this process can make the status unknown.
-    assert.partialDeepStrictEqual(journal.objectives, [{ name: 'rto', incidents: [{ id: 'lab-2' }] }])
-    assert.notEqual(journal.objectives[0]?.status, 'missed')
+    assert.partialDeepStrictEqual(objectivesOf(journal), [{ id: 'rto', parts: [{ subject: 'lab-2' }] }])
+    assert.notEqual(objectivesOf(journal)[0]?.status, 'fail')
   })
 
   void test('reports a real path that becomes longer than its link', async () => {
     const { journal } = await drill({ method: [onHost('delay')] }, ['db1'], new FakeHost())
-    assert.partialDeepStrictEqual(journal.checks, [{ name: 'link delays', status: 'unknown' }])
+    assert.partialDeepStrictEqual(journal.rules, [{ id: 'link-delays', status: 'unknown' }])
   })
 
   const url = 'http://db1:8008/metrics'
   for (const [probe, status, reason] of [
-    [{ prometheus: { url, metric: 'lag', above: 7 } }, 'pass', /none of these/],
+    [{ prometheus: { url, metric: 'lag', above: 7 } }, 'pass', /no condition was met/],
     [{ prometheus: { url, metric: 'lag', above: 5 } }, 'fail', /the value was 7/],
     [{ prometheus: { url: 'http://db1:8008', query: 'up', below: 1 } }, 'fail', /the value was 0/],
     [{ prometheus: { url, metric: 'typo', above: 5 } }, 'unknown', /could not be evaluated/],
@@ -394,9 +389,9 @@ void describe('a drill without epochs', { concurrency: true }, () => {
     void test(`a probe gives ${status}: ${reason.source}`, async () => {
       const hold = status === 'pass' || 'for' in probe ? '1ms' : '60s'
       const { journal } = await drill({ 'abort-when': { probes: [probe] }, method: [{ hold }] })
-      const check = journal.checks.find(({ name }) => name === 'abort condition')
-      assert.match(check?.reason ?? '', reason)
-      assert.equal(check?.status, status)
+      const check = resultOf(journal, 'abort-conditions')
+      assert.match(check.reason, reason)
+      assert.equal(check.status, status)
     })
 })
 
@@ -463,7 +458,7 @@ method:
     assert.deepEqual(changes, ['touch db2.eu-central-1:/tmp/maintenance', 'rm db2.eu-central-1:/tmp/maintenance'])
     assert.equal(journal.faults[0]?.proof, 'db2.eu-central-1 has the flag')
     assert.match(journal.faults[0]?.healProof ?? '', /^no flag is left/)
-    assert.equal(journal.checks.find(({ name }) => name === 'faults active until healed')?.status, 'pass')
+    assert.equal(statusOf(journal, 'faults-active'), 'pass')
   })
 
   void test('fails its step if it has no effect', async () => {

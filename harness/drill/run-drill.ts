@@ -1,4 +1,4 @@
-// Runs one drill from steady state to report: load, steps, heal, final reads, checks and output files.
+// Runs one drill from steady state to report: load, steps, heal, final reads and output files.
 import { basename, join, resolve } from 'node:path'
 import {
   type DataSetRecord,
@@ -8,11 +8,9 @@ import {
   type SharedRecord,
   splitByDataSet,
 } from '#harness/measure/record.ts'
-import { everyStoreRead } from '#harness/measure/verdict/checks.ts'
-import type { FinalState } from '#harness/stack.ts'
-import type { Failure } from '#runtime/failure.ts'
+import type { Evidence, Failure } from '#protocol/evidence.ts'
 import { allDataSetRows } from '#harness/report/data-set-rows.ts'
-import type { Check, FaultRecord, Journal, Stall } from '#protocol/journal.ts'
+import type { FaultRecord, Journal, Stall } from '#protocol/journal.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { expectedOperations } from '#protocol/runbook-load.ts'
 import { lostRegionsOf, regionsAffectedBy } from '#chaos/affected-regions.ts'
@@ -31,7 +29,7 @@ import { collectLogs } from '#harness/record/collect-logs.ts'
 import { describeEnvironment } from '#harness/record/environment.ts'
 import { auditOperations } from '#harness/measure/history/collection.ts'
 import { buildHistory } from '#harness/measure/history/history.ts'
-import { measureHistories } from '#harness/measure/measure.ts'
+import { journalOfHistories } from '#harness/journal/journal.ts'
 import { diagnoseWithProducts } from '#harness/products/products.ts'
 import { sharedEvidence } from '#harness/workloads/workloads.ts'
 import { saveResults } from '#harness/report/write-report.ts'
@@ -39,11 +37,11 @@ import type { LoadedRunbook } from '#harness/runbook/validate.ts'
 import { Interrupted, throwIfInterrupted } from '#runtime/wait.ts'
 import { belongsTo, type DataSet, loadFromAreas } from '#protocol/data-set.ts'
 import { withStackFacts } from '#harness/record/stack-facts.ts'
-import { analyzeWithStack } from '#harness/registry.ts'
+import { stackOf } from '#harness/registry.ts'
 import { mapSteps } from '#protocol/runbook-steps.ts'
 import { parseOrDefault } from '#protocol/fault-target.ts'
 import { durationOf } from '#harness/runbook/duration.ts'
-import { inspectFinalState } from './final-state.ts'
+import { type InspectedState, inspectFinalState } from './final-state.ts'
 import { type DataSetBaseline, DrillRefused, readWanTraffic, runPreflight } from './preflight.ts'
 import { Collector } from './collector.ts'
 import {
@@ -183,7 +181,7 @@ export async function runDrill(options: DrillOptions): Promise<DrillResult> {
     samples: collector.samples,
     ...(await collectLogs({ world, redact, originNs, originWallMs, endNs, changesNs })),
   }
-  const dataSets = dataSetRecordsOf(run, outcome, before.clock)
+  const dataSets = dataSetRecordsOf(run, outcome, before.clocks)
   const journal = await progress
     .step('Write the report', (note) => writeResults(run, shared, dataSets, before.porcupine, note))
     .catch(async (error: unknown) => {
@@ -224,7 +222,7 @@ function prepare({ options, drill, folder, live, parts, baselines, redact }: Pre
   const epochsBefore = baselines.map(({ epoch }) => epoch?.epoch ?? 0)
   const probes = (runbook['abort-when']?.probes ?? []).map((probe) => async (): Promise<Failure | null> => {
     const failure = await evaluateProbe(steps.scopeOf('abort-when'), probe, collector.clock).catch(
-      (error: unknown) => ({ reason: `the probe could not be evaluated: ${messageOf(error)}`, isExcused: true }),
+      (error: unknown) => ({ reason: `the probe could not be evaluated: ${messageOf(error)}`, isSystemAtFault: false }),
     )
     return failure && { ...failure, reason: redact(failure.reason) }
   })
@@ -310,10 +308,10 @@ function abortWatchOptions(
 interface Outcome extends ExecutionResult {
   readonly stalls: readonly Stall[]
   /** One entry per data set. */
-  readonly finalStates: readonly FinalState[]
+  readonly finalStates: readonly InspectedState[]
 }
 
-function dataSetRecordsOf(run: Run, outcome: Outcome, clock: Check): readonly DataSetRecord[] {
+function dataSetRecordsOf(run: Run, outcome: Outcome, clocks: Evidence['clocks']): readonly DataSetRecord[] {
   const { collector, steps, baselines, abortWatches } = run
   return collector.loads.map(({ dataSet, runbook, seed, result, markers }, index) => {
     const finalState = outcome.finalStates[index] ?? unread
@@ -332,7 +330,13 @@ function dataSetRecordsOf(run: Run, outcome: Outcome, clock: Check): readonly Da
       tables: finalState.tables,
       stackEvidence: finalState.stackEvidence,
       eventErrors: collector.eventErrors.filter(belongsTo(dataSet.name)).map(({ reason }) => reason),
-      checks: [clock, ...abortWatches[index]!.checks(), ...outcome.checks, ...finalState.checks],
+      evidence: {
+        ...outcome.evidence,
+        clocks,
+        abort: abortWatches[index]!.evidence,
+        world: finalState.world,
+        readFailures: finalState.readFailures,
+      },
     })
   })
 }
@@ -354,7 +358,7 @@ async function writeResults(
   })
   const record: DrillRecord = { ...shared, ...first!, otherDataSets }
   const histories = splitByDataSet(record).map(buildHistory)
-  const journal = measureHistories(histories, analyzeWithStack, diagnoseWithProducts)
+  const journal = journalOfHistories(histories, stackOf(world.topology), diagnoseWithProducts)
   if (histories.some(({ anomalies }) => anomalies)) {
     const lines = histories.flatMap(({ anomalies, record: { dataSet } }) =>
       (anomalies ?? []).map((anomaly) => ({ ...anomaly, dataSet })),
@@ -370,31 +374,30 @@ async function writeResults(
 }
 
 /** Used when the final reads are skipped, e.g. after Ctrl-C. */
-const unread: FinalState = { finalReads: emptyFinalReads, checks: [] }
+const unread: InspectedState = { finalReads: emptyFinalReads }
 
-/** Discards incomplete final reads if a host was lost, because its unreachable stores would look like data loss. */
+/** If a host was lost, discards the state of the world and any incomplete final reads, which would look like damage. */
 async function performOnHosts(run: Run): Promise<Outcome> {
-  const [outcome, ...own] = await run.hosts.during(() => perform(run))
-  const checks = [...outcome.checks, ...own]
-  if (!run.hosts.signal.aborted) return { ...outcome, checks }
+  const [outcome, ofHosts] = await run.hosts.during(() => perform(run))
+  const evidence = { ...outcome.evidence, ...ofHosts }
+  if (!run.hosts.signal.aborted) return { ...outcome, evidence }
   const reasons = new Set([messageOf(run.hosts.signal.reason), ...outcome.interruptions])
-  const finalStates = outcome.finalStates.map((state) => {
-    const isComplete = state.checks.some(({ name, status }) => name === everyStoreRead && status === 'pass')
-    return isComplete ? { ...state, checks: state.checks.filter(({ kind }) => kind !== 'liveness') } : unread
-  })
-  return { ...outcome, checks, finalStates, interruptions: [...reasons] }
+  const finalStates = outcome.finalStates.map(({ world: _world, ...state }) =>
+    state.readFailures?.length === 0 ? state : unread,
+  )
+  return { ...outcome, evidence, finalStates, interruptions: [...reasons] }
 }
 
 async function perform(run: Run): Promise<Outcome> {
   const outcome = await inspectDataSets(run, await conductWatched(run))
-  return { ...outcome, checks: [...outcome.checks, ...(await returnLostRegions(run))] }
+  return { ...outcome, evidence: { ...outcome.evidence, ...(await returnLostRegions(run)) } }
 }
 
 async function inspectDataSets(run: Run, conducted: Omit<Outcome, 'finalStates'>): Promise<Outcome> {
   const { loads } = run.collector
   const { world, progress } = run.options
   const isInterrupted = conducted.interruptions.length > 0
-  let finalStates: readonly FinalState[] = []
+  let finalStates: readonly InspectedState[] = []
   try {
     throwIfInterrupted(run.signal)
     finalStates = await Array.fromAsync(loads, (load, index) => {
@@ -402,7 +405,6 @@ async function inspectDataSets(run: Run, conducted: Omit<Outcome, 'finalStates'>
       return inspectFinalState(load, {
         ...run,
         world,
-        isInterrupted,
         readFinalState: run.baselines[index]!.readFinalState,
         lostRegions: lostRegionsOf(world.topology, run.steps.faults),
         progress: loads.length === 1 ? progress : labelled,

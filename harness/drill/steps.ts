@@ -15,11 +15,11 @@ import { backupWaitMs } from '#harness/runbook/duration.ts'
 import { kindOf, titleOf } from '#harness/runbook/titles.ts'
 import { dataSetsOf, readRoles, stackOf, waitLimitMs } from '#harness/registry.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
-import type { Check, FaultRecord } from '#protocol/journal.ts'
+import type { FaultRecord } from '#protocol/journal.ts'
 import type { ActionSpec, AwaitedEvent, SingleStep } from '#protocol/runbook.ts'
 import type { Overrides, TrafficCommand } from '#protocol/steering/commands.ts'
 import { isRegion } from '#protocol/layout.ts'
-import type { Failure } from '#runtime/failure.ts'
+import type { Evidence, Failure } from '#protocol/evidence.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { Interrupted, pause, throwIfInterrupted, waitUntil } from '#runtime/wait.ts'
 import { convergeOverrides } from '#world/steering/traffic.ts'
@@ -173,8 +173,8 @@ export class StepRunner {
       branch.signal = waits ? AbortSignal.any([lost, hosts.signal]) : lost
       await this.#perform(leaf, branch).catch(async (error: unknown) => {
         // Only the loss of the world lock or of a host interrupts a rollback.
-        const isLost = error instanceof Interrupted
-        failures.push(isLost ? { reason: error.message, isExcused: true } : await collector.clock.failureOf(error))
+        if (error instanceof Interrupted) failures.push({ reason: error.message, isSystemAtFault: false })
+        else failures.push(await collector.clock.failureOf(error))
       })
     }
     return failures
@@ -304,11 +304,11 @@ export class StepRunner {
   }
 
   /** Keeps the load running for the error-rate sample, unless nothing was disturbed. @throws Interrupted */
-  async waitForSample(note: Note): Promise<readonly Check[]> {
+  async waitForSample(note: Note): Promise<Evidence['unmetAtEnd']> {
     const faults = this.liveFaults.isolating.filter(({ areas, background }) => !background || areas.length > 0)
     const commands = [...this.#taken.values()].filter((step) => commandKind(step) ?? step.confirmedBy)
     const ends = [...faults.map(({ endNs }) => endNs ?? this.#last.disturbedNs), ...commands.map(({ toNs }) => toNs)]
-    return ends.length === 0 ? [] : this.#events.waitForSample(ends.map(BigInt), this.#context.signal, note)
+    return ends.length === 0 ? undefined : this.#events.waitForSample(ends.map(BigInt), this.#context.signal, note)
   }
 
   /** Updates agents that were down during a traffic step, or replaces the overrides. Requires an earlier traffic step. */

@@ -1,7 +1,7 @@
 // Reads the time from the WAN. Extrapolates with the harness's monotonic clock while the WAN is unreachable.
 import { monotonicNs } from '#runtime/clock.ts'
 import { messageOf } from '#runtime/errors.ts'
-import type { Failure } from '#runtime/failure.ts'
+import type { Failure } from '#protocol/evidence.ts'
 
 /** `errorNs` bounds the difference between `atNs` and the WAN's clock, assuming no drift. It is 0 for a direct reading. */
 export interface WorldInstant {
@@ -39,8 +39,8 @@ export class WorldClock {
   async failureOf(error: unknown): Promise<Failure> {
     const reason = messageOf(error)
     return this.query().then(
-      () => ({ reason, isExcused: false }),
-      () => ({ reason: `${reason} (the WAN did not respond either)`, isExcused: true }),
+      () => ({ reason, isSystemAtFault: true }),
+      () => ({ reason: `${reason} (the WAN did not respond either)`, isSystemAtFault: false }),
     )
   }
 

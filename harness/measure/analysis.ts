@@ -1,8 +1,8 @@
-// The input and the result of `Stack.analyze`: the measurements that only a stack can make.
+// The input of a stack's rules and of `Stack.analyze`, and the measurements that only a stack can make.
 import type { ResultTable } from '#protocol/consistency.ts'
 import type { MeasuredCount } from '#protocol/counts.ts'
 import type { PhaseEnd } from '#protocol/diagnosis.ts'
-import type { Check, IncidentCause, ObservedEpoch } from '#protocol/journal.ts'
+import type { IncidentCause, ObservedEpoch } from '#protocol/journal.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { AckedWrite, ClientOperation } from './history/operations.ts'
@@ -46,8 +46,6 @@ export interface InternalMetrics {
 }
 
 export interface Analysis {
-  /** They count towards the verdict. */
-  readonly checks?: readonly Check[]
   /** By incident ID, the phases up to the promotion. The diagnosis uses them in place of log patterns. */
   readonly phases?: ReadonlyMap<string, readonly PhaseEnd[]>
   /** Shown in every report. */
@@ -56,5 +54,3 @@ export interface Analysis {
   /** Stored as `stack.details` in the journal, for scripts. */
   readonly details?: Readonly<Record<string, unknown>>
 }
-
-export type Analyze = (input: AnalysisInput) => Analysis

@@ -6,11 +6,13 @@ import type { Operation } from '#protocol/operation.ts'
 import { europe, plainRecord } from '#test/fixtures/plain-histories.ts'
 import type { FinalReads } from '#protocol/final-reads.ts'
 import { measure } from '#test/fixtures/measure.ts'
+import { checksOf, findingsOf } from '#harness/report/rules.ts'
+import { reasonOf } from '#test/fixtures/results.ts'
 
 const record = plainRecord((ms) => (ms < 10_000 ? 'db1' : ms < 16_000 ? 'timeout' : 'db2'))
 const keys = [...record.finalReads.primary!.keys]
 const withReads = (reads: Partial<FinalReads>) => measure({ ...record, finalReads: { ...record.finalReads, ...reads } })
-const failed = ({ checks }: Journal) => checks.filter(({ status }) => status === 'fail')
+const failed = (journal: Journal) => checksOf(journal).filter(({ status }) => status === 'fail')
 
 test('diverged primaries fail with a count for each side, and keep the RTO and the RPO', () => {
   const [db1, db2] = [new Set(keys.slice(0, -30)), new Set(keys.toSpliced(98, 2))]
@@ -28,8 +30,8 @@ test('primaries that could not be read separately make the split brain unknown',
 test('duplicate rows, wrong values and unexpected rows each fail a check', () => {
   const journal = withReads({ badRows: { duplicated: ['a'], altered: ['b'], unexpected: ['c'] } })
   assert.deepEqual(
-    failed(journal).map(({ name }) => name),
-    ['no duplicate rows', 'no wrong values', 'no unexpected rows'],
+    failed(journal).map(({ id }) => id),
+    ['no-duplicate-rows', 'no-wrong-values', 'no-unexpected-rows'],
   )
 })
 
@@ -48,20 +50,23 @@ test('an absent write that timed out is lost only if a read had found it, and is
 test('rejected credentials are reported only if they stay rejected', () => {
   const reasonIf = (isRejected: (seq: number) => boolean) => {
     const operations = record.operations.map((line) => ({ ...line, status: isRejected(line.seq) ? 401 : 200 }))
-    return measure({ ...record, operations }).checks.find(({ name }) => name === 'credentials accepted')?.reason
+    return reasonOf(measure({ ...record, operations }), 'credentials-accepted')
   }
   assert.match(
-    reasonIf((seq) => seq >= 200)!,
+    reasonIf((seq) => seq >= 200),
     /credentials were rejected \(status 401\) from 10\.\d+ s after fault/,
   )
   assert.equal(
     reasonIf((seq) => seq === 200),
-    undefined,
+    'the last response in each area accepted them',
   )
 })
 
 test('a standby that has stopped replicating is a finding', () => {
-  assert.match(JSON.stringify(withReads({ behind: { db3: 248 } }).findings), /standby db3 lacks 248 writes/)
+  assert.match(
+    JSON.stringify(findingsOf(withReads({ standbyLacks: { db3: ['x', 'y'] } }))),
+    /standby db3 lacks 2 writes/,
+  )
 })
 
 test('a replica that lacks only the keys from after the fault is stale, not down', () => {

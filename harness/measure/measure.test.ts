@@ -9,23 +9,18 @@ import { ap, b, c, eu } from '#test/fixtures/layouts.ts'
 import { measure, phaseLengths } from '#test/fixtures/measure.ts'
 import type { ClientOperation } from './history/operations.ts'
 import type { DrillRecord } from './record.ts'
+import { problemsOf } from '#harness/report/rules.ts'
+import { statusOf } from '#test/fixtures/results.ts'
 
 function without<Value>(set: ReadonlySet<Value>, value: Value): Set<Value> {
   return new Set([...set].filter((each) => each !== value))
-}
-
-function statusOf(journal: Journal, name: string): string | undefined {
-  return (
-    journal.checks.find((each) => each.name === name)?.status ??
-    journal.objectives.find((each) => each.name === name)?.status
-  )
 }
 
 const lostId = 'eu-30'
 
 void test('a healthy record passes with exact metrics', () => {
   const journal = measure(goodRecord())
-  assert.equal(journal.verdict, 'pass', JSON.stringify([journal.objectives, journal.checks], null, 1))
+  assert.equal(journal.verdict, 'pass', JSON.stringify(problemsOf(journal), null, 1))
   assert.equal(journal.exitCode, 0)
   assert.equal(journal.rto.firstWriteMs, 1050)
   assert.equal(journal.rto.restoredMs, 1050)
@@ -99,7 +94,7 @@ void test('an acknowledged write missing from Postgres is reported by ID', () =>
   assert.equal(journal.verdict, 'fail')
   assert.partialDeepStrictEqual(journal.rpo['postgres'], { lostCount: 1, windowMs: t0Ms - 3050 })
   assert.deepEqual(journal.lost['postgres'], [{ id: lostId, region: null }])
-  assert.equal(statusOf(journal, 'rpo'), 'missed')
+  assert.equal(statusOf(journal, 'rpo'), 'fail')
 })
 
 void test('an absent write with an unknown outcome is not a loss', () => {
@@ -141,7 +136,7 @@ void test('a write sent after the first ack of epoch 2 and acked under epoch 1 i
   const planted = write(t0Ms + 3000, t0Ms + 3050, 1, { id: 'planted', node: 'a' })
   const journal = measure(goodRecord([...goodOperations(), planted]))
   assert.equal(journal.splitBrain.count, 1)
-  assert.equal(statusOf(journal, 'no split brain'), 'fail')
+  assert.equal(statusOf(journal, 'no-split-brain'), 'fail')
   assert.equal(journal.verdict, 'fail')
 })
 
@@ -160,10 +155,10 @@ void test('a rejected write that is in the table fails the check', () => {
   const good = goodRecord([...goodOperations(), refused])
   const postgres = good.finalReads.primary
   assert.ok(postgres)
-  assert.equal(statusOf(measure(good), 'no rejected write applied'), 'pass')
+  assert.equal(statusOf(measure(good), 'no-rejected-write-applied'), 'pass')
   const keys = new Set([...postgres.keys, refused.key])
   const journal = measure({ ...good, finalReads: { ...good.finalReads, primary: { ...postgres, keys } } })
-  assert.equal(statusOf(journal, 'no rejected write applied'), 'fail')
+  assert.equal(statusOf(journal, 'no-rejected-write-applied'), 'fail')
 })
 
 void test('unread stores yield null metrics and an unknown verdict', () => {
@@ -188,7 +183,7 @@ void test('a service that never recovers misses its objectives', () => {
     each.sentMs < t0Ms ? each : { ...each, outcome: 'failed', id: null, epoch: null },
   )
   const journal = measure(goodRecord(operations))
-  assert.equal(statusOf(journal, 'rto'), 'missed')
+  assert.equal(statusOf(journal, 'rto'), 'fail')
   assert.equal(journal.verdict, 'fail')
 })
 
@@ -196,7 +191,7 @@ void test('a failure during the failback is counted and misses the objective', (
   const failed: ClientOperation = { ...write(22_500, 22_600, 3), outcome: 'failed', id: null, epoch: null }
   const journal = measure(goodRecord([...goodOperations(), failed]))
   assert.equal(journal.failback.failed, 1)
-  assert.equal(statusOf(journal, 'failback-failed'), 'missed')
+  assert.equal(statusOf(journal, 'failback-failed'), 'fail')
 })
 
 void test('an expected loss must occur, and must stay within the RPO', () => {
@@ -209,13 +204,13 @@ void test('an expected loss must occur, and must stay within the RPO', () => {
     objectives: { rpo: 5000, 'lost-writes': 1 },
   }
   const notFound = measure({ ...good, runbook })
-  assert.equal(statusOf(notFound, 'lost-writes'), 'missed')
+  assert.equal(statusOf(notFound, 'lost-writes'), 'fail')
   assert.equal(notFound.verdict, 'fail')
   const lossy = { ...postgres, ids: without(postgres.ids ?? new Set<string>(), lostId) }
   assert.equal(measure({ ...good, runbook, finalReads: { ...good.finalReads, primary: lossy } }).verdict, 'pass')
   const tight = { ...runbook, objectives: { rpo: 1000 } }
   const journal = measure({ ...good, runbook: tight, finalReads: { ...good.finalReads, primary: lossy } })
-  assert.equal(statusOf(journal, 'rpo'), 'missed')
+  assert.equal(statusOf(journal, 'rpo'), 'fail')
 })
 
 void test('a 404 is an outage only while deleted orders await their restore', () => {
@@ -267,8 +262,7 @@ void test('a heal during an outage does not end the measurement', () => {
 
 void test('an unread region makes loss unknown and overrides a recorded pass', () => {
   const good = goodRecord()
-  const name = 'every store was read'
-  const checks = [...good.checks, { name, kind: 'validity', status: 'pass', reason: 'every region' } as const]
+  const name = 'stores-read'
   const withoutB = <Value>(of: ReadonlyMap<Region, Value> | null | undefined) =>
     new Map([...(of ?? [])].filter(([region]) => region !== b))
   const { kafka, redis } = good.finalReads.derived
@@ -276,33 +270,31 @@ void test('an unread region makes loss unknown and overrides a recorded pass', (
     ...good.finalReads,
     derived: { ...good.finalReads.derived, kafka: withoutB(kafka), redis: withoutB(redis) },
   }
-  const journal = measure({ ...good, checks, finalReads: unread })
+  const journal = measure({ ...good, finalReads: unread })
   assert.deepEqual([journal.rpo['kafka']?.lostCount, journal.rpo['redis']?.lostCount], [null, null])
   assert.match(journal.unknown['rpo.kafka.lostCount'] ?? '', /Kafka of b was not read/)
   assert.equal(statusOf(journal, name), 'fail')
-  assert.equal(statusOf(measure({ ...good, checks }), name), 'pass')
-  assert.equal(statusOf(measure({ ...good, checks, interruption: 'SIGINT', finalReads: unread }), name), 'unknown')
+  assert.equal(statusOf(measure(good), name), 'pass')
+  assert.equal(statusOf(measure({ ...good, interruption: 'SIGINT', finalReads: unread }), name), 'unknown')
   const none = measure({
     ...good,
-    checks,
     finalReads: { ...good.finalReads, derived: { ...good.finalReads.derived, kafka: new Map() } },
   })
   assert.equal(none.rpo['kafka']?.lostCount, null)
 })
 
-void test('a required check missing from the record is unknown, unless the drill was interrupted', () => {
-  const good = goodRecord()
-  for (const { name } of good.checks) {
-    const checks = good.checks.filter((each) => each.name !== name)
-    assert.equal(statusOf(measure({ ...good, checks }), name), 'unknown')
-    assert.equal(statusOf(measure({ ...good, checks, interruption: 'SIGINT' }), name), undefined)
+void test('missing evidence is unknown, unless the drill was interrupted', () => {
+  const record = { ...goodRecord(), evidence: {} }
+  for (const id of ['no-interference', 'stores-read', 'world-recovered']) {
+    assert.equal(statusOf(measure(record), id), 'unknown')
+    assert.equal(statusOf(measure({ ...record, interruption: 'SIGINT' }), id), 'not-applicable')
   }
 })
 
 void test('the fault duration check is unknown if a planned heal was not recorded', () => {
   const good = goodRecord()
   const faults = good.faults.map((fault) => ({ ...fault, healBeganNs: null, healedNs: null }))
-  assert.equal(statusOf(measure({ ...good, faults }), 'faults active until healed'), 'unknown')
+  assert.equal(statusOf(measure({ ...good, faults }), 'faults-active'), 'unknown')
 })
 
 void test('a command after the end of the load is not an incident', () => {

@@ -1,21 +1,19 @@
-// Computes a drill's journal as a pure function of its record. Each stage has a folder here and a section in
+// Computes a drill's metrics as a pure function of its history. Each stage has a folder here and a section in
 // contributing/measuring.md.
-import type { Diagnosis } from '#protocol/diagnosis.ts'
-import type { Journal } from '#protocol/journal.ts'
-import { buildHistory, type History } from './history/history.ts'
+import type { Analysis, AnalysisInput } from './analysis.ts'
+import type { History } from './history/history.ts'
 import { findIncidents } from './incidents/incidents.ts'
 import { computeMetrics } from './metrics/metrics.ts'
-import { type DrillRecord, splitByDataSet } from './record.ts'
 import { addUncertainty, type DrillMetrics } from './uncertainty/uncertainty.ts'
-import { reachVerdict } from './verdict/verdict.ts'
-import type { AnalysisInput, Analyze } from './analysis.ts'
-import { withDataSets } from './verdict/data-sets.ts'
-import type { AnalyzedMetrics } from './verdict/journal.ts'
 
-/** Returns an entry for each incident. It runs after the verdict is reached, and so cannot change it. */
-export type Diagnose = (metrics: AnalyzedMetrics) => readonly (Diagnosis | null)[]
+/** All that is known about one data set of a drill. `context.record` has the raw data. */
+export interface Drill extends DrillMetrics {
+  /** The part of it that a stack may use. */
+  readonly analysisInput: AnalysisInput
+  readonly analysis: Analysis
+}
 
-function analysisInput({ context, incidents, stores }: DrillMetrics): AnalysisInput {
+function analysisInputOf({ context, incidents, stores }: DrillMetrics): AnalysisInput {
   const { record, account, missing, acks, lostByCause, lostMarkers } = context
   return {
     topology: record.runbook.topology,
@@ -35,22 +33,8 @@ function analysisInput({ context, incidents, stores }: DrillMetrics): AnalysisIn
   }
 }
 
-export function measure(record: DrillRecord, analyze: Analyze, diagnose: Diagnose): Journal {
-  return measureHistories(splitByDataSet(record).map(buildHistory), analyze, diagnose)
-}
-
-/** @param histories one per data set */
-export function measureHistories(histories: readonly History[], analyze: Analyze, diagnose: Diagnose): Journal {
-  const [first, ...others] = histories.map((history) => measureHistory(history, analyze, diagnose))
-  return withDataSets(first!, others)
-}
-
-function measureHistory(history: History, analyze: Analyze, diagnose: Diagnose): Journal {
-  const incidents = findIncidents(history)
-  const plainMetrics = computeMetrics(incidents)
-  const metrics = addUncertainty(plainMetrics)
-  const analyzed = { ...metrics, analysis: analyze(analysisInput(metrics)) }
-  const journal = reachVerdict(analyzed)
-  for (const [index, diagnosis] of diagnose(analyzed).entries()) journal.incidents[index]!.diagnosis = diagnosis
-  return journal
+export function measureHistory(history: History, analyze: (input: AnalysisInput) => Analysis): Drill {
+  const metrics = addUncertainty(computeMetrics(findIncidents(history)))
+  const analysisInput = analysisInputOf(metrics)
+  return { ...metrics, analysisInput, analysis: analyze(analysisInput) }
 }

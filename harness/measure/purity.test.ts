@@ -19,15 +19,15 @@ function importsOf(...entries: readonly string[]): readonly string[] {
   return [...modules]
 }
 
-void test('measuring imports no registry, world, fault or file system', () => {
-  const modules = importsOf('harness/measure/measure.ts')
+void test('measuring and judging import no registry, world, fault or file system', () => {
+  const modules = importsOf('harness/journal/journal.ts')
   assert.ok(modules.includes('harness/workloads/check.ts'))
   const impure = modules.filter((name) => /^(harness\/registry|world\/|chaos\/|services\/|node:fs)/.test(name))
   assert.deepEqual(impure, [])
 })
 
 void test('the tests of measuring, rules and diagnosis import no shipped stack', () => {
-  const tests = globSync('harness/{measure,rules,workloads,diagnose}/**/*.test.ts', { cwd: root })
+  const tests = globSync('harness/{measure,rules,journal,workloads,diagnose}/**/*.test.ts', { cwd: root })
   assert.ok(importsOf(...tests).includes('test/fixtures/plain-stack.ts'))
   const isShipped = (file: string): boolean => shippedStacks.some((folder) => file.startsWith(`${folder}/`))
   assert.deepEqual(

@@ -1,7 +1,8 @@
 // The record of a drill: all raw data from which its metrics are computed.
 import type { LogLine, LogSource } from '#protocol/diagnosis.ts'
 import type { Linearizability, ResultTable } from '#protocol/consistency.ts'
-import type { Check, Environment, FaultRecord, Stall, StepRecord } from '#protocol/journal.ts'
+import type { Environment, FaultRecord, Stall, StepRecord } from '#protocol/journal.ts'
+import type { Evidence } from '#protocol/evidence.ts'
 import type { Operation } from '#protocol/operation.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { Sample } from '#protocol/sample.ts'
@@ -90,12 +91,11 @@ export interface DataSetRecord {
   readonly linearizability?: Linearizability | undefined
   readonly tables?: readonly ResultTable[] | undefined
   readonly exports: readonly DataExport[]
-  /** JSON data that only the stack's `analyze` interprets. */
+  /** JSON data that only the stack's rules and `analyze` interpret. */
   readonly stackEvidence?: unknown
   /** One message for each required source whose events were not fully collected. */
   readonly eventErrors: readonly string[]
-  /** Checks that need a running world, such as the initial steady state and the final cleanup. */
-  readonly checks: readonly Check[]
+  readonly evidence: Evidence
 }
 
 /** The first data set is at the top level, as it is in the journal. */

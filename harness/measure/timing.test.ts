@@ -4,7 +4,7 @@ import { write } from '#test/fixtures/histories.ts'
 import type { ClientOperation } from './history/operations.ts'
 import { ServiceHistory } from './incidents/service.ts'
 import {
-  evaluateTiming,
+  compareWithLimit,
   measuredTiming,
   widenBounds,
   widenLowerBound,
@@ -32,8 +32,8 @@ void test('measurement error widens the bounds, but never below zero', () => {
 void test('a target between the bounds is neither met nor missed', () => {
   const timing = widenBounds(measuredTiming(100), 10)
   assert.deepEqual(
-    [89, 90, 109, 110].map((target) => evaluateTiming(timing, target)),
-    ['missed', 'unknown', 'unknown', 'met'],
+    [89, 90, 109, 110].map((target) => compareWithLimit(timing, target)),
+    ['above', 'undecided', 'undecided', 'within'],
   )
 })
 

@@ -86,10 +86,16 @@ export function worstOf(timings: readonly Timing[]): Timing | null {
   return timings.reduce<Timing | null>((worst, each) => (worst === null || isWorse(each, worst) ? each : worst), null)
 }
 
-export type ObjectiveStatus = 'met' | 'missed' | 'unknown'
+/** Sorts items by their timings. */
+export function worstFirst<Item>(items: readonly Item[], timingOf: (item: Item) => Timing): readonly Item[] {
+  return items
+    .map((item) => ({ item, timing: timingOf(item) }))
+    .sort((left, right) => Number(isWorse(right.timing, left.timing)) - Number(isWorse(left.timing, right.timing)))
+    .map(({ item }) => item)
+}
 
-/** Returns `unknown` if the target is between the bounds. An unknown timing can still miss by its lower bound. */
-export function evaluateTiming(timing: Timing, targetMs: number): ObjectiveStatus {
-  if (timing.highMs <= targetMs && timing.unverified === undefined) return 'met'
-  return timing.lowMs > targetMs ? 'missed' : 'unknown'
+/** `undecided` if the limit is between the bounds. An unknown timing can still be above it by its lower bound. */
+export function compareWithLimit(timing: Timing, limitMs: number): 'within' | 'above' | 'undecided' {
+  if (timing.highMs <= limitMs && timing.unverified === undefined) return 'within'
+  return timing.lowMs > limitMs ? 'above' : 'undecided'
 }

@@ -16,10 +16,10 @@ import {
 import { measure, phaseLengths } from '#test/fixtures/measure.ts'
 import { finalReadsText, parseRecord, recordText } from '../record/record-files.ts'
 import { type DrillRecord, emptyFinalReads } from './record.ts'
+import { checksOf, findingsOf, objectivesOf, problemsOf } from '#harness/report/rules.ts'
 
 const between = (ms: number, fromMs: number, toMs: number): boolean => ms >= fromMs && ms < toMs
-const problems = ({ checks, objectives }: Journal): readonly string[] =>
-  [...objectives, ...checks].filter(({ status }) => status !== 'met' && status !== 'pass').map(({ name }) => name)
+const problems = (journal: Journal): readonly string[] => problemsOf(journal).map(({ id }) => id)
 const causes = ({ incidents }: Journal): readonly string[] => incidents.map(({ cause }) => cause)
 
 /** Allows for the 100 ms between writes. */
@@ -44,8 +44,8 @@ void test('a clean failover passes, and metrics that do not apply are null but n
   assert.deepEqual([problems(journal), journal.unknown, journal.epochs], [[], {}, []])
   assert.deepEqual([journal.splitBrain.count, journal.falseFailovers, journal.duplicates.delivered], [null, null, null])
   assert.deepEqual(
-    journal.checks.flatMap(({ kind, name }) => (kind === 'safety' ? name : [])),
-    ['no rejected write applied'],
+    checksOf(journal).flatMap(({ kind, id }) => (kind === 'safety' ? id : [])),
+    ['no-rejected-write-applied'],
   )
   assert.deepEqual(phaseLengths(journal), { 'wait until': 5501, reconnection: 551, recovery: 1 })
   assert.deepEqual(journal.rto.restoredRange, { lowMs: 5903, highMs: 6053 })
@@ -70,7 +70,7 @@ void test('a cut-off primary loses its acks until it is demoted, and its area is
   assertNear(journal.rto.areas[us]?.restoredMs, 32_000)
   assertNear(journal.rto.areas[us]?.isolated?.afterHealMs, 2000)
   assert.equal(journal.rto.areas[europe]?.isolated, undefined)
-  assert.deepEqual([problems(journal), journal.splitBrain.count], [['no split brain'], 259])
+  assert.deepEqual([problems(journal), journal.splitBrain.count], [['no-split-brain'], 259])
 })
 
 void test('lost acks are no service, even in an area that is not isolated', () => {
@@ -139,20 +139,21 @@ void test('a flapping primary, or one server that drops writes, proves no split 
 
 void test('without a final read, the RTO is unverified, and can miss its objective but not meet it', () => {
   const unread = (fate: Fate): Journal => measure({ ...plainRecord(fate), finalReads: emptyFinalReads })
-  const { rto, outage: gap, objectives, unverified } = unread(cutOffPrimary)
+  const { rto, outage: gap, rules, unverified } = unread(cutOffPrimary)
+  const objectives = objectivesOf({ rules })
   assert.deepEqual(
     [rto.firstWriteMs, rto.restoredMs, gap.longestMs, objectives[0]?.status],
     [6052, 6053, 6099, 'unknown'],
   )
   assert.match(unverified?.['rto.restoredMs'] ?? '', /no final read/)
-  assert.match(objectives[0]?.measured ?? '', /^5.90-6.06 s, unverified/)
-  assert.equal(unread(outage(10_000, 35_000)).objectives[0]?.status, 'missed')
+  assert.match(objectives[0]?.reason ?? '', /^5.90-6.06 s, unverified/)
+  assert.equal(objectivesOf(unread(outage(10_000, 35_000)))[0]?.status, 'fail')
 })
 
 void test('an isolated area must recover after the heal, and a relapse is part of its return', () => {
   const localOutage = (isDown: (ms: number) => boolean): Journal =>
     measure(plainRecord((ms, isLocal) => (isLocal && isDown(ms) ? 'timeout' : 'db2')))
-  assert.deepEqual(problems(localOutage((ms) => ms >= 10_000)), ['rto', 'region-return', 'service recovered'])
+  assert.deepEqual(problems(localOutage((ms) => ms >= 10_000)), ['rto', 'region-return', 'service-recovered'])
   assert.deepEqual(causes(localOutage((ms) => between(ms, 10_000, 45_000))), ['fault'])
   const relapse = localOutage((ms) => between(ms, 10_000, 45_000) || between(ms, 55_000, 58_000))
   assert.deepEqual(causes(relapse), ['fault'])
@@ -198,7 +199,7 @@ void test('the objectives of a skipped optional step are not applicable', () => 
     steps,
     runbook: { ...record.runbook, method, objectives: { 'failback-failed': 0 } },
   })
-  assert.deepEqual([journal.verdict, journal.objectives[0]?.measured], ['pass', 'not applicable: no failback command'])
+  assert.deepEqual([journal.verdict, objectivesOf(journal)[0]?.reason], ['pass', 'no failback command'])
 })
 
 void test('two claimed primaries are a finding', () => {
@@ -210,9 +211,11 @@ void test('two claimed primaries are a finding', () => {
     },
     machine: { cpuUtilization: 0, lateMs: 0 },
   }))
-  const { findings, verdict } = measure({ ...plainRecord(outage(10_000, 16_000)), samples })
+  const { rules, verdict } = measure({ ...plainRecord(outage(10_000, 16_000)), samples })
   assert.deepEqual(
-    findings.filter(({ kind }) => kind === 'two-primaries').map(({ message }) => message),
+    findingsOf({ rules })
+      .filter(({ id }) => id === 'two-primaries')
+      .map(({ reason }) => reason),
     ['Members in eu-central-1 and us-east-1 each claimed to be primary from 6.00 s to 7.00 s after fault cut.'],
   )
   assert.equal(verdict, 'pass')
@@ -240,9 +243,9 @@ void test('real disks make the RPO exact, unless a member has data outside them'
     measure({ ...record, faults: record.faults.map((fault) => ({ ...fault, offDisks })) })
   assert.partialDeepStrictEqual(withData([]), { rpoIsLowerBound: false, verdict: 'pass' })
   const journal = withData(['db writes to /wal'])
-  assert.deepEqual([journal.rpoIsLowerBound, problems(journal)], [true, ['data on real disks']])
+  assert.deepEqual([journal.rpoIsLowerBound, problems(journal)], [true, ['data-on-real-disks']])
   const faults = record.faults.map((fault) => ({ ...fault, kind: 'disk-loss', offDisks: ['db writes to /wal'] }))
-  assert.ok(problems(measure({ ...record, faults })).includes('data on real disks'))
+  assert.ok(problems(measure({ ...record, faults })).includes('data-on-real-disks'))
 })
 
 void test('an area that two faults isolate recovers from the later heal', () => {

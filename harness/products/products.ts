@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { parse } from 'yaml'
 import { z } from 'zod'
 import { diagnose } from '#harness/diagnose/diagnose.ts'
-import type { Diagnose } from '#harness/measure/measure.ts'
+import type { Diagnose } from '#harness/journal/journal.ts'
 import { logPattern } from '#protocol/log-patterns.ts'
 import { checkout } from '#world/host/checkout.ts'
 

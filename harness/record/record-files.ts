@@ -3,9 +3,10 @@
 import { z } from 'zod'
 import { finalDeliveries } from '#protocol/delivery.ts'
 import { logSource } from '#protocol/diagnosis.ts'
+import { evidence } from '#protocol/evidence.ts'
 import { entryName } from '#protocol/names.ts'
 import { linearizability, resultTable } from '#protocol/consistency.ts'
-import { check, environment, faultRecord, stall, stepRecord } from '#protocol/journal.ts'
+import { environment, faultRecord, stall, stepRecord } from '#protocol/journal.ts'
 import { siteEntries } from '#protocol/layout.ts'
 import { nanoseconds } from '#protocol/nanoseconds.ts'
 import { operation } from '#protocol/operation.ts'
@@ -70,12 +71,12 @@ const dataSetRecord = z.object({
   linearizability: linearizability.optional(),
   tables: z.array(resultTable).optional(),
   eventErrors: z.array(z.string()),
-  checks: z.array(check),
+  evidence,
 })
 
 /** record.json */
 const recordFile = z.object({
-  schemaVersion: z.literal(2),
+  schemaVersion: z.literal(3),
   drill: z.string(),
   runbookName: z.string(),
   targetChoice: z.int().optional(),
@@ -117,7 +118,8 @@ const dataSetReads = z.object({
   primary: rowsRead.nullable(),
   sides: mapOf(ids.transform((keys) => new Set(keys)).nullable()).optional(),
   badRows: z.object({ duplicated: ids, altered: ids, unexpected: ids }).optional(),
-  behind: z.record(z.string(), z.int()).optional(),
+  regionalKeys: natural.optional(),
+  standbyLacks: z.record(z.string(), ids).optional(),
   derived: z.record(z.string(), byRegion.nullable()),
   deliveries: finalDeliveries.optional(),
   replicas: mapOf(mapOf(readValue).nullable()).optional(),
@@ -136,7 +138,7 @@ function toJsonValue(_key: string, value: unknown): unknown {
 export function recordText(record: DrillRecord): string {
   const { operations: _ops, events: _events, samples: _samples, logs: _logs, finalReads: _final, ...rest } = record
   const otherDataSets = record.otherDataSets?.map(({ finalReads: _reads, ...own }) => own)
-  return `${JSON.stringify({ schemaVersion: 2, ...rest, otherDataSets }, toJsonValue, 2)}\n`
+  return `${JSON.stringify({ schemaVersion: 3, ...rest, otherDataSets }, toJsonValue, 2)}\n`
 }
 
 export function finalReadsText({ finalReads, otherDataSets: others }: DrillRecord): string {

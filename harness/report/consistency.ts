@@ -2,7 +2,7 @@
 import type { ResultTable } from '#protocol/consistency.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { sinceMs } from '#protocol/nanoseconds.ts'
-import { formatConvergence, formatLinearizability, formatTally } from '#harness/measure/verdict/consistency.ts'
+import { formatConvergence, formatLinearizability, formatTally } from '#harness/measure/format.ts'
 import { formatMs } from '#protocol/values.ts'
 import { renderTable } from '#runtime/text-table.ts'
 import { clockOf } from './clock.ts'

@@ -1,17 +1,15 @@
 // The building blocks that the terminal, Markdown and HTML reports share. All text is plain; each renderer escapes it.
-import type { Check, ObjectiveResult } from '#protocol/journal.ts'
+import type { RuleStatus } from '#protocol/rules.ts'
 import { renderTable } from '#runtime/text-table.ts'
 import type { DiagnosisSummary } from './diagnosis.ts'
 import type { FormattedMetric } from './format-metrics.ts'
 import { truncate } from './format.ts'
 
-type Status = Check['status'] | ObjectiveResult['status']
-
 /** A labeled line of a report. */
 export interface Fact {
   readonly label: string
   readonly text: string
-  readonly level?: Status | 'warning' | 'error'
+  readonly level?: RuleStatus | 'error'
   readonly isCommand?: boolean
   /** A file in the drill's folder, which the text links to. */
   readonly file?: string
@@ -24,7 +22,7 @@ export type Value =
   | string
   | number
   | FormattedMetric
-  | { readonly status: Status }
+  | { readonly status: RuleStatus }
   | { readonly text: string; readonly detail: string }
   | { readonly text: string; readonly href: string }
 

@@ -50,16 +50,16 @@ void test('the first 20 differences are listed and the rest are counted', () => 
 
 void test('comparing results ignores wording, but not statuses, counts or missing entries', () => {
   const worded = (wording: string) => ({
-    checks: [{ name: wording, status: 'pass', reason: wording }],
+    rules: [{ id: 'rto', status: 'pass', reason: wording }],
     requests: { unknown: 1 },
     unknown: { 'rto.restoredMs': wording },
-    dataSets: { stock: { checks: [{ reason: wording }], incidents: [{ id: 'one', title: wording }] } },
+    dataSets: { stock: { rules: [{ reason: wording }], incidents: [{ id: 'one', title: wording }] } },
   })
   const paths = (change: object): readonly unknown[] =>
     diffJournalResults(text({ ...worded('old'), ...change }), text(worded('new'))).map((each) => each.split(':')[0])
   assert.deepEqual(paths({}), [])
-  assert.deepEqual(paths({ checks: [{ name: 'old', status: 'fail', reason: 'old' }] }), ['checks[new].status'])
-  assert.deepEqual(paths({ checks: [] }), ['checks[new]'])
+  assert.deepEqual(paths({ rules: [{ id: 'rto', status: 'fail', reason: 'old' }] }), ['rules[rto].status'])
+  assert.deepEqual(paths({ rules: [] }), ['rules[rto]'])
   assert.deepEqual(paths({ requests: { unknown: 2 } }), ['requests.unknown'])
   assert.deepEqual(paths({ unknown: {} }), ['unknown[rto.restoredMs]'])
   assert.deepEqual(diffJournalResults('{', '{}'), ['journal.json is not valid JSON'])

@@ -1,6 +1,6 @@
 // Formats metrics for all reports: a value with its uncertainty, or `unknown` with the reason.
 import type { AreaRto, Incident, Journal, StoreLoss } from '#protocol/journal.ts'
-import { formatLossWindow, formatRangeMs } from '#harness/measure/verdict/evaluate-objective.ts'
+import { formatLossWindow, formatRangeMs } from '#harness/measure/format.ts'
 import { formatMs } from '#protocol/values.ts'
 import { metricLabel } from './metric-names.ts'
 

@@ -2,7 +2,7 @@
 import type { Incident, Journal } from '#protocol/journal.ts'
 import { sinceMs } from '#protocol/nanoseconds.ts'
 import { formatCount, formatMs } from '#protocol/values.ts'
-import { countsTowardsRto } from '#harness/measure/verdict/evaluate-objective.ts'
+import { countsTowardsRto } from '#harness/measure/incidents/causes.ts'
 import { stableRecoveryMs } from '#harness/measure/incidents/service.ts'
 import { clockOf } from './clock.ts'
 import type { ReportTable, Value } from './content.ts'
@@ -56,18 +56,6 @@ export function incidentsTable(journal: Journal, maxIncidents: number): ReportTa
     note: `${count}; t0 is measured from ${clockOf(journal).zero}, and the other times from each incident's t0.`,
     columns: ['incident', 't0', 'first write', 'restored', 'longest gap', 'unsuccessful', 'lost', 'split brain'],
     rows: shown.map((incident, index) => incidentRow(journal, incident, `incidents[${index}]`)),
-  }
-}
-
-/** Skips objectives with a single incident, which the main objectives table already covers. */
-export function incidentObjectivesTable({ objectives }: Journal): ReportTable {
-  return {
-    title: 'Objectives by incident',
-    note: 'Objective results for each incident',
-    columns: ['incident', 'objective', 'target', 'measured', 'result'],
-    rows: objectives.flatMap(({ name, target, incidents }) =>
-      incidents.length < 2 ? [] : incidents.map(({ id, measured, status }) => [id, name, target, measured, { status }]),
-    ),
   }
 }
 

@@ -1,7 +1,9 @@
-// Renders junit.xml: one suite per drill, with a test case for each objective (also per incident), check, finding and skipped step.
-import type { Journal, ObjectiveResult } from '#protocol/journal.ts'
+// Renders junit.xml: one suite per drill, with a test case for each rule that applies (also per incident) and each skipped step.
+import type { Journal } from '#protocol/journal.ts'
+import type { RuleResult } from '#protocol/rules.ts'
 import { resultLines } from './consistency.ts'
 import { describeContainerExits } from './measurement-warnings.ts'
+import { checksOf, findingsOf, objectivesOf, separatePartsOf } from './rules.ts'
 import { forSummary, journalForSummary, type SummaryOptions } from './summary-options.ts'
 
 interface Case {
@@ -27,25 +29,30 @@ export function renderJunit(journal: Journal, changed: readonly string[] = [], o
   return renderSuites([{ ...suite, cases: [...suite.cases, ...cases] }])
 }
 
-const outcomes = { met: 'passed', missed: 'failed', pass: 'passed', fail: 'failed', unknown: 'unknown' } as const
+// JUnit has no warnings. CI systems show a skipped case without failing the build.
+const outcomes = {
+  pass: 'passed',
+  fail: 'failed',
+  unknown: 'unknown',
+  warning: 'skipped',
+  'not-applicable': 'skipped',
+} as const
 
-function objectiveCase(where: string, { name, status, target, measured }: ObjectiveResult): Case {
-  return { name: `${where}objective ${name}`, outcome: outcomes[status], message: `${target}; ${measured}` }
+function casesOf(result: RuleResult): readonly Case[] {
+  const { id, kind, target } = result
+  const caseOf = (name: string, { status, reason }: Pick<RuleResult, 'status' | 'reason'>): Case => ({
+    name,
+    outcome: outcomes[status],
+    message: target === undefined ? reason : `${target}; ${reason}`,
+  })
+  const name = `${kind} ${id}`
+  return [caseOf(name, result), ...separatePartsOf(result).map((part) => caseOf(`${name}: ${part.subject}`, part))]
 }
 
 export function suiteOf(whole: Journal, options: SummaryOptions): Suite {
   const journal = journalForSummary(whole, options)
   const cases: readonly Case[] = [
-    ...journal.objectives.map((each) => objectiveCase('', each)),
-    // With a single incident, this case would duplicate the objective's own.
-    ...journal.objectives.flatMap((each) =>
-      each.incidents.length < 2
-        ? []
-        : each.incidents.map(({ id, ...result }) => objectiveCase(`incident ${id}: `, { ...each, ...result })),
-    ),
-    ...journal.checks.map(({ name, status, reason }): Case => ({ name, outcome: outcomes[status], message: reason })),
-    // JUnit has no warnings. CI systems show a skipped case without failing the build.
-    ...journal.findings.map(({ kind, message }): Case => ({ name: `finding ${kind}`, outcome: 'skipped', message })),
+    ...[...objectivesOf(journal), ...checksOf(journal), ...findingsOf(journal)].flatMap(casesOf),
     ...journal.steps.flatMap(({ at, title, skipped }): Case[] =>
       skipped === undefined ? [] : [{ name: `${at}: ${title}`, outcome: 'skipped', message: skipped }],
     ),

@@ -1,5 +1,5 @@
 // The tables of lost writes, which need the operations as well as the journal.
-import { formatLossWindow } from '#harness/measure/verdict/evaluate-objective.ts'
+import { formatLossWindow } from '#harness/measure/format.ts'
 import { formatMs } from '#protocol/values.ts'
 import { formatMetric, lostIds, storeLosses } from './format-metrics.ts'
 import type { ReportTable } from './content.ts'

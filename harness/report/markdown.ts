@@ -8,7 +8,7 @@ import { sectionsOf } from './sections.ts'
 import { journalForSummary, type SummaryOptions } from './summary-options.ts'
 import { testRecord } from './test-record.ts'
 
-const marks = { met: '✅', missed: '❌', unknown: '❔', pass: '✅', fail: '❌', warning: '⚠️', error: '❗' } as const
+const marks = { pass: '✅', fail: '❌', unknown: '❔', 'not-applicable': '➖', warning: '⚠️', error: '❗' } as const
 
 /** Escapes untrusted text so that it cannot break out of a table cell or create markup, a link or a mention. */
 function escapeMarkdown(text: string): string {

@@ -1,11 +1,12 @@
 // Warnings about measurement quality: uncollected operations, faults that ended early, external faults and stalls.
 import type { AreaCollection, FaultRecord, Journal, Stall } from '#protocol/journal.ts'
-import { formatFaultPeriod } from '#harness/measure/uncertainty/excuses.ts'
+import { formatFaultPeriod } from '#harness/measure/format.ts'
 import { sinceMs } from '#protocol/nanoseconds.ts'
 import { formatCount, formatMs } from '#protocol/values.ts'
 import { clockOf, type ReportClock } from './clock.ts'
 import type { Fact, ReportTable } from './content.ts'
 import { busyMachineWarning } from './format.ts'
+import { findingFacts } from './rules.ts'
 
 const maxSpans = 3
 const maxStalls = 5
@@ -153,13 +154,6 @@ export function describeNotes({ faults, steps, rpoIsLowerBound }: Journal): read
       skipped === undefined ? [] : `Skipped the optional step "${title}": ${skipped}.`,
     ),
   ]
-}
-
-/** One fact for each kind of finding. */
-export function findingFacts({ findings }: Journal): readonly Fact[] {
-  const kinds = [...Map.groupBy(findings, ({ kind }) => kind).values()]
-  const texts = kinds.map((ofKind) => ofKind.map(({ message }) => message).join(' '))
-  return texts.map((text) => ({ label: 'finding', text, level: 'warning' }))
 }
 
 /**

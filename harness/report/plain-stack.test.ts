@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { measure } from '#test/fixtures/measure.ts'
-import { withDataSets } from '#harness/measure/verdict/data-sets.ts'
+import { withDataSets } from '#harness/journal/data-sets.ts'
 import type { Journal } from '#protocol/journal.ts'
 import { ns } from '#test/fixtures/histories.ts'
 import { plainRecord } from '#test/fixtures/plain-histories.ts'
@@ -29,7 +29,9 @@ async function reports(of: Journal): Promise<readonly [string, string, string]> 
 }
 
 void test('reports show the phases and isolated areas, and nothing that does not apply', async () => {
-  for (const text of await reports(journal)) {
+  // The appendix lists every rule, including those that do not apply.
+  const rules = journal.rules.filter(({ status }) => status !== 'not-applicable')
+  for (const text of await reports({ ...journal, rules })) {
     assert.match(text, /clients in us-east-1 were isolated/)
     assert.doesNotMatch(
       text,
@@ -110,7 +112,7 @@ void test('every report shows tolerated loss, also that of a further data set', 
 })
 
 void test('every report lists the error rate and its interval among the metrics', async () => {
-  for (const text of await reports({ ...journal, checks: [] }))
+  for (const text of await reports({ ...journal, rules: [] }))
     assert.match(text, /error rate\W+0 of 700 [^(]*\(95 % interval: 0\.00-0\.55 %\)/i)
 })
 

@@ -28,6 +28,7 @@ import { renderMarkdown } from './markdown.ts'
 import { reportDrill } from './past-drill.ts'
 import { reportInput } from './report-input.ts'
 import { renderTerminalReport } from './screen.ts'
+import { checksOf, findingsOf, objectivesOf } from '#harness/report/rules.ts'
 
 const record = goodRecord()
 const journal = measure(record)
@@ -76,7 +77,7 @@ void test('junit.xml has a case for each objective and check, and reports unknow
   const xml = renderJunit({ ...unread, drill: hostile.title })
   assert.equal(
     xml.match(/<testcase /g)?.length,
-    unread.objectives.length + unread.checks.length + unread.findings.length,
+    objectivesOf(unread).length + checksOf(unread).length + findingsOf(unread).length,
   )
   assert.match(xml, /name="objective rpo"><error /)
   assert.ok(!xml.includes('<script') && !xml.includes('\u{1}'))
@@ -123,7 +124,7 @@ void test('all incidents are listed, and the RTO names the worst', async () => {
   const html = await renderHtml(three)
   assert.match(html, /<th>two<small> fault: power-loss of region a</)
   assert.match(html, /<b>1\.90 s<\/b>range 1\.86-1\.94 s; worst of 2 incidents, excluding failbacks: two</)
-  assert.equal(renderJunit(three).match(/name="incident \w+: objective rto"/g)?.length, 3)
+  assert.equal(renderJunit(three).match(/name="objective rto: \w+"/g)?.length, 3)
 })
 
 void test('times count from the first fault', () => {
@@ -241,5 +242,5 @@ void test('counts from a partial WAL export are shown as lower bounds', async ()
 void test('the headline RTO shows the same range as its objective', () => {
   const journal = measure(goodRecord())
   const rto = { ...journal.rto, resolutionMs: 700 }
-  assert.equal(formatRestored(journal, 'rto', rto).text, journal.objectives[0]?.measured)
+  assert.equal(formatRestored(journal, 'rto', rto).text, objectivesOf(journal)[0]?.reason)
 })

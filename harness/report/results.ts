@@ -17,7 +17,7 @@ import {
   groupUnknownMetrics,
   notApplicable,
 } from './format-metrics.ts'
-import { truncate, faultLabel } from './format.ts'
+import { faultLabel } from './format.ts'
 import { describeRequest, recoveryScopeSuffix } from './incidents.ts'
 import { describeNotes, faultEndNs } from './measurement-warnings.ts'
 
@@ -55,25 +55,6 @@ function measuredFacts(journal: Journal): readonly Fact[] {
   return Object.entries(metrics).flatMap(([label, metric]) =>
     metric === notApplicable ? [] : { label, text: metric.text },
   )
-}
-
-/** The objectives, and the checks that did not pass. */
-export function objectiveFacts({ objectives, checks }: Journal, maxLength = Infinity): readonly Fact[] {
-  const facts = objectives.map(({ name, target, measured, status }): Fact => ({
-    label: name,
-    text: `${truncate(measured, maxLength)}  (${target}: ${status})`,
-    level: status,
-  }))
-  const problems = checks.filter(({ status }) => status !== 'pass')
-  for (const { name, reason, status } of problems)
-    facts.push({ label: 'check', text: `${name}: ${truncate(reason, maxLength)}`, level: status })
-  if (problems.length === 0) facts.push({ label: 'checks', text: `all ${checks.length} passed`, level: 'pass' })
-  return facts
-}
-
-export function checksTable({ checks }: Journal): ReportTable {
-  const rows = checks.map(({ name, reason, status }) => [name, reason, { status }])
-  return { title: 'Checks', note: 'Checks run in every drill', columns: ['check', 'observed', 'result'], rows }
 }
 
 export function faultsTable(journal: Journal): ReportTable {

@@ -4,13 +4,14 @@ import { test } from 'node:test'
 import { measure } from '#test/fixtures/measure.ts'
 import { goodRecord } from '#test/fixtures/reference-histories.ts'
 import { renderTerminalSummary } from './screen.ts'
+import { objectivesOf } from '#harness/report/rules.ts'
 
 const journal = measure(goodRecord())
 
 void test('the summary shows the verdict, objectives, RTO, RPO and report path', () => {
   const summary = renderTerminalSummary(journal, 'drills/x')
   assert.match(summary, /^PASS /)
-  for (const { name } of journal.objectives) assert.ok(summary.includes(`+ ${name} `), name)
+  for (const { id } of objectivesOf(journal)) assert.ok(summary.includes(`+ ${id} `), id)
   assert.match(summary, /RTO +1\.05 s \(range 0\.90-1\.05 s; outage, excluding failbacks\)\n/)
   assert.match(
     summary,
@@ -20,19 +21,14 @@ void test('the summary shows the verdict, objectives, RTO, RPO and report path',
 })
 
 void test('a failed check stays visible within 15 lines, however many other results there are', () => {
-  const objective = { ...(journal.objectives[0] ?? assert.fail()), status: 'unknown' as const }
-  const checks = [
-    ...journal.checks,
-    { name: 'no split brain', kind: 'safety' as const, status: 'fail' as const, reason: 'three\nwrites' },
-  ]
+  const objective = { ...(objectivesOf(journal)[0] ?? assert.fail()), status: 'unknown' as const }
+  const check = { id: 'no-split-brain', kind: 'safety', status: 'fail', reason: 'three\nwrites' } as const
   const summarize = (length: number): string => {
     const objectives = Array.from({ length }, () => objective)
     const failed = {
       ...journal,
       verdict: 'fail' as const,
-      objectives,
-      checks,
-      findings: [],
+      rules: [...objectives, check],
       incidents: [],
       interruption: 'aborted',
     }
@@ -41,10 +37,7 @@ void test('a failed check stays visible within 15 lines, however many other resu
   for (const count of [0, 7, 8, 40]) {
     const summary = summarize(count)
     assert.ok(summary.split('\n').length <= 15, summary)
-    assert.match(
-      summary,
-      /a was changed \(and 1 more\)\n +Ended early +aborted\n +x check +no split brain: three writes\n/,
-    )
+    assert.match(summary, /a was changed \(and 1 more\)\n +Ended early +aborted\n +x no-split-brain +three writes\n/)
   }
   assert.match(summarize(40), /35 unknown not shown; use --verbose/)
 })
@@ -54,8 +47,5 @@ void test('an unknown verdict is shown with its reason, once', () => {
   assert.match(interrupted, /^UNKNOWN /)
   assert.equal(interrupted.match(/SIGINT/g)?.length, 1)
   const incomplete = measure({ ...goodRecord(), eventErrors: ['controller.b is unreachable'] })
-  assert.match(
-    renderTerminalSummary(incomplete, 'drills/x'),
-    /\? check +no false failover: .*controller\.b is unreachable/,
-  )
+  assert.match(renderTerminalSummary(incomplete, 'drills/x'), /\? no-false-failover +.*controller\.b is unreachable/)
 })

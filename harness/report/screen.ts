@@ -7,15 +7,15 @@ import { alignColumns } from '#runtime/text-table.ts'
 import type { DiagnosisSummary } from './diagnosis.ts'
 import { rpoHeadline, rtoHeadline } from './headlines.ts'
 import { objectiveSourceFacts } from './objective-sources.ts'
-import { objectiveFacts } from './results.ts'
+import { findingFacts, passedChecksFacts, resultFacts } from './rules.ts'
 import { diagnosesOf, sectionsOf } from './sections.ts'
 import { summarizeSteering } from './steering.ts'
 import { formatRestored } from './format-metrics.ts'
-import { describeContainerExits, findingFacts } from './measurement-warnings.ts'
+import { describeContainerExits } from './measurement-warnings.ts'
 import { truncate } from './format.ts'
 import { formatErrorRate } from '#harness/measure/metrics/error-rate.ts'
 
-const marks = { met: '+', missed: 'x', unknown: '?', pass: '+', fail: 'x', warning: '!', error: '!' } as const
+const marks = { pass: '+', fail: 'x', unknown: '?', 'not-applicable': '-', warning: '!', error: '!' } as const
 
 function row(name: string, text: string): string {
   return `  ${name.padEnd(18)} ${text}`
@@ -54,19 +54,20 @@ export function renderTerminalReport(journal: Journal, folder: string, changed: 
 const maxSummaryLines = 15
 const maxSummaryLogLines = 3
 const maxSummaryDetailLength = 240
-const severityOrder = { missed: 0, fail: 0, error: 0, unknown: 1, warning: 1, met: 2, pass: 2 } as const
+const severityOrder = { fail: 0, error: 0, unknown: 1, warning: 1, pass: 2, 'not-applicable': 2 } as const
+const omittedWords: Partial<Record<string, string>> = { fail: 'failed', pass: 'met' }
 const severityOf = ({ level = 'pass' }: Fact): number => severityOrder[level]
 
 /** Lists objectives and unsuccessful checks, worst first, so that truncation never hides the cause of the verdict. */
 function summaryResultRows(journal: Journal, maxRows: number): readonly string[] {
   // An interruption already has its own line.
-  const checks = journal.checks.filter(({ status, reason }) => status !== 'unknown' || reason !== journal.interruption)
-  const results = objectiveFacts({ ...journal, checks }, maxSummaryDetailLength)
-    .filter(({ level }) => level !== 'pass')
-    .toSorted((left, right) => severityOf(left) - severityOf(right))
+  const rules = journal.rules.filter(({ id }) => id !== 'drill-complete')
+  const results = resultFacts({ rules }, maxSummaryDetailLength).toSorted(
+    (left, right) => severityOf(left) - severityOf(right),
+  )
   const rows = results.flatMap(factRows)
   if (rows.length <= maxRows) return rows
-  const omitted = Map.groupBy(results.slice(maxRows - 1), (fact) => (severityOf(fact) === 0 ? 'failed' : fact.level))
+  const omitted = Map.groupBy(results.slice(maxRows - 1), ({ level = 'pass' }) => omittedWords[level] ?? level)
   const counts = [...omitted].map(([status, { length }]) => `${length} ${status}`)
   return [...rows.slice(0, maxRows - 1), row('...', `${counts.join(', ')} not shown; use --verbose`)]
 }
@@ -130,8 +131,7 @@ export function renderTerminalSummary(journal: Journal, folder: string, changed:
     ...(journal.interruption === null ? [] : [row('Ended early', journal.interruption)]),
     ...summaryExitRows(journal),
   ]
-  const hasPassedChecks = journal.checks.every(({ status }) => status === 'pass')
-  const checks = hasPassedChecks ? [row('+ checks', `all ${journal.checks.length} passed`)] : []
+  const checks = passedChecksFacts(journal).flatMap(factRows)
   const tail = ['', ...summaryMetricRows(journal), row('Report', `${folder}/report.html`)]
   const maxLines = maxSummaryLines + summarizeTables(journal).length
   const results = summaryResultRows(journal, maxLines - head.length - checks.length - tail.length)

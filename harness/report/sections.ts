@@ -9,9 +9,10 @@ import { environmentFacts } from './environment.ts'
 import { lostIds } from './format-metrics.ts'
 import { describeOwnership } from './format.ts'
 import { objectiveSourceFacts } from './objective-sources.ts'
-import { areasTable, incidentObjectivesTable, incidentsTable } from './incidents.ts'
+import { areasTable, incidentsTable } from './incidents.ts'
 import { collectionTable, warningsOf } from './measurement-warnings.ts'
-import { checksTable, faultsTable, metricFacts, objectiveFacts } from './results.ts'
+import { faultsTable, metricFacts } from './results.ts'
+import { partsTable, passedChecksFacts, resultFacts, rulesTable } from './rules.ts'
 
 /** One for each mode of the runbook database-failover. */
 const maxMainDiagnoses = 4
@@ -48,8 +49,8 @@ export function sectionsOf(journal: Journal, changed: readonly string[], maxInci
   const areas = areasTable(journal, journal.incidents.slice(0, maxIncidents))
   const world = describeTopology(journal.topology, journal.stack.summary)
   const appendices: Section[] = [
-    tableSection('incident-objectives', incidentObjectivesTable(journal)),
-    tableSection('checks', checksTable(journal)),
+    tableSection('incident-results', partsTable(journal)),
+    tableSection('rules', rulesTable(journal)),
     tableSection('faults', faultsTable(journal)),
     tableSection('operations', collectionTable(journal)),
     { id: 'environment', title: 'Environment', facts: environmentFacts(journal) },
@@ -59,7 +60,8 @@ export function sectionsOf(journal: Journal, changed: readonly string[], maxInci
       id: 'results',
       title: 'Objectives and findings',
       facts: [
-        ...objectiveFacts(journal),
+        ...resultFacts(journal),
+        ...passedChecksFacts(journal),
         ...objectiveSourceFacts(journal.objectiveSources),
         ...warningsOf(journal, changed),
       ],

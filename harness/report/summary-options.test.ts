@@ -24,7 +24,7 @@ const journal: Journal = {
   incidents: [{ ...incident, diagnosis }],
   containerExits: [{ container: 'app', exitCode: 1, atNs: '0', count: 1, lastLines: ['EXIT'] }],
   interruption: failure,
-  checks: [{ name: 'rollback', kind: 'liveness', status: 'fail', reason: failure }],
+  rules: [{ id: 'rollback', kind: 'liveness', status: 'fail', reason: failure }],
 }
 const quotesIn = (text: string) => [...new Set(text.match(/CAUSE|CLIENT|EXIT|PHASE|STEP/g))].toSorted().join()
 
@@ -47,5 +47,5 @@ test('they quote it on request', () => {
 test('output stays omitted if its message is redacted or truncated', () => {
   const redacted = redactor([])(`failed on vault-token: ${quoteOutput('x1 STEP')}`)
   for (const message of [redacted, failure.slice(0, failure.indexOf('›'))])
-    assert.equal(quotesIn(renderJunit({ ...recorded, checks: [{ ...journal.checks[0]!, reason: message }] })), '')
+    assert.equal(quotesIn(renderJunit({ ...recorded, rules: [{ ...journal.rules[0]!, reason: message }] })), '')
 })

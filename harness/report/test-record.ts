@@ -5,8 +5,7 @@ import { sinceMs } from '#protocol/nanoseconds.ts'
 import { formatMs } from '#protocol/values.ts'
 import type { Fact, ReportTable, Section } from './content.ts'
 import { type Headline, rpoHeadline, rtoHeadline } from './headlines.ts'
-import { findingFacts } from './measurement-warnings.ts'
-import { objectiveFacts } from './results.ts'
+import { findingFacts, passedChecksFacts, resultFacts } from './rules.ts'
 
 /** Formats an offset on the drill's monotonic clock as `2026-12-30 12:00:00`, in UTC. That clock stops during a suspend. */
 function wallTime({ startedAt, originNs = '0', stalls }: Journal, offsetMs: number): string {
@@ -57,7 +56,8 @@ export function testRecord(journal: Journal, integrity: IntegrityResult): Sectio
     { label: 'verdict', text: verdict.toUpperCase(), level: verdict },
     { label: `recovery time${scope}`, text: headlineText(rtoHeadline(journal)) },
     { label: `data loss${scope}`, text: headlineText(rpoHeadline(journal)) },
-    ...objectiveFacts(journal),
+    ...resultFacts(journal),
+    ...passedChecksFacts(journal),
     ...(findings.length > 0 ? findings : [{ label: 'findings', text: 'none' }]),
     checksumFact(integrity),
   ]

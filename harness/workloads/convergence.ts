@@ -38,7 +38,8 @@ export function measureConvergence(
 function longest(ranges: readonly Range[], doubt: string | null): Range {
   const reason = doubt ?? ranges.find(({ maxMs }) => maxMs === null)?.reason ?? null
   const maxMs = reason === null ? Math.max(...ranges.map((range) => range.maxMs ?? 0)) : null
-  return { minMs: Math.max(0, ...ranges.map(({ minMs }) => minMs)), maxMs, reason }
+  const { fromMs = 0, minMs = 0 } = ranges.toSorted((left, right) => right.minMs - left.minMs)[0] ?? {}
+  return { fromMs, minMs, maxMs, reason }
 }
 
 /** The time until the reads of one area reflected the writes that one replica had acknowledged before `atMs`. */
@@ -51,7 +52,7 @@ function catchUp(samples: readonly Sample[], area: string, source: string, atMs:
     samples.find(({ reflected }, index) => index > lastStale && reflected.some(test))?.read.doneMs ?? Infinity
   // New writes can overtake a backlog, as with hinted handoff, so they alone do not show that stale reads have ended.
   const maxMs = Math.max(firstMs(isRecent), lastStale < 0 ? atMs : firstMs(isEarlier)) - atMs
-  if (Number.isFinite(maxMs)) return { minMs, maxMs, reason: null }
+  if (Number.isFinite(maxMs)) return { fromMs: atMs, minMs, maxMs, reason: null }
   const reason = `no read shows that ${area} caught up with the writes at ${source}; hold longer after the heal or raise load.rate`
-  return { minMs, maxMs: null, reason }
+  return { fromMs: atMs, minMs, maxMs: null, reason }
 }

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { History } from '#harness/measure/history/history.ts'
 import type { ClientOperation } from '#harness/measure/history/operations.ts'
-import { consistencyObjectives, workloadChecks } from '#harness/measure/verdict/consistency.ts'
+import type { Drill } from '#harness/measure/measure.ts'
+import { coreRules } from '#harness/rules/table.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import { checkQueue } from './queue.ts'
 
@@ -31,11 +31,14 @@ function check(processed: string, reads: readonly ClientOperation[] = [], doubt:
   return checkQueue(evidence, 0n, { entries: [...processed.split('').entries()], end, polls, doubt })
 }
 
+/** The outcomes for lost and duplicated messages, and then those of the objectives. */
 function statuses(queue: ReturnType<typeof check>, objectives = {}): string {
-  const record = { runbook: { objectives }, finalReads: {}, interruption: null }
-  const history = { queue, record, missing: null } as History
-  const checks = workloadChecks(history).filter(({ name }) => name.endsWith('messages'))
-  return [...checks, ...consistencyObjectives(history, 0)].map(({ status }) => status).join(' ')
+  const drill = { context: { queue, record: { runbook: { objectives }, interruption: null }, missing: null } } as Drill
+  const rules = ['no-corruption', ...Object.keys(objectives)].map((name) => coreRules.find(({ id }) => id === name)!)
+  return rules
+    .flatMap((rule) => rule.judge(drill))
+    .map(({ status }) => status)
+    .join(' ')
 }
 
 for (const [name, processed, counts, expected] of [
@@ -54,7 +57,7 @@ for (const [name, processed, counts, expected] of [
   })
 
 void test('an objective replaces the check for duplicates', () => {
-  assert.equal(statuses(check('xxyz'), { anomalies: { 'duplicated-messages': 1 } }), 'pass met')
+  assert.equal(statuses(check('xxyz'), { anomalies: { 'duplicated-messages': 1 } }), 'pass pass')
 })
 
 void test('a backlog or a shrunken list is neither loss nor a pass', () => {
@@ -63,11 +66,11 @@ void test('a backlog or a shrunken list is neither loss nor a pass', () => {
 })
 
 void test('a message that stays in the backlog misses a time limit', () => {
-  assert.equal(statuses(check('x', [], 'not drained'), { 'drain-time': 8000 }), 'unknown unknown missed')
+  assert.equal(statuses(check('x', [], 'not drained'), { 'drain-time': 8000 }), 'unknown unknown fail')
 })
 
 void test('reads bracket the delay and the time to drain, except stale ones', () => {
   const result = check('xyz', [read(50, 1), read(800, 1), read(850, 0), read(900, 3)])
   assert.partialDeepStrictEqual(result, { maxDelay: { minMs: 700, maxMs: 810 }, drainTime: { minMs: 300, maxMs: 410 } })
-  assert.equal(statuses(result, { 'delivery-delay': 600, 'drain-time': 500 }), 'pass pass missed met')
+  assert.equal(statuses(result, { 'delivery-delay': 600, 'drain-time': 500 }), 'pass pass fail pass')
 })

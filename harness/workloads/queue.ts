@@ -57,7 +57,9 @@ export function checkQueue({ operations, heals, missing }: Evidence, originNs: b
       const durationsMs = waits.map((wait) => Math.max(0, wait[side] - wait.fromMs))
       return percentile(durationsMs, quantile) ?? 0
     }
-    return { minMs: bound('minMs'), maxMs: reason === null ? bound('maxMs') : null, reason }
+    const minMs = bound('minMs')
+    const fromMs = waits.find((wait) => wait.minMs - wait.fromMs === minMs)?.fromMs ?? 0
+    return { fromMs, minMs, maxMs: reason === null ? bound('maxMs') : null, reason }
   }
   const afterHeals = heals.flatMap(({ atMs }) =>
     times.filter(({ fromMs }) => fromMs < atMs).map((wait) => ({ ...wait, fromMs: atMs })),

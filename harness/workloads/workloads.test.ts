@@ -23,6 +23,7 @@ import { cutOffPrimary, cutPlan, europe, plainRecord, us } from '#test/fixtures/
 import { plainStack, plainTopology } from '#test/fixtures/plain-stack.ts'
 import { withStackFacts } from '#harness/record/stack-facts.ts'
 import { recomputeDrill } from '#harness/drill/recompute.ts'
+import { objectivesOf } from '#harness/report/rules.ts'
 
 /** Turns the writes of a `set` record into puts. The lost ones of each key overwrite each other on a discarded branch. */
 function asRegister(record: DrillRecord, targets: object = {}): DrillRecord {
@@ -63,7 +64,10 @@ function describeAs({ mock }: TestContext, changes: object): void {
 const healthy = plainRecord(() => 'db1')
 const conflicting = plainRecord((ms, isLocal) => (isLocal && ms > 10_000 && ms < 40_000 ? 'db1 lost' : 'db2'))
 const statuses = (journal: Journal): string =>
-  journal.objectives.map(({ name, status }) => `${name} ${status}`).join(', ')
+  objectivesOf(journal)
+    .filter(({ id }) => id !== 'region-return')
+    .map(({ id, status }) => `${id.replace('anomalies ', '')} ${status}`)
+    .join(', ')
 const porcupine = (isLinearizable: boolean | null) => ({ isLinearizable, reason: 'test', visualization: 'page.html' })
 
 void test('with a primary, a register has the same RTO, RPO and split brain as a set', async () => {
@@ -102,20 +106,20 @@ void test('a put that timed out but took effect leaves the RPO known', () => {
   const operations = record.operations.with(5, { ...record.operations[5]!, outcome: 'unknown', replaced: undefined })
   const journal = measure({ ...record, operations })
   assert.match(journal.consistency?.lostUpdates.reason ?? '', /unknown outcome/)
-  assert.equal(statuses(journal), 'rpo met')
+  assert.equal(statuses(journal), 'rpo pass')
 })
 
 void test('objectives are met, missed or unknown', () => {
   const anomalies = { 'lost-updates': 0, siblings: '>= 1', 'stale-reads': 0 }
   const record = asRegister(conflicting, { anomalies, linearizable: false, convergence: '2s' })
   for (const [result, status] of [
-    [false, 'met'],
-    [true, 'missed'],
+    [false, 'pass'],
+    [true, 'fail'],
     [null, 'unknown'],
   ] as const)
     assert.equal(
       statuses(measure({ ...record, linearizability: porcupine(result) })),
-      `lost-updates missed, siblings missed, stale-reads met, linearizable ${status}, convergence unknown`,
+      `lost-updates fail, siblings fail, stale-reads pass, linearizable ${status}, convergence unknown`,
     )
 })
 
@@ -129,7 +133,7 @@ void test('convergence is measured from the heal', () => {
     )
     return statuses(measure({ ...record, operations }))
   }
-  assert.deepEqual(['1s', '2s'].map(statusFor), ['convergence missed', 'convergence met'])
+  assert.deepEqual(['1s', '2s'].map(statusFor), ['convergence fail', 'convergence pass'])
 })
 
 void test('an unexpected value fails a drill, unless it is allowed or was written just after the load', () => {
@@ -154,12 +158,12 @@ void test('an unexpected value fails a drill, unless it is allowed or was writte
 
 void test('expect.from counts exactly the listed areas, even if they are isolated', async () => {
   for (const [area, expected] of [
-    [us, 'met'],
-    [europe, 'missed'],
+    [us, 'pass'],
+    [europe, 'fail'],
   ] as const) {
     const hold = [10_000, { hold: '30s', expect: { failed: 0, acked: 0, from: [area] } }] as const
     const journal = await verified(plainRecord(cutOffPrimary, [...cutPlan.slice(0, 2), hold, ...cutPlan.slice(3)]))
-    assert.equal(statuses(journal), `rto met, step 3: failed ${expected}, step 3: acked missed`)
+    assert.equal(statuses(journal), `rto pass, expect step 3: failed ${expected}, expect step 3: acked fail`)
   }
 })
 

@@ -1,7 +1,7 @@
 // The interface of a metric, and one run's value of it.
 import { z } from 'zod'
 import { formatBytes, formatMs } from '#protocol/values.ts'
-import { formatRangeMs } from '#harness/measure/verdict/evaluate-objective.ts'
+import { formatRangeMs } from '#harness/measure/format.ts'
 import { curvePoint, prediction } from '#protocol/steering/results.ts'
 import type { Journal } from '#protocol/journal.ts'
 import type { Bounds } from './statistics.ts'

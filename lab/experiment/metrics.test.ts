@@ -31,7 +31,7 @@ test('a failover of 10 s that loses 1 s of writes', () => {
   assert.equal(metrics['lost-writes']?.low, journal.lost['database']!.length / journal.ackedWrites)
   assert.equal(metrics['write-minimum']?.text, '80, 160, 160 ms')
   assert.equal(metrics['near-rto']?.status, 'n/a')
-  assert.match(problems['lost-writes']!, /were lost/)
+  assert.match(problems['tolerated-loss']!, /were lost/)
 })
 
 test('an outage that ends with its fault is a lower bound in every time', () => {

@@ -1,4 +1,5 @@
 // experiment.json, the result of an experiment. It is rewritten after each run, and every output renders it alone.
+import { findingsOf, formatResult, problemsOf } from '#harness/report/rules.ts'
 import { existsSync, globSync, statSync } from 'node:fs'
 import { readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -80,14 +81,11 @@ function describeEnvironment({ environment }: Journal): string | undefined {
 }
 
 export function runOf(journal: Journal, writePath?: WritePath): Run {
-  const { verdict, drill, seed, durationMs, objectives, checks, findings } = journal
+  const { verdict, drill, seed, durationMs } = journal
   const problems: Run['problems'] = {}
-  for (const { name, status, measured, target } of objectives)
-    if (status !== 'met') problems[`${name} ${status}`] = `${name}: ${measured} (${target}: ${status})`
-  for (const { name, status, reason } of checks)
-    if (status !== 'pass') problems[`${name} ${status}`] = `${name}: ${reason}`
-  for (const [kind, own] of Map.groupBy(findings, (finding) => finding.kind))
-    problems[kind] = own.map(({ message }) => message).join(' ')
+  for (const result of problemsOf(journal))
+    problems[`${result.id} ${result.status}`] = `${result.id}: ${formatResult(result)}`
+  for (const { id, reason } of findingsOf(journal)) problems[id] = reason
   for (const caveat of steeringCaveats(journal.topology)) problems[caveat] = caveat
   const busy = busyMachineWarning(journal)
   if (busy !== null) problems['machine'] = busy

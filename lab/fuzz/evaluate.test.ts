@@ -44,7 +44,7 @@ void test('a lost acknowledged write is a violation', () => {
   const violations = violationsOf(fuzzed({ finalReads: readsWithout('eu-30') }))
   assert.deepEqual(violations, [
     'rpo: postgres 1 lost, 1.95-2.10 s, kafka 0, redis 0',
-    'acked writes survive: acked writes lost: 1',
+    'acked-writes-survive: acked writes lost: 1',
   ])
 })
 
@@ -61,14 +61,14 @@ void test('an event that is in no Kafka, or was applied twice, is a violation', 
   twice.set(c, { writeIds: all?.writeIds ?? new Set(), applied: { count: 8, distinct: 7 } })
   assert.match(
     violationsOf(fuzzed({ finalReads: { ...finalReads, derived: { ...finalReads.derived, redis: twice } } })).join(),
-    /events applied once: events applied twice: 1/,
+    /events-applied-once: events applied twice: 1/,
   )
 })
 
 void test('a write acknowledged in a superseded epoch is a violation', () => {
   const late = write(8000, 8050, 1, { area: eu, node: 'a' })
   const violations = violationsOf({ ...fuzzed(), ...measured([...goodOperations(), late]) })
-  assert.match(violations.join(), /no split brain: writes acked in a superseded epoch: 1/)
+  assert.match(violations.join(), /no-split-brain: writes acked in a superseded epoch: 1/)
 })
 
 function measured(operations: ReturnType<typeof goodOperations>): Pick<DrillRecord, 'operations' | 'finalReads'> {
@@ -77,7 +77,7 @@ function measured(operations: ReturnType<typeof goodOperations>): Pick<DrillReco
 }
 
 void test('an epoch that nothing explains, or that is lower than one of an earlier run, is a violation', () => {
-  assert.match(violationsOf(fuzzed({ faults: [] })).join(), /no false failover: .*: 1/)
+  assert.match(violationsOf(fuzzed({ faults: [] })).join(), /no-false-failover: .*: 1/)
   assert.match(violationsOf(fuzzed(), 9).join(), /the epoch decreased from 9 to 1/)
   assert.equal(highestEpochOf(measure(fuzzed())), 3)
 })
@@ -108,7 +108,7 @@ void test('a failed recovery or heal is a violation, not an unknown result', () 
 void test('an unverified fault makes the run inconclusive', () => {
   const findings = evaluateRun(measure(fuzzed(failedAt('fault', 'Fault: region-freeze of region a'))), 20_000, null)
   assert.deepEqual(findings.violations, [])
-  assert.match(findings.unknown.join(), /drill complete: Fault: region-freeze of region a/)
+  assert.match(findings.unknown.join(), /drill-complete: Fault: region-freeze of region a/)
 })
 
 void test('a refused operator command is not a violation', () => {

@@ -1,4 +1,6 @@
 // Extracts violations and inconclusive results from a fuzzed drill's journal. Recovery time is not evaluated.
+import { problemsOf } from '#harness/report/rules.ts'
+import type { RuleResult } from '#protocol/rules.ts'
 import type { Journal, Verdict } from '#protocol/journal.ts'
 import type { InvariantCheck } from '#protocol/fuzz.ts'
 import { fuzzProfileOf } from './profile.ts'
@@ -16,20 +18,20 @@ export function evaluateRun(journal: Journal, tookMs: number, epochKnown: number
   const failedSteps = journal.steps.filter((step) => step.failed !== null && step.kind !== 'action')
   const failedRecoveries = failedSteps.filter((step) => step.kind === 'wait-for' || step.kind === 'heal')
   const first = journal.epochs[0]?.epoch ?? null
+  const problems = problemsOf(journal)
+  const describe = ({ id, reason }: RuleResult): string => `${id}: ${reason}`
   const violations = [
     ...failedRecoveries.map((step) => `${step.title}: ${step.failed}`),
-    ...journal.objectives.filter((each) => each.status === 'missed').map((each) => `${each.name}: ${each.measured}`),
-    ...journal.checks.filter((each) => each.status === 'fail').map((each) => `${each.name}: ${each.reason}`),
+    ...problems.filter(({ status }) => status === 'fail').map(describe),
     ...(epochKnown !== null && first !== null && first < epochKnown
       ? [`the epoch decreased from ${epochKnown} to ${first}`]
       : []),
   ]
   const recoveryFailed = failedRecoveries.length > 0
   const unknown = [
-    ...journal.objectives.filter((each) => each.status === 'unknown').map((each) => `${each.name}: ${each.measured}`),
-    ...journal.checks
-      .filter((each) => each.status === 'unknown' && !(each.name === 'drill complete' && recoveryFailed))
-      .map((each) => `${each.name}: ${each.reason}`),
+    ...problems
+      .filter(({ id, status }) => status === 'unknown' && !(id === 'drill-complete' && recoveryFailed))
+      .map(describe),
     ...(tookMs > maxRunMs ? [`took ${(tookMs / 1000).toFixed(1)} s, at most ${maxRunMs / 1000} s are allowed`] : []),
   ]
   return { violations, unknown }

@@ -2,16 +2,18 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { measure } from '#test/fixtures/measure.ts'
-import type { Check, Incident, Journal } from '#protocol/journal.ts'
+import { resultOf, type RuleStatus } from '#protocol/rules.ts'
+import type { Incident, Journal } from '#protocol/journal.ts'
 import { ns } from '#test/fixtures/histories.ts'
 import { goodRecord } from '#test/fixtures/reference-histories.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import { areaCollectionOf, incidentOf } from '#test/fixtures/planted-journals.ts'
-import { withDataSets } from '#harness/measure/verdict/data-sets.ts'
+import { withDataSets } from '#harness/journal/data-sets.ts'
 import { availabilityOf, mtbfOf, mttrOf } from './estimates.ts'
 import { computeSoakMetrics, isUnknown, type SoakMetrics } from './metrics.ts'
 import { evaluateSoak } from './soak.ts'
 import { renderSoak } from './format.ts'
+import { withResult } from '#test/fixtures/results.ts'
 
 const good = measure(goodRecord())
 const slo = 0.75
@@ -97,54 +99,45 @@ void test('an exceeded error budget is reported but does not fail the soak', () 
 })
 
 void test('only a safety check fails a soak, in any data set and even after an interruption', () => {
-  const withCheck = (name: string, status: Check['status']): Journal =>
-    journalOf([], {
-      checks: good.checks.filter((each) => each.name === name).map((each) => ({ ...each, status, reason: 'planted' })),
-    })
+  const withCheck = (id: string, status: RuleStatus): Journal =>
+    withResult(journalOf([]), id, { status, reason: 'planted' })
   const safetyChecks = [
-    'no split brain',
-    'one region per epoch',
-    'one order id per write',
-    'acked writes survive',
-    'no rejected write applied',
-    'events applied once',
-    'stores of all regions agree',
+    'no-split-brain',
+    'one-region-per-epoch',
+    'one-id-per-write',
+    'acked-writes-survive',
+    'no-rejected-write-applied',
+    'events-applied-once',
+    'stores-agree',
   ]
-  assert.equal(
-    verdictOf(journalOf([], { checks: [{ name: 'new', kind: 'safety', status: 'fail', reason: '' }] })),
-    'fail',
-  )
+  assert.equal(verdictOf(journalOf([], { rules: [{ id: 'new', kind: 'safety', status: 'fail', reason: '' }] })), 'fail')
   for (const name of safetyChecks) {
-    assert.ok(
-      good.checks.some((each) => each.name === name),
-      `drills have no check ${name}`,
-    )
     assert.deepEqual([verdictOf(withCheck(name, 'fail')), verdictOf(withCheck(name, 'unknown'))], ['fail', 'unknown'])
   }
-  assert.match(screenOf(withCheck('no unexplained outage', 'fail')), /^note: no unexplained outage: planted\nPASS/m)
+  assert.match(screenOf(withCheck('unexplained-incidents', 'fail')), /^note: unexplained-incidents: planted\nPASS/m)
   const interrupted = journalOf([], { interruption: 'interrupted by SIGINT' })
   assert.equal(verdictOf(interrupted), 'unknown')
   const both = evaluateSoak(
-    withDataSets(interrupted, [{ ...withCheck('no split brain', 'fail'), dataSet: 'stock' }]),
+    withDataSets(interrupted, [{ ...withCheck('no-split-brain', 'fail'), dataSet: 'stock' }]),
     slo,
   )
-  assert.deepEqual([both.verdict, both.violations], ['fail', ['stock: no split brain: planted']])
+  assert.deepEqual([both.verdict, both.violations], ['fail', ['stock: no-split-brain: planted']])
 })
 
 void test('a soak that cannot be trusted does not pass, even if the stack has no safety checks', () => {
-  for (const name of ['every store was read', 'data on real disks', 'faults active until healed'])
+  for (const name of ['stores-read', 'data-on-real-disks', 'faults-active'])
     for (const status of ['unknown', 'fail'] as const) {
-      const checks = [{ name, kind: 'validity', status, reason: 'planted' } as const]
-      assert.match(screenOf(journalOf([], { checks })), new RegExp(`^unknown: ${name}: planted\nUNKNOWN`, 'm'))
+      const rules = [{ id: name, kind: 'validity', status, reason: 'planted' } as const]
+      assert.match(screenOf(journalOf([], { rules })), new RegExp(`^unknown: ${name}: planted\nUNKNOWN`, 'm'))
     }
 })
 
 void test('a soak does not pass if the RPO that the topology promises is unknown', () => {
-  const rpo = { ...good.objectives[0]!, name: 'rpo', measured: 'unknown: planted', status: 'unknown' } as const
-  assert.match(screenOf(journalOf([], { objectives: [rpo] })), /^unknown: rpo: .*planted\nUNKNOWN/m)
+  const rpo = { ...resultOf(good, 'rpo'), reason: 'unknown: planted', status: 'unknown' } as const
+  assert.match(screenOf(journalOf([], { rules: [rpo] })), /^unknown: rpo: .*planted\nUNKNOWN/m)
 })
 
 void test('a soak fails if it misses the RPO that the topology promises', () => {
-  const rpo = { ...good.objectives[0]!, name: 'rpo', measured: '3 lost', status: 'missed' } as const
-  assert.match(screenOf(journalOf([], { objectives: [rpo] })), /^violation: rpo: 3 lost\nFAIL/m)
+  const rpo = { ...resultOf(good, 'rpo'), reason: '3 lost', status: 'fail' } as const
+  assert.match(screenOf(journalOf([], { rules: [rpo] })), /^violation: rpo: 3 lost\nFAIL/m)
 })

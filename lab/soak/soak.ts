@@ -1,5 +1,7 @@
 // Builds the contents of soak.json: the metrics of each data set and the safety verdict.
-import { type Check, dataSetJournals, type Journal, type ObjectiveResult, type Verdict } from '#protocol/journal.ts'
+import { problemsOf } from '#harness/report/rules.ts'
+import { dataSetJournals, type Journal, type Verdict } from '#protocol/journal.ts'
+import type { RuleResult } from '#protocol/rules.ts'
 import { longestOutages, type RankedOutage } from '../fuzz/longest-outages.ts'
 import { computeSoakMetrics, isUnknown, type SoakMetrics, type UnknownSoakMetric } from './metrics.ts'
 
@@ -26,28 +28,18 @@ export function evaluateSoak(journal: Journal, slo: number): SoakResult {
   const parts = dataSetJournals(journal).map((own) => ({
     name: own.dataSet,
     of: journal.dataSets === undefined ? '' : `${own.dataSet}: `,
-    checks: own.checks,
-    objectives: own.objectives,
+    problems: problemsOf(own).filter(({ id }) => id !== 'drill-complete'),
     metrics: computeSoakMetrics(own, slo),
   }))
-  const describeChecks = (predicate: (check: Check) => boolean): string[] =>
-    parts.flatMap(({ of, checks }) => checks.filter(predicate).map(({ name, reason }) => `${of}${name}: ${reason}`))
-  const describeObjectives = (wanted: ObjectiveResult['status']): string[] =>
-    parts.flatMap(({ of, objectives }) =>
-      objectives
-        .filter(({ name, status }) => name === 'rpo' && status === wanted)
-        .map(({ name, measured }) => `${of}${name}: ${measured}`),
-    )
-  // Liveness checks concern availability, which a soak only measures.
-  const isViolation = ({ kind, status }: Check): boolean => kind === 'safety' && status === 'fail'
-  const isOpen = (check: Check): boolean =>
-    check.status !== 'pass' && !isViolation(check) && check.reason !== journal.interruption
-  const violations = [...describeChecks(isViolation), ...describeObjectives('missed')]
+  const describe = (matches: (result: RuleResult) => boolean): string[] =>
+    parts.flatMap(({ of, problems }) => problems.filter(matches).map(({ id, reason }) => `${of}${id}: ${reason}`))
+  // The other rules concern availability, which a soak only measures.
+  const isAboutData = ({ id, kind }: RuleResult): boolean => kind === 'safety' || id === 'rpo'
+  const violations = describe((result) => isAboutData(result) && result.status === 'fail')
   const unknown = [
     ...(journal.interruption === null ? [] : [`the soak ended early: ${journal.interruption}`]),
     ...parts.flatMap(({ of, metrics }) => reasonsIn(metrics).map((reason) => `${of}${reason}`)),
-    ...describeChecks((check) => isOpen(check) && check.kind !== 'liveness'),
-    ...describeObjectives('unknown'),
+    ...describe((result) => result.kind === 'validity' || (isAboutData(result) && result.status === 'unknown')),
   ]
   return {
     schemaVersion: 1,
@@ -59,7 +51,7 @@ export function evaluateSoak(journal: Journal, slo: number): SoakResult {
     longestOutages: longestOutages([['', journal]]),
     violations,
     unknown,
-    notes: describeChecks((check) => isOpen(check) && check.kind === 'liveness'),
+    notes: describe(({ kind }) => kind === 'liveness'),
   }
 }
 

@@ -2,10 +2,11 @@
 import type { z } from 'zod'
 import type { FinalStateReader } from '#harness/plugin.ts'
 import type { ResultTable } from '#protocol/consistency.ts'
-import type { Check } from '#protocol/journal.ts'
 import { reportReply } from '#services/shared/multi-writer/api.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { beginDelivery } from './bus/bus.ts'
+import { deliveryTable } from './bus/delivery.ts'
+import type { MultiWriterEvidence } from './evidence.ts'
 import { readStatus, readStatuses, type Status, type World } from './health.ts'
 
 export type RegionResult = z.infer<typeof reportReply> & Readonly<{ before: Status; after: Status }>
@@ -18,18 +19,13 @@ async function readRegion(world: World, before: Status, drill: string): Promise<
   return { ...report, before, after: await readStatus(world, before.region) }
 }
 
-/** Ignores the changes that earlier drills left unmerged. @param errors one for each region that could not be read */
-export function checkMerged(results: readonly RegionResult[], errors: readonly string[]): Check {
-  const check = { name: 'every change was merged', kind: 'safety' } as const
-  const failures = results.flatMap(({ before, after: { region, unmerged } }) => {
-    const [count, example] = [unmerged.count - before.unmerged.count, unmerged.latest[0]]
-    return count > 0
-      ? `region ${region} keeps ${count} unmerged changes, such as ${example?.key}: ${example?.reason}`
-      : []
+/** Ignores the changes that earlier drills left unmerged. */
+export function findUnmerged(results: readonly RegionResult[]): MultiWriterEvidence['unmerged'] {
+  return results.flatMap(({ before, after: { region, unmerged } }) => {
+    const count = unmerged.count - before.unmerged.count
+    const [example] = unmerged.latest
+    return count > 0 ? { region, count, example: `${example?.key}: ${example?.reason}` } : []
   })
-  if (failures.length > 0) return { ...check, status: 'fail', reason: failures.join('; ') }
-  if (errors.length > 0) return { ...check, status: 'unknown', reason: errors.join('; ') }
-  return { ...check, status: 'pass', reason: 'no region set a change aside' }
 }
 
 function tablesOf(results: readonly RegionResult[], topology: World['topology']): readonly ResultTable[] {
@@ -74,11 +70,10 @@ export async function beginDrill(world: World): Promise<FinalStateReader> {
     const surviving = statuses.filter(({ region }) => !context.lostRegions.includes(region))
     const read = await Promise.all(surviving.map((each) => readRegion(world, each, context.drill).catch(messageOf)))
     const results = read.filter((each) => typeof each !== 'string')
-    const errors = read.filter((each) => typeof each === 'string')
-    return {
-      finalReads: keys.finalReads,
-      checks: [...keys.checks, checkMerged(results, errors), ...delivery.checks],
-      tables: [...tablesOf(results, world.topology), ...delivery.tables],
-    }
+    const readErrors = read.filter((each) => typeof each === 'string')
+    const tables = [...tablesOf(results, world.topology)]
+    if (typeof delivery === 'object') tables.push(deliveryTable(delivery))
+    const stackEvidence: MultiWriterEvidence = { unmerged: findUnmerged(results), readErrors, delivery }
+    return { ...keys, stackEvidence, tables }
   }
 }

@@ -13,6 +13,7 @@ import { formatSettingValue } from '#protocol/topology-difference.ts'
 import { cacheLifetimeMs } from '#services/shared/topology-settings.ts'
 import { containersOf, originsOf } from './containers.ts'
 import { beginDrill } from './final-state.ts'
+import { multiWriterRules } from './rules.ts'
 import { findProblems, readStatus, readStatuses, waitUntilReady, type World } from './health.ts'
 import { changedSettings, draftTopology, inherit, maxCommitWaitMs, schema } from './settings.ts'
 
@@ -86,6 +87,7 @@ export const multiWriterStack: Stack<MultiWriterTopology> = {
   problems: findProblems,
   roles: readRoles,
   beginDrill,
+  rules: multiWriterRules,
   schema,
   draft: draftTopology,
   inherit,

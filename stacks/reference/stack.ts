@@ -19,6 +19,7 @@ import {
   reset,
 } from './control/adapter.ts'
 import { analyzeReference } from './analysis/analysis.ts'
+import { referenceRules } from './analysis/rules.ts'
 import { referenceFaults } from './faults/faults.ts'
 import { readStandbyRegions } from './control/sizes.ts'
 
@@ -54,5 +55,6 @@ export const referenceStack: Stack<ReferenceTopology> = {
     registerBackup(program, context)
   },
   status: async (world, context) => (await import('./observe/monitor.ts')).readReferenceState(world, context),
+  rules: referenceRules,
   analyze: analyzeReference,
 }

@@ -1,9 +1,8 @@
 // Computes a drill's metrics from its files, independently of the product, and compares them with its journal.
 // `node test/checker/check-record.ts DRILL_FOLDER`: exit code 0 if they are equal, 1 if they differ.
-import { readJsonLines, readDrill, readDataSetNames, readJournal } from './files.ts'
+import { readDrill, readDataSetNames, readJournal } from './files.ts'
 import { computeCheckerMetrics, type CheckerMetrics } from './metrics.ts'
 import { differences, journalFile } from './journal-metrics.ts'
-import { journalVerdictsSchema, sampleLine, unsupportedVerdicts } from './verdicts.ts'
 
 interface Checked {
   /** Of the first data set. */
@@ -15,12 +14,7 @@ async function checkDataSet(folder: string, dataSet: string): Promise<Checked> {
   const files = await readDrill(folder, dataSet)
   const metrics = computeCheckerMetrics(files)
   const different = differences(metrics, await readJournal(folder, journalFile, dataSet))
-  const unsupported = unsupportedVerdicts(
-    files,
-    await readJsonLines(folder, 'samples.ndjson', sampleLine, dataSet),
-    await readJournal(folder, journalVerdictsSchema, dataSet),
-  )
-  return { metrics, differences: [...different, ...unsupported].map((text) => `${dataSet}: ${text}`) }
+  return { metrics, differences: different.map((text) => `${dataSet}: ${text}`) }
 }
 
 /** @throws Error if a file of the folder is missing or invalid, or if the record has no load */

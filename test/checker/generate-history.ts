@@ -9,7 +9,7 @@ import type { FinalReads } from '#protocol/final-reads.ts'
 import { stackFactsOf } from '#harness/record/stack-facts.ts'
 import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
 import { methodLeaves } from '#protocol/runbook-steps.ts'
-import { passingChecks } from '../fixtures/histories.ts'
+import { cleanEvidence } from '../fixtures/histories.ts'
 import { agreeingStores } from '../fixtures/reference-histories.ts'
 import {
   type ClientOverload,
@@ -304,7 +304,7 @@ export function recordOf(
     faults: faultsOf(plan, ns),
     steps: stepsOf(plan, runbook, ns),
     finalReads: finalReadsOf(draft, generated),
-    checks: passingChecks,
+    evidence: cleanEvidence,
     stackEvidence: agreeingStores,
     stalls: draft.stalls.map(({ from, to }) => ({
       part: 'machine',

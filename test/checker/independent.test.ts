@@ -31,7 +31,6 @@ void test('the checker imports no product code', () => {
     'incidents',
     'metrics',
     'journal-metrics',
-    'verdicts',
     'check-record',
   ]
   const allowed = /^(node:|\.\/|zod$)/

@@ -64,7 +64,7 @@ export const journalFile = z.object({
   lost: z.record(text, z.array(z.object({ region: text.nullable(), id: text }))),
   staleReads: count,
   errorRate: z.object({ failed: z.number(), operations: z.number(), low: z.number(), high: z.number() }).nullable(),
-  checks: z.array(z.object({ name: text, status: text, reason: text })),
+  rules: z.array(z.object({ id: text, status: text })),
 })
 export type JournalFile = z.infer<typeof journalFile>
 
@@ -174,19 +174,19 @@ export function journalValues(journal: JournalFile): Values {
   }
 }
 
-/** Counts that the journal exposes only as a check, which passes if the count is zero. */
-const checkNameByMetric: Readonly<Record<string, RegExp>> = {
-  'shared order ids': /^one order id per write$/,
-  'faults ended before their heal': /^faults active until healed$/,
+/** Counts that the journal exposes only through a rule, which passes if the count is zero. */
+const ruleByMetric: Readonly<Record<string, string>> = {
+  'shared order ids': 'one-id-per-write',
+  'faults ended before their heal': 'faults-active',
 }
 
-/** Returns undefined if the journal has no such check. */
-export function checkStatusFor({ checks }: JournalFile, metric: string): string | undefined {
-  return checks.find(({ name }) => checkNameByMetric[metric]?.test(name))?.status
+/** Returns undefined if the rule does not apply. */
+export function checkStatusFor({ rules }: JournalFile, metric: string): string | undefined {
+  return rules.find(({ id, status }) => id === ruleByMetric[metric] && status !== 'not-applicable')?.status
 }
 
 function checksDiffer(journal: JournalFile, { values, atLeast }: CheckerMetrics): readonly string[] {
-  return Object.keys(checkNameByMetric).flatMap((metric) => {
+  return Object.keys(ruleByMetric).flatMap((metric) => {
     const status = checkStatusFor(journal, metric)
     if (!(metric in values)) return status === undefined ? [] : [`${metric}: checked, but it does not apply`]
     const count = values[metric] ?? null
@@ -228,7 +228,7 @@ function same(left: number | null, right: number | null): boolean {
 export function differences(metrics: CheckerMetrics, journal: JournalFile): readonly string[] {
   const theirs = journalValues(journal)
   const names = [...new Set([...Object.keys(metrics.values), ...Object.keys(theirs)])].filter(
-    (name) => !(name in checkNameByMetric),
+    (name) => !(name in ruleByMetric),
   )
   const format = (value: number | null | undefined): string => (value === undefined ? 'nothing' : String(value))
   const values = names.flatMap((name) => {
@@ -238,7 +238,7 @@ export function differences(metrics: CheckerMetrics, journal: JournalFile): read
     return isSame ? [] : [`${name}: journal ${format(their)}, checker ${format(mine)}`]
   })
   const lowerBounds = Object.entries(metrics.atLeast)
-    .filter(([name]) => !(name in checkNameByMetric))
+    .filter(([name]) => !(name in ruleByMetric))
     .filter(([name, count]) => journal.atLeast[name] !== count)
     .map(([name, count]) => `at least ${name}: journal ${format(journal.atLeast[name])}, checker ${count}`)
   const objects = (journal.lost['objects'] ?? []).map(({ region, id }) => `${region} ${id}`)

@@ -19,6 +19,7 @@ import { ensureDashboard } from '#lab/dashboard/address.ts'
 import { defineExternal } from '#stacks/external/definition.ts'
 import { createDriver } from '#testbed/client/drivers/drivers.ts'
 import { requestLimit } from '#testbed/client/drivers/request-limit.ts'
+import { resultOf } from '#protocol/rules.ts'
 
 const pair = await startPostgresPair()
 after(() => pair[Symbol.asyncDispose]())
@@ -38,8 +39,8 @@ function commandFor(hold: string): string[] {
 void test('a drill reads its writes back, and leaves neither a row nor a password', async () => {
   const { stdout, stderr } = await firedrillWith(variables, ...commandFor('2s'))
   assert.match(stderr, /20 operations per second.*to localhost:\d+, localhost:\d+.*firedrill_set/s)
-  const { checks } = JSON.parse(stdout) as Journal
-  assert.equal(checks.find(({ name }) => name === 'earlier data survives')?.status, 'pass', stderr)
+  const { rules } = JSON.parse(stdout) as Journal
+  assert.equal(resultOf({ rules }, 'earlier-data-survives').status, 'pass', stderr)
   assert.equal(await countRows(), '0')
   const texts = globSync(join(out, '*/*.*')).map((file) => readFileSync(file, 'utf8'))
   assert.ok(texts.length > 5)

@@ -1,23 +1,19 @@
 import assert from 'node:assert/strict'
+import { problemsOf } from '#harness/report/rules.ts'
 import type { Journal } from '#protocol/journal.ts'
 
 /**
  * Asserts that the drill passed. If its only problem is that clients fell behind schedule, which a slow machine
  * causes, the verdict must be `unknown` instead.
  */
-export function assertPassed({ verdict, objectives, checks, interruption, drill }: Journal): void {
-  const missed = objectives.filter(({ status }) => status !== 'met')
-  const failed = checks.filter(({ status }) => status !== 'pass')
+export function assertPassed(journal: Journal): void {
+  const { verdict, interruption, drill } = journal
+  const problems = problemsOf(journal)
   const isSlowMachine =
-    missed.length === 0 &&
-    failed.length === 1 &&
-    failed.every(
-      ({ name, status, reason }) =>
-        name === 'load as planned' && status === 'unknown' && !/missing|shed|not planned/.test(reason),
+    problems.length === 1 &&
+    problems.every(
+      ({ id, status, reason }) =>
+        id === 'load-as-planned' && status === 'unknown' && !/missing|shed|not planned/.test(reason),
     )
-  assert.equal(
-    verdict,
-    isSlowMachine ? 'unknown' : 'pass',
-    JSON.stringify({ drill, interruption, missed, failed }, null, 1),
-  )
+  assert.equal(verdict, isSlowMachine ? 'unknown' : 'pass', JSON.stringify({ drill, interruption, problems }, null, 1))
 }

@@ -11,6 +11,7 @@ import { checkout } from '#world/host/checkout.ts'
 import { assertPassed } from './assert-passed.ts'
 import { firedrill } from './firedrill.ts'
 import { testWorldName } from './world-name.ts'
+import { statusOf } from '#test/fixtures/results.ts'
 
 export type Drill = Journal & { readonly timeline: readonly TimelineEvent[] }
 
@@ -40,7 +41,7 @@ export async function drillInNewWorld(runbook: string, ...options: readonly stri
 export async function assertCured(name: keyof typeof cures, hasSymptom: (drill: Drill) => boolean): Promise<void> {
   const outage = await drillInNewWorld(name)
   assert.equal(outage.interruption, null)
-  assert.equal(outage.objectives.find((each) => each.name === 'rto')?.status, 'missed')
+  assert.equal(statusOf(outage, 'rto'), 'fail')
   assert.ok(hasSymptom(outage), `${outage.drill} failed for another reason`)
   const fixed = await drillInNewWorld(name, '--set', cures[name])
   assertPassed(fixed)

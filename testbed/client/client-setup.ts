@@ -16,7 +16,7 @@ import { expectShape } from '#runtime/malformed.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { redactor } from '#runtime/secrets.ts'
 import { quoteOutput } from '#runtime/quoted-output.ts'
-import { type Driver, finalReadTimeoutMs, type Observer } from './drivers/driver.ts'
+import { type Driver, finalReadTimeoutMs, type Observer, ServersDiverged } from './drivers/driver.ts'
 import { createDriver, createReplicaReader, readMember } from './drivers/drivers.ts'
 import { addFailoverRoutes } from './failover-routes.ts'
 import { createRoleMonitor } from './roles.ts'
@@ -145,6 +145,10 @@ export async function configuredClient(
             isStandby: direct?.isStandby,
           }
         } catch (error) {
+          if (error instanceof ServersDiverged) {
+            const present = [...new Set([...error.keysByServer.values()].flat())]
+            return { present, byServer: Object.fromEntries(error.keysByServer) }
+          }
           return reply.code(503).send({ error: 'unavailable', reason: quote(messageOf(error)) })
         }
       })

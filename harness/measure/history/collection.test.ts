@@ -8,10 +8,7 @@ import { ap, eu, na } from '#test/fixtures/layouts.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import type { ClientOperation } from './operations.ts'
 import type { DrillRecord } from '../record.ts'
-
-function statusOf(journal: Journal, name: string): string | undefined {
-  return [...journal.objectives, ...journal.checks].find((each) => each.name === name)?.status
-}
+import { reasonOf, statusOf } from '#test/fixtures/results.ts'
 
 function without(
   record: DrillRecord,
@@ -53,7 +50,7 @@ void test('missing operations make every metric that they could affect unknown',
     assert.match(journal.unknown[path] ?? '', /250 operations from na \(client\.na was killed\)/, path)
   assert.equal(journal.rpo['postgres']?.lostCount, null)
   assert.equal(journal.rto.areas[eu]?.restoredMs, 1050)
-  assert.equal(statusOf(journal, 'load as planned'), 'unknown')
+  assert.equal(statusOf(journal, 'load-as-planned'), 'unknown')
 })
 
 void test('a confirmed loss fails the drill even if operations are missing', () => {
@@ -65,7 +62,7 @@ void test('a confirmed loss fails the drill even if operations are missing', () 
   const journal = measure(without(spoiled, sinceOutage))
   assert.equal(journal.rpo['postgres']?.lostCount, null)
   assert.equal(journal.atLeast['rpo.postgres.lostCount'], 1)
-  assert.equal(statusOf(journal, 'rpo'), 'missed')
+  assert.equal(statusOf(journal, 'rpo'), 'fail')
   assert.equal(journal.verdict, 'fail')
 })
 
@@ -88,7 +85,7 @@ void test('a duplicate operation is counted once and reported', () => {
   const record = goodRecord()
   const journal = measure({ ...record, operations: [...record.operations, ...record.operations.slice(0, 7)] })
   assert.deepEqual(journal.requests, { ok: 870, failed: 0, unknown: 30 })
-  assert.equal(statusOf(journal, 'each operation once'), 'unknown')
+  assert.equal(statusOf(journal, 'each-operation-once'), 'unknown')
   assert.equal(journal.verdict, 'unknown')
 })
 
@@ -114,7 +111,7 @@ void test('a long client stall makes the result unknown instead of failing the s
   const inSpan = (each: Operation): boolean => each.area === eu && each.seq >= 60 && each.seq < 90
   const journal = measure({ ...record, operations: late(record.operations, 2000, inSpan) })
   assert.equal(journal.collection[eu]?.late, 30)
-  assert.equal(statusOf(journal, 'load as planned'), 'unknown')
+  assert.equal(statusOf(journal, 'load-as-planned'), 'unknown')
   assert.match(journal.unknown['incidents[0].areas.eu.restoredMs'] ?? '', /a stall or delay of the machine, a client/)
   assert.equal(journal.verdict, 'unknown')
   const little = measure({
@@ -138,12 +135,12 @@ void test('a brief client delay widens the uncertainty by exactly that delay', (
     late(record.operations, 300, (each) => each.area === eu && each.seq === seq)
   const inOutage = measure({ ...record, operations: withLate(52) })
   assert.deepEqual(doubtOf(inOutage), [1050, 450, 450, 350, 450])
-  assert.equal(inOutage.objectives.find(({ name }) => name === 'rto')?.measured, '0.60-1.35 s')
+  assert.equal(reasonOf(inOutage, 'rto'), '0.60-1.35 s')
   // The late operation would have been the first success, so recovery is observed one operation later.
   const [restoredMs, resolutionMs] = doubtOf(measure({ ...record, operations: withLate(60) }))
   assert.deepEqual([restoredMs, resolutionMs], [1150, 550])
   const tight = { ...record, runbook: { ...record.runbook, objectives: { ...record.runbook.objectives, rto: 1200 } } }
-  assert.equal(statusOf(measure(tight), 'rto'), 'met')
+  assert.equal(statusOf(measure(tight), 'rto'), 'pass')
   assert.equal(statusOf(measure({ ...tight, operations: withLate(52) }), 'rto'), 'unknown')
 })
 
@@ -180,7 +177,7 @@ void test('an operation with contradictory records counts as missing', () => {
   ]) {
     const journal = measure({ ...record, operations })
     assert.equal(journal.collection[first.area]?.missing, 1)
-    assert.equal(statusOf(journal, 'each operation once'), 'unknown')
+    assert.equal(statusOf(journal, 'each-operation-once'), 'unknown')
     assert.match(journal.unknown['requests.ok'] ?? '', /1 have inconsistent records/)
   }
   const same = measure({ ...record, operations: [...record.operations, first] })
@@ -203,7 +200,7 @@ void test('too many shed operations make the load check unknown', () => {
   )
   const journal = measure({ ...record, operations })
   assert.equal(journal.collection[eu]?.shed, 8)
-  assert.equal(statusOf(journal, 'load as planned'), 'unknown')
+  assert.equal(statusOf(journal, 'load-as-planned'), 'unknown')
 })
 
 void test('an expectation includes hanging requests, and is unknown without operations', () => {
@@ -218,11 +215,11 @@ void test('an expectation includes hanging requests, and is unknown without oper
       ? { ...each, outcome: 'unknown', doneMs: each.sentMs + 3000, id: null, epoch: null }
       : each,
   )
-  assert.equal(statusOf(measure(recordOf(plan, hanging)), 'step 3: failed'), 'missed')
+  assert.equal(statusOf(measure(recordOf(plan, hanging)), 'expect step 3: failed'), 'fail')
   const silent = regularOperations({ everyMs: 100, endMs: 20_000 }).filter(
     ({ sentMs }) => sentMs < 5000 || sentMs >= 8000,
   )
-  assert.equal(statusOf(measure(recordOf(plan, silent)), 'step 3: failed'), 'unknown')
+  assert.equal(statusOf(measure(recordOf(plan, silent)), 'expect step 3: failed'), 'unknown')
 })
 
 void test('a machine stall makes metrics unknown only if it overlaps an outage', () => {
@@ -282,7 +279,7 @@ void test('unplanned operations are excluded and make the load check unknown', (
     const journal = measure({ ...record, operations: [...record.operations, more] })
     assert.deepEqual(journal.requests, measure(record).requests)
     assert.equal(journal.collection[first.area]?.outside, 1)
-    assert.equal(statusOf(journal, 'load as planned'), 'unknown')
+    assert.equal(statusOf(journal, 'load-as-planned'), 'unknown')
     assert.equal(journal.verdict, 'unknown')
   }
 })

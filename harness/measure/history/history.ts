@@ -1,4 +1,5 @@
 // Stage 1: the operations that clients performed, and the acknowledged writes that were lost.
+import type { Consistency } from '#protocol/consistency.ts'
 import type { Stall } from '#protocol/journal.ts'
 import type { Operation } from '#protocol/operation.ts'
 import { checkWorkload, type WorkloadResult } from '#harness/workloads/workloads.ts'
@@ -87,4 +88,9 @@ export function buildHistory(record: DrillRecord): History {
     stalled,
     disturbed: inOrder([...stalled, ...lateSpans(account.operations)]),
   }
+}
+
+/** The counts of anomalies that the workload can detect, by kind. */
+export function talliesOf({ consistency, queue }: History): Partial<Record<string, Consistency['lostUpdates']>> {
+  return consistency?.counts ?? queue?.counts ?? {}
 }

@@ -148,8 +148,10 @@ export function isOutageCausedByStarvation(
 
 export interface NoisyArea {
   readonly areas: readonly Area[]
-  /** The area would pass without the bad operations that CPU starvation explains. */
-  readonly isCausedByStarvation: boolean
+  /** The operations that failed or were slow. */
+  readonly bad: readonly ClientOperation[]
+  /** Whether random variation would explain it if only these had been bad. */
+  readonly isTolerable: (remaining: readonly ClientOperation[]) => boolean
   readonly all: number
   readonly failed: number
   readonly slow: number
@@ -174,11 +176,7 @@ function quietOperations(context: MeasurementContext, incidents: readonly Observ
  * Finds errors that are no outage, but add up to a violation of the steady-state hypothesis. Tests each area and all
  * together, in the whole load and in each period between faults, commands and heals.
  */
-export function noisyAreas(
-  context: MeasurementContext,
-  incidents: readonly ObservedIncident[],
-  starvation: Starvation,
-): readonly NoisyArea[] {
+export function noisyAreas(context: MeasurementContext, incidents: readonly ObservedIncident[]): readonly NoisyArea[] {
   const { services, thresholds, disturbed, causes, endsMs, load, isCounted } = context
   const changesMs = [...causes.map(({ t0Ms }) => t0Ms), ...endsMs].sort((left, right) => left - right)
   const inService = [...services].map(([area, { service, sporadic }]) => {
@@ -190,9 +188,8 @@ export function noisyAreas(
     const bad = undisturbed(new ServiceHistory(operations, thresholds).bad(), disturbed)
     const noise = noiseIn(operations, bad, thresholds)
     if (noise === null) return []
-    const unexplained = bad.filter((each) => !starvation.explains(each))
-    const isCausedByStarvation = noiseIn(operations, unexplained, thresholds) === null
-    return [{ areas: [...new Set(bad.map(({ area }) => area))], isCausedByStarvation, ...noise }]
+    const isTolerable = (remaining: readonly ClientOperation[]) => noiseIn(operations, remaining, thresholds) === null
+    return [{ areas: [...new Set(bad.map(({ area }) => area))], bad, isTolerable, ...noise }]
   }
   const judgePeriods = (operations: readonly ClientOperation[]): readonly NoisyArea[] => {
     const periods = Map.groupBy(operations, ({ intendedMs }) => firstAbove(changesMs, intendedMs))

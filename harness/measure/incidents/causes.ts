@@ -218,3 +218,8 @@ export function failoverOf({ faults, originNs }: DrillRecord, cause: Cause): Fau
     return kind === 'database-failover' && cause.kind === 'fault' && atMs >= cause.t0Ms && atMs <= cause.lastMs
   })
 }
+
+/** Failbacks have separate objectives, and faults from outside the drill are not evaluated. */
+export function countsTowardsRto(cause: IncidentCause): boolean {
+  return cause !== 'failback' && cause !== 'outside'
+}

@@ -5,6 +5,8 @@ import { failbackMs, goodRecord, ns, recordOf, regularOperations } from '#test/f
 import { na } from '#test/fixtures/layouts.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import type { DrillRecord } from '../record.ts'
+import { objectivesOf } from '#harness/report/rules.ts'
+import { statusOf } from '#test/fixtures/results.ts'
 
 void test('a rejected command meets no objective, even with wait: false', () => {
   const record = recordOf(
@@ -24,24 +26,26 @@ void test('a rejected command meets no objective, even with wait: false', () => 
     })
   const journal = refused('controller b says: refused')
   assert.deepEqual(
-    journal.objectives.map(({ status, measured }) => `${status}: ${measured}`),
+    objectivesOf(journal).map(({ status, reason }) => `${status}: ${reason}`),
     ['unknown: unknown: the command was rejected', 'unknown: unknown: the command was rejected'],
   )
   assert.equal(journal.rto.restoredMs, null)
   assert.equal(journal.unknown['rto.restoredMs'], 'the command was rejected')
-  assert.ok(refused(null).objectives.every(({ status }) => status === 'met'))
+  assert.ok(objectivesOf(refused(null)).every(({ status }) => status === 'pass'))
 })
 
 void test('a failback skipped because home is primary meets its objectives, but an absent failback is unknown', () => {
   const operations = regularOperations({ everyMs: 100, endMs: 20_000 })
   const resultsOf = ({ runbook, ...rest }: DrillRecord) =>
-    measure({
-      ...rest,
-      runbook: { ...runbook, objectives: { 'failback-gap': 1000, 'failback-failed': 0 } },
-    }).objectives.map(({ status, measured }) => `${status}: ${measured}`)
+    objectivesOf(
+      measure({
+        ...rest,
+        runbook: { ...runbook, objectives: { 'failback-gap': 1000, 'failback-failed': 0 } },
+      }),
+    ).map(({ status, reason }) => `${status}: ${reason}`)
   const ordered = recordOf([[0, { action: 'failback' }]], operations)
   const leftOut = { ...ordered, steps: ordered.steps.map((step) => ({ ...step, action: null })) }
-  assert.deepEqual(resultsOf(leftOut), Array(2).fill('met: not applicable: the home region was already primary'))
+  assert.deepEqual(resultsOf(leftOut), Array(2).fill('not-applicable: the home region was already primary'))
   const missing = resultsOf(recordOf([[0, { hold: '20s' }]], operations))
   assert.ok(missing.every((each) => each.startsWith('unknown: ')))
 })
@@ -74,11 +78,10 @@ void test('shed operations and failures during a WAN stall do not miss an object
     good.operations.map((each) =>
       BigInt(each.intendedNs) > BigInt(ns(failbackMs)) && each.seq % 40 === 0 ? { ...each, ...failed, ...more } : each,
     )
-  const judged = (record: DrillRecord): string | undefined =>
-    measure(record).objectives.find(({ name }) => name === 'failback-failed')?.status
+  const judged = (record: DrillRecord): string | undefined => statusOf(measure(record), 'failback-failed')
   const missed = { ...good, operations: broken({}) }
-  assert.equal(judged(missed), 'missed')
-  assert.equal(judged({ ...good, operations: broken({ shed: true, sentNs: null }) }), 'met')
+  assert.equal(judged(missed), 'fail')
+  assert.equal(judged({ ...good, operations: broken({ shed: true, sentNs: null }) }), 'pass')
   const stall = {
     part: 'wan',
     kind: 'stall',
@@ -95,9 +98,11 @@ void test('a command that may be refused meets an objective only if it started a
     step.action ? { action: { ...step.action, outcomes: ['completed' as const, 'refused' as const] } } : step,
   )
   const statusWith = (events: DrillRecord['events']) =>
-    measure({ ...good, events, runbook: { ...good.runbook, method, objectives: { 'failback-failed': 0 } } })
-      .objectives[0]?.status
-  assert.equal(statusWith(good.events), 'met')
+    statusOf(
+      measure({ ...good, events, runbook: { ...good.runbook, method, objectives: { 'failback-failed': 0 } } }),
+      'failback-failed',
+    )
+  assert.equal(statusWith(good.events), 'pass')
   assert.equal(statusWith(good.events.filter(({ epoch }) => epoch !== 3)), 'unknown')
 })
 
@@ -106,8 +111,8 @@ void test('a failover that may have been refused does not excuse the loss of ear
   const markers = [{ ...goodRecord().operations[0]!, key: 'lost-marker' }]
   const statusWith = (outcome: 'completed' | 'refused') => {
     const action = { kind: 'failover' as const, 'accept-data-loss': true, outcomes: [outcome] }
-    const { checks } = measure({ ...recordOf([[5000, { action }]], operations), markers })
-    return checks.find(({ name }) => name === 'earlier data survives')?.status
+    const journal = measure({ ...recordOf([[5000, { action }]], operations), markers })
+    return statusOf(journal, 'earlier-data-survives')
   }
   assert.equal(statusWith('completed'), 'pass')
   assert.equal(statusWith('refused'), 'fail')

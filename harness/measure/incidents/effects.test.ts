@@ -11,6 +11,7 @@ import { recordOf } from '#test/fixtures/histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import type { ClientOperation } from '../history/operations.ts'
+import { statusOf } from '#test/fixtures/results.ts'
 
 // It defines the fault kind `command`.
 registerStack(externalStack)
@@ -68,8 +69,8 @@ test('a command fault is measured from its first failure, however late that is',
 })
 
 test('a command fault earns no pass without an outage or a new server, or if only its heal ends the outage', () => {
-  const { verdict, objectives } = drill(command, [15, 15.1], 'db1')
-  assert.deepEqual([verdict, objectives[0]?.status], ['unknown', 'unknown'])
+  const journal = drill(command, [15, 15.1], 'db1')
+  assert.deepEqual([journal.verdict, statusOf(journal, 'rto')], ['unknown', 'unknown'])
   assert.equal(summaryOf(drill(command, [15, 15])), 'pass: fault at 15 for 0')
   assert.equal(drill(command, [66, 70.5]).verdict, 'unknown')
 })

@@ -11,6 +11,9 @@ import { ns, recordOf } from '#test/fixtures/histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import type { ClientOperation } from '../history/operations.ts'
+import { findingsOf, objectivesOf } from '#harness/report/rules.ts'
+import { resultOf } from '#protocol/rules.ts'
+import { statusOf } from '#test/fixtures/results.ts'
 
 type Period = readonly [
   state: 'down' | 'hung' | 'lost' | 'moved' | 'paused' | 'refused' | 'balanced' | 'withheld',
@@ -92,7 +95,12 @@ void test('each outage of a watch is measured from its first failed operation, w
     [14, 5005, 40],
   ])
   assert.equal(journal.verdict, 'fail')
-  assert.match(journal.findings.map(({ message }) => message).join(), /Only db acknowledged.*less than 30 s apart/)
+  assert.match(
+    findingsOf(journal)
+      .map(({ reason }) => reason)
+      .join(),
+    /Only db acknowledged.*less than 30 s apart/,
+  )
 })
 
 void test('a hang without an error is an outage until the first ack', () => {
@@ -117,7 +125,7 @@ void test('a brief return of service does not divide an outage, nor do acks that
     ['down', 20, 26],
     ['lost', 16, 26],
   ] as const)
-    assert.equal(watch([['down', 10, 16], second]).objectives[0]?.status, 'missed')
+    assert.equal(objectivesOf(watch([['down', 10, 16], second]))[0]?.status, 'fail')
 })
 
 void test('an outage that has not ended fails', () => {
@@ -134,9 +142,9 @@ void test('a loss without an outage is an incident of its own', () => {
 })
 
 void test('a watch without an outage earns no pass, even after a single error', () => {
-  const { verdict, incidents, checks } = watch([['down', 10, 10.05]])
+  const { verdict, incidents, rules } = watch([['down', 10, 10.05]])
   assert.deepEqual([verdict, incidents], ['unknown', []])
-  assert.ok(checks.some(({ name }) => name === 'outage observed'))
+  assert.partialDeepStrictEqual(rules, [{ id: 'outage-observed', status: 'unknown' }])
 })
 
 void test('a watch is unknown if its machine slept or was offline', () => {
@@ -210,7 +218,7 @@ void test('servers that take turns behind a load balancer are no failover', () =
 })
 
 void test('writes that firedrill withheld make the result unknown, with their reason', () => {
-  const { verdict, checks } = watch([
+  const { verdict, rules } = watch([
     ['down', 10, 12],
     ['withheld', 12, 80],
   ])
@@ -222,10 +230,7 @@ void test('writes that firedrill withheld make the result unknown, with their re
     'fail',
   )
   assert.equal(verdict, 'unknown')
-  assert.match(
-    checks.find(({ name }) => name === 'observed throughout')!.reason,
-    /sent no writes .*: the server is full/,
-  )
+  assert.match(resultOf({ rules }, 'observed-throughout').reason, /sent no writes .*: the server is full/)
 })
 
 void test('a new primary that lacks all writes has an RTO, and fails only if that loss misses the RPO', () => {
@@ -241,7 +246,7 @@ void test('a new primary that lacks all writes has an RTO, and fails only if tha
 
 void test('reads that move to another replica are no failover, unless a connection was refused', () => {
   const isObserved = (...periods: Period[]): boolean =>
-    watch(periods, [], {}, 'read').checks.every(({ name }) => name !== 'outage observed')
+    statusOf(watch(periods, [], {}, 'read'), 'outage-observed') === 'pass'
   assert.equal(isObserved(['moved', 10, 80]), false)
   assert.equal(isObserved(['down', 10, 10.2], ['moved', 10.2, 80]), false)
   assert.equal(isObserved(['refused', 10, 10.2], ['moved', 10.2, 80]), true)

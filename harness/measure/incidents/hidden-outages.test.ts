@@ -1,9 +1,7 @@
 // Outages that no objective covers, or that other effects could mask, must be reported and must prevent a pass.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Journal } from '#protocol/journal.ts'
 import type { Operation } from '#protocol/operation.ts'
-import { runbook } from '#protocol/runbook.ts'
 import {
   goodOperations,
   goodRecord,
@@ -15,18 +13,15 @@ import {
 import { measure } from '#test/fixtures/measure.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import type { ClientOperation } from '../history/operations.ts'
-import { evaluateObjectives, type IncidentMetrics } from '../verdict/evaluate-objective.ts'
 import type { DrillRecord } from '../record.ts'
-import { measuredTiming, type Timing, unknownTiming } from '../timing.ts'
+import { objectivesOf } from '#harness/report/rules.ts'
+import { resultOf } from '#protocol/rules.ts'
+import { statusOf } from '#test/fixtures/results.ts'
 
 const gone = { outcome: 'unknown', id: null, epoch: null, node: null } as const
 
 /** Adds a controller event, so that event collection counts as working, but no failover. */
 const calm = (record: DrillRecord): DrillRecord => ({ ...record, events: goodRecord().events.slice(0, 1) })
-
-function statusOf({ checks, objectives }: Journal, name: string): string | undefined {
-  return [...checks, ...objectives].find((each) => each.name === name)?.status
-}
 
 /** A 1 s outage after a region failure, followed by a command after which service never recovers. */
 function deadAfter(action: object | 'failback'): DrillRecord {
@@ -53,14 +48,14 @@ void test('an outage after a rejected or unanswered command counts toward the RT
   const record = deadAfter({ kind: 'failover', wait: false })
   const steps = record.steps.map((each) => (each.action === null ? each : { ...each, failed: 'it may still be done' }))
   const journal = measure({ ...record, steps })
-  assert.equal(statusOf(journal, 'rto'), 'missed')
+  assert.equal(statusOf(journal, 'rto'), 'fail')
   assert.equal(journal.rto.incident, 'failover')
 })
 
 void test('an outage at the end of the load fails the drill, even after a failback', () => {
   const journal = measure(deadAfter('failback'))
-  assert.equal(statusOf(journal, 'rto'), 'met')
-  assert.equal(statusOf(journal, 'service recovered'), 'fail')
+  assert.equal(statusOf(journal, 'rto'), 'pass')
+  assert.equal(statusOf(journal, 'service-recovered'), 'fail')
   assert.ok(journal.failback.open)
 })
 
@@ -69,7 +64,7 @@ void test('an ongoing outage is reported with its duration even if another area 
   const isCollected = ({ area, intendedNs }: Operation): boolean =>
     area !== na || BigInt(intendedNs) < BigInt(ns(10_000))
   const operations = record.operations.filter(isCollected)
-  const check = measure({ ...record, operations }).checks.find(({ name }) => name === 'service recovered')
+  const check = resultOf(measure({ ...record, operations }), 'service-recovered')
   assert.equal(check?.status, 'fail')
   assert.match(check?.reason ?? '', /^failback: not recovered when the load ended, after 49\.\d+ s \(eu, ap\)$/)
 })
@@ -82,7 +77,7 @@ void test('recovery is unknown if the load ends shortly after a fault without a 
   ] as const
   const until = (outMs: number): string | undefined => {
     const operations = regularOperations({ everyMs: 100, endMs: 30_000, out: [[27_300, outMs]] })
-    return statusOf(measure(recordOf(plan, operations)), 'service recovered')
+    return statusOf(measure(recordOf(plan, operations)), 'service-recovered')
   }
   assert.equal(until(29_000), 'pass')
   assert.equal(until(30_000), 'unknown')
@@ -97,7 +92,7 @@ void test('the recovery check is skipped if the last hold expects writes to be r
     ],
     regularOperations({ everyMs: 100, endMs: 30_000, out: [[5000, 30_000]] }),
   )
-  assert.equal(statusOf(measure(record), 'service recovered'), undefined)
+  assert.equal(statusOf(measure(record), 'service-recovered'), 'not-applicable')
 })
 
 void test('failures of late operations still form an outage, with an unknown result', () => {
@@ -107,16 +102,16 @@ void test('failures of late operations still form an outage, with an unknown res
     const after = (ms: number): string => (BigInt(each.intendedNs) + BigInt(ms) * 1_000_000n).toString()
     return each.outcome === 'ok' ? each : { ...each, startedNs: after(101), sentNs: after(101), doneNs: after(200) }
   }
-  assert.equal(statusOf(measure(record), 'no unexplained outage'), 'fail')
+  assert.equal(statusOf(measure(record), 'unexplained-incidents'), 'fail')
   const lateRecord = { ...record, operations: record.operations.map(late) }
-  assert.equal(statusOf(measure(lateRecord), 'no unexplained outage'), 'unknown')
+  assert.equal(statusOf(measure(lateRecord), 'unexplained-incidents'), 'unknown')
 })
 
 void test('an outage at the start of the load is detected after the warm-up', () => {
   const check = (out: readonly (readonly [number, number])[]): string | undefined =>
     statusOf(
       measure(calm(recordOf([[0, { hold: '60s' }]], regularOperations({ everyMs: 100, endMs: 60_000, out })))),
-      'no unexplained outage',
+      'unexplained-incidents',
     )
   assert.equal(check([[0, 4000]]), 'pass')
   assert.equal(check([[0, 40_000]]), 'fail')
@@ -151,7 +146,7 @@ void test('fast reads do not count as recovery while writes still hang at the ne
   )
   const hypothesis = { 'success-rate': 0.99, p99: 5000 }
   const journal = measure({ ...record, runbook: { ...record.runbook, 'steady-state-hypothesis': hypothesis } })
-  assert.equal(statusOf(journal, 'rto'), 'missed')
+  assert.equal(statusOf(journal, 'rto'), 'fail')
   assert.ok((journal.incidents[0]?.restoredMs ?? 0) > 34_000)
 })
 
@@ -188,10 +183,10 @@ void test('a read of a lost order does not count toward expect.failed', () => {
       runbook,
       finalReads: { ...record.finalReads, primary: { ...postgres, ids } },
     })
-    return journal.objectives.find(({ name }) => name.endsWith(': failed'))?.status
+    return objectivesOf(journal).find(({ id }) => id.endsWith(': failed'))?.status
   }
-  assert.equal(judged(postgres.ids ?? new Set()), 'missed')
-  assert.equal(judged(new Set([...(postgres.ids ?? [])].filter((id) => id !== lost))), 'met')
+  assert.equal(judged(postgres.ids ?? new Set()), 'fail')
+  assert.equal(judged(new Set([...(postgres.ids ?? [])].filter((id) => id !== lost))), 'pass')
 })
 
 void test('lost-writes is unknown if the drill had no fault or was interrupted', () => {
@@ -208,7 +203,7 @@ void test('lost-writes is unknown if the drill had no fault or was interrupted',
   )
   const interrupted = { ...withFault, interruption: 'interrupted' }
   const statuses = [plain, withFault, interrupted].map((record) => statusOf(measure(calm(record)), 'lost-writes'))
-  assert.deepEqual(statuses, ['unknown', 'missed', 'unknown'])
+  assert.deepEqual(statuses, ['unknown', 'fail', 'unknown'])
 })
 
 void test('the failback failure count is unknown if any failback has missing operations', () => {
@@ -254,7 +249,7 @@ void test('successful reads do not count as recovery if all writes fail', () => 
   )
   const journal = measure(calm(record))
   assert.notEqual(journal.verdict, 'pass')
-  assert.equal(statusOf(journal, 'service recovered'), 'fail')
+  assert.equal(statusOf(journal, 'service-recovered'), 'fail')
   assert.equal(journal.rto.firstWriteMs, null)
 })
 
@@ -263,7 +258,7 @@ void test('recurring latency spikes fail the steady-state check, but rare ones d
     const operations = regularOperations({ everyMs: 100, endMs: 100_000 }).map((each) =>
       each.intendedMs > 10_000 && each.intendedMs % everyMs < ms ? { ...each, doneMs: each.intendedMs + 2500 } : each,
     )
-    return statusOf(measure(calm(recordOf([[0, { hold: '100s' }]], operations))), 'steady state between incidents')
+    return statusOf(measure(calm(recordOf([[0, { hold: '100s' }]], operations))), 'steady-state')
   }
   assert.equal(slowFor(2500, 7000), 'fail')
   assert.equal(slowFor(100, 50_000), 'pass')
@@ -302,8 +297,8 @@ void test('a few slow operations at the end, or a single pause, do not fail the 
   const end = Math.max(...goodOperations().map(({ intendedMs }) => intendedMs))
   const slow = (from: number, to: number) => (each: ClientOperation) =>
     each.intendedMs >= from && each.intendedMs < to ? { ...each, doneMs: each.intendedMs + 600 } : each
-  assert.equal(check('service recovered', slow(end - 1500, end - 1300)), 'pass')
-  const pause = (record: DrillRecord): string | undefined => statusOf(measure(record), 'steady state between incidents')
+  assert.equal(check('service-recovered', slow(end - 1500, end - 1300)), 'pass')
+  const pause = (record: DrillRecord): string | undefined => statusOf(measure(record), 'steady-state')
   const operations = regularOperations({ everyMs: 30, endMs: 60_000 }).map(slow(20_000, 20_900))
   assert.equal(pause(calm(recordOf([[0, { hold: '60s' }]], operations))), 'pass')
 })
@@ -316,8 +311,7 @@ void test('latency spikes during machine stalls are ignored', () => {
   const stall = (fromMs: number) =>
     ({ part: 'machine', kind: 'stall', fromNs: ns(fromMs), toNs: ns(fromMs + 5000), ms: 5000 }) as const
   const stalls = Array.from({ length: 14 }, (_, index) => stall(7000 * (index + 1)))
-  const check = (drillRecord: DrillRecord): string | undefined =>
-    statusOf(measure(drillRecord), 'steady state between incidents')
+  const check = (drillRecord: DrillRecord): string | undefined => statusOf(measure(drillRecord), 'steady-state')
   assert.deepEqual([check(record), check({ ...record, stalls })], ['fail', 'pass'])
 })
 
@@ -345,17 +339,17 @@ void test('a miss during CPU starvation is unknown and keeps its measured value'
       const judged = (target: string, fromMs: number, toMs: number): string => {
         const samples = starvedSamples(fromMs, toMs)
         const journal = measure({ ...outOf(kind, { [objective]: target }), samples })
-        const result = journal.objectives.find(({ name }) => name === objective)
-        assert.match(result?.measured ?? '', /^(at least |(9\.9|10\.0)\d?-)?(9\.9|10\.[01])\d? s/)
+        const result = objectivesOf(journal).find(({ id }) => id === objective)
+        assert.match(result?.reason ?? '', /^(at least |(9\.9|10\.0)\d?-)?(9\.9|10\.[01])\d? s/)
         assert.equal(journal.incidents[0]?.restoredMs, journal.rto.restoredMs)
         assert.ok((journal.rto.restoredMs ?? 0) > 9900)
-        const reason = /but gate\.b waited .* for a CPU .* reduce the load/.test(result?.measured ?? '')
+        const reason = /but gate\.b waited .* for a CPU .* reduce the load/.test(result?.reason ?? '')
         return `${result?.status}${reason ? ', explained' : ''}`
       }
       assert.deepEqual(
         [judged('8s', 20_000, 22_000), judged('8s', 22_000, 30_000), judged('12s', 22_000, 30_000)],
         // The fault's outage lasts until its heal, so it cannot meet a limit.
-        ['missed', 'unknown, explained', kind === 'fault' ? 'unknown' : 'met'],
+        ['fail', 'unknown, explained', kind === 'fault' ? 'unknown' : 'pass'],
         `${objective} of ${kind}`,
       )
     }
@@ -363,7 +357,7 @@ void test('a miss during CPU starvation is unknown and keeps its measured value'
 
 void test('an unexplained outage fails the drill unless CPU starvation explains it', () => {
   const check = (fromMs: number, toMs: number): string | undefined =>
-    statusOf(measure({ ...outOf('nothing', {}), samples: starvedSamples(fromMs, toMs) }), 'no unexplained outage')
+    statusOf(measure({ ...outOf('nothing', {}), samples: starvedSamples(fromMs, toMs) }), 'unexplained-incidents')
   assert.deepEqual([check(20_000, 24_000), check(19_000, 30_000)], ['fail', 'unknown'])
 })
 
@@ -378,39 +372,14 @@ void test('only CPU starvation before the next fault can explain an outage that 
     operations,
   )
   const check = (fromMs: number, toMs: number): string | undefined =>
-    statusOf(measure({ ...calm(record), samples: starvedSamples(fromMs, toMs) }), 'no unexplained outage')
+    statusOf(measure({ ...calm(record), samples: starvedSamples(fromMs, toMs) }), 'unexplained-incidents')
   assert.deepEqual([check(15_000, 20_000), check(20_000, 40_000)], ['unknown', 'fail'])
 })
 
 void test('an outage at the end of the load fails the drill unless CPU starvation explains it', () => {
   const check = (fromMs: number, toMs: number): string | undefined =>
-    statusOf(measure({ ...deadAfter('failback'), samples: starvedSamples(fromMs, toMs) }), 'service recovered')
+    statusOf(measure({ ...deadAfter('failback'), samples: starvedSamples(fromMs, toMs) }), 'service-recovered')
   assert.deepEqual([check(0, 60_000), check(47_000, 90_000)], ['fail', 'unknown'])
-})
-
-void test('an excused outage of known length is reported in preference to one of unknown length', () => {
-  const none = { count: 0, atLeast: 0, unknown: null }
-  const outage = (id: string, restored: Timing): IncidentMetrics => {
-    const rest = { cause: 'fault', refused: false, firstWrite: restored, gap: restored, failed: none } as const
-    return {
-      ...rest,
-      id,
-      restored: [restored],
-      excuses: { restored: () => 'but the machine was busy' },
-      cutOff: {},
-    }
-  }
-  const store = { lostCount: 0, windowMs: 0, atLeast: 0, unknown: null }
-  const [rto] = evaluateObjectives(runbook.shape.objectives.parse({ rto: '8s' }), {
-    incidents: [outage('short', unknownTiming('a client was late')), outage('long', measuredTiming(78_000))],
-    longestGap: measuredTiming(0),
-    longestGapExcuse: () => null,
-    stores: { postgres: store, kafka: store, redis: store },
-    interruption: null,
-    skipped: {},
-    meanGapMs: 30,
-  })
-  assert.deepEqual([rto?.status, rto?.measured], ['unknown', '78.00 s, but the machine was busy (long)'])
 })
 
 void test('CPU starvation never excuses data loss', () => {
@@ -420,7 +389,7 @@ void test('CPU starvation never excuses data loss', () => {
   const ids = new Set([...(postgres.ids ?? [])].slice(1))
   const runbook = { ...record.runbook, objectives: { rpo: 0 } }
   const lossy = { ...record, runbook, finalReads: { ...record.finalReads, primary: { ...postgres, ids } } }
-  assert.equal(statusOf(measure({ ...lossy, samples: starvedSamples(0, 100_000) }), 'rpo'), 'missed')
+  assert.equal(statusOf(measure({ ...lossy, samples: starvedSamples(0, 100_000) }), 'rpo'), 'fail')
 })
 
 void test('latency spikes make the check unknown only if CPU starvation explains nearly all of them', () => {
@@ -429,6 +398,6 @@ void test('latency spikes make the check unknown only if CPU starvation explains
   )
   const record = calm(recordOf([[0, { hold: '100s' }]], operations))
   const check = (fromMs: number, toMs: number): string | undefined =>
-    statusOf(measure({ ...record, samples: starvedSamples(fromMs, toMs) }), 'steady state between incidents')
+    statusOf(measure({ ...record, samples: starvedSamples(fromMs, toMs) }), 'steady-state')
   assert.deepEqual([check(0, 0), check(0, 40_000), check(0, 90_000)], ['fail', 'fail', 'unknown'])
 })

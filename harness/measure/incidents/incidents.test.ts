@@ -7,15 +7,13 @@ import { eu, na } from '#test/fixtures/layouts.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import type { ClientOperation } from '../history/operations.ts'
 import type { DrillRecord } from '../record.ts'
+import { objectivesOf } from '#harness/report/rules.ts'
+import { reasonOf, statusOf } from '#test/fixtures/results.ts'
 
 const every = { everyMs: 100, endMs: 90_000 }
 const cut = (id: string, more: Record<string, unknown> = {}) => ({
   fault: { id, kind: 'partition', target: 'region a', ...more },
 })
-
-function statusOf(journal: Journal, name: string): string | undefined {
-  return [...journal.objectives, ...journal.checks].find((each) => each.name === name)?.status
-}
 
 /** Region a at 8 s, b at 40 s; failback at 80 s. */
 function twoOutages(secondUntilMs: number): DrillRecord {
@@ -55,25 +53,25 @@ void test('a second outage is measured beyond its heal, and the worst outage det
     `${journal.rto.restoredMs}`,
   )
   assert.ok((journal.rto.resolutionMs ?? 1000) <= 150)
-  assert.equal(statusOf(journal, 'rto'), 'missed')
-  assert.equal(statusOf(journal, 'rto-first-write'), 'missed')
+  assert.equal(statusOf(journal, 'rto'), 'fail')
+  assert.equal(statusOf(journal, 'rto-first-write'), 'fail')
   assert.equal(journal.verdict, 'fail')
-  const [objective] = journal.objectives
+  const [objective] = objectivesOf(journal)
   assert.deepEqual(
-    objective?.incidents.map(({ id, status }) => [id, status]),
+    objective?.parts?.map(({ subject, status }) => [subject, status]),
     [
-      ['two', 'missed'],
-      ['one', 'met'],
+      ['two', 'fail'],
+      ['one', 'pass'],
     ],
   )
-  assert.match(objective?.measured ?? '', /^at least 31\.\d+ s.*\(two\)$/)
+  assert.match(objective?.reason ?? '', /^at least 31\.\d+ s.*\(two\)$/)
   assert.equal(journal.failback.failed, 0)
 })
 
 void test('an outage that ends before its heal is measured to its actual end', () => {
   const journal = measure(twoOutages(42_000))
   assert.ok(Math.abs((journal.incidents[1]?.restoredMs ?? 0) - 2000) <= 150)
-  assert.equal(statusOf(journal, 'rto'), 'met')
+  assert.equal(statusOf(journal, 'rto'), 'pass')
 })
 
 void test('an outage in progress at the end of the load ranks as the worst', () => {
@@ -91,9 +89,11 @@ void test('an outage in progress at the end of the load ranks as the worst', () 
   assert.ok((journal.outage.longestMs ?? 0) >= 24_900, `${journal.outage.longestMs}`)
   assert.ok((journal.rto.ongoingOutageMs ?? 0) >= 24_900 && (journal.rto.ongoingOutageMs ?? 0) <= 25_000)
   assert.equal(journal.rto.restoredMs, null)
-  for (const name of ['longest-gap', 'rto', 'rto-first-write']) assert.equal(statusOf(journal, name), 'missed', name)
+  for (const name of ['longest-gap', 'rto', 'rto-first-write']) assert.equal(statusOf(journal, name), 'fail', name)
   assert.match(
-    journal.objectives.map(({ measured }) => measured).join('; '),
+    objectivesOf(journal)
+      .map(({ reason }) => reason)
+      .join('; '),
     /not recovered when the load ended, after 24\.9\d s/,
   )
 })
@@ -122,7 +122,7 @@ void test('an open gap at the end makes longest-gap unknown, even if an earlier 
         },
       ),
     )
-  assert.equal(statusOf(of([]), 'longest-gap'), 'met')
+  assert.equal(statusOf(of([]), 'longest-gap'), 'pass')
   const open = of([[27_500, 30_000]])
   assert.equal(statusOf(open, 'longest-gap'), 'unknown')
   assert.equal(open.outage.open, false)
@@ -148,7 +148,7 @@ void test('a background fault does not set t0, but a later command does', () => 
   )
   assert.equal(journal.t0?.ns, ns(5000))
   assert.ok(Math.abs((journal.rto.restoredMs ?? 0) - 1000) <= 150)
-  assert.equal(statusOf(journal, 'rto'), 'missed')
+  assert.equal(statusOf(journal, 'rto'), 'fail')
 })
 
 void test('consecutive faults form one incident, and a later fault starts another', () => {
@@ -194,11 +194,11 @@ void test('an unexplained outage fails the drill unless the runbook allows it', 
       ['unexplained', 'unexplained'],
     ],
   )
-  assert.equal(statusOf(journal, 'no unexplained outage'), 'fail')
+  assert.equal(statusOf(journal, 'unexplained-incidents'), 'fail')
   assert.equal(journal.rto.incident, 'unexplained')
   assert.ok(Math.abs((journal.rto.restoredMs ?? 0) - 4000) <= 150)
   const expected = measure(recordOf(plan, operations, { objectives: { 'unexplained-incidents': 1 } }))
-  assert.equal(statusOf(expected, 'no unexplained outage'), 'pass')
+  assert.equal(statusOf(expected, 'unexplained-incidents'), 'pass')
 })
 
 void test('an outage while a region rejoins is a separate incident attributed to the heal', () => {
@@ -225,8 +225,8 @@ void test('an outage while a region rejoins is a separate incident attributed to
     journal.incidents.map(({ id }) => id),
     ['outage', 'heal-of-outage'],
   )
-  assert.equal(statusOf(journal, 'no unexplained outage'), 'pass')
-  assert.equal(statusOf(journal, 'rto'), 'missed')
+  assert.equal(statusOf(journal, 'unexplained-incidents'), 'pass')
+  assert.equal(statusOf(journal, 'rto'), 'fail')
 })
 
 void test('a single failure and a few slow operations are not an outage', () => {
@@ -237,7 +237,7 @@ void test('a single failure and a few slow operations are not an outage', () => 
       : each
   })
   const record = recordOf([[0, { hold: '90s' }]], spoiled)
-  assert.equal(statusOf(measure(record), 'no unexplained outage'), 'pass')
+  assert.equal(statusOf(measure(record), 'unexplained-incidents'), 'pass')
 })
 
 void test('failures during a parallel failback are counted regardless of which step ends first', () => {
@@ -287,7 +287,7 @@ void test('failures during a parallel failback are counted regardless of which s
   }
   const journal = measure(beside)
   assert.equal(journal.failback.failed, 60)
-  assert.equal(statusOf(journal, 'failback-failed'), 'missed')
+  assert.equal(statusOf(journal, 'failback-failed'), 'fail')
 })
 
 /** Failback at 10 s, loss of region a at 20 s, and one write at `intendedMs` that times out after `afterMs`. */
@@ -313,13 +313,13 @@ void test('a request in flight counts toward a new incident unless it was alread
   const failedOf = (journal: Journal) => journal.incidents.map(({ id, failed }) => `${id} ${failed}`)
   const affected = measureInFlightWrite(19_900, 3000)
   assert.deepEqual(failedOf(affected), ['switchover 0', 'failback 0', 'outage 1'])
-  assert.equal(statusOf(affected, 'failback-failed'), 'met')
+  assert.equal(statusOf(affected, 'failback-failed'), 'pass')
   assert.ok((affected.incidents[1]?.restoredMs ?? 9999) <= 200, 'the failback was over before the outage began')
-  assert.equal(statusOf(affected, 'step 4: failed'), 'met')
+  assert.equal(statusOf(affected, 'expect step 4: failed'), 'pass')
   const hung = measureInFlightWrite(19_400, 3000)
   assert.deepEqual(failedOf(hung), ['switchover 0', 'failback 1', 'outage 0'])
-  assert.equal(statusOf(hung, 'failback-failed'), 'missed')
-  assert.equal(statusOf(hung, 'step 4: failed'), 'missed')
+  assert.equal(statusOf(hung, 'failback-failed'), 'fail')
+  assert.equal(statusOf(hung, 'expect step 4: failed'), 'fail')
   assert.deepEqual(failedOf(measureInFlightWrite(9950, 400)), ['switchover 0', 'failback 1', 'outage 0'])
 })
 
@@ -343,7 +343,7 @@ void test('the worse of two failbacks is reported', () => {
   )
   assert.equal(journal.failback.failed, 60)
   assert.ok((journal.failback.outageMs ?? 0) >= 2000)
-  assert.equal(statusOf(journal, 'failback-gap'), 'missed')
+  assert.equal(statusOf(journal, 'failback-gap'), 'fail')
 })
 
 void test('an objective without a measurement is unknown, and the drill does not pass', () => {
@@ -352,10 +352,10 @@ void test('an objective without a measurement is unknown, and the drill does not
   })
   const journal = measure(record)
   assert.deepEqual(
-    journal.objectives.map(({ status }) => status),
+    objectivesOf(journal).map(({ status }) => status),
     ['unknown', 'unknown'],
   )
-  assert.match(journal.objectives[0]?.measured ?? '', /^not measured: there was no fault/)
+  assert.match(objectivesOf(journal)[0]?.reason ?? '', /^not measured: there was no fault/)
   assert.equal(journal.verdict, 'unknown')
 })
 
@@ -371,7 +371,7 @@ void test('with a read-only load, rto-first-write is unknown rather than missed'
   )
   const journal = measure(record)
   assert.equal(statusOf(journal, 'rto-first-write'), 'unknown')
-  assert.equal(statusOf(journal, 'rto'), 'met')
+  assert.equal(statusOf(journal, 'rto'), 'pass')
   assert.match(journal.unknown['rto.firstWriteMs'] ?? '', /no write was planned/)
 })
 
@@ -389,24 +389,24 @@ void test('a fault that ends before its heal fails the check, but a planned expi
   })
   const record = recordOf(plan, regularOperations({ ...every, out: [[5000, 20_000]] }), { objectives: { rto: '25s' } })
   const journal = measure(early(record, 'it expired (for: 15s)', true))
-  assert.equal(statusOf(journal, 'faults active until healed'), 'fail')
+  assert.equal(statusOf(journal, 'faults-active'), 'fail')
   assert.match(
-    journal.checks.find(({ name }) => name.startsWith('faults active'))?.reason ?? '',
+    reasonOf(journal, 'faults-active'),
     /cut had ended by 15\.00 s after fault cut \(it expired.*its heal began 61\.00 s after fault cut/,
   )
-  assert.equal(statusOf(measure(record), 'faults active until healed'), 'pass')
+  assert.equal(statusOf(measure(record), 'faults-active'), 'pass')
   const unhealed = recordOf(
     plan.filter(([, step]) => !('heal' in step)),
     regularOperations(every),
   )
-  assert.equal(statusOf(measure(early(unhealed, 'it expired (for: 15s)', true)), 'faults active until healed'), 'pass')
-  assert.equal(statusOf(measure(early(unhealed, 'somebody removed it')), 'faults active until healed'), 'fail')
+  assert.equal(statusOf(measure(early(unhealed, 'it expired (for: 15s)', true)), 'faults-active'), 'pass')
+  assert.equal(statusOf(measure(early(unhealed, 'somebody removed it')), 'faults-active'), 'fail')
   const lapsed = early(unhealed, 'it expired because it was not renewed for 30 s')
-  assert.equal(statusOf(measure(lapsed), 'faults active until healed'), 'fail')
+  assert.equal(statusOf(measure(lapsed), 'faults-active'), 'fail')
   const unproven = record.faults.map((fault) => ({ ...fault, endedNs: fault.firstNs, endedBy: 'it was not shown' }))
-  assert.equal(statusOf(measure({ ...record, faults: unproven }), 'faults active until healed'), 'unknown')
+  assert.equal(statusOf(measure({ ...record, faults: unproven }), 'faults-active'), 'unknown')
   const blind = { ...record, faults: record.faults.map((fault) => ({ ...fault, unmonitoredMs: 11_000 })) }
-  assert.equal(statusOf(measure(blind), 'faults active until healed'), 'unknown')
+  assert.equal(statusOf(measure(blind), 'faults-active'), 'unknown')
 })
 
 void test('if all operations are missing, the reason is "not collected" rather than "not planned"', () => {

@@ -5,6 +5,7 @@ import type { Span } from '#protocol/nanoseconds.ts'
 import { createRandom } from '#runtime/random.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { failover, faultMs, modelledDrill, type Service } from '#test/fixtures/modelled-drill.ts'
+import { statusOf } from '#test/fixtures/results.ts'
 import { plainRecord, us } from '#test/fixtures/plain-histories.ts'
 
 type Options = Parameters<typeof modelledDrill>[1]
@@ -25,7 +26,6 @@ function drill(returning: readonly Span[], options: Options = {}, others: readon
 }
 
 const limit = (time: string) => ({ objectives: { 'region-return': time } })
-const resultOf = ({ objectives }: Journal) => objectives.find(({ name }) => name === 'region-return')
 const returnSeconds = ({ incidents }: Journal): number =>
   Math.round(Object.values(incidents[0]!.areas)[0]!.isolated!.afterHealMs! / 1000)
 
@@ -34,7 +34,7 @@ void test('early successes do not change the time or the verdict of a return', (
     const journal = drill(outages)
     assert.deepEqual([journal.verdict, returnSeconds(journal), journal.incidents.length], ['pass', 17, 1])
     const strict = drill(outages, limit('15s'))
-    assert.deepEqual([strict.verdict, resultOf(strict)?.status], ['fail', 'missed'])
+    assert.deepEqual([strict.verdict, statusOf(strict, 'region-return')], ['fail', 'fail'])
   }
 })
 
@@ -65,7 +65,7 @@ void test('a single error is no relapse', () => {
     return { result: 'error' }
   }
   const journal = modelledDrill(failover(once), { rate: 5, afterHealMs: 40_000, ...limit('10s') })
-  assert.equal(resultOf(journal)?.status, 'met')
+  assert.equal(statusOf(journal, 'region-return'), 'pass')
 })
 
 void test('the return counts from the expiry of a fault, even if that was observed later', () => {

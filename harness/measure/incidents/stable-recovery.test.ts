@@ -7,6 +7,8 @@ import { incidentsTable } from '#harness/report/incidents.ts'
 import { recordOf, regularOperations } from '#test/fixtures/histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import type { ClientOperation } from '../history/operations.ts'
+import { resultOf } from '#protocol/rules.ts'
+import { statusOf } from '#test/fixtures/results.ts'
 
 const cut = { fault: { id: 'cut', kind: 'partition', target: 'region a' } }
 const hypothesis = { objectives: { rto: '8s' } }
@@ -31,15 +33,15 @@ const near = (found: number | null | undefined, expected: number, within = 200):
   assert.ok(Math.abs((found ?? Number.NaN) - expected) <= within, `${found}, expected ${expected}`)
 
 void test('one slow second long after recovery neither extends the outage nor starts a new one', () => {
-  const { incidents, objectives, checks } = drill(slowIn(regularOperations(outage), 150_000, 151_000), null)
+  const { incidents, rules } = drill(slowIn(regularOperations(outage), 150_000, 151_000), null)
   assert.deepEqual(
     incidents.map(({ id }) => id),
     ['cut'],
   )
   near(incidents[0]?.restoredMs, 2000)
   near(incidents[0]?.longestGapMs, 2100)
-  assert.equal(objectives.find(({ name }) => name === 'rto')?.status, 'met')
-  assert.equal(checks.find(({ name }) => name === 'no unexplained outage')?.status, 'pass')
+  assert.equal(resultOf({ rules }, 'rto').status, 'pass')
+  assert.equal(resultOf({ rules }, 'unexplained-incidents').status, 'pass')
 })
 
 void test('errors within 30 s of recovery extend the outage', () => {
@@ -110,7 +112,7 @@ void test('a second outage while the fault is active is a separate incident attr
   near(second?.restoredMs, 4000)
   near(second?.firstWriteMs, 4000)
   assert.equal(journal.rto.incident, 'during-cut')
-  assert.equal(journal.checks.find(({ name }) => name === 'no unexplained outage')?.status, 'pass')
+  assert.equal(statusOf(journal, 'unexplained-incidents'), 'pass')
   // Long after the heal, the same outage is unexplained.
   const healed = drill(twice, 50_000)
   assert.deepEqual(

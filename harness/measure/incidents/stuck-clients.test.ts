@@ -6,13 +6,15 @@ import { differences, type JournalFile } from '#test/checker/journal-metrics.ts'
 import { computeCheckerMetrics } from '#test/checker/metrics.ts'
 import { type Scenario, steeredRecord } from '#test/fixtures/steered-histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
+import { objectivesOf } from '#harness/report/rules.ts'
+import { resultOf } from '#protocol/rules.ts'
 
 function audited(scenario: Scenario) {
   const record = steeredRecord(scenario)
   const journal = measure(record)
   const stored = JSON.parse(JSON.stringify(journal)) as JournalFile
   assert.deepEqual(differences(computeCheckerMetrics(toDrillFiles(record)), stored), [])
-  return { ...journal, outcome: [...journal.incidents.map(({ cause }) => cause), journal.objectives[0]?.status] }
+  return { ...journal, outcome: [...journal.incidents.map(({ cause }) => cause), objectivesOf(journal)[0]?.status] }
 }
 
 const minorities: Record<string, Scenario> = {
@@ -37,7 +39,7 @@ for (const [name, minority] of Object.entries(minorities)) {
   void test(`${name} failing until the heal is one incident that misses the RTO`, () => {
     for (const [seed, load] of loads.entries()) {
       const { outcome, rto } = audited({ ...minority, ...load, seed })
-      assert.deepEqual(outcome, ['fault', 'missed'])
+      assert.deepEqual(outcome, ['fault', 'fail'])
       const { lowMs, highMs } = rto.restoredRange!
       assert.ok(lowMs <= 45_000 && (highMs ?? Infinity) >= 45_000, `${lowMs} to ${highMs}`)
     }
@@ -45,9 +47,9 @@ for (const [name, minority] of Object.entries(minorities)) {
 
   void test(`${name} failing until the end is still down`, () => {
     for (const [seed, load] of loads.entries()) {
-      const { outcome, rto, checks } = audited({ ...minority, ...load, seed, healMs: Infinity })
-      assert.deepEqual([...outcome, rto.restoredMs], ['fault', 'missed', null])
-      assert.match(checks.find((each) => each.name === 'service recovered')!.status, /fail|unknown/)
+      const { outcome, rto, rules } = audited({ ...minority, ...load, seed, healMs: Infinity })
+      assert.deepEqual([...outcome, rto.restoredMs], ['fault', 'fail', null])
+      assert.match(resultOf({ rules }, 'service-recovered').status, /fail|unknown/)
     }
   })
 }
@@ -60,12 +62,12 @@ void test('a group that recovers just after the objective cannot meet it between
 })
 
 void test('a recovery that some groups had no time to confirm is unknown, not a failure', () => {
-  const { checks } = audited({ rate: 3, healMs: Infinity, movesMs: () => 51_500 })
-  assert.equal(checks.find(({ name }) => name === 'service recovered')?.status, 'unknown')
+  const { rules } = audited({ rate: 3, healMs: Infinity, movesMs: () => 51_500 })
+  assert.equal(resultOf({ rules }, 'service-recovered').status, 'unknown')
 })
 
 void test('a single failure after the recovery is still noise', () => {
   let failures = 0
   const override: Scenario['override'] = (_, ms) => ms > 25_000 && failures++ === 0 && { outcome: 'unknown' }
-  assert.deepEqual(audited({ movesMs: () => 1000, override }).outcome, ['fault', 'met'])
+  assert.deepEqual(audited({ movesMs: () => 1000, override }).outcome, ['fault', 'pass'])
 })

@@ -7,6 +7,8 @@ import { ns } from '#test/fixtures/histories.ts'
 import { type Fate, plainRecord } from '#test/fixtures/plain-histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { type DrillRecord, emptyFinalReads } from '../record.ts'
+import { findingsOf, objectivesOf } from '#harness/report/rules.ts'
+import { resultOf } from '#protocol/rules.ts'
 
 const between = (ms: number, fromMs: number, toMs: number): boolean => ms >= fromMs && ms < toMs
 const losing = (isLost: (ms: number) => boolean): DrillRecord =>
@@ -17,8 +19,8 @@ const windowsOf = (record: DrillRecord) =>
     Math.round(lowMs / 1000),
   ])
 const judge = (record: DrillRecord, rpo: number) =>
-  measure({ ...record, runbook: { ...record.runbook, objectives: { rpo } } }).objectives[0]?.status
-const earlierData = ({ checks }: Journal) => checks.find(({ name }) => name === 'earlier data survives')
+  objectivesOf(measure({ ...record, runbook: { ...record.runbook, objectives: { rpo } } }))[0]?.status
+const earlierData = (journal: Journal) => resultOf(journal, 'earlier-data-survives')
 
 void test('a loss after the heal is a window of its own, although surviving writes interleave with it', () => {
   const fate: Fate = (ms, isLocal) => {
@@ -29,7 +31,7 @@ void test('a loss after the heal is a window of its own, although surviving writ
     ['fault', 0],
     ['heal', 10],
   ])
-  assert.equal(judge(plainRecord(fate), 11_000), 'met')
+  assert.equal(judge(plainRecord(fate), 11_000), 'pass')
 })
 
 void test('two single losses are two windows, but a sparse or stalled loss is one', () => {
@@ -46,13 +48,13 @@ void test('an objective inside the range of the RPO is unknown', () => {
   const record = losing((ms) => between(ms, 9000, 9900))
   assert.deepEqual(
     [0, 900, 1000, 1200].map((rpo) => judge(record, rpo)),
-    ['missed', 'missed', 'unknown', 'met'],
+    ['fail', 'fail', 'unknown', 'pass'],
   )
 })
 
 void test('a loss that reaches the first or last write can miss an objective, but not meet it', () => {
   for (const record of [losing((ms) => ms < 10_000), losing((ms) => ms >= 10_000)])
-    assert.deepEqual([judge(record, 5000), judge(record, 3_600_000)], ['missed', 'unknown'])
+    assert.deepEqual([judge(record, 5000), judge(record, 3_600_000)], ['fail', 'unknown'])
 })
 
 void test('lost markers fail a drill, and unacked or unread ones prove nothing', () => {
@@ -62,7 +64,7 @@ void test('lost markers fail a drill, and unacked or unread ones prove nothing',
   assert.equal(measure({ ...record, markers: [kept] }).verdict, 'pass')
   assert.equal(measure(wiped).verdict, 'fail')
   assert.match(earlierData(measure(wiped))?.reason ?? '', /^earlier data was lost: 1 of 2/)
-  assert.deepEqual([judge(wiped, 0), judge(wiped, 3_600_000)], ['missed', 'unknown'])
+  assert.deepEqual([judge(wiped, 0), judge(wiped, 3_600_000)], ['fail', 'unknown'])
   assert.equal(earlierData(measure({ ...wiped, finalReads: emptyFinalReads }))?.status, 'unknown')
   assert.equal(measure({ ...record, markers: [{ ...kept, outcome: 'unknown' }] }).verdict, 'unknown')
 })
@@ -71,7 +73,7 @@ void test('a write that only the returning region had is a finding', () => {
   const record = losing(() => false)
   const { key } = record.operations[0]!
   const findings = (present: string[], absent: string[]): string =>
-    JSON.stringify(measure({ ...record, survivorReads: [{ faults: ['cut'], present, absent }] }).findings)
+    JSON.stringify(findingsOf(measure({ ...record, survivorReads: [{ faults: ['cut'], present, absent }] })))
   assert.match(findings([], [key]), /survivors lacked 1 of 1 checked writes; after it, 0/)
   assert.doesNotMatch(findings([key], []), /survivors/)
 })

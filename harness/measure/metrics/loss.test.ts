@@ -9,12 +9,11 @@ import { measure } from '#test/fixtures/measure.ts'
 import { withSettings } from '#test/fixtures/epoch-stack.ts'
 import type { ClientOperation } from '../history/operations.ts'
 import type { DrillRecord } from '../record.ts'
+import { statusOf } from '#test/fixtures/results.ts'
 
 const cut = (id: string, target = 'region a') => ({ fault: { id, kind: 'partition', target } })
 
-function judgedRpo({ objectives }: Journal): string | undefined {
-  return objectives.find(({ name }) => name === 'rpo')?.status
-}
+const judgedRpo = (journal: Journal): string => statusOf(journal, 'rpo')
 
 /** Measures a record in which the writes sent during `spans`, and the `named` ones, are lost. */
 function losing(
@@ -54,7 +53,7 @@ void test('the RPO window of a later incident includes writes that the old prima
   assert.equal(journal.rpo['postgres']?.lostCount, 211)
   // The oldest was acked at 33.05 s, the newest at 43 s.
   assert.equal(journal.rpo['postgres']?.windowMs, 43_000 - 33_050)
-  assert.equal(judgedRpo(journal), 'missed')
+  assert.equal(judgedRpo(journal), 'fail')
   assert.deepEqual(
     journal.incidents.map(({ rpo }) => rpo['postgres']?.lostCount),
     [0, 211],
@@ -73,7 +72,7 @@ void test('consecutive lost writes form one window, even across another fault an
   const record = recordOf(plan, operations, { objectives: { rpo: '21s' } })
   const journal = losing(record, operations, [[8000, 30_000]])
   assert.equal(journal.rpo['postgres']?.windowMs, 29_952 - 8050)
-  assert.equal(judgedRpo(journal), 'missed')
+  assert.equal(judgedRpo(journal), 'fail')
   // The writes between the two spans survived, so these are separate losses.
   const twice = losing(record, operations, [
     [9000, 10_000],
@@ -100,7 +99,7 @@ void test('a manual failover long after a region failure does not widen the RPO 
   const journal = losing(recordOf(plan, operations, { objectives: { rpo: '5s' } }), operations, [[9000, 21_000]])
   // The last ones were acked while the region went down.
   assert.equal(journal.rpo['postgres']?.windowMs, 10_152 - 9050)
-  assert.equal(judgedRpo(journal), 'met')
+  assert.equal(judgedRpo(journal), 'pass')
 })
 
 void test('a loss is attributed to the right incident when incident IDs collide', () => {
@@ -168,8 +167,8 @@ void test('a store must be read in exactly the regions that host it', () => {
     judgedRpo(journal),
     journal.verdict,
   ]
-  assert.deepEqual(summarize(measured([a, b], [a, b])), [0, 'met', 'pass'])
+  assert.deepEqual(summarize(measured([a, b], [a, b])), [0, 'pass', 'pass'])
   assert.deepEqual(summarize(measured([a, b], [a])), [null, 'unknown', 'fail'])
-  assert.deepEqual(summarize(measured([], [])), [undefined, 'met', 'pass'])
+  assert.deepEqual(summarize(measured([], [])), [undefined, 'pass', 'pass'])
   assert.deepEqual(measured([], []).unknown, measured([a], [a]).unknown)
 })

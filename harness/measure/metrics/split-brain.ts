@@ -64,9 +64,9 @@ export function acksBySide({ record, acks }: History): readonly (readonly [strin
 export function splitBrain(context: MeasurementContext): readonly AckedWrite[] | null {
   const { stack, acks, lostByCause } = context
   if (stack.hasEpochs) return supersededAcks(acks)
-  if (!stack.hasPrimary) return null
   const diverged = new Set(acksBySide(context).flatMap(([, own]) => own))
   if (diverged.size > 0) return acks.filter((ack) => diverged.has(ack))
+  if (!stack.hasPrimary) return null
   const proven = [...lostByCause].flatMap(([cause, writes]) =>
     cause === null ? [] : provenAcks(context, cause, writes),
   )

@@ -4,11 +4,12 @@ import { test } from 'node:test'
 import { abandonedRecord, ns } from '#test/fixtures/histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import type { DrillRecord } from '../record.ts'
+import { objectivesOf } from '#harness/report/rules.ts'
 
 function assertBoth(record: DrillRecord, expected: RegExp): void {
-  const { objectives } = measure(record)
+  const objectives = objectivesOf(measure(record))
   assert.equal(objectives.length, 2)
-  for (const { status, measured } of objectives) assert.match(`${status}: ${measured}`, expected)
+  for (const { status, reason } of objectives) assert.match(`${status}: ${reason}`, expected)
 }
 
 const byCleanup = /^unknown: .* cleanup intervened, after 10\.00 s$/
@@ -22,7 +23,7 @@ void test('recovery after the cleanup meets no RTO, with or without a new epoch'
   assertBoth(abandonedRecord('60s', 17_000), byCleanup)
   assertBoth(abandonedRecord('60s', 17_000, [17_000]), byCleanup)
   assertBoth(aborted(17_000), byCleanup)
-  assertBoth(abandonedRecord('8s', 17_000), /^missed/)
+  assertBoth(abandonedRecord('8s', 17_000), /^fail/)
 })
 
 void test('requests that hang until the heal do not count as an earlier recovery', () => {
@@ -38,8 +39,8 @@ void test('a failover that never happens meets no RTO, even if service returns',
 })
 
 void test('recovery before the cleanup meets the RTO', () => {
-  assertBoth(abandonedRecord('60s', 14_800, [14_800]), /^met/)
-  assertBoth(aborted(8000), /^met/)
+  assertBoth(abandonedRecord('60s', 14_800, [14_800]), /^pass/)
+  assertBoth(aborted(8000), /^pass/)
 })
 
 void test('neither a heal in the method nor one in the rollback counts as recovery', () => {

@@ -5,8 +5,10 @@ import type { FaultRecord, Journal } from '#protocol/journal.ts'
 import { renderTerminalReport } from '#harness/report/screen.ts'
 import { goodRecord, ns, recordOf, regularOperations } from '#test/fixtures/histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
-import { checkWorldIsFresh, type WorldDifferences } from '../verdict/checks.ts'
+import type { WorldDifferences } from '#protocol/evidence.ts'
 import type { DrillRecord } from '../record.ts'
+import { objectivesOf } from '#harness/report/rules.ts'
+import { reasonOf, statusOf } from '#test/fixtures/results.ts'
 
 const cut = { fault: { id: 'cut', kind: 'partition', target: 'region a' } }
 const endMs = 60_000
@@ -45,15 +47,15 @@ function record(out: readonly (readonly [number, number])[], outside: readonly F
   return { ...baseRecord, faults: [...baseRecord.faults, ...outside] }
 }
 
-const statusOf = ({ objectives }: Journal, name: string): string | undefined =>
-  objectives.find((each) => each.name === name)?.status
-const checkOf = ({ checks }: Journal, name: string): string =>
-  `${checks.find((each) => each.name === name)?.status}: ${checks.find((each) => each.name === name)?.reason}`
+const checkOf = (journal: Journal, id: string): string => `${statusOf(journal, id)}: ${reasonOf(journal, id)}`
 const short = [30_000, 31_000] as const
 
 void test('an external outage is a separate incident and does not affect the RTO', () => {
   const alone = measure(record([short], []))
-  assert.deepEqual([alone.rto.incident, statusOf(alone, 'rto'), statusOf(alone, 'longest-gap')], ['cut', 'met', 'met'])
+  assert.deepEqual(
+    [alone.rto.incident, statusOf(alone, 'rto'), statusOf(alone, 'longest-gap')],
+    ['cut', 'pass', 'pass'],
+  )
   const journal = measure(record([[10_000, 15_000], short], [outsideFault(10_000, 15_000)]))
   assert.deepEqual(
     journal.incidents.map(({ id, cause, title }) => [id, cause, title]),
@@ -64,10 +66,10 @@ void test('an external outage is a separate incident and does not affect the RTO
   )
   assert.deepEqual([journal.rto.incident, journal.rto.restoredMs], ['cut', alone.rto.restoredMs])
   assert.ok((journal.incidents[0]?.restoredMs ?? 0) >= 4900)
-  assert.deepEqual([statusOf(journal, 'rto'), statusOf(journal, 'longest-gap')], ['met', 'unknown'])
-  assert.match(checkOf(journal, 'no unexplained outage'), /^pass/)
+  assert.deepEqual([statusOf(journal, 'rto'), statusOf(journal, 'longest-gap')], ['pass', 'unknown'])
+  assert.match(checkOf(journal, 'unexplained-incidents'), /^pass/)
   assert.equal(
-    checkOf(journal, 'nothing from outside'),
+    checkOf(journal, 'no-interference'),
     'unknown: external interference: docker-pause of app.a from 10.00 s to 15.00 s into the load (docker-pause.1)',
   )
   assert.equal(journal.verdict, 'unknown')
@@ -75,16 +77,16 @@ void test('an external outage is a separate incident and does not affect the RTO
 
 void test('even a harmless external fault makes the verdict unknown', () => {
   const journal = measure(record([short], [outsideFault(10_000, 10_500)]))
-  assert.deepEqual([statusOf(journal, 'rto'), journal.verdict], ['met', 'unknown'])
+  assert.deepEqual([statusOf(journal, 'rto'), journal.verdict], ['pass', 'unknown'])
 })
 
 void test('an objective missed during or shortly after an external fault is unknown', () => {
   const long = [30_000, 36_000] as const
   const without = measure(record([long], []))
-  const names = ['rto', 'rto-first-write', 'longest-gap', 'step 3: failed']
+  const names = ['rto', 'rto-first-write', 'longest-gap', 'expect step 3: failed']
   assert.deepEqual(
     names.map((name) => statusOf(without, name)),
-    ['missed', 'missed', 'missed', 'met'],
+    ['fail', 'fail', 'fail', 'pass'],
   )
   for (const [fromMs, toMs] of [
     [10_000, 15_000],
@@ -97,16 +99,16 @@ void test('an objective missed during or shortly after an external fault is unkn
       ['unknown', 'unknown', 'unknown'],
     )
     assert.match(
-      journal.objectives[0]?.measured ?? '',
+      objectivesOf(journal)[0]?.reason ?? '',
       /^5\.90-6\.06 s.*, but with external interference: docker-pause of app\.a from/,
     )
     assert.equal(journal.verdict, 'unknown')
   }
   const later = measure(record([long], [outsideFault(45_000, 46_000)]))
-  assert.deepEqual([statusOf(later, 'rto'), later.verdict], ['missed', 'fail'])
+  assert.deepEqual([statusOf(later, 'rto'), later.verdict], ['fail', 'fail'])
   const failed = measure(record([[30_000, 45_000]], [outsideFault(40_000, 44_000)]))
-  assert.equal(statusOf(failed, 'step 3: failed'), 'unknown')
-  assert.equal(statusOf(measure(record([[30_000, 45_000]], [])), 'step 3: failed'), 'missed')
+  assert.equal(statusOf(failed, 'expect step 3: failed'), 'unknown')
+  assert.equal(statusOf(measure(record([[30_000, 45_000]], [])), 'expect step 3: failed'), 'fail')
 })
 
 void test('an outage shortly after an external fault is attributed to that fault', () => {
@@ -121,7 +123,7 @@ void test('an outage shortly after an external fault is attributed to that fault
       ['cut', 'fault'],
     ],
   )
-  assert.deepEqual([journal.rto.incident, statusOf(journal, 'rto')], ['cut', 'met'])
+  assert.deepEqual([journal.rto.incident, statusOf(journal, 'rto')], ['cut', 'pass'])
 })
 
 void test('times are relative to the start of the load if the only incident is external', () => {
@@ -150,7 +152,7 @@ void test('an outage caused only by an external fault is reported with its recov
 
 void test('an external fault needs no heal step and is listed separately from injected faults', () => {
   const journal = measure(record([short], [outsideFault(10_000, null)]))
-  assert.equal(checkOf(journal, 'faults active until healed'), 'pass: cut')
+  assert.equal(checkOf(journal, 'faults-active'), 'pass: cut')
   const screen = renderTerminalReport(journal, 'folder')
   assert.match(
     screen,
@@ -161,17 +163,21 @@ void test('an external fault needs no heal step and is listed separately from in
 
 void test('the external interference check is unknown if it was not recorded', () => {
   const base = record([short], [])
-  const journal = measure({ ...base, checks: base.checks.filter(({ name }) => name !== 'nothing from outside') })
-  assert.equal(checkOf(journal, 'nothing from outside'), 'unknown: this check is missing from the record')
+  const journal = measure({ ...base, evidence: {} })
+  assert.equal(checkOf(journal, 'no-interference'), 'unknown: the evidence is missing from the record')
 })
 
 void test('externally killed containers and dead clients make the final world check unknown', () => {
+  const base = record([short], [])
   const killed = { ...outsideFault(10_000, null), target: 'dns.b, dns.c' }
   const statusWith = (
     dead: readonly string[],
     faults: readonly FaultRecord[],
     more: Partial<WorldDifferences> = {},
-  ): string => checkWorldIsFresh({ dead, state: [], left: [], ...more }, faults).status
+  ): string => {
+    const world = { dead, state: [], left: [], hasSeveralPrimaries: false, ...more }
+    return statusOf(measure({ ...base, faults, evidence: { ...base.evidence, world } }), 'world-recovered')
+  }
   assert.equal(statusWith([], [killed]), 'pass')
   assert.equal(statusWith(['dns.b', 'client.na'], [killed]), 'unknown')
   assert.equal(statusWith(['dns.b', 'app.a'], [killed]), 'fail')

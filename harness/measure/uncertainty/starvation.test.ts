@@ -7,6 +7,7 @@ import { goodRecord, ns, recordOf, regularOperations, starvedSamples, write } fr
 import { measure } from '#test/fixtures/measure.ts'
 import type { DrillRecord } from '../record.ts'
 import { Starvation } from './starvation.ts'
+import { objectivesOf } from '#harness/report/rules.ts'
 
 /** A command at 5 s, followed by an outage from 6 s to 16 s. */
 function outageAfter(action: object, objectives: Record<string, unknown>): DrillRecord {
@@ -27,13 +28,15 @@ const switchover = outageAfter(
   { rto: '2s', 'rto-first-write': '2s', 'longest-gap': '2s' },
 )
 const failback = outageAfter({ kind: 'failback' }, { 'failback-gap': '2s', 'failback-failed': 0 })
-const statuses = (record: DrillRecord): string[] => [...new Set(measure(record).objectives.map(({ status }) => status))]
+const statuses = (record: DrillRecord): string[] => [
+  ...new Set(objectivesOf(measure(record)).map(({ status }) => status)),
+]
 
 for (const [title, samples, expected] of [
-  ['a busy machine but no delay data', starvedSamples(0, 30_000, 900, []), 'missed'],
-  ['0.3 s of delay', starvedSamples(0, 30_000, 30), 'missed'],
-  ['4 s of delay in each of three processes', starvedSamples(0, 30_000, 400, ['gate.a', 'gate.b', 'gate.c']), 'missed'],
-  ['delay after the outage', starvedSamples(16_000, 30_000), 'missed'],
+  ['a busy machine but no delay data', starvedSamples(0, 30_000, 900, []), 'fail'],
+  ['0.3 s of delay', starvedSamples(0, 30_000, 30), 'fail'],
+  ['4 s of delay in each of three processes', starvedSamples(0, 30_000, 400, ['gate.a', 'gate.b', 'gate.c']), 'fail'],
+  ['delay after the outage', starvedSamples(16_000, 30_000), 'fail'],
   ['9 s of delay in one process', starvedSamples(5000, 16_000), 'unknown'],
 ] as const)
   void test(`a 10 s outage against a 2 s limit is ${expected} with ${title}`, () => {
@@ -45,10 +48,10 @@ void test('clients that are late for 2 s do not hide a 10 s outage', () => {
     each.intendedNs === ns(8000) ? { ...each, startedNs: ns(10_000), sentNs: ns(10_000), doneNs: ns(10_050) } : each,
   )
   const record = { ...switchover, operations }
-  assert.deepEqual(statuses(record), ['missed'])
+  assert.deepEqual(statuses(record), ['fail'])
   const gap = (limit: number) =>
-    measure({ ...record, runbook: { ...record.runbook, objectives: { 'longest-gap': limit } } }).objectives[0]
-  assert.match(gap(2000)?.measured ?? '', /^at least 8\.0\d s$/)
+    objectivesOf(measure({ ...record, runbook: { ...record.runbook, objectives: { 'longest-gap': limit } } }))[0]
+  assert.match(gap(2000)?.reason ?? '', /^at least 8\.0\d s$/)
   assert.equal(gap(9000)?.status, 'unknown')
 })
 
@@ -62,7 +65,7 @@ void test('delay in the longest gap does not excuse another gap above the limit'
     ],
   })
   const record = recordOf([[0, { hold: '30s' }]], operations, { objectives: { 'longest-gap': '2s' } })
-  assert.deepEqual(statuses({ ...record, samples: starvedSamples(0, 16_000) }), ['missed'])
+  assert.deepEqual(statuses({ ...record, samples: starvedSamples(0, 16_000) }), ['fail'])
   assert.deepEqual(statuses({ ...record, samples: starvedSamples(0, 25_000) }), ['unknown'])
 })
 

@@ -86,7 +86,7 @@ export class Starvation {
   excuse(span: Span, excessMs: number): string | null {
     const wait = this.longestWait(span)
     if (wait === null || wait.ms < excessMs) return null
-    return `but ${wait.host} waited ${formatMs(wait.ms)} for ${cpuOf(wait)} in that time: ${reduceLoadHint}`
+    return `${wait.host} waited ${formatMs(wait.ms)} for ${cpuOf(wait)} in that time: ${reduceLoadHint}`
   }
 
   /** Whether delay can explain why an operation was slow, or why it failed. */
@@ -94,12 +94,5 @@ export class Starvation {
     const fromMs = outcome === 'ok' ? intendedMs : Math.min(intendedMs, doneMs - failureLookbackMs)
     const requiredMs = outcome === 'ok' ? doneMs - intendedMs - this.#p99Ms : (doneMs - fromMs) / 2
     return (this.longestWait({ fromMs, toMs: doneMs })?.ms ?? 0) >= requiredMs
-  }
-
-  /** Describes the evidence if delay explains all but `allowed` of `failures`; otherwise returns null. */
-  excuseFailures(failures: readonly ClientOperation[], allowed: number): string | null {
-    const explained = failures.filter((each) => this.explains(each)).length
-    if (failures.length - explained > allowed) return null
-    return `but CPU starvation can explain ${explained} of them: ${reduceLoadHint}`
   }
 }

@@ -4,7 +4,6 @@ import type { Area } from '#protocol/sites.ts'
 import type { Span } from '#protocol/nanoseconds.ts'
 import { expectsFinalOutage } from '#protocol/runbook-steps.ts'
 import { countOrLowerBound, type MeasuredCount } from '#protocol/counts.ts'
-import type { StoreLossMetrics } from '../verdict/evaluate-objective.ts'
 import { type Timing, unknownTiming, widenBounds, widenLowerBound, worstOf } from '../timing.ts'
 import { missingIn } from '../history/collection.ts'
 import type { History } from '../history/history.ts'
@@ -15,8 +14,7 @@ import type { LossReport } from '../metrics/loss.ts'
 import { gapTime, type PlainIncident, type PlainMetrics, type PlainTime } from '../metrics/metrics.ts'
 import { coveredMs } from '../span.ts'
 import { type CutOff, findCutOff } from './cut-off.ts'
-import { type Excuses, excusesOf } from './excuses.ts'
-import { reduceLoadHint } from './starvation.ts'
+import { reduceLoadHint, Starvation } from './starvation.ts'
 
 /** Maximum fraction of an outage that stalls and late clients may cover before its duration becomes unknown. */
 const maxDisturbedRatio = 0.1
@@ -39,13 +37,18 @@ export interface RegionReturn extends Pick<Isolation, 'area' | 'healMs' | 'after
   readonly isUnawaited: boolean
 }
 
+export interface StoreLossMetrics extends StoreLoss {
+  readonly atLeast: number
+  readonly unknown: string | null
+}
+
 export interface DrillMetrics extends Omit<PlainMetrics, 'incidents'> {
   readonly incidents: readonly MeasuredIncident[]
   readonly returns: readonly RegionReturn[]
   readonly gap: Timing
   /** By store name, starting with the source of truth. */
   readonly stores: Readonly<Record<string, StoreLossMetrics>>
-  readonly excuses: Excuses
+  readonly starvation: Starvation
 }
 
 /** Effect of stalls and late clients on a duration: `ms` of added uncertainty, or a reason why it is `unknown`. */
@@ -162,6 +165,6 @@ export function addUncertainty(plain: PlainMetrics): DrillMetrics {
     returns: returnsOf(context),
     gap: unlessUnverified(context, adjust(context, gapTime(gapSpan, context.load), 0)),
     stores: Object.fromEntries(losses.map((each) => [each.name, adjustLoss(context, each, each.loss)])),
-    excuses: excusesOf(context.record),
+    starvation: new Starvation(context.record),
   }
 }

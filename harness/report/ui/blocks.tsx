@@ -3,7 +3,7 @@ import type { ComponentChild } from 'preact'
 import type { Fact, ReportTable, Section, Value } from '../content.ts'
 import type { DiagnosisSummary } from '../diagnosis.ts'
 
-const marks = { pass: '✓', met: '✓', fail: '✕', missed: '✕', unknown: '?', warning: '!', error: '!' } as const
+const marks = { pass: '✓', fail: '✕', unknown: '?', 'not-applicable': '–', warning: '!', error: '!' } as const
 
 /** Includes a symbol, so that the status does not depend on color alone. */
 export function statusView(status: keyof typeof marks, text: string = status): ComponentChild {

@@ -3,10 +3,11 @@ import type { FinalStateContext } from '#harness/plugin.ts'
 import { covers, groupsReply, type Offsets, sinkHost } from '#services/shared/multi-writer/delivery.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { pollFor } from '#runtime/wait.ts'
+import type { MultiWriterEvidence } from '../evidence.ts'
 import { readStatuses, type World } from '../health.ts'
-import { judgeDelivery } from './delivery.ts'
+import { compareDelivery } from './delivery.ts'
 
-type Delivery = ReturnType<typeof judgeDelivery>
+type Delivery = MultiWriterEvidence['delivery']
 
 const catchUpMs = 20_000
 
@@ -15,12 +16,12 @@ async function latestChanges(world: World): Promise<Offsets> {
 }
 
 /**
- * Starts recording the effects of the consumer groups, if there are any. Returns a function that judges them.
+ * Starts recording the effects of the consumer groups, if there are any. Returns a function that reads them.
  * @throws Error until every group runs in the home region
  */
 export async function beginDelivery(world: World): Promise<(context: FinalStateContext) => Promise<Delivery>> {
   const { topology, gateway } = world
-  if (!topology.consumers) return async () => ({ checks: [], tables: [] })
+  if (!topology.consumers) return async () => undefined
   const callSink = (method: 'GET' | 'POST', path: string) =>
     gateway.control(sinkHost(topology), { method, path, reply: groupsReply, timeoutMs: 5000 })
   if (Object.values(await callSink('POST', '/recording')).some(({ region }) => region !== topology.home))
@@ -32,10 +33,9 @@ export async function beginDelivery(world: World): Promise<(context: FinalStateC
       const isDone = async (): Promise<boolean> =>
         signal.aborted || Object.values(await callSink('GET', '/groups')).every(({ finished }) => covers(finished, to))
       await pollFor(isDone, catchUpMs, 500)
-      return judgeDelivery({ from, to }, await callSink('GET', '/groups'))
+      return compareDelivery({ from, to }, await callSink('GET', '/groups'))
     } catch (error) {
-      const reason = `cannot read the regions and the sink: ${messageOf(error)}`
-      return { checks: [{ name: 'event delivery', kind: 'safety', status: 'unknown', reason }], tables: [] }
+      return `cannot read the regions and the sink: ${messageOf(error)}`
     }
   }
 }

@@ -1,18 +1,22 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { summarizeTables } from '#harness/report/consistency.ts'
-import { judgeDelivery } from './delivery.ts'
+import { multiWriterRules } from '../rules.ts'
+import { compareDelivery, deliveryTable } from './delivery.ts'
 
 const span = { from: { x: 1 }, to: { x: 4, y: 1 } }
 const parse = (text: string) => text.split(' ').map((id) => ({ origin: id[0]!, seq: Number(id[1]) }))
 
 function judge(effects: string | null, finished = span.to) {
   const report = { region: 'x', finished, effects: effects === null ? null : parse(effects) }
-  const { checks, tables } = judgeDelivery(span, {
+  const delivery = compareDelivery(span, {
     'at-most-once': report,
     'at-least-once': report,
     deduplicating: report,
   })
+  const record = { stackEvidence: { unmerged: [], readErrors: [], delivery } }
+  const checks = [multiWriterRules.find(({ id }) => id === 'event-delivery')!.judge({ record } as never)].flat()
+  const tables = [deliveryTable(delivery)]
   return { statuses: checks.map(({ status }) => status).join(' '), row: tables[0]?.rows[0]?.slice(1), tables, checks }
 }
 

@@ -1,7 +1,6 @@
 // Compares the effects of each consumer group with the changes of a drill. Pure.
 import type { ResultTable } from '#protocol/consistency.ts'
 import { countDeliveries, type Message } from '#protocol/delivery.ts'
-import type { Check } from '#protocol/journal.ts'
 import {
   covers,
   type EventId,
@@ -10,18 +9,12 @@ import {
   type GroupReport,
   type Offsets,
 } from '#services/shared/multi-writer/delivery.ts'
+import { deliveryCounts, type GroupDelivery } from '../evidence.ts'
 
 /** The changes of a drill: for each origin, those after `from` up to and including `to`. */
 type Span = Readonly<{ from: Offsets; to: Offsets }>
 
-const columns = ['delivered', 'lost', 'duplicated', 'out of order'] as const
-type Counts = Record<(typeof columns)[number], number>
-
-const forbidden: Readonly<Record<GroupName, readonly (keyof Counts)[]>> = {
-  'at-most-once': ['duplicated'],
-  'at-least-once': ['lost'],
-  deduplicating: ['lost', 'duplicated', 'out of order'],
-}
+type Counts = NonNullable<GroupDelivery>['counts']
 
 export function countDelivery({ from, to }: Span, effects: readonly EventId[]): Counts {
   const changes = new Map<string, Message>()
@@ -33,31 +26,21 @@ export function countDelivery({ from, to }: Span, effects: readonly EventId[]): 
   return { ...counts, 'out of order': reordered }
 }
 
-function judgeGroup(group: GroupName, span: Span, { effects, finished }: GroupReport) {
-  const result = (status: Check['status'], reason: string, counts: Partial<Counts>) => ({
-    check: { name: `${group} delivery`, kind: 'safety', status, reason } satisfies Check,
-    row: [group, ...columns.map((column) => counts[column] ?? 'unknown')],
+export function compareDelivery(span: Span, reports: Readonly<Record<GroupName, GroupReport>>) {
+  const entries = groupNames.map((group) => {
+    const { effects, finished } = reports[group]
+    return [group, effects && { counts: countDelivery(span, effects), hasCaughtUp: covers(finished, span.to) }]
   })
-  if (effects === null) return result('unknown', 'the sink restarted and lost its record of effects', {})
-  const { lost, ...proven } = countDelivery(span, effects)
-  const isFinished = covers(finished, span.to)
-  const counts: Partial<Counts> = isFinished ? { ...proven, lost } : proven
-  const describe = (names: readonly (keyof Counts)[]): string =>
-    names.map((name) => `${counts[name]} ${name}`).join(', ')
-  const violated = forbidden[group].filter((name) => (counts[name] ?? 0) > 0)
-  if (violated.length > 0) return result('fail', `the group violated its guarantee: ${describe(violated)}`, counts)
-  if (isFinished) return result('pass', describe(columns), counts)
-  return result('unknown', `the group has not caught up; ${lost} changes are undelivered`, {})
+  return Object.fromEntries(entries) as Record<GroupName, GroupDelivery>
 }
 
-/** Returns one check and one table row per group. A proven violation fails even if the group has not caught up. */
-export function judgeDelivery(
-  span: Span,
-  reports: Readonly<Record<GroupName, GroupReport>>,
-): { checks: Check[]; tables: ResultTable[] } {
-  const results = groupNames.map((group) => judgeGroup(group, span, reports[group]))
+export function deliveryTable(deliveries: Readonly<Record<GroupName, GroupDelivery>>): ResultTable {
+  const rows = groupNames.map((group) => {
+    const delivery = deliveries[group]
+    const isKnown = (count: string): boolean => delivery !== null && (delivery.hasCaughtUp || count !== 'lost')
+    return [group, ...deliveryCounts.map((count) => (isKnown(count) ? delivery!.counts[count] : 'unknown'))]
+  })
   const note =
     'Changes of this drill as applied by the sink. A repeated change is also out of order if it follows a later one.'
-  const table = { title: 'Event delivery', note, columns: ['group', ...columns], rows: results.map(({ row }) => row) }
-  return { checks: results.map(({ check }) => check), tables: [{ ...table, isInSummary: true }] }
+  return { title: 'Event delivery', note, columns: ['group', ...deliveryCounts], rows, isInSummary: true }
 }

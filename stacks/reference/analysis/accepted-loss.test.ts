@@ -6,6 +6,7 @@ import { failbackMs, ns, regularOperations, t0Ms } from '#test/fixtures/historie
 import { goodRecord, recordOf } from '#test/fixtures/reference-histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
+import { resultOf } from '#protocol/rules.ts'
 
 const lostId = 'eu-30'
 
@@ -34,7 +35,7 @@ void test('accepted data loss does not fail commit: quorum, but loss from an ear
     return measure({ ...good, runbook: { ...good.runbook, method }, steps: all, events, finalReads: lossy })
   }
   const survive = (journal: Journal): string => {
-    const { status, reason } = journal.checks.find(({ name }) => name === 'acked writes survive') ?? {}
+    const { status, reason } = resultOf(journal, 'acked-writes-survive')
     return `${status}: ${reason}`
   }
   assert.equal(
@@ -70,7 +71,7 @@ void test('accepted data loss does not cover writes acknowledged after the comma
     const { primary: postgres } = record.finalReads
     const ids = new Set([...(postgres?.ids ?? [])].filter((id) => !gone.includes(id)))
     const finalReads = { ...record.finalReads, primary: { ids, keys: postgres?.keys ?? new Set<string>() } }
-    const found = measure({ ...record, events, finalReads }).checks.find(({ name }) => name === 'acked writes survive')
+    const found = resultOf(measure({ ...record, events, finalReads }), 'acked-writes-survive')
     return `${found?.status}: ${found?.reason}`
   }
   const before = ackedIn(9800, 10_000)

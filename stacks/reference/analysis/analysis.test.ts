@@ -10,10 +10,7 @@ import { a, b, c } from '#test/fixtures/layouts.ts'
 import { measure, phaseLengths } from '#test/fixtures/measure.ts'
 import { goodRecord, withSettings } from '#test/fixtures/reference-histories.ts'
 import { agreementIn } from './evidence.ts'
-
-function statusOf(journal: Journal, name: string): string | undefined {
-  return journal.checks.find((check) => check.name === name)?.status
-}
+import { reasonOf, statusOf } from '#test/fixtures/results.ts'
 
 void test('a healthy record passes, with the phases and the cause of each epoch', () => {
   const journal = measure(goodRecord())
@@ -43,8 +40,8 @@ void test('a lost write fails the durability check, and a missing operation make
   assert.ok(primary?.ids)
   const ids = primary.ids.difference(new Set(['eu-30']))
   const lossy = { ...good, finalReads: { ...good.finalReads, primary: { ...primary, ids } } }
-  assert.equal(statusOf(measure(lossy), 'acked writes survive'), 'fail')
-  assert.equal(statusOf(measure({ ...good, operations: good.operations.slice(1) }), 'acked writes survive'), 'unknown')
+  assert.equal(statusOf(measure(lossy), 'acked-writes-survive'), 'fail')
+  assert.equal(statusOf(measure({ ...good, operations: good.operations.slice(1) }), 'acked-writes-survive'), 'unknown')
 })
 
 void test('duplicates are unknown unless the stores of every region were read', () => {
@@ -61,7 +58,7 @@ void test('duplicates are unknown unless the stores of every region were read', 
 void test('acks from two regions in one epoch fail the drill', () => {
   const planted = write(t0Ms + 3000, t0Ms + 3050, 2, { id: 'planted', node: 'c' })
   const journal = measure(goodRecord([...goodOperations(), planted]))
-  assert.equal(statusOf(journal, 'one region per epoch'), 'fail')
+  assert.equal(statusOf(journal, 'one-region-per-epoch'), 'fail')
   assert.equal(journal.verdict, 'fail')
 })
 
@@ -95,7 +92,7 @@ void test('an event applied twice fails the check, but a duplicate delivery is o
     },
   })
   assert.equal(journal.duplicates.appliedTwice, 1)
-  assert.equal(statusOf(journal, 'events applied once'), 'fail')
+  assert.equal(statusOf(journal, 'events-applied-once'), 'fail')
 })
 
 void test('the time is unexplained if any event is missing, and a later suspicion is not used instead', () => {
@@ -121,7 +118,7 @@ void test('the time is unexplained if any event is missing, and a later suspicio
 void test('an order ID returned for several writes fails the drill', () => {
   const one = goodOperations().map((each): ClientOperation => (each.id === null ? each : { ...each, id: 'the-one' }))
   const journal = measure(goodRecord(one))
-  assert.equal(statusOf(journal, 'one order id per write'), 'fail')
+  assert.equal(statusOf(journal, 'one-id-per-write'), 'fail')
   assert.equal(journal.verdict, 'fail')
 })
 
@@ -139,15 +136,15 @@ void test('stores that differ fail the drill, and stores that were not compared 
   const of = (more: object): Journal => measure({ ...goodRecord(), stackEvidence: [{ ...agree, ...more }, ...others] })
   assert.equal(of({}).verdict, 'pass')
   assert.match(
-    of({}).checks.find(({ name }) => name === 'stores of all regions agree')?.reason ?? '',
+    reasonOf(of({}), 'stores-agree'),
     /^postgres of a, b, c: \d+ rows agree; kafka of a, b, c: \d+ events since the drill began agree; redis of a, b, c: \d+ projections agree$/,
   )
   assert.equal(of({ differing: 1, differences: ['order x: b has 2, c has 3'] }).verdict, 'fail')
   assert.equal(of({ unread: 'region c does not answer' }).verdict, 'unknown')
   assert.equal(of({ regions: [a, b] }).verdict, 'unknown')
   const without = (stackEvidence: unknown, interruption: string | null = null): string | undefined =>
-    statusOf(measure({ ...goodRecord(), stackEvidence, interruption }), 'stores of all regions agree')
-  assert.deepEqual([without(others), without([]), without([], 'SIGINT')], ['unknown', 'unknown', undefined])
+    statusOf(measure({ ...goodRecord(), stackEvidence, interruption }), 'stores-agree')
+  assert.deepEqual([without(others), without([]), without([], 'SIGINT')], ['unknown', 'unknown', 'not-applicable'])
   const record = goodRecord()
   const ids = new Set([...(record.finalReads.primary?.ids ?? [])].filter((id) => id !== 'eu-30'))
   const lossy = (commit: 'async' | 'quorum', differing: number, orders = ['eu-30']): string | undefined =>
@@ -160,7 +157,7 @@ void test('stores that differ fail the drill, and stores that were not compared 
           each.store === 'redis' ? { ...each, differing, orders, differences: ['order eu-30: of no row'] } : each,
         ),
       }),
-      'stores of all regions agree',
+      'stores-agree',
     )
   assert.deepEqual([lossy('async', 3), lossy('async', 4), lossy('quorum', 1)], ['pass', 'fail', 'fail'])
   assert.equal(lossy('async', 2, ['eu-30', 'another']), 'fail', 'differences without a description also count')

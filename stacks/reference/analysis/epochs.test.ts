@@ -1,15 +1,12 @@
 // An epoch that no fault or operator command explains is a false failover.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { FaultRecord, Journal } from '#protocol/journal.ts'
+import type { FaultRecord } from '#protocol/journal.ts'
 import type { TimelineEvent } from '#protocol/timeline.ts'
 import { ns, regularOperations, t0Ms } from '#test/fixtures/histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { goodRecord, recordOf } from '#test/fixtures/reference-histories.ts'
-
-function statusOf(journal: Journal, name: string): string | undefined {
-  return journal.checks.find((check) => check.name === name)?.status
-}
+import { statusOf } from '#test/fixtures/results.ts'
 
 void test('a fault that cannot cause a failover does not explain a new epoch', () => {
   const taken = { atNs: ns(7000), source: 'controller', site: 'b', kind: 'epoch-taken', epoch: 2, reason: 'x' } as const
@@ -205,12 +202,12 @@ void test('acks in an epoch without an epoch-taken event make false failovers un
   const journal = measure({ ...good, events })
   assert.equal(journal.falseFailovers, null)
   assert.match(journal.unknown['falseFailovers'] ?? '', /no event records which controller took epoch 2, 3/)
-  assert.equal(statusOf(journal, 'no false failover'), 'unknown')
+  assert.equal(statusOf(journal, 'no-false-failover'), 'unknown')
   assert.equal(journal.verdict, 'unknown')
 })
 
 void test('false failovers are unknown if controller events were not collected', () => {
   const journal = measure({ ...goodRecord(), eventErrors: ['controller.b: the gateway is gone'] })
   assert.equal(journal.falseFailovers, null)
-  assert.equal(statusOf(journal, 'no false failover'), 'unknown')
+  assert.equal(statusOf(journal, 'no-false-failover'), 'unknown')
 })

@@ -1,5 +1,4 @@
 // Reads and compares one data set's stores after a drill.
-import { checkAllStoresRead } from '#harness/plugin.ts'
 import type { FinalStateReader } from '#harness/plugin.ts'
 import { storeNames } from '#services/shared/reference/stores.ts'
 import { includesTarget } from '#protocol/service.ts'
@@ -15,7 +14,7 @@ export async function prepareFinalReads(view: DataSetView): Promise<FinalStateRe
   const { world, dataSet, topology } = view
   const awake = withoutDormant(topology, await readDormantTargets(world))
   const baseline = await readBaseline({ ...view, topology: awake }, topology.home)
-  return async ({ drill, operations, lostRegions, events, progress, signal, isInterrupted, failureOf }) => {
+  return async ({ drill, operations, lostRegions, events, progress, signal, failureOf }) => {
     const snapshot = await readWorldView(view)
     const lost = lostRegions.flatMap((site) => storeNames.map((service) => ({ site, service })))
     const dormant = [...snapshot.sizes.dormant, ...lost]
@@ -38,7 +37,11 @@ export async function prepareFinalReads(view: DataSetView): Promise<FinalStateRe
     })
     const finalReads = await progress.step('Final reads', (note) => stores.read(note))
     const agreement = await progress.step('Compare the stores of all regions', (note) => stores.compare(note))
-    const checks = [checkAllStoresRead(stores.problems, isInterrupted)]
-    return { finalReads, stackEvidence: agreement, checks, topology: withoutDormant(topology, dormant) }
+    return {
+      finalReads,
+      readFailures: stores.problems,
+      stackEvidence: agreement,
+      topology: withoutDormant(topology, dormant),
+    }
   }
 }

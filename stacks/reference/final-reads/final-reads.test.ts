@@ -3,10 +3,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { standardLayout } from '#protocol/layout.ts'
 import { messageOf } from '#runtime/errors.ts'
-import type { Failure } from '#runtime/failure.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { ordersDataSet } from '#test/fixtures/reference-layouts.ts'
-import { checkAllStoresRead } from '#harness/measure/verdict/checks.ts'
 import { awaitedWriteIds, type FinalReadOptions, FinalStores } from './final-reads.ts'
 import type { DataSetView } from '../control/data-set-view.ts'
 import { fakeSecrets } from '#test/fixtures/fake-world.ts'
@@ -14,18 +12,6 @@ import { fakeSecrets } from '#test/fixtures/fake-world.ts'
 void test('events of orders lost in Postgres are not awaited, unless Postgres was not read', () => {
   assert.deepEqual(awaitedWriteIds(['one', 'lost', 'two'], new Set(['two', 'one', 'unacked'])), ['one', 'two'])
   assert.deepEqual(awaitedWriteIds(['one', 'lost'], null), ['one', 'lost'])
-})
-
-void test('an unread store fails the drill, or makes it unknown if excused or interrupted', () => {
-  assert.equal(checkAllStoresRead([], false).status, 'pass')
-  const problem = (reason: string, isExcused = false): Failure => ({ reason, isExcused })
-  const silent = problem('Redis was not read: connect ECONNREFUSED', true)
-  const empty = problem('Kafka was not read: region c: no leader')
-  const name = 'every store was read'
-  const reason = `${silent.reason}; ${empty.reason}`
-  assert.deepEqual(checkAllStoresRead([silent, empty], false), { name, kind: 'validity', status: 'fail', reason })
-  assert.deepEqual(checkAllStoresRead([silent, empty], true), { name, kind: 'validity', status: 'unknown', reason })
-  assert.equal(checkAllStoresRead([silent], false).status, 'unknown')
 })
 
 const silent = {
@@ -55,7 +41,7 @@ function storesOf(options: Pick<FinalReadOptions, 'primary' | 'live'>): FinalSto
     acceptedLossEpoch: 0,
     ackedIds: ['one'],
     signal,
-    failureOf: async (error) => ({ reason: messageOf(error), isExcused: false }),
+    failureOf: async (error) => ({ reason: messageOf(error), isSystemAtFault: true }),
     ...times,
     ...options,
   })

@@ -4,7 +4,7 @@ import { regionsWith, storesIn } from '#services/shared/reference/hosts.ts'
 import { type DerivedStore, derivedStores, storeLabels, type StoreName } from '#services/shared/reference/stores.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { FinalReads } from '#protocol/final-reads.ts'
-import type { Failure } from '#runtime/failure.ts'
+import type { Failure } from '#protocol/evidence.ts'
 import { Interrupted, retryUntilSuccess } from '#runtime/wait.ts'
 import type { StoreAgreement } from '../analysis/evidence.ts'
 import { comparePostgres } from './compare-postgres.ts'
@@ -84,7 +84,7 @@ export class FinalStores implements AsyncDisposable {
   async read(note: Note): Promise<FinalReads> {
     const { view, drill, primary, live, ackedIds, withinMs, signal } = this.#options
     this.#problems.push(
-      ...describeDownRegions(view.topology, 'postgres', live).map((reason) => ({ reason, isExcused: false })),
+      ...describeDownRegions(view.topology, 'postgres', live).map((reason) => ({ reason, isSystemAtFault: true })),
     )
     // Retry, because after a long outage the app may occupy all Postgres connections. Idle ones close after 20 s.
     const postgres = await this.#attempt('postgres', async () => {
@@ -139,7 +139,7 @@ export class FinalStores implements AsyncDisposable {
       if (error instanceof Interrupted) throw error
       const failure = await this.#options.failureOf(error)
       const reason = `${storeLabels[store]} was not read: ${failure.reason}`
-      this.#problems.push({ reason, isExcused: error instanceof StoreFull || failure.isExcused })
+      this.#problems.push({ reason, isSystemAtFault: failure.isSystemAtFault && !(error instanceof StoreFull) })
       this.#unread.set(store, reason)
       return null
     })

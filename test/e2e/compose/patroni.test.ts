@@ -32,6 +32,6 @@ void test("Patroni fails over when its primary's region is lost, and the former 
     { id: 'outage', diagnosis: { phases: [{ name: 'leader lock expiry', setting: 'ttl' }] } },
   ])
   assert.equal(journal.faults[0]?.requestedTarget, 'region of primary')
-  assert.partialDeepStrictEqual(journal.checks, [{ name: 'earlier data survives', status: 'pass' }])
+  assert.partialDeepStrictEqual(journal.rules, [{ id: 'earlier-data-survives', status: 'pass' }])
   assert.partialDeepStrictEqual(journal.beforeHeal, [{ faults: ['outage'] }])
 })

@@ -63,12 +63,12 @@ test("watch and a queue drill read every message back, and leave only the user's
     return result
   }
   await measure('watch', url, '--for', '5s')
-  const { objectives } = await measure(
+  const { rules } = await measure(
     'run',
     '--no-dashboard',
     join(folder, 'queue.yaml'),
     '--topology',
     join(folder, 'topology.yaml'),
   )
-  assert.partialDeepStrictEqual(objectives, [{ name: 'delivery-delay', status: 'met' }])
+  assert.partialDeepStrictEqual(rules, [{ id: 'delivery-delay', status: 'pass' }])
 })

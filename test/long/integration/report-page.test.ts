@@ -97,7 +97,7 @@ describe('report.html', { skip }, () => {
       const { y, height } = (await page.locator(selector).boundingBox())!
       assert.ok(y + height < 600, `${selector} leaves no room for the timeline`)
     }
-    const visibility = () => Promise.all(['#faults', '#checks'].map((id) => page.locator(id).isVisible()))
+    const visibility = () => Promise.all(['#faults', '#rules'].map((id) => page.locator(id).isVisible()))
     assert.deepEqual(await visibility(), [false, false])
     await page.getByRole('link', { name: 'Faults' }).click()
     assert.deepEqual(await visibility(), [true, false])

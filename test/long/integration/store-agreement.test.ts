@@ -124,7 +124,7 @@ describe('the stores of two regions', () => {
       withinMs: 300,
       signal: new AbortController().signal,
       settleWithinMs: 300,
-      failureOf: async (error) => ({ reason: messageOf(error), isExcused: false }),
+      failureOf: async (error) => ({ reason: messageOf(error), isSystemAtFault: true }),
       ...changes,
     })
   }

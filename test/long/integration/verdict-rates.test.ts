@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Journal } from '#protocol/journal.ts'
 import { failover, faultMs, modelledDrill, type Service } from '#test/fixtures/modelled-drill.ts'
+import { statusOf } from '#test/fixtures/results.ts'
 
 function testRate(
   title: string,
@@ -31,8 +32,7 @@ const asynchronous = failover(({ atMs, kind, isLocal }) => {
   if (!isLocal || kind === 'read' || atMs >= faultMs) return {}
   return atMs > faultMs - 40 ? { result: 'lost', latencyMs: 1 } : { latencyMs: 1 }
 })
-const missesRpo = ({ objectives }: Journal): boolean =>
-  objectives.some(({ name, status }) => name === 'rpo' && status === 'missed')
+const missesRpo = (journal: Journal): boolean => statusOf(journal, 'rpo') === 'fail'
 testRate('40 ms of replication lag misses rpo: 0s', 95, missesRpo, asynchronous, { objectives: { rpo: '0s' } })
 
 const isAccurate = ({ rto: { restoredRange: range } }: Journal): boolean =>

@@ -1,9 +1,17 @@
 // The driver for database URLs. It polls all servers in the background, so no operation waits for an unreachable host.
-import { divergedPrimaries, type Peers } from '#protocol/driver.ts'
+import type { Peers } from '#protocol/driver.ts'
 import { type DatabaseHost, formatHost } from '#protocol/database-url.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { Attempt, type Handlers, invokeWith } from './attempt.ts'
-import { type ConfiguredDriver, DriverError, type Invocation, readResult, type Result, type Row } from './driver.ts'
+import {
+  type ConfiguredDriver,
+  DriverError,
+  type Invocation,
+  readResult,
+  type Result,
+  type Row,
+  ServersDiverged,
+} from './driver.ts'
 import { byPreference, bySilence, type Connection, Endpoint, type ServerStatus } from './endpoint.ts'
 import { invokeOnItems, type Items } from './items.ts'
 import { requestLimit } from './request-limit.ts'
@@ -253,7 +261,9 @@ export function createDatabaseDriver(discovery: Discovery, options: DatabaseOpti
       )
       const found = results.map((rows) => new Set(rows.map(([key]) => key)))
       if (keys.every((key) => found.every((own) => own.has(key) === found[0]!.has(key)))) return results[0]!
-      throw new Error(`${servers.map(({ name }) => name).join(' and ')} ${divergedPrimaries}`)
+      throw new ServersDiverged(
+        new Map(servers.map(({ name }, index) => [name, keys.filter((key) => found[index]!.has(key))])),
+      )
     },
     close() {
       timer.stop()

@@ -63,6 +63,16 @@ export interface Driver {
 /** A stored key, with its value as text if the driver reads values. */
 export type Row = readonly [key: string, value?: string]
 
+/** Several servers accept writes, and a final read found different keys on them. */
+export class ServersDiverged extends Error {
+  readonly keysByServer: ReadonlyMap<string, readonly string[]>
+
+  constructor(keysByServer: ReadonlyMap<string, readonly string[]>) {
+    super(`${[...keysByServer.keys()].join(' and ')} accept writes but have different keys`)
+    this.keysByServer = keysByServer
+  }
+}
+
 /** A driver that a topology file selects. It also serves POST /verify and POST /final-read. */
 export interface ConfiguredDriver extends Driver {
   /** The workloads that a user's code claims to implement, which POST /verify tests. */
@@ -71,7 +81,7 @@ export interface ConfiguredDriver extends Driver {
   setup?(timeoutMs: number): Promise<void>
   /** Present for the database URL of an external system. */
   readonly testData?: TestData
-  /** Returns the rows of these keys, or all rows of a `verify.query`. @throws if any key cannot be read */
+  /** Returns the rows of these keys, or all rows of a `verify.query`. @throws ServersDiverged, or Error if any key cannot be read */
   finalRead(writes: readonly WrittenKey[], timeoutMs: number): Promise<readonly Row[]>
   /** For the `queue` workload. */
   deliveries?(timeoutMs: number): Promise<Deliveries>

@@ -12,6 +12,7 @@ import { firedrill } from '#test/rigs/firedrill.ts'
 import { findWorldLeftovers } from '#test/rigs/left-in-world.ts'
 import { runAndInterrupt } from '#test/rigs/run-and-interrupt.ts'
 import { acquireSharedWorld, docker, releaseSharedWorld, sharedWorldName } from '#test/rigs/take-world.ts'
+import { statusOf } from '#test/fixtures/results.ts'
 
 const head = `title: Break a standby region
 load: { rate: 30/s }
@@ -162,9 +163,12 @@ describe('a drill that ends early', () => {
     )
     const holds = journal.steps.filter(({ kind, at }) => kind === 'hold' && at.includes('parallel'))
     for (const hold of holds) assert.equal(hold.failed, 'interrupted by SIGINT')
-    assert.equal(journal.checks.find(({ name: each }) => each === 'rollback')?.status, 'pass')
+    assert.equal(statusOf(journal, 'rollback'), 'pass')
     assert.ok(journal.faults.length > 0 && journal.faults.every(({ healedNs }) => healedNs !== null))
-    assert.match(await readFile(join(folder, 'all.xml'), 'utf8'), /name="drill complete"><error message="[^"]*SIGINT/)
+    assert.match(
+      await readFile(join(folder, 'all.xml'), 'utf8'),
+      /name="validity drill-complete"><error message="[^"]*SIGINT/,
+    )
     assert.deepEqual(await left(), [])
   })
 
@@ -173,8 +177,8 @@ describe('a drill that ends early', () => {
     assert.equal(exitCode, 1, stderr)
     assert.match(stdout, /FAIL .*\n.*Ended early +abort condition: no-acks-for: no write was acked for/)
     const journal = await latestJournal()
-    assert.equal(journal.checks.find(({ name: each }) => each === 'abort condition')?.status, 'fail')
-    assert.equal(journal.checks.find(({ name: each }) => each === 'rollback')?.status, 'pass')
+    assert.equal(statusOf(journal, 'abort-conditions'), 'fail')
+    assert.equal(statusOf(journal, 'rollback'), 'pass')
     assert.equal(journal.rpo['postgres']?.lostCount, 0)
     const timeline = await readFile(join(checkout, 'drills', 'latest', 'timeline.ndjson'), 'utf8')
     assert.match(timeline, /"kind":"aborted","reason":"no-acks-for: no write was acked for/)

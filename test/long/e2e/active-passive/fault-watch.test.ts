@@ -1,5 +1,6 @@
 // Monitoring of faults in a real world: early ends, outside interference and overlapping faults on one container.
 import assert from 'node:assert/strict'
+import { maxUnmonitoredMs } from '#harness/rules/evidence.ts'
 import { after, afterEach, before, describe, test } from 'node:test'
 import { healFault, injectFault, renewFault } from '#chaos/inject.ts'
 import { c } from '#test/fixtures/layouts.ts'
@@ -165,7 +166,7 @@ describe('fault monitoring', () => {
       async () => faults.records.some(({ kind }) => kind === 'docker-disconnect'),
       15_000,
     )
-    const { status, reason } = await faults.stop()
+    const unmonitoredMs = await faults.stop()
     const healed = await firedrill('fault', 'heal', '--world', sharedWorldName)
     assert.match(healed.stdout, /^healed: reconnected bridge\.c to its network$/m, healed.stderr)
     const stream = await world.gateway.connect('bridge.c', ports.control)
@@ -183,6 +184,6 @@ describe('fault monitoring', () => {
       ['container-pause', 'bridge.c', true],
       ['docker-disconnect', 'bridge.c', true],
     ])
-    assert.deepEqual([status, reason], ['pass', 'no external interference was detected'])
+    assert.ok(unmonitoredMs <= maxUnmonitoredMs, `${unmonitoredMs} ms`)
   })
 })

@@ -10,11 +10,12 @@ import { findStoredOrders } from '#test/rigs/find-stored-orders.ts'
 import { releaseSharedWorld, sharedWorldName as world } from '#test/rigs/take-world.ts'
 import { assertRto } from '#test/rigs/short-drill.ts'
 import { downMs, runColdDrill } from '#test/rigs/cold-drill.ts'
+import { resultOf } from '#protocol/rules.ts'
 
 after(releaseSharedWorld)
 
 void test('a region is restored from the last intact backup once the provisioner recovers', async () => {
-  const { rto, rpo, lost, splitBrain, faults, checks, epochs, interruption, drill } = await runColdDrill(world)
+  const { rto, rpo, lost, splitBrain, faults, rules, epochs, interruption, drill } = await runColdDrill(world)
   assert.equal(interruption, null)
   assert.match(epochs.map(({ region }) => region).join(), /^a,[bc],a$/)
   assert.ok((rto.firstWriteMs ?? 0) > downMs, `${drill}: first write after ${rto.firstWriteMs} ms`)
@@ -27,8 +28,8 @@ void test('a region is restored from the last intact backup once the provisioner
     'writes reported as lost are present',
   )
   assert.deepEqual([splitBrain.count, faults.filter(({ outside }) => outside)], [0, []], drill)
-  for (const name of ['the world equals a fresh one', 'stores of all regions agree'])
-    assert.equal(checks.find((each) => each.name === name)?.status, 'pass', `${drill}: ${name}`)
+  for (const name of ['world-recovered', 'stores-agree'])
+    assert.equal(resultOf({ rules }, name).status, 'pass', `${drill}: ${name}`)
   assert.match(faults.find(({ id }) => id === 'rot')?.proof ?? '', /objects\.b: backup \S+I failed its checksum/)
   const report = await readFile(join(checkout, 'drills', drill, 'report.html'), 'utf8')
   // The primary may have replaced the damaged backup before the outage.

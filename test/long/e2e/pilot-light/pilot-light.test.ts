@@ -6,6 +6,7 @@ import { firedrill } from '#test/rigs/firedrill.ts'
 import { docker, sharedWorldName as world } from '#test/rigs/take-world.ts'
 import { assertRto, partitionAt } from '#test/rigs/short-drill.ts'
 import { removeWorld } from '#world/down.ts'
+import { resultOf } from '#protocol/rules.ts'
 
 const downMs = 5000
 const holds = Object.entries({ 0: 4000, 4: downMs, 7: 5000, 11: 3000 }).map(([at, ms]) => `method[${at}].hold=${ms}ms`)
@@ -30,7 +31,7 @@ void test('writes resume only after the provisioner recovers, no data is lost, a
   ]
   const { stdout, stderr } = await firedrill(...argv, ...settings)
   assert.notEqual(stdout, '', stderr)
-  const { rto, rpo, splitBrain, faults, checks, interruption, drill } = journalShape.parse(JSON.parse(stdout))
+  const { rto, rpo, splitBrain, faults, rules, interruption, drill } = journalShape.parse(JSON.parse(stdout))
   assert.equal(interruption, null)
   assert.ok((rto.firstWriteMs ?? 0) > downMs, `${drill}: first write after ${rto.firstWriteMs} ms`)
   assertRto({ rto, drill }, downMs + 55_000)
@@ -40,7 +41,7 @@ void test('writes resume only after the provisioner recovers, no data is lost, a
     faults.filter(({ outside }) => outside),
     [],
   )
-  assert.equal(checks.find(({ name }) => name.includes('fresh'))?.status, 'pass', drill)
+  assert.equal(resultOf({ rules }, 'world-recovered').status, 'pass', drill)
 })
 
 void test('heal and up do not start dormant containers', async () => {

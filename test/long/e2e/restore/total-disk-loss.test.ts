@@ -13,6 +13,7 @@ import { readDisks, windowEnds } from '#stacks/reference/control/disk-loss.ts'
 import { readRecoveryWindows } from '#stacks/reference/control/recovery-windows.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { acquireSharedWorld, releaseSharedWorld, sharedWorldName as world } from '#test/rigs/take-world.ts'
+import { resultOf } from '#protocol/rules.ts'
 
 const topology = ['--set', 'backups=true', '--set', 'disks=1GiB']
 let view: DataSetView
@@ -84,8 +85,8 @@ void test('a runbook that accepts the loss restores the backups, and Kafka and R
   )
   const { stdout, stderr } = await firedrill('run', 'all-disks-lost', '--world', world, '--json', ...settings)
   assert.notEqual(stdout, '', stderr)
-  const { checks, interruption, drill } = journal.parse(JSON.parse(stdout))
+  const { rules, interruption, drill } = journal.parse(JSON.parse(stdout))
   assert.equal(interruption, null)
-  assert.equal(checks.find(({ name }) => name === 'stores of all regions agree')?.status, 'pass', drill)
+  assert.equal(resultOf({ rules }, 'stores-agree').status, 'pass', drill)
   assert.equal(await sql(`SELECT count(*) FROM orders WHERE idempotency_key ~ '^(Ada|Grace|Mallory)-key'`), '100')
 })

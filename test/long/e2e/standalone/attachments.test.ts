@@ -11,6 +11,7 @@ import { removeWorld } from '#world/down.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
 import { requestGate } from '#test/rigs/request-gate.ts'
+import { resultOf } from '#protocol/rules.ts'
 
 const name = testWorldName('files')
 const docker = dockerOf(loadHostConfig())
@@ -43,11 +44,11 @@ void test('attachments that only the lost store had are reported and really miss
   ])
   const { stdout, stderr } = await firedrill('run', 'objects-lost', '--world', name, '--seed', '1', '--json', ...set)
   assert.notEqual(stdout, '', stderr)
-  const { rpo, lost, checks, interruption, drill } = journalShape.parse(JSON.parse(stdout))
+  const { rpo, lost, rules, interruption, drill } = journalShape.parse(JSON.parse(stdout))
   assert.deepEqual([interruption, rpo['postgres']?.lostCount, rpo['kafka']?.lostCount], [null, 0, 0], drill)
   assert.ok((rpo['objects']?.lostCount ?? 0) > 0, drill)
   assert.equal(lost['objects']?.length, 3 * (rpo['objects']?.lostCount ?? 0))
-  assert.equal(checks.find((each) => each.name === 'stores of all regions agree')?.status, 'pass', drill)
+  assert.equal(resultOf({ rules }, 'stores-agree').status, 'pass', drill)
 
   const files = await Promise.all(
     [a, b, c].map(async (site) => {

@@ -10,6 +10,7 @@ import { firedrill, lintRoles } from '#test/rigs/firedrill.ts'
 import { countLeftoverResources, countStuckNetworks } from '#test/rigs/left-on-machine.ts'
 import { assertRto } from '#test/rigs/short-drill.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
+import { findingsOf } from '#harness/report/rules.ts'
 
 const name = testWorldName('etcd')
 const options = ['--world', name, '--topology', 'examples/etcd/topology.yaml', '--no-dashboard']
@@ -47,7 +48,7 @@ test('a register stays linearizable while a follower is partitioned', async () =
   const journal = journalShape.parse(JSON.parse(stdout))
   assertPassed(journal)
   assert.match(stderr, /recreating world .*an earlier drill left state/)
-  assert.ok(journal.findings.every(({ kind }) => kind !== 'reused-world'))
+  assert.ok(findingsOf(journal).every(({ id }) => id !== 'reused-world'))
   assert.partialDeepStrictEqual(journal.consistency, {
     lostUpdates: { count: 0 },
     linearizability: { isLinearizable: true },

@@ -12,6 +12,7 @@ import { dockerOf } from '#world/docker/docker-engine.ts'
 import { removeWorld } from '#world/down.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { runProcess } from '#runtime/child-process.ts'
+import { resultOf } from '#protocol/rules.ts'
 
 const world = testWorldName('bus')
 afterEach(() => removeWorld(dockerOf(loadHostConfig()), world))
@@ -28,11 +29,11 @@ for (const bridge of bridgeNames)
     ]
     const { stdout, stderr } = await firedrill('run', 'consumer-failover', '--world', world, '--json', ...settings)
     assert.notEqual(stdout, '', stderr)
-    const { checks, tables, consistency, interruption } = journalShape.parse(JSON.parse(stdout))
+    const { rules, tables, consistency, interruption } = journalShape.parse(JSON.parse(stdout))
     assert.equal(interruption, null)
     const rows = tables?.find(({ title }) => title === 'Event delivery')?.rows
     for (const group of groupNames) {
-      const check = checks.find(({ name }) => name === `${group} delivery`)
+      const check = resultOf({ rules }, 'event-delivery').parts?.find(({ subject }) => subject === group)
       assert.equal(check?.status, 'pass', check?.reason)
       const [, delivered = 0, lost = 0] = rows?.find(([name]) => name === group)?.map(Number) ?? []
       assert.ok(delivered > lost && delivered + lost >= consistency!.writes, JSON.stringify(rows))

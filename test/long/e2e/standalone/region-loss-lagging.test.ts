@@ -9,6 +9,7 @@ import { removeWorld } from '#world/down.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { findStoredOrders } from '#test/rigs/find-stored-orders.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
+import { statusOf } from '#test/fixtures/results.ts'
 
 const world = testWorldName('lagging')
 const settings = [
@@ -38,5 +39,5 @@ void test('every order that region-loss-lagging reports as lost was acknowledged
   assert.equal(journal.splitBrain.count, 0)
   const primary = journal.epochs.at(-1)?.region ?? 'a'
   assert.deepEqual(await findStoredOrders(world, lost, primary), [])
-  assert.equal(journal.objectives.find((each) => each.name === 'lost-writes')?.status, 'met')
+  assert.equal(statusOf(journal, 'lost-writes'), 'pass')
 })

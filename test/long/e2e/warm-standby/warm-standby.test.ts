@@ -5,6 +5,7 @@ import { journal as journalShape } from '#protocol/journal.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { assertRto, partitionAt, shortDrill } from '#test/rigs/short-drill.ts'
 import { releaseSharedWorld, sharedWorldName, acquireSharedWorld } from '#test/rigs/take-world.ts'
+import { resultOf } from '#protocol/rules.ts'
 
 before(() => acquireSharedWorld('--set', 'topology.pattern=warm-standby', '--set', 'attachments=true'))
 after(releaseSharedWorld)
@@ -28,12 +29,12 @@ void test('a standby takes over without data loss, and is scaled down again afte
     ...settings,
   )
   assert.notEqual(stdout, '', stderr)
-  const { rto, rpo, splitBrain, epochs, checks, interruption, drill } = journalShape.parse(JSON.parse(stdout))
+  const { rto, rpo, splitBrain, epochs, rules, interruption, drill } = journalShape.parse(JSON.parse(stdout))
   assert.equal(interruption, null)
   assertRto({ rto, drill }, 20_000)
   assert.match(epochs.map(({ region }) => region).join(), /^a,[bc],a$/)
   const lost = ['postgres', 'kafka', 'redis', 'objects'].map((store) => rpo[store]?.lostCount)
   assert.deepEqual([lost, splitBrain.count], [[0, 0, 0, 0], 0], drill)
-  for (const check of ['the world equals a fresh one', 'stores of all regions agree'])
-    assert.equal(checks.find((each) => each.name === check)?.status, 'pass', `${drill}: ${check}`)
+  for (const check of ['world-recovered', 'stores-agree'])
+    assert.equal(resultOf({ rules }, check).status, 'pass', `${drill}: ${check}`)
 })

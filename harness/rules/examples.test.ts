@@ -1,0 +1,16 @@
+// The examples of each rule are in test/rules/.
+import { testExamples } from '#test/rules/examples.ts'
+import { findingExamples } from '#test/rules/findings.ts'
+import { livenessExamples } from '#test/rules/liveness.ts'
+import { objectiveExamples } from '#test/rules/objectives.ts'
+import { safetyExamples } from '#test/rules/safety.ts'
+import { validityExamples } from '#test/rules/validity.ts'
+import { coreRules } from './table.ts'
+
+testExamples(coreRules, {
+  ...objectiveExamples,
+  ...safetyExamples,
+  ...livenessExamples,
+  ...validityExamples,
+  ...findingExamples,
+})

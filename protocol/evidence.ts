@@ -1,0 +1,54 @@
+// The observations that need a running world, as a drill records them. They contain no status: the rules judge them.
+import { z } from 'zod'
+
+const texts = z.array(z.string()).readonly()
+
+/** An attempt that failed, such as a read or a step. */
+const failure = z.object({
+  reason: z.string(),
+  /** False if the testbed may have caused it, for example because the WAN did not respond either. */
+  isSystemAtFault: z.boolean(),
+})
+export type Failure = z.infer<typeof failure>
+
+/** How a world differs from a newly created one. */
+const worldDifferences = z.object({
+  /** Containers that are not running, such as `app.a`. */
+  dead: texts,
+  /** Problems with roles and services. */
+  state: texts,
+  /** Leftover faults and link changes. */
+  left: texts,
+  hasSeveralPrimaries: z.boolean(),
+  /** Set if regions were still lost, so that only the containers and roles of the others were inspected. */
+  isOfSurvivors: z.boolean().optional(),
+})
+export type WorldDifferences = z.infer<typeof worldDifferences>
+
+/** A key is absent if the drill did not make that observation. */
+export const evidence = z.object({
+  /** The number of processes whose clock agreed with the WAN's, and the names of the others. */
+  clocks: z.object({ confirmed: z.int(), unconfirmed: texts }).optional(),
+  /** With several hosts, the links whose real path was longer than their delay. */
+  shortLinks: texts.optional(),
+  /** The longest time for which the world could not be monitored for external faults. */
+  unmonitoredMs: z.number().optional(),
+  abort: z
+    .object({
+      /** The condition that ended the method. */
+      trigger: failure.nullable(),
+      /** One for each probe that never passed. */
+      probeErrors: texts,
+      /** The longest time for which the conditions could not be evaluated. */
+      unmonitoredMs: z.number(),
+    })
+    .optional(),
+  rollbackFailures: z.array(failure).readonly().optional(),
+  /** The conditions of a steady state that were still unmet when the wait at the end of the load ended. */
+  unmetAtEnd: texts.optional(),
+  world: worldDifferences.optional(),
+  /** The final reads that failed. */
+  readFailures: z.array(failure).readonly().optional(),
+  permanentHealErrors: texts.optional(),
+})
+export type Evidence = z.infer<typeof evidence>

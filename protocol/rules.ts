@@ -1,0 +1,53 @@
+// The results of the rules, as they appear in a journal. docs/reference/rules.md describes each rule.
+import { z } from 'zod'
+
+/** From worst to best. Only a finding gives `warning`, which does not affect the verdict. */
+const ruleStatuses = ['fail', 'unknown', 'warning', 'pass', 'not-applicable'] as const
+export type RuleStatus = (typeof ruleStatuses)[number]
+
+export const ruleKinds = ['objective', 'safety', 'liveness', 'validity', 'finding'] as const
+export type RuleKind = (typeof ruleKinds)[number]
+
+const outcome = {
+  status: z.enum(ruleStatuses),
+  /** The measured value or the evidence, formatted for display; or why the rule does not apply. */
+  reason: z.string(),
+  /** The limit of an objective, formatted for display. */
+  target: z.string().optional(),
+}
+
+export const ruleResult = z.object({
+  id: z.string(),
+  kind: z.enum(ruleKinds),
+  ...outcome,
+  /** The result for each incident, step or kind of anomaly. The rule's own result is the worst of them. */
+  parts: z
+    .array(z.object({ subject: z.string(), ...outcome }))
+    .readonly()
+    .optional(),
+})
+export type RuleResult = z.infer<typeof ruleResult>
+
+export function worstStatus(statuses: readonly RuleStatus[]): RuleStatus {
+  return ruleStatuses.find((status) => statuses.includes(status)) ?? 'unknown'
+}
+
+/** Whether a result keeps the drill from passing. */
+export function withholdsPass({ status }: Pick<RuleResult, 'status'>): boolean {
+  return status === 'fail' || status === 'unknown'
+}
+
+/** @throws RangeError if there is no such rule */
+export function resultOf({ rules }: { readonly rules: readonly RuleResult[] }, id: string): RuleResult {
+  const result = rules.find((rule) => rule.id === id)
+  if (result === undefined) throw new RangeError(`the journal has no result of the rule ${id}`)
+  return result
+}
+
+export const objectiveStatusWords: Readonly<Record<RuleStatus, string>> = {
+  fail: 'missed',
+  unknown: 'unknown',
+  warning: 'warning',
+  pass: 'met',
+  'not-applicable': 'not applicable',
+}

@@ -1,0 +1,161 @@
+// Examples of the rules of the kind `finding`.
+import type { DrillRecord } from '#harness/measure/record.ts'
+import { registerStack } from '#harness/registry.ts'
+import type { Sample } from '#protocol/sample.ts'
+import { goodRecord, starvedSamples } from '#test/fixtures/histories.ts'
+import { europe, us } from '#test/fixtures/plain-histories.ts'
+import { plainStack, plainTopology } from '#test/fixtures/plain-stack.ts'
+import { doesNotApply, type Examples, passes, warns } from './examples.ts'
+import {
+  at,
+  drill,
+  emulatedFailover,
+  failover,
+  good,
+  kill,
+  lossy,
+  planWith,
+  registers,
+  restore,
+  watch,
+  withFault,
+  withObjectives,
+  withoutPrimary,
+  withoutWrites,
+  withReads,
+  withRunbook,
+  withTopology,
+} from './records.ts'
+
+const isSilent = (title: string, record = good) => passes(title, record, 'nothing to report')
+
+const [firstKey] = good.finalReads.primary!.keys
+const survivors = (present: string[], absent: string[]) => ({
+  ...good,
+  survivorReads: [{ faults: [kill.id], present, absent }],
+})
+const conflicting = withoutPrimary(registers([['lost', 20, 21]]))
+
+function claimingPrimary(count: number): DrillRecord {
+  const nodes = Object.fromEntries(plainTopology.regions.slice(0, count).map((region) => [region, { role: 'primary' }]))
+  const sample = { atNs: at(20), nodes, machine: { cpuUtilization: 0.5, lateMs: 3 } } as Sample
+  return { ...good, samples: [sample] }
+}
+
+const staleRead = drill([failover, ['stale', 20, 20.2]], { hasReads: true })
+const emulated = emulatedFailover([['down', 10, 16]])
+const onStandby = withFault(good, { requestedTarget: 'region of a standby' })
+const lossForbidden = withObjectives(good, { rpo: '0s' })
+const skipping = (step: object) => drill([], { plan: planWith({ ...step, skipped: 'unsupported' }) })
+const lenient = withRunbook(good, { 'steady-state-hypothesis': { 'success-rate': 0.9, p99: 500 } })
+
+registerStack({
+  ...plainStack,
+  name: 'bypassed',
+  services: (topology) => plainStack.services(topology).map((own) => ({ ...own, isBypassed: own.service === 'db3' })),
+})
+
+export const findingExamples: Examples = {
+  'tolerated-loss': [
+    isSilent('nothing is lost'),
+    isSilent('the loss misses the RPO', withObjectives(lossy, { rpo: '0s' })),
+    warns('the RPO allows the loss', withObjectives(lossy, { rpo: '9s' }), 'were lost (database 10)'),
+    doesNotApply('nothing is written', withoutWrites(good), 'does not write'),
+  ],
+  'rpo-lower-bound': [
+    isSilent('the loss has a start', lossy),
+    warns('the first write is lost', drill([['lost', 0, 10], failover]), 'only a lower bound'),
+  ],
+  'conflict-loss': [
+    isSilent('no updates conflict', registers([])),
+    isSilent('the conflicts miss an objective', withObjectives(conflicting, { anomalies: { 'lost-updates': 0 } })),
+    warns('updates conflict', conflicting, 'lost in conflicts (5)'),
+    doesNotApply('keys are unique', good, 'no conflicting writes'),
+  ],
+  'changed-by-heal': [
+    isSilent('the survivors had the write', survivors([firstKey!], [])),
+    warns('the heal brings a write back', survivors([], [firstKey!]), 'lacked 1 of 1 checked writes; after it, 0'),
+    doesNotApply('the survivors were not read', good, 'were not read'),
+  ],
+  'two-primaries': [
+    isSilent('one member claims the role', claimingPrimary(1)),
+    warns('two do', claimingPrimary(2), 'each claimed to be primary'),
+    doesNotApply('the stack has epochs', goodRecord(), 'epochs decide'),
+    doesNotApply('the stack has no primary', withoutPrimary(good), 'no primary'),
+  ],
+  'rto-lower-bound': [
+    isSilent('service recovers before the heal'),
+    warns('only the heal ends the outage', drill([['down', 10, 30]]), 'The RTO of kill is a lower bound'),
+  ],
+  'outage-on-heal': [
+    isSilent('the heal goes unnoticed'),
+    warns('the heal causes an outage', drill([failover, ['down', 31, 33]]), 'while kill healed'),
+  ],
+  'standby-behind': [
+    isSilent('the standby has every write', withReads(good, { standbyLacks: { db3: [] } })),
+    warns('it lacks one', withReads(good, { standbyLacks: { db3: [firstKey!] } }), 'db3 lacks 1 writes'),
+    doesNotApply('no standby was read', good, 'no standby was read'),
+  ],
+  'stale-reads': [
+    isSilent('an objective limits them', withObjectives(staleRead, { anomalies: { 'stale-reads': 1 } })),
+    warns('none does', staleRead, 'Stale reads were served (1)'),
+  ],
+  'same-primary': [
+    isSilent('another server takes over', watch([failover])),
+    warns('the same one returns', watch([failover, ['on db1', 12, 50]]), 'Only db1 acknowledged'),
+    doesNotApply('firedrill causes the outage', good, 'no outage of an external system'),
+  ],
+  'close-outages': [
+    isSilent('they are 30 s apart', watch([failover, ['down', 43, 45]])),
+    warns('they are closer', watch([failover, ['down', 20, 22]]), 'less than 30 s apart'),
+  ],
+  'cpus-saturated': [
+    isSilent('there are no samples'),
+    warns(
+      'the CPUs are busy',
+      { ...drill([['down', 10, 15]]), samples: starvedSamples(0, 0) },
+      'saturated during kill',
+    ),
+  ],
+  'reused-world': [
+    isSilent('the world is fresh'),
+    warns('an earlier drill changed it', { ...good, hadLeftoverState: true }, '--recreate'),
+  ],
+  'writes-untested': [
+    isSilent('the app gets writes', emulated),
+    warns('it gets only a check', withoutWrites(emulated), 'Writes were not tested'),
+    doesNotApply('no failover is emulated', withoutWrites(good), 'no failover was emulated'),
+  ],
+  emulated: [isSilent('the failover is real'), warns('it is emulated', emulated, 'was emulated')],
+  'skipped-steps': [
+    isSilent('a failback is skipped', skipping({ action: 'failback' })),
+    isSilent('a hold is skipped', skipping({ hold: '2s' })),
+    warns('a fault is skipped', skipping({ fault: kill }), 'The step "fault" was skipped'),
+  ],
+  'not-covered': [
+    isSilent('the workload uses every service'),
+    warns('it bypasses one', withTopology(good, { stack: 'bypassed' }), 'bypasses db3'),
+  ],
+  'one-standby': [
+    isSilent('a series tries each', { ...onStandby, targetChoice: 0 }),
+    warns('one of two is tried', onStandby, 'Only one standby was tried'),
+  ],
+  'kept-dns-names': [
+    isSilent('the names disappear'),
+    warns('they stay', withFault(good, { keptNames: true }), 'kept their DNS names'),
+  ],
+  'small-sample': [
+    isSilent('the interval is below the limit', lenient),
+    warns('it includes the limit', good, 'raise load.sample'),
+    warns('one area may exceed the limit', drill([['down', 35, 50, 50]], { areas: [europe, us] }), `In ${europe}`),
+  ],
+  'no-probes': [
+    isSilent('probes are sent', lossForbidden),
+    warns(
+      'they are turned off',
+      withRunbook(lossForbidden, { load: { ...good.runbook.load, 'probe-writes': false } }),
+      'No probe writes',
+    ),
+  ],
+  'backup-age': [isSilent('nothing is restored'), warns('a backup is restored', restore([]), "the backup's age")],
+}

@@ -1,0 +1,298 @@
+// Examples of the rules of the kind `objective`.
+import type { DrillRecord } from '#harness/measure/record.ts'
+import type { AppConnections } from '#protocol/database-failover.ts'
+import { europe, us } from '#test/fixtures/plain-histories.ts'
+import { plainTopology } from '#test/fixtures/plain-stack.ts'
+import { doesNotApply, type Examples, fails, isUnknown, passes } from './examples.ts'
+import {
+  at,
+  drill,
+  emulatedFailover,
+  failover,
+  faultPlan,
+  good,
+  incomplete,
+  interrupted,
+  kill,
+  lossy,
+  noFault,
+  type Period,
+  planWith,
+  queue,
+  registers,
+  unread,
+  withFault,
+  withObjectives,
+  withoutPrimary,
+  withoutWrites,
+  withReads,
+  withRunbook,
+  withStep,
+  withTopology,
+} from './records.ts'
+
+const quiet = drill([], { plan: noFault })
+const skippedFault = drill([], { plan: planWith({ fault: kill, skipped: 'the stack lacks this fault' }) })
+const endsWithHeal = drill([['down', 10, 30]])
+const neverBack = drill([['down', 10, 50]])
+const failback = (periods: readonly Period[]) => drill(periods, { plan: planWith({ action: 'failback' }) })
+const switchover = drill([], { plan: planWith({ action: { kind: 'switchover', to: 'standby' } }) })
+
+const rto = (limit: string, record = good) => withObjectives(record, { rto: limit })
+const firstWrite = (limit: string, record = good) => withObjectives(record, { 'rto-first-write': limit })
+const gap = (limit: string, record = good) => withObjectives(record, { 'longest-gap': limit })
+const failbackGap = (limit: string, record = failback([failover])) => withObjectives(record, { 'failback-gap': limit })
+const failbackFailed = (max: number, record = failback([failover])) =>
+  withObjectives(record, { 'failback-failed': max })
+
+const isolatedUntil = (toS: number) =>
+  withFault(drill([['down', 10, toS]], { areas: [us, europe] }), { isolatedAreas: [us] })
+const regionReturn = (limit: string, record = isolatedUntil(35)) => withObjectives(record, { 'region-return': limit })
+
+const recoveryExamples: Examples = {
+  'region-return': [
+    passes('the area is back within the default', isolatedUntil(35), `after the heal in ${us}`),
+    fails('it is back too late', regionReturn('3s'), 'after the heal', 'outside-fault', 'cpu'),
+    isUnknown('the load ends before the limit', isolatedUntil(50), 'not back'),
+    isUnknown('the drill did not wait for it', regionReturn('60s', interrupted(isolatedUntil(50))), 'did not wait'),
+    doesNotApply('nobody asked the drill to wait', interrupted(isolatedUntil(50)), 'did not wait'),
+    doesNotApply('no area was isolated', regionReturn('3s', good), 'no region returned'),
+  ],
+  rto: [
+    passes('service is back in time', rto('3s'), '1.91-2.03 s'),
+    fails('service is back too late', rto('1s'), '1.91-2.03 s', 'outside-fault', 'cpu'),
+    fails('service never returns', rto('3s', neverBack), 'not recovered', 'outside-fault', 'cpu'),
+    isUnknown('the limit lies between two operations', rto('1950ms'), 'raise load.rate to at least 30/s'),
+    isUnknown('only the heal ends the outage', rto('60s', endsWithHeal), 'before fault kill ended'),
+    isUnknown('operations of the outage are missing', rto('9s', incomplete), 'not collected'),
+    isUnknown('the acks that ended the outage may be lost', rto('3s', unread), 'unverified'),
+    isUnknown('nothing happened', rto('3s', quiet), 'there was no fault'),
+    isUnknown('the command was rejected', rto('3s', withStep(switchover, 1, { failed: 'refused' })), 'was rejected'),
+    doesNotApply('the runbook sets no limit', good, 'no limit is set'),
+    doesNotApply('the only fault was skipped', rto('3s', skippedFault), 'the stack lacks this fault'),
+    doesNotApply('no primary had to move', rto('3s', withStep(switchover, 1, { action: null })), 'no command affected'),
+  ],
+  'rto-first-write': [
+    passes('a write is acked in time', firstWrite('3s'), '2.03 s'),
+    fails('the first ack is too late', firstWrite('1s'), '2.03 s', 'outside-fault', 'cpu'),
+    fails('no write is acked again', firstWrite('3s', neverBack), 'not recovered', 'outside-fault', 'cpu'),
+    isUnknown('only the heal lets writes through', firstWrite('60s', endsWithHeal), 'before fault kill ended'),
+  ],
+  'longest-gap': [
+    passes('the gap is short enough', gap('3s'), '2.02-2.10 s'),
+    fails('the gap is too long', gap('1s'), '2.02-2.10 s', 'outside-fault', 'cpu'),
+    isUnknown('the load ends during the gap', gap('9s', drill([['down', 45, 50]])), 'writes had not resumed'),
+    isUnknown('only the heal ends the gap', gap('60s', endsWithHeal), 'before fault kill ended'),
+  ],
+  'failback-gap': [
+    passes('the gap is short enough', failbackGap('3s'), '2.02-2.10 s'),
+    fails('the gap is too long', failbackGap('1s'), '2.02-2.10 s', 'outside-fault', 'cpu'),
+    isUnknown('the runbook has no failback', failbackGap('3s', good), 'there was no failback'),
+    doesNotApply(
+      'there is one region',
+      failbackGap('3s', withTopology(good, { regions: [plainTopology.home] })),
+      'only one region',
+    ),
+    doesNotApply(
+      'the primary was at home',
+      failbackGap('3s', withStep(failback([]), 1, { action: null })),
+      'already primary',
+    ),
+  ],
+  'failback-failed': [
+    passes('as many fail as allowed', failbackFailed(20), '20'),
+    fails('one more fails', failbackFailed(19), '20', 'outside-fault', 'stall', 'cpu'),
+    isUnknown('operations are missing', failbackFailed(0, failback([['uncollected', 10, 12]])), 'not collected'),
+    isUnknown('the runbook has no failback', failbackFailed(0, good), 'there was no failback'),
+  ],
+}
+
+const rpo = (limit: string, record = lossy) => withObjectives(record, { rpo: limit })
+const lostWrites = (min: number, record = lossy) => withObjectives(record, { 'lost-writes': `>= ${min}` })
+const lossyAndIncomplete = drill([['lost', 9, 10], failover, ['uncollected', 40, 41]])
+const lossWithoutFault = drill([['lost', 9, 10]], { plan: noFault })
+
+const lossExamples: Examples = {
+  rpo: [
+    passes('nothing is lost', rpo('0s', good), 'database 0'),
+    passes('the loss is short enough', rpo('2s'), '10 lost'),
+    fails('the loss is too long', rpo('500ms'), '10 lost'),
+    fails('a single write is lost', rpo('0s', drill([['lost', 9.9, 10], failover])), '1 lost'),
+    fails('a loss is certain, although its size is not', rpo('0s', lossyAndIncomplete), 'at least 10 lost'),
+    fails('writes are lost without a fault', rpo('0s', lossWithoutFault), 'outside any incident'),
+    isUnknown('the limit lies between two writes', rpo('1s'), '10 lost'),
+    isUnknown('the size of the loss is unknown', rpo('9s', lossyAndIncomplete), 'at least 10 lost'),
+    isUnknown('a loss without a fault has no window', rpo('9s', lossWithoutFault), 'outside any incident'),
+    isUnknown('the store was not read', rpo('0s', unread), 'was not read'),
+    isUnknown('the workload does not write', rpo('0s', withoutWrites(good)), 'does not write'),
+  ],
+  'lost-writes': [
+    passes('enough writes are lost', lostWrites(10), '10'),
+    passes('the lower bound is enough', lostWrites(10, lossyAndIncomplete), 'at least 10'),
+    fails('too few are lost', lostWrites(11), '10'),
+    isUnknown('the lower bound is not enough', lostWrites(11, lossyAndIncomplete), 'at least 10'),
+    isUnknown('nothing happened', lostWrites(1, quiet), 'there was no fault'),
+    isUnknown('the drill ended early', lostWrites(1, interrupted(good)), 'Ctrl-C'),
+    isUnknown('the workload does not write', lostWrites(1, withoutWrites(good)), 'does not write'),
+    doesNotApply('the fault was skipped', lostWrites(1, skippedFault), 'the stack lacks this fault'),
+  ],
+}
+
+const downtime: Period = ['down', 10, 16]
+const recovered = emulatedFailover([downtime])
+const exit = { source: 'harness', site: 'local', kind: 'container-died', reason: 'exited', atNs: at(11) } as const
+const crashed = { ...recovered, events: [{ ...exit, detail: { container: 'app', exitCode: 1, lastLines: [] } }] }
+
+function withConnections(changes: Partial<AppConnections>): DrillRecord {
+  return emulatedFailover([downtime], { connections: { ...recovered.faults[0]!.connections!, ...changes } })
+}
+
+const onlyReading = (record: DrillRecord) => withRunbook(record, { load: { ...record.runbook.load, reads: 1 } })
+
+const appExamples: Examples = {
+  'app-recovery': [
+    passes('the app is back 1 s after the database', recovered, '0.91-1.03 s'),
+    fails('the app is back too late', emulatedFailover([['down', 10, 26]]), '10.91-11.03 s', 'outside-fault', 'cpu'),
+    fails('the app crashes', crashed, 'app exited', 'outside-fault'),
+    fails('the app loses writes', emulatedFailover([downtime, ['lost', 16, 17]]), 'writes lost', 'outside-fault'),
+    fails(
+      'reads miss their keys',
+      emulatedFailover([downtime, ['stale', 26, 26.2]]),
+      'missed existing',
+      'outside-fault',
+    ),
+    fails('a connection hangs', withConnections({ hung: 1 }), '1 connection hung', 'outside-fault'),
+    isUnknown(
+      'the limit lies between two requests',
+      withObjectives(recovered, { 'app-recovery': '950ms' }),
+      '0.91-1.03 s',
+    ),
+    isUnknown('requests are missing', emulatedFailover([downtime, ['uncollected', 16, 18]]), 'not collected'),
+    isUnknown(
+      'the heal came before the limit',
+      withObjectives(emulatedFailover([['down', 10, 30]]), { 'app-recovery': '60s' }),
+      'hold longer',
+    ),
+    isUnknown(
+      'the return was not verified',
+      emulatedFailover([downtime], { databaseBackNs: undefined }),
+      'could not be verified',
+    ),
+    isUnknown('the failover did not run', { ...recovered, faults: [] }, 'there was no failover'),
+    isUnknown(
+      'no request met the downtime',
+      emulatedFailover([downtime], { databaseDownUntilNs: at(10) }),
+      'too few requests',
+    ),
+    isUnknown('writes do not need the database', emulatedFailover([]), 'acknowledges writes that it has not stored'),
+    isUnknown('the check does not need the database', onlyReading(emulatedFailover([])), 'use a URL that needs it'),
+    isUnknown('reads come from a cache', emulatedFailover([['writes down', 10, 16]]), 'bypasses the cache'),
+    isUnknown(
+      'reads miss their keys for a while',
+      emulatedFailover([downtime, ['stale', 21, 21.2]]),
+      'may hide database errors',
+    ),
+    isUnknown(
+      'connections were not counted',
+      emulatedFailover([downtime], { connections: undefined }),
+      'could not be counted',
+    ),
+    isUnknown('a check finds no connection', onlyReading(withConnections({ open: 0, used: 0 })), 'no open connection'),
+    isUnknown('no connection was idle', withConnections({ spare: 0 }), 'every connection was busy'),
+    isUnknown('the load bypasses the pool', withConnections({ used: 0 }), 'used none'),
+    isUnknown('broken connections remain', withConnections({ idle: 9 }), 'kept 9 broken connections'),
+    doesNotApply('no failover is emulated', good, 'no database-failover'),
+  ],
+}
+
+const consistent = registers([])
+const staleAfterHeal = registers([['stale', 30, 32]])
+const unreadReplica = withReads(consistent, { replicas: new Map([['db', null]]) })
+const anomalies = (limits: object, record = staleAfterHeal) => withObjectives(record, { anomalies: limits })
+const convergence = (limit: string, record = staleAfterHeal) => withObjectives(record, { convergence: limit })
+const delay = (limit: string, record = queue(32)) => withObjectives(record, { 'delivery-delay': limit })
+const drain = (limit: string, record = queue(32)) => withObjectives(record, { 'drain-time': limit })
+
+function linearizable(wanted: boolean, found: boolean | null): DrillRecord {
+  const linearizability = { isLinearizable: found, reason: 'checked', visualization: null }
+  return withObjectives({ ...consistent, linearizability }, { linearizable: wanted })
+}
+
+const workloadExamples: Examples = {
+  anomalies: [
+    passes('a count equals its maximum', anomalies({ 'stale-reads': 10 }), '10'),
+    passes('a count equals its minimum', anomalies({ 'stale-reads': '>= 10' }), '10'),
+    fails('a count exceeds its maximum', anomalies({ 'lost-updates': 0, 'stale-reads': 9 }), '10 (stale-reads)'),
+    fails('a count is below its minimum', anomalies({ 'stale-reads': '>= 11' }), '10'),
+    fails('updates are lost', anomalies({ 'lost-updates': 0 }, withoutPrimary(registers([['lost', 20, 21]]))), '5'),
+    fails(
+      'the set workload reads stale data',
+      anomalies({ 'stale-reads': 0 }, drill([['stale', 20, 20.2]], { hasReads: true })),
+      '1',
+    ),
+    isUnknown('a count is only a lower bound', anomalies({ 'lost-updates': 0 }, unreadReplica), 'could not be read'),
+    isUnknown('the drill ended before the minimum', interrupted(anomalies({ 'stale-reads': '>= 11' })), '10'),
+    isUnknown('the workload cannot detect the kind', anomalies({ 'broken-totals': 0 }, good), 'does not detect'),
+    doesNotApply('no kind is listed', anomalies({}), 'no limit is set'),
+  ],
+  linearizable: [
+    passes('the history is linearizable', linearizable(true, true), 'true'),
+    passes('the wanted violation is found', linearizable(false, false), 'false'),
+    fails('the history is not linearizable', linearizable(true, false), 'false'),
+    fails('the wanted violation is absent', linearizable(false, true), 'true'),
+    isUnknown('the checker did not decide', linearizable(true, null), 'unknown'),
+    isUnknown('the drill ended before the wanted violation', interrupted(linearizable(false, true)), 'true'),
+  ],
+  convergence: [
+    passes('reads catch up in time', convergence('3s'), '1.91-2.13 s'),
+    fails('reads catch up too late', convergence('1s'), '1.91-2.13 s', 'outside-fault', 'cpu'),
+    fails('they are late by less than the stalls', convergence('1909ms'), '1.91', 'outside-fault', 'stall', 'cpu'),
+    isUnknown('the limit lies between two reads', convergence('2s'), 'raise load.rate'),
+    isUnknown('no read follows the heal', convergence('3s', registers([['reads down', 30, 50]])), 'unknown'),
+    isUnknown('nothing was healed', convergence('3s', { ...staleAfterHeal, faults: [] }), 'did not heal'),
+  ],
+  'delivery-delay': [
+    passes('every message arrives in time', delay('13s'), '11.90-12.12 s'),
+    fails('a message arrives too late', delay('11s'), '11.90-12.12 s', 'outside-fault', 'cpu'),
+    fails('it is late by less than the stalls', delay('11899ms'), '11.90', 'outside-fault', 'stall', 'cpu'),
+    isUnknown(
+      'the deliveries were not read',
+      delay('60s', withReads(queue(32), { deliveries: undefined })),
+      'not read',
+    ),
+  ],
+  'drain-time': [
+    passes('the backlog drains in time', drain('3s'), '1.91-2.13 s'),
+    fails('the backlog drains too late', drain('1s'), '1.91-2.13 s', 'outside-fault', 'cpu'),
+    fails('it is late by less than the stalls', drain('1909ms'), '1.91', 'outside-fault', 'stall', 'cpu'),
+    isUnknown('nothing was healed', drain('3s', { ...queue(32), faults: [] }), 'did not heal'),
+  ],
+}
+
+const expecting = (expect: object, periods = [failover]) => drill(periods, { plan: faultPlan({}, { expect }) })
+
+export const objectiveExamples: Examples = {
+  ...recoveryExamples,
+  ...lossExamples,
+  ...appExamples,
+  ...workloadExamples,
+  expect: [
+    passes('as many operations fail as allowed', expecting({ failed: 20 }), '20'),
+    passes('as many writes are acked as allowed', expecting({ acked: 180 }), '180'),
+    fails('too many operations fail', expecting({ failed: 19 }), '20', 'outside-fault', 'stall', 'cpu'),
+    fails('too many writes are acked', expecting({ acked: 179 }), '180'),
+    isUnknown('operations are missing', expecting({ failed: 0 }, [['uncollected', 20, 21]]), 'not collected'),
+    isUnknown('no write was attempted', expecting({ acked: 0 }, [['shed', 10, 30]]), 'no measurable write'),
+    isUnknown(
+      'the step did not finish',
+      withStep(expecting({ failed: 20 }), 2, { failed: 'aborted' }),
+      'did not finish',
+    ),
+    doesNotApply(
+      'the step was skipped',
+      drill([], { plan: faultPlan({}, { expect: { failed: 0 }, skipped: 'optional' }) }),
+      'optional',
+    ),
+    doesNotApply('no step expects anything', good, 'no step has a limit'),
+  ],
+}

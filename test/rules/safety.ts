@@ -1,0 +1,142 @@
+// Examples of the rules of the kind `safety`.
+import type { DrillRecord } from '#harness/measure/record.ts'
+import type { FinalReads } from '#protocol/final-reads.ts'
+import { goodOperations, goodRecord } from '#test/fixtures/histories.ts'
+import { doesNotApply, type Examples, fails, isUnknown, passes } from './examples.ts'
+import {
+  drill,
+  external,
+  failover,
+  good,
+  incomplete,
+  interrupted,
+  type Period,
+  planWith,
+  queue,
+  registers,
+  restore,
+  unread,
+  withEvidence,
+  withObjectives,
+  withoutWrites,
+  withReads,
+  withStep,
+} from './records.ts'
+
+const keys = [...good.finalReads.primary!.keys]
+const sides = new Map([
+  ['db1', new Set(keys.slice(0, -5))],
+  ['db2', new Set(keys)],
+])
+const withEpochs = goodRecord()
+const oldEpochAcks = goodRecord(
+  goodOperations().map((write) => (write.sentMs === 8000 ? { ...write, epoch: 1 } : write)),
+)
+const failedRead = { readFailures: [{ reason: 'eu: timeout', isSystemAtFault: false }] }
+const standbyLacking = (lacked: readonly string[]) => withReads(good, { standbyLacks: { db3: lacked } })
+
+const restored = restore([['lost', 6, 10]])
+const withGap = restore([['lost', 2, 3]])
+const background = { ...withGap.faults[0]!, id: 'lag', background: true, firstNs: '0', lastNs: '0' }
+const gapUnderBackgroundFault = { ...withGap, faults: [background, ...withGap.faults] }
+const downAfterRestore = restore([['down', 20, 50]])
+
+/** Has one marker, which shares the fate of the first write. */
+const marked = (record: DrillRecord): DrillRecord => ({ ...record, markers: record.operations.slice(0, 1) })
+const allLost: Period = ['lost', 0, 10]
+const emptied = drill([allLost, failover])
+const acceptingLoss = planWith({ action: { kind: 'failover', 'accept-data-loss': true } })
+
+const lostMessages = queue(20, [['lost', 40, 41]])
+const rejections = drill([['rejected', 10, 12]])
+
+function withRows(rows: Partial<NonNullable<FinalReads['badRows']>>, record = good): DrillRecord {
+  return withReads(record, { badRows: { duplicated: [], altered: [], unexpected: [], ...rows } })
+}
+
+export const safetyExamples: Examples = {
+  'no-split-brain': [
+    passes('each epoch ends before the next', withEpochs, 'superseded epoch: 0'),
+    fails('a superseded epoch acks writes', oldEpochAcks, 'superseded epoch: 3'),
+    fails('the old primary acks writes that are lost', drill([['lost on db1', 10, 20, 2]]), 'by a superseded primary'),
+    fails('two primaries have different writes', withReads(good, { sides }), '5 acked writes only on db2'),
+    isUnknown('operations are missing', { ...withEpochs, operations: withEpochs.operations.slice(1) }, 'not collected'),
+    doesNotApply('there are no epochs', good, 'only epochs can rule one out'),
+  ],
+  'regions-agree': [
+    passes('all regions read the same', withReads(good, { regionalKeys: 0 }), 'the same keys'),
+    fails('a key is missing in one region', withReads(good, { regionalKeys: 1 }), 'in some regions only'),
+    isUnknown(
+      'a region was not read',
+      withEvidence(withReads(good, { regionalKeys: 0 }), failedRead),
+      'not every region',
+    ),
+    doesNotApply('the regions were not compared', good, 'not compared'),
+  ],
+  'standbys-complete': [
+    passes('a standby lacks only the latest writes', standbyLacking(keys.slice(-5)), 'no standby has a gap'),
+    fails('a standby lacks earlier writes', standbyLacking(keys.slice(50, 55)), 'db3 lacks 5 acked writes'),
+    doesNotApply('no standby was read', good, 'no standby was read'),
+  ],
+  'backup-restored': [
+    passes('only the writes after the backup are lost', restored, 'the restore took 6.00 s'),
+    fails('the command fails', withStep(restored, 3, { failed: 'exit code 1' }), 'the restore failed: exit code 1'),
+    fails('the drill gives up on writes', withStep(downAfterRestore, 4, { failed: 'timeout' }), 'no write succeeded'),
+    fails('the backup has a gap', withGap, 'lacks 10 acked writes'),
+    fails('it has a gap, and a background fault came first', gapUnderBackgroundFault, 'lacks 10 acked writes'),
+    isUnknown('the load ends before a write succeeds', downAfterRestore, 'no write succeeded'),
+    isUnknown('nothing was lost', restore([]), 'may have survived without the backup'),
+    doesNotApply('nothing is restored', good, 'no restore step'),
+  ],
+  'earlier-data-survives': [
+    passes('the markers survive', marked(good), 'were found'),
+    passes('an operator accepts their loss', marked(drill([allLost, failover], { plan: acceptingLoss })), 'accepted'),
+    fails('an empty member takes over', marked(emptied), 'If replication lags by design'),
+    fails('the backup is empty', marked(restore([allLost])), 'backup was empty or too old'),
+    fails(
+      'an external primary loses its own writes',
+      withObjectives(external(marked(drill([allLost, failover, ['on db1', 12, 50]]))), { rpo: '1h' }),
+      'are gone',
+    ),
+    isUnknown(
+      'an external replica may lag within the RPO',
+      withObjectives(external(marked(emptied)), { rpo: '1h' }),
+      'lagged behind',
+    ),
+    isUnknown('the first write is lost, and there is no marker', emptied, 'no marker key was acked'),
+    isUnknown('the store was not read', marked(unread), 'could not be read'),
+    doesNotApply('there are no markers', good, 'no marker keys'),
+  ],
+  'no-corruption': [
+    passes('every message is delivered once', queue(20), 'lost-messages: 0'),
+    passes('the anomaly has its own limit', withObjectives(lostMessages, { anomalies: { 'lost-messages': 5 } }), ': 0'),
+    fails('messages are lost', lostMessages, 'lost-messages: 5'),
+    isUnknown('the deliveries were not read', withReads(queue(20), { deliveries: undefined }), 'not read'),
+    doesNotApply('the workload is a set', good, 'detects none of them'),
+  ],
+  'no-rejected-write-applied': [
+    passes('no rejected write exists', rejections, 'applied: 0'),
+    fails('rejected writes exist', withReads(rejections, drill([]).finalReads), 'applied: 20'),
+    isUnknown('operations are missing', incomplete, 'not collected'),
+    isUnknown('the store was not read', unread, 'not measured'),
+    doesNotApply('keys are shared', registers([]), 'its own checker'),
+    doesNotApply('nothing is written', withoutWrites(good), 'does not write'),
+  ],
+  'no-duplicate-rows': [
+    passes('each key has one row', withRows({}), 'found none'),
+    fails('a key has two rows', withRows({ duplicated: ['key-1'] }), 'several rows, such as key-1'),
+    fails('only a member could be read', withRows({ duplicated: ['key-1'] }, unread), 'such as key-1'),
+    doesNotApply('the read failed', withRows({}, unread), 'no rows were read'),
+    doesNotApply('the stack reads no rows', good, 'no rows were read'),
+  ],
+  'no-wrong-values': [
+    passes('every value is intact', withRows({}), 'found none'),
+    fails('a value has changed', withRows({ altered: ['key-1'] }), 'was not written, such as key-1'),
+  ],
+  'no-unexpected-rows': [
+    passes('every key was sent', withRows({}), 'found none'),
+    fails('a key was not sent', withRows({ unexpected: ['key-1'] }), 'no client sent, such as key-1'),
+    isUnknown('its write may be uncollected', withRows({ unexpected: ['key-1'] }, incomplete), 'but not collected'),
+    isUnknown('the drill ended early', withRows({ unexpected: ['key-1'] }, interrupted(good)), 'but stopped'),
+  ],
+}
