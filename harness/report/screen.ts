@@ -17,11 +17,21 @@ import { formatErrorRate } from '#harness/measure/metrics/error-rate.ts'
 
 const marks = { pass: '+', fail: 'x', unknown: '?', 'not-applicable': '-', warning: '!', error: '!' } as const
 
-function row(name: string, text: string): string {
-  return `  ${name.padEnd(18)} ${text}`
+/** Plain text, or a label with its text. */
+type Line = string | Readonly<{ label: string; text: string }>
+
+const minLabelWidth = 18
+const row = (label: string, text: string): Line => ({ label, text })
+
+/** Aligns the texts of all labels. */
+function render(lines: readonly Line[]): string {
+  const width = Math.max(minLabelWidth, ...lines.map((line) => (typeof line === 'string' ? 0 : line.label.length)))
+  return lines
+    .map((line) => sanitizeLine(typeof line === 'string' ? line : `  ${line.label.padEnd(width)} ${line.text}`))
+    .join('\n')
 }
 
-function factRows({ label, text, level, lines = [] }: Fact): readonly string[] {
+function factRows({ label, text, level, lines = [] }: Fact): readonly Line[] {
   const name = level === undefined ? label : `${marks[level]} ${label}`
   return [row(name, text), ...lines.map((line) => row('', `| ${line}`))]
 }
@@ -42,13 +52,13 @@ function diagnosisLines({ heading, rows, sentences }: DiagnosisSummary): readonl
  * @param changed warnings about files that were modified after the drill
  */
 export function renderTerminalReport(journal: Journal, folder: string, changed: readonly string[] = []): string {
-  const lines = ['', verdictLine(journal)]
+  const lines: Line[] = ['', verdictLine(journal)]
   for (const { facts = [], diagnoses = [], tables = [], isAppendix } of sectionsOf(journal, changed)) {
     if (isAppendix) continue
     if (facts.length > 0) lines.push('', ...facts.flatMap(factRows))
     lines.push(...diagnoses.flatMap(diagnosisLines), ...tables.flatMap(tableLines))
   }
-  return [...lines, row('Files', folder), row('Report', `${folder}/report.html`), ''].map(sanitizeLine).join('\n')
+  return render([...lines, row('Files', folder), row('Report', `${folder}/report.html`), ''])
 }
 
 const maxSummaryLines = 15
@@ -59,7 +69,7 @@ const omittedWords: Partial<Record<string, string>> = { fail: 'failed', pass: 'm
 const severityOf = ({ level = 'pass' }: Fact): number => severityOrder[level]
 
 /** Lists objectives and unsuccessful checks, worst first, so that truncation never hides the cause of the verdict. */
-function summaryResultRows(journal: Journal, maxRows: number): readonly string[] {
+function summaryResultRows(journal: Journal, maxRows: number): readonly Line[] {
   // An interruption already has its own line.
   const rules = journal.rules.filter(({ id }) => id !== 'drill-complete')
   const results = resultFacts({ rules }, maxSummaryDetailLength).toSorted(
@@ -73,7 +83,7 @@ function summaryResultRows(journal: Journal, maxRows: number): readonly string[]
 }
 
 /** Gives details of the first exit only, which often causes the others. */
-function summaryExitRows(journal: Journal): readonly string[] {
+function summaryExitRows(journal: Journal): readonly Line[] {
   const [first] = describeContainerExits(journal)
   if (first === undefined) return []
   const others = (journal.containerExits ?? []).slice(1).map((each) => `${each.container} (code ${each.exitCode})`)
@@ -89,7 +99,7 @@ function summaryExitRows(journal: Journal): readonly string[] {
 }
 
 /** If a heal caused the worst outage, the RTO of the faults would otherwise not be shown. */
-function faultRtoRows(journal: Journal): readonly string[] {
+function faultRtoRows(journal: Journal): readonly Line[] {
   const { incidents, rto } = journal
   if (incidents.find(({ id }) => id === rto.incident)?.cause !== 'heal') return []
   const times = incidents.flatMap((incident, index) =>
@@ -100,7 +110,7 @@ function faultRtoRows(journal: Journal): readonly string[] {
   return times.length === 0 ? [] : [row('RTO of the fault', times.join('; '))]
 }
 
-function summaryMetricRows(journal: Journal): readonly string[] {
+function summaryMetricRows(journal: Journal): readonly Line[] {
   const [rto, rpo] = [rtoHeadline(journal), rpoHeadline(journal)]
   // The top-level metrics cover only the first data set.
   const scope = journal.dataSets === undefined ? '' : ` (${journal.dataSet})`
@@ -138,7 +148,7 @@ export function renderTerminalSummary(journal: Journal, folder: string, changed:
   const sources = objectiveSourceFacts(journal.objectiveSources).flatMap(factRows)
   const findings = findingFacts(journal).flatMap(factRows)
   const diagnoses = diagnosesOf(journal).main.flatMap(diagnosisLines)
-  return [...head, ...results, ...checks, ...sources, ...findings, ...diagnoses, ...tail].map(sanitizeLine).join('\n')
+  return render([...head, ...results, ...checks, ...sources, ...findings, ...diagnoses, ...tail])
 }
 
 function verdictLine({ verdict, title, runbook, seed, world }: Journal): string {
