@@ -10,7 +10,7 @@ import { checkout, isInstalled } from '#world/host/checkout.ts'
 export const browserEntries = [
   'harness/report/browser/main.tsx',
   'harness/report/ui/report.css',
-  'lab/dashboard/client/main.ts',
+  'lab/dashboard/client/main.tsx',
   'lab/dashboard/client/style.css',
 ] as const
 type BrowserEntry = (typeof browserEntries)[number]

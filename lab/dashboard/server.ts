@@ -23,7 +23,7 @@ const assets = [
   { path: '/', type: 'text/html', load: () => readFileSync(join(clientFolder, 'index.html')) },
   { path: '/client/icon.svg', type: 'image/svg+xml', load: () => readFileSync(join(clientFolder, 'icon.svg')) },
   { path: '/client/style.css', type: 'text/css', load: () => bundle('lab/dashboard/client/style.css') },
-  { path: '/client/main.ts', type: 'text/javascript', load: () => bundle('lab/dashboard/client/main.ts') },
+  { path: '/client/main.js', type: 'text/javascript', load: () => bundle('lab/dashboard/client/main.tsx') },
 ]
 
 const selfOnly = ["'self'"]

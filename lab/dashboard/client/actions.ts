@@ -2,7 +2,7 @@
 import type { Catalogue } from '../model/catalogue.ts'
 import type { DashboardState } from '../model/state.ts'
 import { sendAction, fetchCatalogue } from './api.ts'
-import { openForm, type Field } from './forms.ts'
+import { openForm, type Field } from './forms.tsx'
 
 export async function openInjectDialog(onDone: (message: string) => void): Promise<void> {
   const { faults } = await fetchCatalogue()

@@ -1,14 +1,14 @@
 // Dashboard entry point: receives the live state, renders it, and handles user actions.
-import { Fragment, h, render, type ComponentChild } from 'preact'
+import { render, type ComponentChild } from 'preact'
 import type { DashboardState } from '../model/state.ts'
 import { openDrillDialog, openFailbackDialog, openFailoverDialog, openInjectDialog } from './actions.ts'
 import { sendAction, type ActionResult } from './api.ts'
-import { loadView } from './load.ts'
+import { loadView } from './load.tsx'
 import { connect, type Connection } from './connection.ts'
 import { byId } from './dom.ts'
-import { mapView } from './map.ts'
-import { dataSetsView, drillView, faultsView, watchdogView, headerView, regionsView, timelineView } from './panels.ts'
-import { listenForShortcuts, openHelp, type Shortcut } from './shortcuts.ts'
+import { mapView } from './map.tsx'
+import { dataSetsView, drillView, faultsView, watchdogView, headerView, regionsView, timelineView } from './panels.tsx'
+import { listenForShortcuts, openHelp, type Shortcut } from './shortcuts.tsx'
 import { takeToken } from './token.ts'
 
 const tickMs = 1000
@@ -50,7 +50,7 @@ function refresh(): void {
   }
   for (const [id, nodes] of Object.entries(sections)) {
     byId(id).hidden = nodes.length === 0
-    render(h(Fragment, {}, ...nodes), byId(id))
+    render(<>{nodes}</>, byId(id))
   }
   const { drill, headline, world } = state
   const mark = drill?.approval != null && drill.isAlive ? '? ' : headline.tone === 'trouble' ? '! ' : ''
@@ -147,11 +147,11 @@ function shortcuts(): readonly Shortcut[] {
 
 function actionButton({ key, button, run }: Shortcut): ComponentChild {
   if (button === undefined) return null
-  return h(
-    'button',
-    { type: 'button', 'aria-keyshortcuts': key, onClick: run },
-    button,
-    h('kbd', { 'aria-hidden': 'true' }, key),
+  return (
+    <button type="button" aria-keyshortcuts={key} onClick={run}>
+      {button}
+      <kbd aria-hidden="true">{key}</kbd>
+    </button>
   )
 }
 

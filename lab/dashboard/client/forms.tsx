@@ -1,5 +1,5 @@
 // Form dialogs with labels, hints and per-field validation errors from the server.
-import { h, render, type ComponentChild } from 'preact'
+import { render, type ComponentChild } from 'preact'
 import type { FieldProblem } from '../model/catalogue.ts'
 import type { ActionResult } from './api.ts'
 import { openDialog } from './dom.ts'
@@ -55,24 +55,22 @@ class OpenForm {
     const fields = this.#fields()
     const text = about?.(this.#values) ?? ''
     render(
-      h(
-        'form',
-        { noValidate: true, autocomplete: 'off', onSubmit: (event: Event) => this.#submit(event) },
-        h('h2', { id: `${this.#prefix}-title` }, title),
-        text === '' ? null : h('p', { class: 'about' }, text),
-        h('div', { class: 'fields' }, ...fields.map((field) => this.#field(field))),
-        h('p', { class: 'refusal', role: 'alert' }, this.#refusal),
-        h(
-          'div',
-          { class: 'buttons' },
-          h(
-            'button',
-            { type: 'submit', class: danger ? 'primary danger' : 'primary', 'aria-disabled': this.#isSending },
-            this.#isSending ? 'working…' : submit,
-          ),
-          h('button', { type: 'button', onClick: () => this.#dialog.close() }, 'Cancel'),
-        ),
-      ),
+      <form noValidate autocomplete="off" onSubmit={(event: Event) => this.#submit(event)}>
+        <h2 id={`${this.#prefix}-title`}>{title}</h2>
+        {text === '' ? null : <p class="about">{text}</p>}
+        <div class="fields">{fields.map((field) => this.#field(field))}</div>
+        <p class="refusal" role="alert">
+          {this.#refusal}
+        </p>
+        <div class="buttons">
+          <button type="submit" class={danger ? 'primary danger' : 'primary'} aria-disabled={this.#isSending}>
+            {this.#isSending ? 'working…' : submit}
+          </button>
+          <button type="button" onClick={() => this.#dialog.close()}>
+            Cancel
+          </button>
+        </div>
+      </form>,
       this.#dialog,
     )
   }
@@ -127,11 +125,11 @@ function fieldView(
 ): ComponentChild {
   const { name, type, label: text, hint = '', required = false, suggestions = [] } = field
   const described = [...(hint === '' ? [] : [`${id}-hint`]), ...(problem === undefined ? [] : [`${id}-problem`])]
-  const label = h(
-    'label',
-    { for: id },
-    text,
-    required || type === 'yes-no' ? null : h('span', { class: 'soft' }, ' optional'),
+  const label = (
+    <label for={id}>
+      {text}
+      {required || type === 'yes-no' ? null : <span class="soft">{' optional'}</span>}
+    </label>
   )
   const input = inputView(field, value, onChange, {
     id,
@@ -140,15 +138,27 @@ function fieldView(
     'aria-invalid': problem === undefined ? undefined : 'true',
     'aria-required': required ? 'true' : undefined,
   })
-  return h(
-    'div',
-    { key: name, class: `field ${type}` },
-    ...(type === 'yes-no' ? [input, label] : [label, input]),
-    suggestions.length === 0
-      ? null
-      : h('datalist', { id: `${id}-list` }, ...suggestions.map((each) => h('option', { value: each }))),
-    hint === '' ? null : h('p', { id: `${id}-hint`, class: 'hint' }, hint),
-    problem === undefined ? null : h('p', { id: `${id}-problem`, class: 'problem' }, problem),
+  return (
+    <div key={name} class={`field ${type}`}>
+      {type === 'yes-no' ? [input, label] : [label, input]}
+      {suggestions.length === 0 ? null : (
+        <datalist id={`${id}-list`}>
+          {suggestions.map((each) => (
+            <option value={each} />
+          ))}
+        </datalist>
+      )}
+      {hint === '' ? null : (
+        <p id={`${id}-hint`} class="hint">
+          {hint}
+        </p>
+      )}
+      {problem === undefined ? null : (
+        <p id={`${id}-problem`} class="problem">
+          {problem}
+        </p>
+      )}
+    </div>
   )
 }
 
@@ -168,26 +178,34 @@ function inputView(
 ): ComponentChild {
   const onInput = (event: Event): void => onChange((event.target as HTMLInputElement).value)
   if (type === 'choice')
-    return h(
-      'select',
-      { ...common, value, onInput },
-      ...choices.map(([each, text]) => h('option', { key: each, value: each }, text)),
+    return (
+      <select {...common} value={value} onInput={onInput}>
+        {choices.map(([each, text]) => (
+          <option key={each} value={each}>
+            {text}
+          </option>
+        ))}
+      </select>
     )
   if (type === 'yes-no')
-    return h('input', {
-      ...common,
-      type: 'checkbox',
-      checked: value === 'true',
-      onInput: (event: Event) => onChange(String((event.target as HTMLInputElement).checked)),
-    })
-  if (type === 'lines') return h('textarea', { ...common, rows: 3, spellcheck: false, value, onInput })
-  return h('input', {
-    ...common,
-    type: 'text',
-    inputMode: type === 'number' ? 'decimal' : undefined,
-    spellcheck: false,
-    value,
-    list: suggestions.length > 0 ? `${common.id}-list` : undefined,
-    onInput,
-  })
+    return (
+      <input
+        {...common}
+        type="checkbox"
+        checked={value === 'true'}
+        onInput={(event: Event) => onChange(String((event.target as HTMLInputElement).checked))}
+      />
+    )
+  if (type === 'lines') return <textarea {...common} rows={3} spellcheck={false} value={value} onInput={onInput} />
+  return (
+    <input
+      {...common}
+      type="text"
+      inputMode={type === 'number' ? 'decimal' : undefined}
+      spellcheck={false}
+      value={value}
+      list={suggestions.length > 0 ? `${common.id}-list` : undefined}
+      onInput={onInput}
+    />
+  )
 }

@@ -1,5 +1,5 @@
 // The map: sites, links with their state and traffic, and where each area's writes and reads go.
-import { type ComponentChild, h } from 'preact'
+import type { ComponentChild } from 'preact'
 import {
   type Box,
   linkLine,
@@ -20,31 +20,31 @@ export function mapView(state: DashboardState, shape: MapShape): readonly Compon
   const names = remote.map(([area]) => area)
   const geometry = mapGeometry(shape, Object.keys(state.regions), names)
   const links = Object.entries(state.links)
-  const picture = h(
-    'svg',
-    {
-      viewBox: `0 0 ${geometry.width} ${geometry.height}`,
-      role: 'img',
-      'aria-label': describe(state),
-      class: `map ${shape}`,
-    },
-    h('g', {}, ...links.map(([key, link]) => linkView(geometry, state, key, link))),
-    h('g', {}, ...links.map(([key, link]) => linkMark(geometry, key, link))),
-    shape === 'wide' && h('g', {}, ...labels(geometry, state)),
-    h('g', {}, ...remote.map(([area, each]) => areaView(geometry.sites.get(area), area, each))),
-    h(
-      'g',
-      {},
-      ...Object.entries(state.regions).map(([region, each]) =>
-        regionView(geometry.sites.get(region), state, region, each),
-      ),
-    ),
+  const picture = (
+    <svg
+      viewBox={`0 0 ${geometry.width} ${geometry.height}`}
+      role="img"
+      aria-label={describe(state)}
+      class={`map ${shape}`}
+    >
+      <g>{links.map(([key, link]) => linkView(geometry, state, key, link))}</g>
+      <g>{links.map(([key, link]) => linkMark(geometry, key, link))}</g>
+      {shape === 'wide' && <g>{labels(geometry, state)}</g>}
+      <g>{remote.map(([area, each]) => areaView(geometry.sites.get(area), area, each))}</g>
+      <g>
+        {Object.entries(state.regions).map(([region, each]) =>
+          regionView(geometry.sites.get(region), state, region, each),
+        )}
+      </g>
+    </svg>
   )
   return [
-    h('h2', { id: 'map-title', class: 'quiet' }, 'Sites and links'),
+    <h2 id="map-title" class="quiet">
+      Sites and links
+    </h2>,
     picture,
     legend(remote.some(([, area]) => area.steering !== undefined)),
-    state.mapNote == null ? null : h('p', { class: 'quiet' }, state.mapNote),
+    state.mapNote == null ? null : <p class="quiet">{state.mapNote}</p>,
     unhealthyLinks(state),
   ]
 }
@@ -100,12 +100,12 @@ function linkView(geometry: MapGeometry, state: DashboardState, key: string, lin
   else if (reads) classes.push('reads')
   const bits = link.bitsPerSecond ?? 0
   const isBusy = bits > busyBitsPerSecond && (link.condition === 'up' || link.condition === 'degraded')
-  return h(
-    'g',
-    { key, 'data-link': key, 'data-condition': link.condition },
-    h('title', {}, `${from} to ${to}: ${link.note ?? 'up'}, ${link.delayMs} ms, ${formatBits(link.bitsPerSecond)}`),
-    h('path', { d: line.path, class: classes.join(' ') }),
-    isBusy ? h('path', { d: line.path, class: `flow ${bits > busyBitsPerSecond * 10 ? 'much' : ''}` }) : null,
+  return (
+    <g key={key} data-link={key} data-condition={link.condition}>
+      <title>{`${from} to ${to}: ${link.note ?? 'up'}, ${link.delayMs} ms, ${formatBits(link.bitsPerSecond)}`}</title>
+      <path d={line.path} class={classes.join(' ')} />
+      {isBusy ? <path d={line.path} class={`flow ${bits > busyBitsPerSecond * 10 ? 'much' : ''}`} /> : null}
+    </g>
   )
 }
 
@@ -116,7 +116,7 @@ function linkMark(geometry: MapGeometry, key: string, link: LinkState): Componen
   const { x, y } = line.middle
   const arm = isBetweenRegions(line) ? 8 : 5
   const d = `M${x - arm} ${y - arm}L${x + arm} ${y + arm}M${x + arm} ${y - arm}L${x - arm} ${y + arm}`
-  return h('path', { key: `x ${key}`, d, class: 'cross' })
+  return <path key={`x ${key}`} d={d} class="cross" />
 }
 
 /** Labels each link between regions with its delay and its total traffic in both directions. */
@@ -132,15 +132,15 @@ function labels(geometry: MapGeometry, state: DashboardState): readonly Componen
     // Place the label above a horizontal link, and beside any other.
     const side = start.y === end.y ? 0 : start.x < end.x ? -64 : 64
     const { x, y } = { x: line.middle.x + side, y: line.middle.y + (side === 0 ? -26 : 14) }
-    return h(
-      'g',
-      { key: `l ${key}` },
-      h('text', { x, y, class: 'label' }, formatDelays(link.delayMs, back?.delayMs ?? link.delayMs)),
-      h(
-        'text',
-        { x, y: y + 15, class: 'label' },
-        formatBits(link.bitsPerSecond === null ? null : link.bitsPerSecond + (back?.bitsPerSecond ?? 0)),
-      ),
+    return (
+      <g key={`l ${key}`}>
+        <text x={x} y={y} class="label">
+          {formatDelays(link.delayMs, back?.delayMs ?? link.delayMs)}
+        </text>
+        <text x={x} y={y + 15} class="label">
+          {formatBits(link.bitsPerSecond === null ? null : link.bitsPerSecond + (back?.bitsPerSecond ?? 0))}
+        </text>
+      </g>
     )
   })
 }
@@ -154,23 +154,25 @@ function loadLabel({ load }: AreaState): { readonly bad: boolean; readonly rate:
 function fitted(at: { x: number; y: number; class: string }, text: string, size: number, room: number): ComponentChild {
   const shown = text.length > 30 ? `${text.slice(0, 29)}…` : text
   const fontSize = Math.min(size, Math.floor((room / (0.6 * shown.length)) * 10) / 10)
-  return h('text', { ...at, style: { fontSize: `${fontSize}px` } }, shown)
+  return (
+    <text {...at} style={{ fontSize: `${fontSize}px` }}>
+      {shown}
+    </text>
+  )
 }
 
 function areaView(box: Box | undefined, area: string, state: AreaState): ComponentChild {
   if (box === undefined) return null
   const { x, y, width, height } = box
   const { bad, rate } = loadLabel(state)
-  return h(
-    'g',
-    {
-      key: area,
-      class: `site area ${bad ? 'bad' : ''}`,
-      transform: `translate(${x - width / 2} ${y - height / 2})`,
-    },
-    h('rect', { width, height, rx: height / 2 }),
-    fitted({ x: width / 2, y: 27, class: 'name' }, area, 17, width - 16),
-    h('text', { x: width / 2, y: 46, class: 'small' }, rate),
+  return (
+    <g key={area} class={`site area ${bad ? 'bad' : ''}`} transform={`translate(${x - width / 2} ${y - height / 2})`}>
+      <rect width={width} height={height} rx={height / 2} />
+      {fitted({ x: width / 2, y: 27, class: 'name' }, area, 17, width - 16)}
+      <text x={width / 2} y={46} class="small">
+        {rate}
+      </text>
+    </g>
   )
 }
 
@@ -183,61 +185,54 @@ function regionView(box: Box | undefined, state: DashboardState, region: string,
   const isLetter = region.length === 1
   const captionX = isLetter ? 50 : 98
   const dotsApart = Math.min(16, (width - 36) / Math.max(1, each.containers.length - 1))
-  return h(
-    'g',
-    {
-      key: region,
-      'data-region': region,
-      'data-role': role,
-      class: `site region ${role} ${each.fenced === true ? 'fenced' : ''}`,
-      transform: `translate(${x - width / 2} ${y - height / 2})`,
-    },
-    h('rect', { width, height, rx: 12 }),
-    fitted({ x: 16, y: isLetter ? 40 : 25, class: 'letter' }, region, isLetter ? 36 : 18, width - 32),
-    h(
-      'text',
-      { x: isLetter ? 50 : 16, y: isLetter ? 28 : 45, class: 'role' },
-      each.fenced === true && role !== 'down' ? 'FENCED' : role.toUpperCase(),
-    ),
-    fitted({ x: captionX, y: 45, class: 'small left' }, each.caption, 13, width - captionX),
-    ...each.lines.map((line, index) =>
-      fitted({ x: 16, y: 68 + 18 * index, class: 'small left' }, line, 13, width - 20),
-    ),
-    client && h('text', { x: 16, y: 86, class: `small left ${client.bad ? 'bad' : ''}` }, `client: ${client.rate}`),
-    h(
-      'g',
-      { transform: 'translate(16 98)' },
-      ...each.containers.map((container, index) => containerDot(container, index * dotsApart)),
-    ),
+  return (
+    <g
+      key={region}
+      data-region={region}
+      data-role={role}
+      class={`site region ${role} ${each.fenced === true ? 'fenced' : ''}`}
+      transform={`translate(${x - width / 2} ${y - height / 2})`}
+    >
+      <rect width={width} height={height} rx={12} />
+      {fitted({ x: 16, y: isLetter ? 40 : 25, class: 'letter' }, region, isLetter ? 36 : 18, width - 32)}
+      <text x={isLetter ? 50 : 16} y={isLetter ? 28 : 45} class="role">
+        {each.fenced === true && role !== 'down' ? 'FENCED' : role.toUpperCase()}
+      </text>
+      {fitted({ x: captionX, y: 45, class: 'small left' }, each.caption, 13, width - captionX)}
+      {each.lines.map((line, index) =>
+        fitted({ x: 16, y: 68 + 18 * index, class: 'small left' }, line, 13, width - 20),
+      )}
+      {client && <text x={16} y={86} class={`small left ${client.bad ? 'bad' : ''}`}>{`client: ${client.rate}`}</text>}
+      <g transform="translate(16 98)">
+        {each.containers.map((container, index) => containerDot(container, index * dotsApart))}
+      </g>
+    </g>
   )
 }
 
 function containerDot(container: RegionState['containers'][number], x: number): ComponentChild {
-  return h(
-    'rect',
-    { x, y: 0, width: 10, height: 10, rx: 2, class: `container ${container.state}` },
-    h('title', {}, `${container.service}: ${container.state}`),
+  return (
+    <rect x={x} y={0} width={10} height={10} rx={2} class={`container ${container.state}`}>
+      <title>{`${container.service}: ${container.state}`}</title>
+    </rect>
   )
 }
 
 function legend(hasSteering: boolean): ComponentChild {
-  const item = (name: string, text: string): ComponentChild =>
-    h(
-      'li',
-      {},
-      h(
-        'svg',
-        { viewBox: '0 0 30 10', class: 'sample', 'aria-hidden': 'true' },
-        h('path', { d: 'M1 5H29', class: `link ${name}` }),
-      ),
-      text,
-    )
-  return h(
-    'ul',
-    { class: 'legend', 'aria-label': 'Legend' },
-    hasSteering ? [item('reach up writes', 'writes go here'), item('reach up reads', 'reads go here')] : null,
-    item('between degraded', 'degraded'),
-    item('between down', 'cut'),
+  const item = (name: string, text: string): ComponentChild => (
+    <li>
+      <svg viewBox="0 0 30 10" class="sample" aria-hidden="true">
+        <path d="M1 5H29" class={`link ${name}`} />
+      </svg>
+      {text}
+    </li>
+  )
+  return (
+    <ul class="legend" aria-label="Legend">
+      {hasSteering ? [item('reach up writes', 'writes go here'), item('reach up reads', 'reads go here')] : null}
+      {item('between degraded', 'degraded')}
+      {item('between down', 'cut')}
+    </ul>
   )
 }
 
@@ -253,9 +248,14 @@ function unhealthyLinks(state: DashboardState): ComponentChild {
     const pair = back?.note === link.note ? `${from} ↔ ${to}` : `${from} → ${to}`
     lines.set(text, [...(lines.get(text) ?? []), pair])
   }
-  return h(
-    'ul',
-    { class: 'links' },
-    ...[...lines].map(([text, pairs]) => h('li', {}, h('strong', {}, text), ` ${pairs.join(', ')}`)),
+  return (
+    <ul class="links">
+      {[...lines].map(([text, pairs]) => (
+        <li>
+          <strong>{text}</strong>
+          {` ${pairs.join(', ')}`}
+        </li>
+      ))}
+    </ul>
   )
 }

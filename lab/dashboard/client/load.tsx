@@ -1,15 +1,15 @@
 // Per-second charts of each client area's load and errors, with fault periods shaded.
-import { h, type ComponentChild } from 'preact'
+import type { ComponentChild } from 'preact'
 import '#harness/report/browser/plot-element.ts'
 import { colors, type Line, plotView } from '#harness/report/ui/plot.tsx'
 import { formatMs, formatRatio } from '../model/format.ts'
 import type { AreaState, DashboardState, LoadState } from '../model/state.ts'
-import { metricView } from './panels.ts'
+import { metricView } from './panels.tsx'
 
 export function loadView(state: DashboardState): readonly ComponentChild[] {
   return [
-    h('h2', { id: 'load-title' }, 'Load by area'),
-    h('div', { class: 'charts' }, ...Object.entries(state.areas).map(([area, each]) => areaChart(state, area, each))),
+    <h2 id="load-title">Load by area</h2>,
+    <div class="charts">{Object.entries(state.areas).map(([area, each]) => areaChart(state, area, each))}</div>,
   ]
 }
 
@@ -18,24 +18,25 @@ function areaChart(state: DashboardState, area: string, each: AreaState): Compon
   const where = steering?.summary ?? ''
   const metrics =
     load === null || !load.running
-      ? [h('p', { class: 'soft' }, 'no load')]
+      ? [<p class="soft">no load</p>]
       : [
-          h(
-            'dl',
-            { class: 'metrics' },
-            metricView('ok', formatRatio(load.successShare), (load.successShare ?? 1) < 0.999),
-            metricView('per s', load.perSecond.toFixed(0), false),
-            metricView('median', formatMs(load.latencyMs), false),
-          ),
+          <dl class="metrics">
+            {metricView('ok', formatRatio(load.successShare), (load.successShare ?? 1) < 0.999)}
+            {metricView('per s', load.perSecond.toFixed(0), false)}
+            {metricView('median', formatMs(load.latencyMs), false)}
+          </dl>,
         ]
-  return h(
-    'article',
-    { key: area, class: 'chart', 'data-area': area },
-    h('h3', {}, area, h('span', { class: 'soft' }, ` ${each.dataSet ?? where}`)),
-    each.dataSet === null ? null : h('p', { class: 'soft' }, where),
-    ...metrics,
-    load === null ? null : plot(state, load),
-    steering && h('p', { class: 'soft' }, steering.detail),
+  return (
+    <article key={area} class="chart" data-area={area}>
+      <h3>
+        {area}
+        <span class="soft">{` ${each.dataSet ?? where}`}</span>
+      </h3>
+      {each.dataSet === null ? null : <p class="soft">{where}</p>}
+      {metrics}
+      {load === null ? null : plot(state, load)}
+      {steering && <p class="soft">{steering.detail}</p>}
+    </article>
   )
 }
 

@@ -1,5 +1,5 @@
 // Single-key shortcuts. They are ignored in input fields and dialogs, and can be disabled.
-import { h, render } from 'preact'
+import { render } from 'preact'
 import { openDialog } from './dom.ts'
 
 export interface Shortcut {
@@ -36,22 +36,32 @@ export function openHelp(shortcuts: readonly Shortcut[]): void {
   openDialog('help-title', (dialog) =>
     render(
       [
-        h('h2', { id: 'help-title' }, 'Keys'),
-        h(
-          'dl',
-          { class: 'keys' },
-          ...shortcuts.map(({ key, description }) =>
-            h('div', {}, h('dt', {}, h('kbd', {}, key)), h('dd', {}, description)),
-          ),
-          h('div', {}, h('dt', {}, h('kbd', {}, 'Esc')), h('dd', {}, 'close a dialog')),
-        ),
-        h(
-          'div',
-          { class: 'field yes-no' },
-          h('input', { type: 'checkbox', id: 'shortcuts-on', checked: areShortcutsOn(), onInput: toggle }),
-          h('label', { for: 'shortcuts-on' }, 'Enable single-key shortcuts'),
-        ),
-        h('div', { class: 'buttons' }, h('button', { type: 'button', onClick: () => dialog.close() }, 'Close')),
+        <h2 id="help-title">Keys</h2>,
+        <dl class="keys">
+          {shortcuts.map(({ key, description }) => (
+            <div>
+              <dt>
+                <kbd>{key}</kbd>
+              </dt>
+              <dd>{description}</dd>
+            </div>
+          ))}
+          <div>
+            <dt>
+              <kbd>Esc</kbd>
+            </dt>
+            <dd>close a dialog</dd>
+          </div>
+        </dl>,
+        <div class="field yes-no">
+          <input type="checkbox" id="shortcuts-on" checked={areShortcutsOn()} onInput={toggle} />
+          <label for="shortcuts-on">Enable single-key shortcuts</label>
+        </div>,
+        <div class="buttons">
+          <button type="button" onClick={() => dialog.close()}>
+            Close
+          </button>
+        </div>,
       ],
       dialog,
     ),
