@@ -11,9 +11,14 @@ import {
 import { mapStrings } from '#runtime/json-strings.ts'
 import { parseJson } from '#runtime/parse-json.ts'
 import type { HttpRequest, HttpResponse } from './attempt.ts'
+import type { Cookies } from './cookies.ts'
 
-/** The placeholders and cookies of a login or an operation, by name. */
-export type Scope = Readonly<Record<'values' | 'cookies', Map<string, string>>>
+/** The state of a login or an operation. */
+export interface Scope {
+  /** The values of the placeholders, by name. */
+  readonly values: Map<string, string>
+  readonly cookies: Cookies
+}
 
 /** Leaves unknown placeholders, which may belong to a query language. */
 function fill(text: string, { values }: Scope, escape: (value: string, offset: number) => string = String): string {
@@ -26,7 +31,8 @@ export function renderRequest(template: HttpTemplate, scope: Scope): HttpRequest
   const [base, path] = splitUrl(template.url)
   // A placeholder directly after the host is a whole path, such as that of a Location header.
   const filled = fill(path, scope, (value, offset) => (offset === 0 ? value : encodeURIComponent(value)))
-  const { origin, pathname, search, username, password } = new URL(`${base}/${filled.replace(/^\//, '')}`)
+  const url = new URL(`${base}/${filled.replace(/^\//, '')}`)
+  const { origin, pathname, search, username, password } = url
   const { form, headers: stated, body: raw = null } = mapStrings(template, (text) => fill(text, scope))
   let body = form === undefined ? raw : new URLSearchParams(form).toString()
   const headers: Record<string, string> = body === null ? {} : { 'content-type': 'application/x-www-form-urlencoded' }
@@ -36,18 +42,10 @@ export function renderRequest(template: HttpTemplate, scope: Scope): HttpRequest
   }
   if (username !== '')
     headers['authorization'] = `Basic ${Buffer.from(decodeURIComponent(`${username}:${password}`)).toString('base64')}`
-  if (scope.cookies.size > 0) headers['cookie'] = [...scope.cookies].map((cookie) => cookie.join('=')).join('; ')
+  const cookie = scope.cookies.headerFor(url)
+  if (cookie !== '') headers['cookie'] = cookie
   for (const [name, value] of Object.entries(stated)) headers[name.toLowerCase()] = value
   return { origin, path: pathname + search, method: template.method, headers, body }
-}
-
-/** Ignores Domain, Path and Secure, which describe the production site rather than the stack's own hosts. */
-export function storeCookies({ headers }: HttpResponse, { cookies }: Scope): void {
-  for (const header of [headers['set-cookie'] ?? []].flat()) {
-    const [, name = '', value = ''] = /^([^=;]+)=([^;]*)/.exec(header) ?? []
-    if (value === '' || /;\s*max-age=[0-]/i.test(header)) cookies.delete(name)
-    else cookies.set(name, value)
-  }
 }
 
 /** The path and query of the Location header. Its host is often the app's public name. */

@@ -26,7 +26,11 @@ class Shop {
     if (url === '/session') {
       this.logins += 1
       this.token = randomUUID()
-      return [200, { 'set-cookie': `sid=${this.logins}; Secure` }, JSON.stringify({ grant: this.token })]
+      return [
+        200,
+        { 'set-cookie': `sid=${this.logins}; Secure; Domain=shop.example` },
+        JSON.stringify({ grant: this.token }),
+      ]
     }
     if (headers['x-grant'] !== this.token || !headers.cookie?.includes(`sid=${this.logins}`)) return this.rejection
     const csrf = randomUUID()
@@ -55,7 +59,7 @@ async function start(context: TestContext, { redirect = String.raw`/orders/\d+`,
   const step = (method: 'GET' | 'POST', path: string, rest: Partial<HttpTemplate>): HttpTemplate => ({
     method,
     url: origin + path,
-    headers: { 'X-Grant': '{grant}' },
+    headers: { 'X-Grant': '{grant}', Host: 'www.shop.example' },
     ...rest,
   })
   const settings = {

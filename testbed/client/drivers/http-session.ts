@@ -6,6 +6,7 @@ import { messageOf } from '#runtime/errors.ts'
 import { parseJson } from '#runtime/parse-json.ts'
 import { withTimeout } from '#runtime/wait.ts'
 import { type Attempt, connectTimeoutMs, type HttpResponse } from './attempt.ts'
+import { Cookies } from './cookies.ts'
 import { DriverError, type Observer, type Result } from './driver.ts'
 import {
   extract,
@@ -15,7 +16,6 @@ import {
   renderRequest,
   reportsError,
   type Scope,
-  storeCookies,
 } from './http-messages.ts'
 
 type SequenceName = 'login' | 'write' | 'read' | 'check'
@@ -41,7 +41,7 @@ const loginPath = /\b(log|sign)[-_]?in\b/i
 const secretName = /token|secret|session|auth|jwt|[cx]srf/i
 
 function startPass(name: SequenceName, steps: Pass['steps'], attempt: Attempt, values: Record<string, string>): Pass {
-  const scope = { values: new Map(Object.entries(values)), cookies: new Map() }
+  const scope = { values: new Map(Object.entries(values)), cookies: new Cookies() }
   return { name, steps, attempt, scope, index: 0, mayHaveWritten: false }
 }
 
@@ -119,8 +119,8 @@ export class HttpSession {
   async #sendLoggedIn(pass: Pass, mayRenew = true): Promise<Ending> {
     const login = (this.#login ??= this.#logIn(pass.attempt))
     const granted = await withTimeout(login, Math.ceil(pass.attempt.remainingMs), 'no login')
-    for (const part of ['values', 'cookies'] as const)
-      for (const [name, value] of granted[part]) pass.scope[part].set(name, value)
+    for (const [name, value] of granted.values) pass.scope.values.set(name, value)
+    await pass.scope.cookies.inherit(granted.cookies)
     try {
       return await this.#sendRemaining(pass)
     } catch (error) {
@@ -178,8 +178,7 @@ export class HttpSession {
       throw new DriverError(`${code}; ${remedy}`, { cause: 'contract' })
     })
     onExchange?.(stepName(pass), describe(), formatMessage(String(response.status), response))
-    storeCookies(response, pass.scope)
-    for (const value of pass.scope.cookies.values()) onSecret?.(value, pass.name === 'login')
+    for (const value of pass.scope.cookies.receive(response)) onSecret?.(value, pass.name === 'login')
     return response
   }
 

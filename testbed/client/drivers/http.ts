@@ -5,6 +5,7 @@ import { parseJson } from '#runtime/parse-json.ts'
 import { type Attempt, invokeWith } from './attempt.ts'
 import { type ConfiguredDriver, type Observer, readResult } from './driver.ts'
 import type { Connection, ServerStatus } from './endpoint.ts'
+import { Cookies } from './cookies.ts'
 import { matches, renderRequest, valueAt } from './http-messages.ts'
 import { HttpSession } from './http-session.ts'
 import { readEach } from './read-each.ts'
@@ -68,7 +69,7 @@ export function createCheckDriver(settings: DriverSettings & { kind: 'check' }, 
 export function connectHttpProbe(primaryUrl: string, standbyUrl: string): Connection<ServerStatus> {
   const pool = createConnectionPool()
   const statusOf = async (url: string, attempt: Attempt): Promise<number> => {
-    const request = renderRequest({ method: 'GET', url, headers: {} }, { values: new Map(), cookies: new Map() })
+    const request = renderRequest({ method: 'GET', url, headers: {} }, { values: new Map(), cookies: new Cookies() })
     return (await attempt.http(pool, request)).status
   }
   return {

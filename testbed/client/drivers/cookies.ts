@@ -1,0 +1,85 @@
+// The cookies of a login or an operation. They follow RFC 6265, except where it would make a correct app fail a drill:
+// an app is often reached without the proxy that gives it TLS and its public name in production.
+import { isIP } from 'node:net'
+import { Cookie, CookieJar, domainMatch, MemoryCookieStore, parseDate } from 'tough-cookie'
+import type { HttpResponse } from './attempt.ts'
+
+/** The cookies that are stored under this name are sent to every host. */
+const everyHost = 'every-host.invalid'
+
+/** Service names and addresses do not show which hosts form one site in production. */
+function isPublicName(hostname: string): boolean {
+  return hostname.includes('.') && isIP(hostname) === 0 && !/\.(internal|local|localhost)$/.test(hostname)
+}
+
+/** Always HTTPS, so that `Secure` cookies work over plain HTTP. */
+const secureUrl = (hostname: string, pathname: string): string => `https://${hostname}${pathname}`
+
+/** Sets `expires` by this machine's clock, because a fault may skew the server's. */
+function fixExpiry(cookie: Cookie, { headers }: HttpResponse): void {
+  const serverDate = parseDate(String(headers['date']))
+  if (cookie.maxAge === null && cookie.expires instanceof Date && serverDate !== undefined)
+    cookie.maxAge = (cookie.expires.getTime() - serverDate.getTime()) / 1000
+  // tough-cookie would count Max-Age from the cookie's last use.
+  cookie.expires = cookie.expiryDate(new Date()) ?? 'Infinity'
+  cookie.maxAge = null
+}
+
+const isExpired = (cookie: Cookie): boolean => cookie.TTL() <= 0
+
+export class Cookies {
+  readonly #store = new MemoryCookieStore()
+  readonly #jar = new CookieJar(this.#store, { prefixSecurity: 'unsafe-disabled' })
+  /** In chronological order, including those that were replaced. */
+  readonly #received: Cookie[] = []
+  #fromLogin: readonly Cookie[] = []
+
+  /** Adds a login's cookies. The app's later responses do not change them for other operations, but can extend them. */
+  async inherit(login: Cookies): Promise<void> {
+    this.#fromLogin = login.#received
+    this.#received.push(...login.#received)
+    for (const cookie of login.#received) await this.#store.putCookie(cookie)
+  }
+
+  /** Stores the cookies that a response sets, and returns their values. */
+  receive(response: HttpResponse): readonly string[] {
+    const cookies = [response.headers['set-cookie'] ?? []].flat().flatMap((header) => Cookie.parse(header) ?? [])
+    for (const cookie of cookies) {
+      fixExpiry(cookie, response)
+      this.#add(cookie, new URL(response.url))
+      this.#extendLogin(cookie)
+    }
+    return cookies.filter((cookie) => cookie.value !== '' && !isExpired(cookie)).map(({ value }) => value)
+  }
+
+  /** The `Cookie` header of a request; empty if no cookie applies. */
+  headerFor({ hostname, pathname }: URL): string {
+    if (this.#received.length === 0) return ''
+    const hostnames = isPublicName(hostname) ? [hostname, everyHost] : [everyHost]
+    const cookies = hostnames.flatMap((name) => this.#jar.getCookiesSync(secureUrl(name, pathname)))
+    return cookies.map((cookie) => cookie.cookieString()).join('; ')
+  }
+
+  /** The latest value that was set, for whichever host and path. */
+  get(name: string): string | undefined {
+    const cookie = this.#received.findLast(({ key }) => key === name)
+    return cookie === undefined || isExpired(cookie) ? undefined : cookie.value
+  }
+
+  #add(cookie: Cookie, { hostname, pathname }: URL): void {
+    // A Domain that does not contain the URL's host is that of the production site, or of a Host header.
+    const isScoped = isPublicName(hostname) && (cookie.domain === null || domainMatch(hostname, cookie.domain))
+    if (!isScoped) cookie.domain = null
+    const url = secureUrl(isScoped ? hostname : everyHost, pathname)
+    if (this.#jar.setCookieSync(cookie, url, { ignoreError: true })) this.#received.push(cookie)
+  }
+
+  /** An app may renew its session cookie in every response. */
+  #extendLogin(renewed: Cookie): void {
+    const original = this.#fromLogin.findLast(
+      ({ key, domain, path }) => key === renewed.key && domain === renewed.domain && path === renewed.path,
+    )
+    if (original === undefined || isExpired(original)) return
+    if (renewed.TTL() > original.TTL()) original.expires = renewed.expires
+  }
+}
