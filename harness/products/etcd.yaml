@@ -17,4 +17,4 @@ patterns:
   # Until its peers reconnect, a member can send only 4 messages per round trip, and drops the rest.
   - match: 'dropped internal Raft message.*"remote-peer-name":"pipeline","remote-peer-active":true'
     when: returning
-    cause: etcd's peers replace their dead streams only after a TCP keepalive, 30 s after the fault
+    cause: etcd's peers replace their dead streams only at a TCP keepalive, 30 s or more after the fault
