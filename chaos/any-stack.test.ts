@@ -75,8 +75,9 @@ void test('a powered-off service is disconnected before the kill, which briefly 
     if (argv[0] === 'firedrill-pod') calls.push(`${argv[1]} ${target.service}: ${world.stateOf(db1)}`)
     return world.exec(target, argv)
   }
-  const { entry } = await injectFault({ ...world, exec }, 'drill', spec('power-loss', east))
-  await healFault({ ...world, exec }, entry)
+  const observed = { ...world, exec }
+  const { entry } = await injectFault(observed, 'drill', spec('power-loss', east))
+  await healFault(observed, entry)
   assert.deepEqual(calls, ['disconnect pod-db1: paused', 'reconnect pod-db1: exited'])
 })
 
@@ -129,7 +130,8 @@ void test('the CPU limit of an idle container without a shell is reported as uno
   const world = plainWorld()
   const idle = await world.statistics({ service: 'wan', site: null })
   const { entry } = await injectFault(world, 'drill', spec('cpu-starvation', db1))
-  assert.match(await proveFault({ ...world, statistics: async () => idle }, entry), /no throttling observed in db1/)
+  const unthrottled = { ...world, statistics: async () => idle }
+  assert.match(await proveFault(unthrottled, entry), /no throttling observed in db1/)
 })
 
 void test('a memory limit is verified while a restart policy restarts the container', async () => {

@@ -6,7 +6,7 @@ import type { FaultRecord } from '#protocol/journal.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { UserError } from '#runtime/errors.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { Containers, RunningWorld } from '#world/running-world.ts'
 import type { Claim, ClaimOwners } from '#protocol/claims.ts'
 import type { FaultSnapshot, FaultStatus } from '#protocol/fault-status.ts'
 import type { SeededRandom } from '#runtime/random.ts'
@@ -75,11 +75,15 @@ export interface FaultStep {
   readonly signal: AbortSignal
 }
 
-/** A kind of fault. See "Adding a fault" in HACKING.md. */
+/**
+ * A kind of fault. See "Adding a fault" in HACKING.md.
+ * @typeParam Needs `unknown` for a fault that uses no containers, and so can affect an external system
+ */
 export interface Fault<
   T extends Topology = Topology,
   Options extends z.ZodRawShape = z.ZodRawShape,
-> extends FaultHandler<T, SpecWith<Options>> {
+  Needs = Containers,
+> extends FaultHandler<T, SpecWith<Options>, Needs> {
   /** The name in runbooks, such as `container-pause`. */
   readonly kind: string
   /** One-line description for `list faults`, editors and the fault reference. */
@@ -99,7 +103,9 @@ export interface Fault<
 }
 
 /** The behavior of a fault. Several kinds can share one. */
-export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec> {
+export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec, Needs = Containers> {
+  /** Never set. TypeScript compares the parameters of methods loosely, but those of this property strictly. */
+  readonly needs?: (part: Needs) => never
   /** Component that ends the fault on expiry, such as `the WAN`. Default: the watchdog. */
   readonly endsBy?: string
   /** Describes the fault with its options in one sentence, for dry runs. Default: the summary. */
@@ -136,27 +142,31 @@ export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec> {
   /** An optional fault is skipped if its target is not running, and other heals do not wait for it. Default: false. */
   isOptional?(spec: Spec): boolean
   /** Returns the reason why this world or machine does not support the fault, or null if it does. */
-  impossible?(world: RunningWorld<T>, spec: Spec): Promise<string | null>
+  impossible?(world: RunningWorld<T> & Needs, spec: Spec): Promise<string | null>
   /** Runs before a drill that has the fault. @throws UserError if the fault would end that drill */
-  checkPrerequisites?(world: RunningWorld<T>, spec: Spec): Promise<void>
+  checkPrerequisites?(world: RunningWorld<T> & Needs, spec: Spec): Promise<void>
   /** The data that the other methods need. It is written to the ledger before `inject` is called. Default: the options. */
   detail?(topology: T, spec: Spec): Record<string, unknown>
   /**
    * Reads the pre-fault state needed to verify or heal the fault. The result is added to `detail` in the ledger.
    * @throws NothingToBreak, FaultImpossible
    */
-  survey?(world: RunningWorld<T>, spec: Spec): Promise<Record<string, unknown>>
+  survey?(world: RunningWorld<T> & Needs, spec: Spec): Promise<Record<string, unknown>>
   /** Resolves when Docker or the WAN has applied the fault. */
-  inject(world: RunningWorld<T>, entry: LedgerEntry, step?: FaultStep & { readonly spec: Spec }): Promise<FaultEffect>
+  inject(
+    world: RunningWorld<T> & Needs,
+    entry: LedgerEntry,
+    step?: FaultStep & { readonly spec: Spec },
+  ): Promise<FaultEffect>
   /**
    * Verifies that the fault took effect.
    * @returns a description of the evidence
    * @throws FaultUnproven
    */
-  prove(world: RunningWorld<T>, entry: LedgerEntry): Promise<string>
+  prove(world: RunningWorld<T> & Needs, entry: LedgerEntry): Promise<string>
   /** Returns further evidence for a drill's record: after `prove`, and again just before the heal, when it may have `ended`. */
   observe?(
-    world: RunningWorld<T>,
+    world: RunningWorld<T> & Needs,
     entry: LedgerEntry,
     stage: 'proven' | 'ending' | 'ended',
   ): Promise<Partial<FaultRecord>>
@@ -169,18 +179,18 @@ export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec> {
    * Queries the target for state that snapshots omit. Returns why the fault has ended, or null if it is fully active.
    * @throws Error if the state cannot be determined
    */
-  probeEnded?(world: RunningWorld<T>, entry: LedgerEntry): Promise<string | null>
+  probeEnded?(world: RunningWorld<T> & Needs, entry: LedgerEntry): Promise<string | null>
   /** Extends an expiry that is tracked outside the ledger and the WAN. Does not revive an expired fault. */
-  renew?(world: RunningWorld<T>, entry: LedgerEntry, expiresInMs: number): Promise<void>
+  renew?(world: RunningWorld<T> & Needs, entry: LedgerEntry, expiresInMs: number): Promise<void>
   /**
    * Removes the fault, even if it was only partly injected. Idempotent. Skips resources that other faults claim.
    * @returns the time of removal in monotonic ns, if the target reports it
    */
-  heal(world: RunningWorld<T>, entry: LedgerEntry, claimOwners?: ClaimOwners): Promise<bigint | void>
+  heal(world: RunningWorld<T> & Needs, entry: LedgerEntry, claimOwners?: ClaimOwners): Promise<bigint | void>
   /** Runs in every full heal, for a fault without a ledger entry. Describes the repair; null if none was needed. */
-  healUnrecorded?(world: RunningWorld<T>): Promise<string | null>
+  healUnrecorded?(world: RunningWorld<T> & Needs): Promise<string | null>
   /** Returns evidence that the fault is gone, naming any resources that other faults still claim; null until then. */
-  isHealed(world: RunningWorld<T>, entry: LedgerEntry, claimOwners?: ClaimOwners): Promise<string | null>
+  isHealed(world: RunningWorld<T> & Needs, entry: LedgerEntry, claimOwners?: ClaimOwners): Promise<string | null>
 }
 
 /** Whether the fault is instantaneous, and so has no duration to monitor. */

@@ -219,7 +219,8 @@ void test('a power loss kills one container at a time', async () => {
     await world.kill(targets)
     inFlight -= targets.length
   }
-  await injectFault({ ...world, kill }, 'drill', parseFault({ id: 'x', kind: 'power-loss', target: 'region c' }))
+  const counting = { ...world, kill }
+  await injectFault(counting, 'drill', parseFault({ id: 'x', kind: 'power-loss', target: 'region c' }))
   assert.equal(maxConcurrent, 1)
 })
 

@@ -2,7 +2,7 @@
 import { pause, retryUntilSuccess } from '#runtime/wait.ts'
 import { type ContainerFacts, includesTarget, targetName } from '#protocol/service.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld, RunningWorld } from '#world/running-world.ts'
 import { HostUnreachable, requireReachable } from '#world/swarm/host-client.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { dormantTargets } from '#world/registry.ts'
@@ -40,7 +40,7 @@ class Report implements HealReport {
 }
 
 /** A failed heal does not throw or stop the others. It is listed in the report's `left`. */
-export async function healAll(world: RunningWorld): Promise<HealReport> {
+export async function healAll(world: ContainerWorld): Promise<HealReport> {
   const report = new Report()
   // Start the WAN and its uplinks first, because they lead to the ledger, the links and the sites.
   await report.attempt(() => wake(world, (each) => each.service === 'wan' || each.failoverRole === 'wan'))
@@ -107,13 +107,13 @@ async function removeLeftLinks(world: RunningWorld): Promise<string | null> {
 }
 
 /** Resumes or starts all containers, except jobs and those that the stack keeps dormant. */
-async function wakeAll(world: RunningWorld): Promise<string | null> {
+async function wakeAll(world: ContainerWorld): Promise<string | null> {
   const dormant = await dormantTargets(world)
   return wake(world, (each) => each.state === 'paused' || !includesTarget(dormant, each))
 }
 
 /** Resumes the selected containers that are paused, and starts those that are stopped. */
-async function wake(world: RunningWorld, wanted: (each: ContainerFacts) => boolean): Promise<string | null> {
+async function wake(world: ContainerWorld, wanted: (each: ContainerFacts) => boolean): Promise<string | null> {
   const facts = (await world.containers()).filter(wanted)
   const paused = facts.filter((each) => each.state === 'paused')
   const dead = facts.filter((each) => ['exited', 'created', 'dead'].includes(each.state))

@@ -3,7 +3,7 @@ import { pollFor, retryUntilSuccess } from '#runtime/wait.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { DockerTimeoutError } from '#world/docker/docker-client.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import { hasContainers, type RunningWorld } from '#world/running-world.ts'
 import { uplinkOf } from '#protocol/service.ts'
 import { requireReachable } from '#world/swarm/host-client.ts'
 import { messageOf } from '#runtime/errors.ts'
@@ -11,7 +11,7 @@ import { faultDurationMs, leaseMs } from '#protocol/fault-lease.ts'
 import { readStackClaims } from '#world/registry.ts'
 import { type FaultEffect, FaultImpossible, type FaultStep, InjectionFailed, NothingToBreak } from './fault.ts'
 import { FaultMayBeActive } from './faults/command-ledger.ts'
-import { faultOf, supportsFault } from './library.ts'
+import { faultOfWorld, supportsFault } from './library.ts'
 import { hasPods, proveWanPath } from './proof/wan-path.ts'
 import { type Claimant, claimsOfOtherFaults, conflictWithStack, findConflict } from './conflicts.ts'
 import { recordFailedHeal, requireNoUnhealedFault } from './unhealed.ts'
@@ -25,10 +25,11 @@ export interface InjectedFault {
 export async function unsupportedReason(world: RunningWorld, spec: FaultSpec): Promise<string | null> {
   if (!supportsFault(world.topology, spec.kind))
     return `a ${world.topology.stack} stack does not support this fault kind`
-  const fault = faultOf(world.topology, spec.kind)
+  const fault = faultOfWorld(world, spec.kind)
   const setting = fault.missingSetting?.(world.topology) ?? null
   if (setting !== null) return `this world's topology lacks a setting. Recreate the world with ${setting}`
-  const unsupported = (await world.unsupportedFaults()).find(({ kind }) => kind === spec.kind)
+  const ofMachine = hasContainers(world) ? await world.unsupportedFaults() : []
+  const unsupported = ofMachine.find(({ kind }) => kind === spec.kind)
   return unsupported?.reason ?? (await fault.impossible?.(world, spec)) ?? null
 }
 
@@ -76,7 +77,7 @@ export async function injectFault(
   spec: FaultSpec,
   step?: FaultStep,
 ): Promise<InjectedFault> {
-  const handler = faultOf(world.topology, spec.kind)
+  const handler = faultOfWorld(world, spec.kind)
   const id = `${drill}.${spec.id}`
   const refuse = (reason: string | null): void => {
     if (reason !== null) throw new FaultImpossible(`cannot inject ${spec.kind} of ${spec.target}: ${reason}`)
@@ -146,7 +147,7 @@ const healAgainMs = 5000
 
 /** @throws FaultUnproven */
 export function proveFault(world: RunningWorld, entry: LedgerEntry): Promise<string> {
-  return faultOf(world.topology, entry.kind).prove(world, entry)
+  return faultOfWorld(world, entry.kind).prove(world, entry)
 }
 
 /**
@@ -156,7 +157,7 @@ export function proveFault(world: RunningWorld, entry: LedgerEntry): Promise<str
  */
 export async function renewFault(world: RunningWorld, entry: LedgerEntry): Promise<boolean> {
   const renewed = await world.wan.renewLedgerEntry(entry.id, leaseMs)
-  if (renewed) await faultOf(world.topology, entry.kind).renew?.(world, entry, leaseMs)
+  if (renewed) await faultOfWorld(world, entry.kind).renew?.(world, entry, leaseMs)
   return renewed
 }
 
@@ -179,7 +180,7 @@ async function healedByOthers(world: RunningWorld, { id, injectedNs }: LedgerEnt
  * @throws Error if the heal is not verified within `withinMs` or before `signal`; the entry then stays in the ledger
  */
 export async function undoFault(world: RunningWorld, entry: LedgerEntry, withinMs = 60_000, signal?: AbortSignal) {
-  const handler = faultOf(world.topology, entry.kind)
+  const handler = faultOfWorld(world, entry.kind)
   const healError = (why: string, cause?: unknown): Error =>
     new Error(`could not heal fault ${entry.id} (${entry.kind} of ${entry.target}): ${why}`, { cause })
   let healedMs = Number.NEGATIVE_INFINITY
@@ -221,13 +222,14 @@ export async function undoFault(world: RunningWorld, entry: LedgerEntry, withinM
     }
     if (proof === null) return null
     const atNs = goneNs ?? (await world.wan.clockNs())
-    const evidence = hasPods(world) ? [proof, await orNull(proveWanPath(world))] : [proof]
+    const evidence = hasContainers(world) && hasPods(world) ? [proof, await orNull(proveWanPath(world))] : [proof]
     if (evidence.includes(null)) return null
     await world.wan.deleteLedgerEntry(entry.id)
     return { proof: evidence.join('; '), atNs }
   }
   // The uplink of a host that has restarted is stopped.
-  for (const { name } of world.topology.swarm?.hosts ?? []) await world.start([uplinkOf(name)]).catch(() => {})
+  if (hasContainers(world))
+    for (const { name } of world.topology.swarm?.hosts ?? []) await world.start([uplinkOf(name)]).catch(() => {})
   const result = await pollFor(attempt, withinMs, 200)
   if (result === null) throw healError(`waited ${withinMs / 1000} s${lastError}`)
   return result

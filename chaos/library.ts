@@ -4,6 +4,7 @@ import type { Topology } from '#protocol/topology.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import { anyOf, serviceNamePattern, servicesPattern } from '#protocol/fault-target.ts'
 import { targetName } from '#protocol/service.ts'
+import { hasContainers, type RunningWorld } from '#world/running-world.ts'
 import { containerKill } from './faults/container-kill.ts'
 import { containerPause, regionFreeze } from './faults/container-pause.ts'
 import { cpuStarvation } from './faults/cpu-starvation.ts'
@@ -79,6 +80,13 @@ export function faultOf({ stack }: Pick<Topology, 'stack'>, kind: string): Fault
   const fault = findFault(kind, faultsByStack.get(stack) ?? []) ?? findFault(kind)
   if (fault !== undefined) return fault
   throw new RangeError(`unknown fault kind ${JSON.stringify(kind)}. Use one of: ${faultKinds().join(', ')}`)
+}
+
+/** The fault's methods accept this world. @throws RangeError if the kind is unknown, or needs containers that it lacks */
+export function faultOfWorld(world: RunningWorld, kind: string): Fault<Topology, z.ZodRawShape, unknown> {
+  if (!hasContainers(world) && !supportsFault(world.topology, kind))
+    throw new RangeError(`the fault ${kind} needs containers, which an external system lacks. Use a command fault`)
+  return faultOf(world.topology, kind) as Fault<Topology, z.ZodRawShape, unknown>
 }
 
 /** The names of the containers and links that a fault affects. */

@@ -2,7 +2,7 @@ import type { Roles } from '#protocol/data-set.ts'
 import { stackOf } from '#harness/registry.ts'
 import { messageOf } from '#runtime/errors.ts'
 import type { Engine } from '#world/docker/docker-engine.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { readWorldStatus, type WorldStatus } from '#world/status.ts'
 import { dormantTargets, jobsOf } from '#world/registry.ts'
 import type { ContainerFacts, Target } from '#protocol/service.ts'
@@ -32,7 +32,7 @@ export function readStatus(docker: Engine['docker'], name: string): Promise<Stat
 }
 
 async function readStackStatus(
-  world: RunningWorld | null,
+  world: ContainerWorld | null,
   containers: readonly ContainerFacts[],
 ): Promise<StackStatus> {
   if (world === null) return { dataSets: [] }
@@ -49,7 +49,7 @@ async function readStackStatus(
   return { dataSets, dormant, stack }
 }
 
-async function readDataSets(world: RunningWorld): Promise<readonly DataSetStatus[]> {
+async function readDataSets(world: ContainerWorld): Promise<readonly DataSetStatus[]> {
   const stack = stackOf(world.topology)
   const dataSets = stack.dataSets(world.topology).map(async (dataSet) => {
     const problems = stack.problems(world, dataSet, { atHome: false }).catch((error: unknown) => [messageOf(error)])

@@ -2,7 +2,7 @@
 import type { Topology } from '#protocol/topology.ts'
 import type { SeededRandom } from '#runtime/random.ts'
 import type { DataSetEvidence, FaultOpening, FuzzScript, GeneratedFault, InvariantCheck } from '#protocol/fuzz.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 
 export type FuzzScenario = { readonly name: string } & (
   | { script(random: SeededRandom): FuzzScript }
@@ -19,7 +19,7 @@ export interface FuzzInvariants {
   /** Includes those that scripts check. */
   readonly names: readonly string[]
   /** May keep state from one run to the next. */
-  watch?(world: RunningWorld, signal: AbortSignal): Promise<InvariantWatcher>
+  watch?(world: ContainerWorld, signal: AbortSignal): Promise<InvariantWatcher>
 }
 
 /** The part of `Stack` that `fuzz` and `soak` call. Without it, they generate faults as for any stack. */

@@ -35,6 +35,11 @@ export function stackOf({ stack }: Pick<Topology, 'stack'>): Stack {
   return found
 }
 
+/** The stack's methods accept this world, because a stack that needs containers is only opened with them. */
+export function stackOfWorld({ topology }: RunningWorld): Stack<Topology, unknown> {
+  return stackOf(topology) as Stack<Topology, unknown>
+}
+
 export function describeStack(
   topology: Topology,
 ): StackDescription & Readonly<{ hasEpochs: boolean; isAvailabilityOnly: boolean }> {
@@ -53,12 +58,12 @@ export function appsOf(topology: Topology): readonly Service[] {
 }
 
 export function readRoles(world: RunningWorld, dataSet = dataSetsOf(world.topology)[0]): Promise<Roles> {
-  return stackOf(world.topology).roles(world, dataSet)
+  return stackOfWorld(world).roles(world, dataSet)
 }
 
 /** The reasons why the world is not healthy, labelled with their data set if there are several. */
 export function readProblems(world: RunningWorld, options: { readonly atHome: boolean }): Promise<readonly string[]> {
-  const stack = stackOf(world.topology)
+  const stack = stackOfWorld(world)
   return labelledConditions(dataSetsOf(world.topology), (dataSet) => stack.problems(world, dataSet, options))
 }
 

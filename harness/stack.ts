@@ -9,7 +9,7 @@ import type { Topology, TopologySettings } from '#protocol/topology.ts'
 import type { WorkloadName } from '#protocol/workload.ts'
 import type { Failure } from '#protocol/evidence.ts'
 import type { Deployment } from '#world/deployment.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { Containers, ContainerWorld, RunningWorld } from '#world/running-world.ts'
 import type { ContainerState, StackState } from '#protocol/stack-state.ts'
 import type { Fault } from '#chaos/fault.ts'
 import type { DataSet, DataSets, EpochState, Roles } from '#protocol/data-set.ts'
@@ -126,15 +126,22 @@ export interface CommandContext {
    * @param lockAs the command name under which the world is locked; null if the command needs no lock
    * @throws EnvironmentError if the world is not running, or is already locked
    */
-  readonly inWorld: (name: string, lockAs: string | null, work: (world: RunningWorld) => Promise<void>) => Promise<void>
+  readonly inWorld: (
+    name: string,
+    lockAs: string | null,
+    work: (world: ContainerWorld) => Promise<void>,
+  ) => Promise<void>
   /** Prints a result on standard output. */
   readonly print: (text: string) => void
   /** Prints a message on standard error. */
   readonly printNotice: (text: string) => void
 }
 
-/** A system under test. It needs only the required members of `Deployment`, the first group here, and a topology. */
-export interface Stack<T extends Topology = Topology> extends Deployment<T>, FuzzProfile<T> {
+/**
+ * A system under test. It needs only the required members of `Deployment`, the first group here, and a topology.
+ * @typeParam Needs `unknown` for the stack of an external system, whose world has no containers
+ */
+export interface Stack<T extends Topology = Topology, Needs = Containers> extends Deployment<T>, FuzzProfile<T> {
   // Required.
 
   /** Pure. */
@@ -142,12 +149,16 @@ export interface Stack<T extends Topology = Topology> extends Deployment<T>, Fuz
   /** Pure. The first data set supplies the journal's top-level metrics. */
   dataSets(topology: T): DataSets
   /** The reasons why a data set is not healthy; empty if it is. With `atHome`, it must be in its initial configuration. */
-  problems(world: RunningWorld<T>, dataSet: DataSet, options: { readonly atHome: boolean }): Promise<readonly string[]>
+  problems(
+    world: RunningWorld<T> & Needs,
+    dataSet: DataSet,
+    options: { readonly atHome: boolean },
+  ): Promise<readonly string[]>
   /**
    * Never rejects. If the stack has no primary, every running member is reported as `primary`.
    * @param sampleTimeoutMs set for a drill's samples, which are taken every second and may omit a slow member
    */
-  roles(world: RunningWorld<T>, dataSet: DataSet, sampleTimeoutMs?: number): Promise<Roles>
+  roles(world: RunningWorld<T> & Needs, dataSet: DataSet, sampleTimeoutMs?: number): Promise<Roles>
 
   // Topologies. A stack has either `schema`, `draft` and `inherit`, or `load`.
 
@@ -169,29 +180,29 @@ export interface Stack<T extends Topology = Topology> extends Deployment<T>, Fuz
   // Drills.
 
   /** A stack that has this method must put an epoch in every acknowledgement of a write. Never rejects. */
-  epoch?(world: RunningWorld<T>, dataSet: DataSet): Promise<EpochState | null>
+  epoch?(world: RunningWorld<T> & Needs, dataSet: DataSet): Promise<EpochState | null>
   /** Records the initial state, and returns a function that reads the final state. Default: the context's `readKeys`. */
-  beginDrill?(world: RunningWorld<T>, dataSet: DataSet): Promise<FinalStateReader>
+  beginDrill?(world: RunningWorld<T> & Needs, dataSet: DataSet): Promise<FinalStateReader>
   /**
    * Returns the keys of the `set` writes that these regions can read now. Default: asks the services with `readsKeys`.
    * @throws Error if they cannot read
    */
   findWrites?(
-    world: RunningWorld<T>,
+    world: RunningWorld<T> & Needs,
     dataSet: DataSet,
     regions: readonly Region[],
     writes: readonly Operation[],
   ): Promise<readonly string[]>
   /** Sends an operator command. @throws EnvironmentError if it is rejected or its outcome is unknown */
-  operate?(world: RunningWorld<T>, command: OperatorCommand, watcher: CommandWatcher): Promise<void>
+  operate?(world: RunningWorld<T> & Needs, command: OperatorCommand, watcher: CommandWatcher): Promise<void>
   /**
    * Restores the initial configuration and waits until it is healthy. Default: only waits.
    * @returns a message for each store that earlier drills have nearly filled. The next drill then gets a new world.
    * @throws Error on timeout
    */
-  reset?(world: RunningWorld<T>, note: Note, signal: AbortSignal): Promise<readonly string[]>
+  reset?(world: RunningWorld<T> & Needs, note: Note, signal: AbortSignal): Promise<readonly string[]>
   /** Additional fault kinds, and replacements for those that fit any stack. */
-  readonly faults?: readonly Fault<T>[]
+  readonly faults?: readonly Fault<T, z.ZodRawShape, Needs>[]
   /** The stack's own rules. They count towards the verdict, and appear in each of its journals. */
   readonly rules?: readonly Rule<AnalysisInput<T>>[]
   /** The stack's own phases and tables for one data set of a drill. Pure. */
@@ -202,5 +213,5 @@ export interface Stack<T extends Topology = Topology> extends Deployment<T>, Fuz
   /** Adds the stack's own commands, which `--help` lists under its name. */
   commands?(program: Command, context: CommandContext): Promise<void>
   /** The state that the dashboard and `status` show. Default: the containers, the members' roles and the health. */
-  status?(world: RunningWorld<T>, context: StatusContext): Promise<StackState>
+  status?(world: RunningWorld<T> & Needs, context: StatusContext): Promise<StackState>
 }

@@ -5,7 +5,7 @@ import type { StackComposeFile, WorldAllocation } from '#protocol/compose-file.t
 import type { ProcessResult, RunOptions } from '#runtime/child-process.ts'
 import type { Region } from '#protocol/sites.ts'
 import type { WanSnapshot } from '#protocol/wan-snapshot.ts'
-import type { RunningWorld } from './running-world.ts'
+import type { ContainerWorld } from './running-world.ts'
 import type Dockerode from 'dockerode'
 
 /** Returns the Docker client of a remote host, or of the hub for undefined. */
@@ -36,7 +36,7 @@ export interface PrepareContext {
 }
 
 export interface StartContext<T extends Topology> {
-  readonly world: RunningWorld<T>
+  readonly world: ContainerWorld<T>
   /** Runs `compose up` for these keys of the compose file (default: all). With `start: false`, only creates them. */
   up(options?: {
     readonly services?: readonly string[]
@@ -97,18 +97,18 @@ export interface Deployment<T extends Topology = Topology> {
    * @returns the regions that must now pass the steering's health checks
    * @throws UserError if the world does not become healthy and writable in time
    */
-  waitUntilReady(world: RunningWorld<T>, options: ReadyOptions): Promise<readonly Region[]>
+  waitUntilReady(world: ContainerWorld<T>, options: ReadyOptions): Promise<readonly Region[]>
   /** The command-line arguments that select this topology, such as `['--topology', 'patroni.yaml']`. */
   commandOptions(topology: T): readonly string[]
 
   /** The regions in which `Service.atStandby` applies now. Default: none. */
-  standbyRegions?(world: RunningWorld<T>): Promise<readonly Region[]>
+  standbyRegions?(world: ContainerWorld<T>): Promise<readonly Region[]>
   /** Quick checks that run before images are built, and in a dry run. @throws UserError */
   precheck?(topology: T, dockerAt: DockerAt): Promise<unknown>
   /** Counts the data that deleting a world would discard; null if unknown. Only an empty world is replaced without consent. */
-  countRecords?(world: RunningWorld<T>): Promise<number | null>
+  countRecords?(world: ContainerWorld<T>): Promise<number | null>
   /** The stack's own Docker actions, which a drill must not report as interference. Pure. */
   plannedActivities?(wan: WanSnapshot): readonly PlannedActivity[]
   /** Each runs in the watchdog process, and is restarted if it throws. */
-  readonly watchdogTasks?: readonly { run(world: RunningWorld<T>, log: (line: string) => void): Promise<void> }[]
+  readonly watchdogTasks?: readonly { run(world: ContainerWorld<T>, log: (line: string) => void): Promise<void> }[]
 }

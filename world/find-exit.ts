@@ -2,10 +2,10 @@ import { lastLines } from '#runtime/child-process.ts'
 import { includesTarget, type Target, targetName } from '#protocol/service.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
 import { quoteOutput } from '#runtime/quoted-output.ts'
-import type { RunningWorld } from './running-world.ts'
+import type { ContainerWorld } from './running-world.ts'
 
 /** Containers are not restarted, so there is no point in waiting after an exit. */
-export async function findExit(world: RunningWorld, among: readonly Target[]): Promise<Error | null> {
+export async function findExit(world: ContainerWorld, among: readonly Target[]): Promise<Error | null> {
   const all = await world.containers()
   const ended = all.find(
     (container) => ['exited', 'dead'].includes(container.state) && includesTarget(among, container),

@@ -3,7 +3,6 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import type { Topology } from '#protocol/topology.ts'
-import { refuseExternal } from '#runtime/errors.ts'
 import { redactor } from '#runtime/secrets.ts'
 import { DockerGateway } from './docker/docker-gateway.ts'
 import type { RunningWorld } from './running-world.ts'
@@ -29,7 +28,6 @@ class AgentGateway extends DockerGateway {
 /** @param port the agent's port on the loopback address */
 export function openHostWorld({ name, topology, secrets, token }: HostWorldSettings, port: number): RunningWorld {
   const gateway = new AgentGateway({ host: '127.0.0.1', port, token, controlToken: token })
-  const needsDocker = async (): Promise<never> => refuseExternal('this action')
   return {
     name,
     topology,
@@ -39,29 +37,7 @@ export function openHostWorld({ name, topology, secrets, token }: HostWorldSetti
     redact: redactor(secrets),
     sleep: pause,
     containers: async () => [],
-    unsupportedFaults: async () => [],
-    storeSecrets: async () => {},
     events: async () => ({ closed: new Promise(() => {}), close() {} }),
     [Symbol.asyncDispose]: async () => gateway.close(),
-    get disks() {
-      return refuseExternal('this action')
-    },
-    engine: needsDocker,
-    kill: needsDocker,
-    stop: needsDocker,
-    start: needsDocker,
-    pause: needsDocker,
-    unpause: needsDocker,
-    exec: needsDocker,
-    execWithTools: needsDocker,
-    execInCopy: needsDocker,
-    prepareJob: needsDocker,
-    writeFile: needsDocker,
-    setInternetAccess: needsDocker,
-    limitsOf: needsDocker,
-    limit: needsDocker,
-    statistics: needsDocker,
-    logs: needsDocker,
-    streamLog: needsDocker,
   }
 }

@@ -3,13 +3,13 @@ import { repeat } from '#runtime/repeat.ts'
 import type { ReadyOptions } from './deployment.ts'
 import { findExit } from './find-exit.ts'
 import { deploymentOf, listServices } from './registry.ts'
-import type { RunningWorld } from './running-world.ts'
+import type { ContainerWorld } from './running-world.ts'
 import { waitForSteering } from './steering/agents.ts'
 
 const pollIntervalMs = 2000
 
 /** Waits for the stack, and then for steering. @throws Error on timeout, or as soon as one of firedrill's containers exits */
-export async function waitForWorld(world: RunningWorld, options: ReadyOptions): Promise<void> {
+export async function waitForWorld(world: ContainerWorld, options: ReadyOptions): Promise<void> {
   const deployment = deploymentOf(world.topology)
   const watched = [wanTarget, ...listServices(world.topology).filter(({ image }) => image !== undefined)]
   const over = new AbortController()

@@ -5,7 +5,7 @@ import type { Topology } from '#protocol/topology.ts'
 import { otherRegions } from '#protocol/layout.ts'
 import { claimOn, type ClaimOwners } from '#protocol/claims.ts'
 import type { Deployment } from './deployment.ts'
-import type { RunningWorld } from './running-world.ts'
+import { hasContainers, type RunningWorld } from './running-world.ts'
 import { diskKeeper } from '#protocol/disks.ts'
 
 const deployments = new Map<string, Deployment>()
@@ -63,6 +63,7 @@ export function standbyClaims(topology: Topology, standbys = otherRegions(topolo
 }
 
 export async function readStackClaims(world: RunningWorld): Promise<ClaimOwners> {
+  if (!hasContainers(world)) return new Map()
   const { topology } = world
   const claims = new Map(standbyClaims(topology, (await deploymentOf(topology).standbyRegions?.(world)) ?? []))
   const dormant = dormantServicesOf(topology)

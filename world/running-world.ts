@@ -59,14 +59,29 @@ export type StartPriority = 'spare' | 'normal'
  */
 export type Job = (input: unknown, limits: Readonly<{ memoryBytes: number; limitMs: number }>) => Promise<unknown>
 
+/** What every drill needs, of a world of containers or of an external system. */
 export interface RunningWorld<T extends Topology = Topology> extends AsyncDisposable {
   readonly name: string
   readonly topology: T
   readonly secrets: Secrets
   readonly gateway: Gateway
   readonly wan: WanClient
-  readonly disks: Disks
+  /** Replaces the stack's passwords with asterisks. `exec` output must pass through it before being stored. */
+  redact(text: string): string
+  /** Lets the world run for this long. A fake world returns at once. */
+  sleep(ms: number): Promise<void>
+  /** An external system has no containers, and so no events. */
   containers(): Promise<readonly ContainerFacts[]>
+  /**
+   * Streams Docker's events: start, kill, exit, pause, unpause and limit changes.
+   * @param sinceMs replay events from this time on Docker's wall clock, or null for new events only
+   */
+  events(sinceMs: number | null, onEvent: (event: DockerEvent) => void): Promise<EventStream>
+}
+
+/** The operations that need Docker. */
+export interface Containers {
+  readonly disks: Disks
   engine(): Promise<EngineFacts>
   unsupportedFaults(): Promise<readonly UnsupportedFault[]>
   /** `kill`, `stop`, `pause` and `unpause` act in parallel and resolve when `containers` reports the new state. */
@@ -81,8 +96,6 @@ export interface RunningWorld<T extends Topology = Topology> extends AsyncDispos
   start(targets: readonly Target[], priority?: StartPriority): Promise<void>
   pause(targets: readonly Target[]): Promise<void>
   unpause(targets: readonly Target[]): Promise<void>
-  /** Lets the world run for this long. A fake world returns at once. */
-  sleep(ms: number): Promise<void>
   /** @param limitMs timeout (default: three minutes), after which the command may still be running */
   exec(
     target: Target,
@@ -97,18 +110,16 @@ export interface RunningWorld<T extends Topology = Topology> extends AsyncDispos
    * Like `exec`, for a command that needs bash and coreutils. For a service with a pod, it runs in a temporary container
    * that shares the target's process namespace and may signal its processes.
    */
-  execWithTools(target: Target, argv: readonly string[], limitMs?: number): ReturnType<RunningWorld['exec']>
+  execWithTools(target: Target, argv: readonly string[], limitMs?: number): ReturnType<Containers['exec']>
   /** Like `docker compose run`: uses a temporary container with the image, variables, volumes and pod of a stopped target. */
   execInCopy(
     target: Target,
     argv: readonly string[],
     limitMs: number,
     signal: AbortSignal,
-  ): ReturnType<RunningWorld['exec']>
+  ): ReturnType<Containers['exec']>
   /** Builds one of firedrill's images if it is missing. `signal` interrupts the build and the job. */
   prepareJob(image: string, signal: AbortSignal): Promise<Job>
-  /** Replaces the stack's passwords with asterisks. `exec` output must pass through it before being stored. */
-  redact(text: string): string
   /** Adds to the secrets that are redacted when the world is next opened. Call it before a service can log them. */
   storeSecrets(secrets: readonly string[]): Promise<void>
   /** Writes a small file into a container, even a stopped one. The parent folder must exist. */
@@ -119,15 +130,16 @@ export interface RunningWorld<T extends Topology = Topology> extends AsyncDispos
   /** Applies immediately, or at the next start of a stopped container. Omitted limits are unchanged. */
   limit(target: Target, limits: Partial<ContainerLimits>): Promise<void>
   statistics(target: Target): Promise<ContainerStatistics>
-  /**
-   * Streams Docker's events: start, kill, exit, pause, unpause and limit changes.
-   * @param sinceMs replay events from this time on Docker's wall clock, or null for new events only
-   */
-  events(sinceMs: number | null, onEvent: (event: DockerEvent) => void): Promise<EventStream>
   /** The container's output so far, redacted. `tail` limits it to the last lines. */
   logs(target: Target, tail?: number): Promise<string>
   /** Reads a period of the log, including earlier runs of the container. @throws Error if it is unreadable, or on abort */
   streamLog(target: Target, request: LogRequest): Promise<void>
+}
+
+export type ContainerWorld<T extends Topology = Topology> = RunningWorld<T> & Containers
+
+export function hasContainers<T extends Topology>(world: RunningWorld<T>): world is ContainerWorld<T> {
+  return world.topology.external === undefined
 }
 
 /** Times are on the wall clock of the container's host. */

@@ -6,7 +6,7 @@ import { clockReply, type LedgerEntry, ledgerReply, type LinkChange } from '#pro
 import type { ContainerFacts } from '#protocol/service.ts'
 import type { LockOwner } from '#protocol/locks.ts'
 import { type DockerWorld, openWorldOn } from './docker/docker-world.ts'
-import type { RunningWorld } from './running-world.ts'
+import type { ContainerWorld } from './running-world.ts'
 import { requireInventory } from './docker/world-containers.ts'
 import { type AgentReading, readAgents } from './steering/traffic.ts'
 import { type HostStatus, hostStatuses } from './swarm/host-status.ts'
@@ -42,7 +42,7 @@ interface WanStatus {
 export async function readWorldStatus<Details>(
   docker: Dockerode,
   name: string,
-  readDetails: (world: RunningWorld | null, containers: readonly ContainerFacts[]) => Promise<Details>,
+  readDetails: (world: ContainerWorld | null, containers: readonly ContainerFacts[]) => Promise<Details>,
 ): Promise<WorldStatus & Details> {
   const { containers, topology } = await requireInventory(docker, name)
   const wan = containers.find(({ service }) => service === 'wan')

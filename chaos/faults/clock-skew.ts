@@ -2,7 +2,7 @@
 import { z } from 'zod'
 import { pollFor } from '#runtime/wait.ts'
 import { clockReply, type LedgerEntry } from '#protocol/wan.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { listServices } from '#world/registry.ts'
 import { includesTarget, type Service, type Target, targetName } from '#protocol/service.ts'
 import { skewText } from '#protocol/values.ts'
@@ -44,7 +44,7 @@ const settingOf = (entry: LedgerEntry): string => `${skewDetail.parse(entry.deta
 const fileOwnerOf = ({ site, service, pod }: Service): Target => ({ site, service: pod ?? service })
 
 /** Writes sequentially, because Docker starts a process for each file. Sensitive programs come last, before a pause. */
-async function writeSetting(world: RunningWorld, target: string, setting: string): Promise<void> {
+async function writeSetting(world: ContainerWorld, target: string, setting: string): Promise<void> {
   const { sensitive = [], others = [] } = Object.groupBy(servicesOf(world.topology, target), ({ clock }) =>
     clock?.isSensitive ? 'sensitive' : 'others',
   )
@@ -54,7 +54,7 @@ async function writeSetting(world: RunningWorld, target: string, setting: string
 }
 
 /** Returns the names of the programs that have read the shifted clock, and of those that have not loaded the library. */
-async function readReceipts(world: RunningWorld, service: Service, entry: LedgerEntry) {
+async function readReceipts(world: ContainerWorld, service: Service, entry: LedgerEntry) {
   const earlier = skewDetail.parse(entry.detail).pids[targetName(service)] ?? []
   const all = await new ContainerProcesses(world, service).list()
   const servers = all.filter(({ pid, name }) => earlier.includes(pid) && !wrapperName.test(name))
@@ -67,7 +67,7 @@ async function readReceipts(world: RunningWorld, service: Service, entry: Ledger
 }
 
 /** A worker in a chroot inherits the library, but cannot read the setting. Its master's receipt would hide that. */
-async function rejectChroot(world: RunningWorld, service: Service, entry: LedgerEntry): Promise<void> {
+async function rejectChroot(world: ContainerWorld, service: Service, entry: LedgerEntry): Promise<void> {
   const pids = (skewDetail.parse(entry.detail).pids[targetName(service)] ?? []).map(String)
   const script = `for pid; do grep -q ${clockFolder} /proc/$pid/mountinfo; [ $? != 1 ] || cat /proc/$pid/comm; done`
   const [program] = (await world.execWithTools(service, ['bash', '-c', script, 'bash', ...pids])).stdout.split('\n')
@@ -76,7 +76,7 @@ async function rejectChroot(world: RunningWorld, service: Service, entry: Ledger
   throw new FaultUnproven(`the clock skew had no effect on ${targetName(service)}: ${finding}`)
 }
 
-async function proveSkew(world: RunningWorld, service: Service, entry: LedgerEntry): Promise<string> {
+async function proveSkew(world: ContainerWorld, service: Service, entry: LedgerEntry): Promise<string> {
   const name = targetName(service)
   if (service.pod !== undefined) await rejectChroot(world, service, entry)
   let finding = ''

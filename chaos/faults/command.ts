@@ -51,7 +51,7 @@ async function reportUnhealed(world: RunningWorld, entry: LedgerEntry): Promise<
 
 const renew = (entry: LedgerEntry): void => void watchdogs.get(idOf(entry))?.child.send('renew', () => {})
 
-export const commandFault: Fault<Topology, typeof options> = {
+export const commandFault: Fault<Topology, typeof options, unknown> = {
   kind: 'command',
   summary: 'run your own commands on this machine to inject and heal a fault of an external system',
   alternative: 'an exec step',

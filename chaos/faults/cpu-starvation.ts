@@ -2,7 +2,7 @@
 import { z } from 'zod'
 import { pollFor } from '#runtime/wait.ts'
 import { settleAllOrThrow } from '#runtime/all-done.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { type Target, targetName } from '#protocol/service.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { inspectContainers } from '../proof/containers.ts'
@@ -21,13 +21,13 @@ const work = (share: number): string =>
   `i=0; while [ $i -lt ${Math.round(40_000 + 400_000 * share)} ]; do i=$((i+1)); done`
 
 /** Checked first: a busy container is throttled immediately, and an added busy loop would take it almost a minute. */
-async function isThrottledAlready(world: RunningWorld, target: Target): Promise<boolean> {
+async function isThrottledAlready(world: ContainerWorld, target: Target): Promise<boolean> {
   const before = (await world.statistics(target)).throttledPeriods
   return (await pollFor(async () => (await world.statistics(target)).throttledPeriods > before, ownWorkMs)) !== null
 }
 
 /** Returns null if the image has no shell to run the loop. Another container would not count against the same quota. */
-async function isThrottled(world: RunningWorld, target: Target, share: number): Promise<boolean | null> {
+async function isThrottled(world: ContainerWorld, target: Target, share: number): Promise<boolean | null> {
   const before = (await world.statistics(target)).throttledPeriods
   const loop = work(share)
   const { exitCode } = await world.exec(target, ['sh', '-c', `(${loop}) & (${loop}) & wait`])

@@ -3,22 +3,22 @@ import { claimOn } from '#protocol/claims.ts'
 import { type Disk, type DiskState, isSpared } from '#protocol/disks.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import { includesTarget, shortName, type Target, targetName } from '#protocol/service.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { type Fault, FaultImpossible, FaultUnproven } from '../fault.ts'
 import { regionsOfServices, servicesOf, targetableServices } from '../proof/targets.ts'
 import { offDisksEvidence } from '../proof/unsynced.ts'
 import { containerKill } from './container-kill.ts'
 
-function namesOf({ topology }: RunningWorld, targets: readonly Target[]): string {
+function namesOf({ topology }: ContainerWorld, targets: readonly Target[]): string {
   return targets.map((target) => shortName(targetableServices(topology), target)).join(', ')
 }
 
-function describeDisks(world: RunningWorld, disks: readonly Disk[]): string {
+function describeDisks(world: ContainerWorld, disks: readonly Disk[]): string {
   return disks.map(({ path, users }) => `${path} of ${namesOf(world, users)}`).join(' and ')
 }
 
 /** @param verb the fault's effect, such as `erased` */
-async function describeEffect(world: RunningWorld, target: string, verb: string): Promise<string> {
+async function describeEffect(world: ContainerWorld, target: string, verb: string): Promise<string> {
   const targets = servicesOf(world.topology, target)
   const disks = await world.disks.list(targets)
   const spared = disks.filter((disk) => isSpared(disk, targets))
@@ -27,13 +27,13 @@ async function describeEffect(world: RunningWorld, target: string, verb: string)
   return spared.length === 0 ? effect : `${effect}; spared the shared ${describeDisks(world, spared)}`
 }
 
-async function readDisks(world: RunningWorld, target: string): Promise<readonly DiskState[]> {
+async function readDisks(world: ContainerWorld, target: string): Promise<readonly DiskState[]> {
   const targets = servicesOf(world.topology, target)
   return (await world.disks.state(targets)).filter((disk) => !isSpared(disk, targets))
 }
 
 /** Explains why a fault would miss a target's data, or damage another service's. Null if it would do neither. */
-async function findUnsuitableVolume(world: RunningWorld, { target }: FaultSpec): Promise<string | null> {
+async function findUnsuitableVolume(world: ContainerWorld, { target }: FaultSpec): Promise<string | null> {
   const targets = servicesOf(world.topology, target)
   for (const service of targets) {
     const name = namesOf(world, [service])
@@ -77,11 +77,11 @@ function conditionFault(steps: {
   readonly condition: DiskState['condition']
   /** Precedes the list of disks in the proof. */
   readonly evidence: string
-  apply(world: RunningWorld, targets: readonly Target[]): Promise<void>
-  undo(world: RunningWorld, targets: readonly Target[]): Promise<void>
+  apply(world: ContainerWorld, targets: readonly Target[]): Promise<void>
+  undo(world: ContainerWorld, targets: readonly Target[]): Promise<void>
 }) {
   const { condition } = steps
-  async function findUnaffected(world: RunningWorld, target: string): Promise<string | null> {
+  async function findUnaffected(world: ContainerWorld, target: string): Promise<string | null> {
     const disk = (await readDisks(world, target)).find((candidate) => candidate.condition !== condition)
     return disk === undefined ? null : `${describeDisks(world, [disk])} is ${disk.condition}, not ${condition}`
   }

@@ -12,7 +12,7 @@ import {
   type LinkSetting,
 } from '#protocol/wan.ts'
 import { delayMs, durationWithin, formatExactMs, fraction } from '#protocol/values.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { bitsPerSecond, classOption, maxTargetLength, portOption } from '#protocol/faults.ts'
 import { faultDurationMs } from '#protocol/fault-lease.ts'
 import { linkFaultStatus } from '#protocol/fault-status.ts'
@@ -37,7 +37,7 @@ const degradeDetail = z.object({
 type Degrade = z.infer<typeof degradeDetail>
 
 /** Picks one link per direction that has running containers of the traffic class at both ends. */
-async function samplesOf(world: RunningWorld, detail: Degrade): Promise<readonly LinkSample[]> {
+async function samplesOf(world: ContainerWorld, detail: Degrade): Promise<readonly LinkSample[]> {
   const running = await runningContainerNames(world)
   const usable = { source: (name: string) => running.has(name), host: (name: string) => running.has(name) }
   return linksOf(world.topology, detail.target).flatMap((set): readonly LinkSample[] => {
@@ -50,7 +50,7 @@ async function samplesOf(world: RunningWorld, detail: Degrade): Promise<readonly
 }
 
 /** Delay is verified once, since a TCP handshake covers both directions. Packet counters are checked per direction. */
-async function prove(world: RunningWorld, entry: LedgerEntry): Promise<string> {
+async function prove(world: ContainerWorld, entry: LedgerEntry): Promise<string> {
   const detail = degradeDetail.parse(entry.detail)
   const { set } = detail
   const samples = await samplesOf(world, detail)

@@ -3,7 +3,7 @@
 // Its clients keep running, and so do its pods, so that the names of the dead services still resolve.
 import { type ContainerFacts, type Service, type Target, targetName } from '#protocol/service.ts'
 import type { Topology } from '#protocol/topology.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { isElector } from '#protocol/layout.ts'
 import { permanentOption, regionsTarget } from '#protocol/faults.ts'
 import { claimOn, describeClaims, noClaims, unclaimedTargets } from '#protocol/claims.ts'
@@ -43,7 +43,7 @@ function cutOf(topology: Topology, target: string): CutTarget {
 const isDead = ({ state }: ContainerFacts): boolean => ['exited', 'dead', 'created'].includes(state)
 
 /** A pod keeps the sockets of its dead service. After the cut it would deliver their queued data, which hides data loss. */
-async function restartPods(world: RunningWorld, id: string, services: readonly Service[]): Promise<void> {
+async function restartPods(world: ContainerWorld, id: string, services: readonly Service[]): Promise<void> {
   if (podsOf(services).length === 0) return
   if ((await world.wan.linkChanges()).some((change) => change.id === id)) {
     const dead = new Set((await world.containers()).filter(isDead).map(targetName))
@@ -53,7 +53,7 @@ async function restartPods(world: RunningWorld, id: string, services: readonly S
 }
 
 /** After an interrupted injection, a container may still be using a disk that is cut. */
-async function restoreDisks(world: RunningWorld, services: readonly Service[]): Promise<void> {
+async function restoreDisks(world: ContainerWorld, services: readonly Service[]): Promise<void> {
   const cut = (await world.disks.state(services)).filter(({ condition }) => condition === 'cut')
   for (const user of cut.flatMap(({ users }) => users)) await world.kill([user])
   await world.disks.restore(services)
@@ -61,7 +61,7 @@ async function restoreDisks(world: RunningWorld, services: readonly Service[]): 
 
 /** Blocks or unblocks TCP in the services' running pods. */
 async function switchPods(
-  world: RunningWorld,
+  world: ContainerWorld,
   services: readonly Service[],
   command: 'disconnect' | 'reconnect',
 ): Promise<void> {

@@ -2,7 +2,7 @@
 import { z } from 'zod'
 import { pollFor } from '#runtime/wait.ts'
 import { type Service, type Target, targetName } from '#protocol/service.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { readClockOffset } from '#world/host-clocks.ts'
 import { nonEmptyText } from '#protocol/names.ts'
 import type { Topology } from '#protocol/topology.ts'
@@ -32,13 +32,13 @@ const crashDetail = z.object({
 type Crash = z.infer<typeof crashDetail>
 
 /** Whether this exact process has exited. The listing fails if the container exits or restarts meanwhile. */
-async function hasExited(world: RunningWorld, target: Target, victim: ProcessIdentity): Promise<boolean> {
+async function hasExited(world: ContainerWorld, target: Target, victim: ProcessIdentity): Promise<boolean> {
   if ((await checkContainersRunning(world, [target])) !== null) return true
   const processes = await new ContainerProcesses(world, target).list().catch(() => null)
   return processes?.every((each) => each.pid !== victim.pid || each.startedTicks !== victim.startedTicks) ?? false
 }
 
-async function isBack(world: RunningWorld, service: Service, { process, victims }: Crash): Promise<boolean> {
+async function isBack(world: ContainerWorld, service: Service, { process, victims }: Crash): Promise<boolean> {
   const name = targetName(service)
   // Try the port first, because listing the processes of such a service starts a container.
   if (service.pod !== undefined && service.port !== null) {
@@ -52,16 +52,16 @@ async function isBack(world: RunningWorld, service: Service, { process, victims 
 }
 
 /** Whether the container survived the crash, but has not replaced the process. */
-async function needsRestart(world: RunningWorld, service: Service, crash: Crash): Promise<boolean> {
+async function needsRestart(world: ContainerWorld, service: Service, crash: Crash): Promise<boolean> {
   if ((await checkContainersRunning(world, [service])) !== null || (await isBack(world, service, crash))) return false
   const victimTicks = crash.victims[targetName(service)]?.startedTicks ?? 0
   return (await new ContainerProcesses(world, service).list()).some(({ startedTicks }) => startedTicks <= victimTicks)
 }
 
-type RecoveryProbe<T extends Topology> = (world: RunningWorld<T>, target: Target) => Promise<boolean | null>
+type RecoveryProbe<T extends Topology> = (world: ContainerWorld<T>, target: Target) => Promise<boolean | null>
 
 async function proveRestart<T extends Topology>(
-  world: RunningWorld<T>,
+  world: ContainerWorld<T>,
   entry: LedgerEntry,
   claimOwners = noClaims,
   hasRecovered?: RecoveryProbe<T>,

@@ -14,7 +14,7 @@ import { filterProbePort, type LedgerEntry, linkChange, type LinkChange } from '
 import { parseAddress } from '#runtime/ipv4-address.ts'
 import { pollFor } from '#runtime/wait.ts'
 import { listServices } from '#world/registry.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { type Fault, type FaultHandler, type FaultOptionError, FaultUnproven, NothingToBreak } from '../fault.ts'
 import { handshakeTimes, runningContainerNames } from '../proof/network-probes.ts'
 import { endpointSetsOf, namespaceOwner } from '../proof/targets.ts'
@@ -74,7 +74,7 @@ function validate(topology: Topology, spec: FaultSpec): readonly FaultOptionErro
   return [{ key: 'target', expected, found: JSON.stringify(spec.target) }]
 }
 
-async function survey(world: RunningWorld, spec: FaultSpec, effect: Pick<LinkChange, 'set' | 'turns'>) {
+async function survey(world: ContainerWorld, spec: FaultSpec, effect: Pick<LinkChange, 'set' | 'turns'>) {
   const { hosts, wanAddresses } = await world.wan.readSharedNetwork()
   const addressesOf = (service: Service) => hosts.find(({ name }) => name === targetName(service))?.addresses ?? []
   // Subnets do not overlap, so the WAN's address in the same one has the longest common prefix.
@@ -102,13 +102,13 @@ async function survey(world: RunningWorld, spec: FaultSpec, effect: Pick<LinkCha
   return { changes, paths, detours, metric: randomInt(1, 2 ** 31), reset: spec['reset'] === true }
 }
 
-async function fromRunningPods(world: RunningWorld, paths: readonly Path[]): Promise<readonly Path[]> {
+async function fromRunningPods(world: ContainerWorld, paths: readonly Path[]): Promise<readonly Path[]> {
   const running = await runningContainerNames(world)
   return paths.filter(({ pod }) => running.has(targetName(pod)))
 }
 
 /** Runs one script in each running pod, and returns all lines of output. */
-async function runInPods(world: RunningWorld, paths: readonly Path[], scriptOf: (own: readonly Path[]) => string) {
+async function runInPods(world: ContainerWorld, paths: readonly Path[], scriptOf: (own: readonly Path[]) => string) {
   const byPod = Map.groupBy(await fromRunningPods(world, paths), ({ pod }) => targetName(pod))
   const outputs = [...byPod].map(async ([name, own]) => {
     const { exitCode, stdout, stderr } = await world.exec(own[0]!.pod, ['sh', '-ec', scriptOf(own)])
@@ -119,7 +119,7 @@ async function runInPods(world: RunningWorld, paths: readonly Path[], scriptOf: 
 }
 
 /** `ss` lists only the sockets that the kernel has closed. Their peers receive a reset. */
-async function resetConnections(world: RunningWorld, entry: LedgerEntry): Promise<void> {
+async function resetConnections(world: ContainerWorld, entry: LedgerEntry): Promise<void> {
   const { paths, changes } = trafficDetail.parse(entry.detail)
   const port = changes[0]?.filter?.port
   const ports = port === undefined ? '' : `and ( sport = :${port} or dport = :${port} )`
@@ -135,7 +135,7 @@ async function resetConnections(world: RunningWorld, entry: LedgerEntry): Promis
 }
 
 /** A handshake must match the filter, and be no faster than the fault allows. */
-async function prove(world: RunningWorld, entry: LedgerEntry): Promise<string> {
+async function prove(world: ContainerWorld, entry: LedgerEntry): Promise<string> {
   if (resetCounts.has(entry)) return `the kernel closed ${resetCounts.get(entry)} sockets of ${entry.target}`
   const { changes, detours, paths } = trafficDetail.parse(entry.detail)
   const usable = await fromRunningPods(world, [...detours, ...paths])

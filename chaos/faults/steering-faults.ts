@@ -5,7 +5,7 @@ import { remoteAreasOf } from '#protocol/layout.ts'
 import { dnsFailureModes, type FailureMode, failureMode, origins } from '#protocol/steering/agent.ts'
 import { dnsNamesOf, dnsZone } from '#protocol/steering/dns.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { type Target, targetName } from '#protocol/service.ts'
 import { callAgent, readAgent } from '#world/steering/agents.ts'
 import type { Topology } from '#protocol/topology.ts'
@@ -21,13 +21,13 @@ const failureDetail = z.object({ mode: failureMode, expiresInMs: z.number() })
 const modeIn = (entry: LedgerEntry): FailureMode => failureDetail.parse(entry.detail).mode
 
 /** Describes an agent's behavior, and whether it matches the failure mode (null: no failure). */
-type Probe = (world: RunningWorld, agent: Target, mode: FailureMode | null) => Promise<readonly [string, boolean]>
+type Probe = (world: ContainerWorld, agent: Target, mode: FailureMode | null) => Promise<readonly [string, boolean]>
 
-async function isFailing(world: RunningWorld, agent: Target, entry: LedgerEntry): Promise<boolean> {
+async function isFailing(world: ContainerWorld, agent: Target, entry: LedgerEntry): Promise<boolean> {
   return (await readAgent(world, agent)).failures.includes(modeIn(entry))
 }
 
-async function callEach(world: RunningWorld, agents: readonly Target[], call: Parameters<typeof callAgent>[2]) {
+async function callEach(world: ContainerWorld, agents: readonly Target[], call: Parameters<typeof callAgent>[2]) {
   await Promise.all(agents.map((each) => callAgent(world, each, call)))
 }
 
@@ -100,7 +100,7 @@ function formatReply(reply: DnsReply | null): string {
 }
 
 /** Shows whether a resolver still finds a working server. A random name bypasses its cache. */
-async function queryResolver(world: RunningWorld, mode: FailureMode): Promise<readonly string[]> {
+async function queryResolver(world: ContainerWorld, mode: FailureMode): Promise<readonly string[]> {
   if (mode !== 'servfail' && mode !== 'silent') return []
   const running = await runningContainerNames(world)
   const site = remoteAreasOf(world.topology).find(

@@ -1,7 +1,7 @@
 // Container status helpers for fault handlers.
 import { requireReachable } from '#world/swarm/host-client.ts'
 import { type ContainerFacts, type Target, targetName } from '#protocol/service.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld, RunningWorld } from '#world/running-world.ts'
 import { type ClaimOwners, unclaimedTargets } from '#protocol/claims.ts'
 
 export async function inspectContainers(
@@ -20,7 +20,7 @@ export async function containersInState(world: RunningWorld, targets: readonly T
 
 /** Starts the targets, except those that another fault keeps stopped. */
 export async function startStoppedContainers(
-  world: RunningWorld,
+  world: ContainerWorld,
   targets: readonly Target[],
   claimOwners: ClaimOwners,
 ): Promise<void> {

@@ -2,7 +2,7 @@
 import { z } from 'zod'
 import { linkClasses, siteName } from '#protocol/sites.ts'
 import { flapSchedule, type LedgerEntry, type LinkChange } from '#protocol/wan.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { FaultUnproven } from '../fault.ts'
 import { expandLinks, linkName, type Link } from './targets.ts'
 import { usableLinks, watchTraffic } from './traffic.ts'
@@ -36,7 +36,7 @@ const all: LinkFilter = () => true
  * Verifies that the WAN drops packets on every cut link and delivers them on the spared links.
  * @throws FaultUnproven after 5 s
  */
-export async function proveCut(world: RunningWorld, entry: LedgerEntry, filter: LinkFilter = all): Promise<string> {
+export async function proveCut(world: ContainerWorld, entry: LedgerEntry, filter: LinkFilter = all): Promise<string> {
   const { cut, spared, class: linkClass, turns } = cutDetail.parse(entry.detail)
   const dropping = expandLinks(cut).filter(filter)
   const flapsSoon = turns !== undefined && turns.onMs <= longestDownMs
@@ -63,7 +63,7 @@ function describeLinks(names: readonly string[], mute: readonly string[]): strin
 
 /** Returns evidence once packets pass on all previously cut links that no other change blocks; otherwise null. */
 export async function verifyDelivery(
-  world: RunningWorld,
+  world: ContainerWorld,
   entry: LedgerEntry,
   filter: LinkFilter = all,
 ): Promise<string | null> {

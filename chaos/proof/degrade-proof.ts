@@ -3,7 +3,7 @@
 import { pause, pollFor } from '#runtime/wait.ts'
 import type { LinkClass } from '#protocol/sites.ts'
 import { effectiveLinkSetting, type LinkSetting, type LinksReply } from '#protocol/wan.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { FaultUnproven } from '../fault.ts'
 import { handshakeTimes, type LinkEndpoints, sendDatagrams } from './network-probes.ts'
 import { type Link, linkName } from './targets.ts'
@@ -58,7 +58,7 @@ function milliseconds(times: readonly number[]): string {
 }
 
 /** Verifies delay and jitter. @throws FaultUnproven */
-export async function proveDelay(world: RunningWorld, sample: LinkSample, set: LinkSetting): Promise<string> {
+export async function proveDelay(world: ContainerWorld, sample: LinkSample, set: LinkSetting): Promise<string> {
   const name = linkName(sample.link)
   const expected = roundTrip(await world.wan.readLinksState(), sample)
   if (!expected.isUsable) return `${name} carries no handshake, so its delay is not measured`
@@ -88,7 +88,7 @@ function fits(times: readonly number[], expected: RoundTrip, isSpread: boolean):
   return isSlow && isNotSlower && (!isSpread || max - min >= (expected.maxMs - expected.minMs) / 6)
 }
 
-async function proveNoHandshake(world: RunningWorld, sample: LinkSample, expected: RoundTrip): Promise<string> {
+async function proveNoHandshake(world: ContainerWorld, sample: LinkSample, expected: RoundTrip): Promise<string> {
   const name = linkName(sample.link)
   const times = await handshakeTimes(world, sample.ends, { count: 1, pauseMs: 0 })
   if (times.some((time) => time < expected.minMs))
@@ -100,7 +100,7 @@ async function proveNoHandshake(world: RunningWorld, sample: LinkSample, expecte
 
 /** Verifies packet loss or reordering from the WAN's counters. @throws FaultUnproven */
 export async function provePacketRatio(
-  world: RunningWorld,
+  world: ContainerWorld,
   sample: LinkSample,
   field: 'dropped' | 'reordered',
   ratio: number,
@@ -134,7 +134,7 @@ const widestOverflownBps = 20e6
 const headerBytes = 28
 
 /** Verifies a bandwidth limit by measuring throughput or by overflowing the link's queue. @throws FaultUnproven */
-export async function proveBandwidth(world: RunningWorld, sample: LinkSample, bandwidthBps: number): Promise<string> {
+export async function proveBandwidth(world: ContainerWorld, sample: LinkSample, bandwidthBps: number): Promise<string> {
   const name = linkName(sample.link)
   const setting = effectiveLinkSetting(await world.wan.readLinksState(), sample.link, sample.ends.class)
   if (bandwidthBps > widestOverflownBps || !isUsable(setting))
@@ -145,7 +145,7 @@ export async function proveBandwidth(world: RunningWorld, sample: LinkSample, ba
 /** The queue holds 256 KiB. This overflows it at `widestOverflownBps` if it is sent within 380 ms; a busy machine needs 50 ms. */
 const overflowingBurst = { rounds: 1, pauseMs: 0, each: 1000, bytes: 1200 }
 
-async function proveOverflow(world: RunningWorld, { link, ends, class: linkClass }: LinkSample): Promise<string> {
+async function proveOverflow(world: ContainerWorld, { link, ends, class: linkClass }: LinkSample): Promise<string> {
   const before = linkCounterValue(await world.wan.linkCounters(), link, linkClass, 'dropped')
   const sendBurst = async (): Promise<number | false> => {
     await sendDatagrams(world, [ends], overflowingBurst)
@@ -161,7 +161,7 @@ async function proveOverflow(world: RunningWorld, { link, ends, class: linkClass
 const spanMs = 250
 
 async function proveRate(
-  world: RunningWorld,
+  world: ContainerWorld,
   { link, ends, class: linkClass }: LinkSample,
   bytesPerMs: number,
 ): Promise<string> {
@@ -196,7 +196,7 @@ async function proveRate(
 
 /** Checks that handshake times match the link's current settings. Returns null if they cannot be measured. */
 export async function verifyRoundTrip(
-  world: RunningWorld,
+  world: ContainerWorld,
   sample: LinkSample,
 ): Promise<{ readonly fits: boolean; readonly sentence: string } | null> {
   const expected = roundTrip(await world.wan.readLinksState(), sample)

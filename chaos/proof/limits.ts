@@ -1,6 +1,6 @@
 // Records container resource limits before a fault. They are stored in the ledger so that any process can restore them.
 import { z } from 'zod'
-import type { ContainerLimits, RunningWorld } from '#world/running-world.ts'
+import type { ContainerLimits, ContainerWorld } from '#world/running-world.ts'
 import { type Target, targetName } from '#protocol/service.ts'
 import { NothingToBreak } from '../fault.ts'
 
@@ -12,7 +12,7 @@ export const savedLimits = z.record(
 
 /** @throws NothingToBreak if setting `field` to `value` would raise a container's own limit */
 export async function readLimitsToLower(
-  world: RunningWorld,
+  world: ContainerWorld,
   targets: readonly Target[],
   field: keyof ContainerLimits,
   value: number,
@@ -28,7 +28,7 @@ export async function readLimitsToLower(
 
 /** Describes the first target whose limits in Docker differ from `given`. Returns null if all match. */
 export async function findChangedLimit(
-  world: RunningWorld,
+  world: ContainerWorld,
   targets: readonly Target[],
   expectedLimits: Partial<ContainerLimits>,
 ): Promise<string | null> {

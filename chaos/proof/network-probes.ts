@@ -6,7 +6,7 @@ import { listServices } from '#world/registry.ts'
 import { type Service, type Target, targetName } from '#protocol/service.ts'
 import { type LinkClass, packetClass, ports, type Site } from '#protocol/sites.ts'
 import { discardPort, filterProbePort } from '#protocol/wan.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { type Link, namespaceOwner, servicesOf } from './targets.ts'
 
 const scriptLimitS = 3
@@ -21,7 +21,7 @@ export interface LinkEndpoints {
 }
 
 /** Returns the names of running containers, such as `app.b`. */
-export async function runningContainerNames(world: RunningWorld): Promise<ReadonlySet<string>> {
+export async function runningContainerNames(world: ContainerWorld): Promise<ReadonlySet<string>> {
   const facts = await world.containers()
   return new Set(facts.filter(({ state }) => state === 'running').map(targetName))
 }
@@ -60,7 +60,7 @@ export function findEndpoints(
 
 /** Runs a bash script in a container for at most `limitS` seconds, and returns its output so far. */
 export async function runInside(
-  world: RunningWorld,
+  world: ContainerWorld,
   target: Target,
   script: string,
   argv: readonly (string | number)[],
@@ -85,7 +85,7 @@ done
 
 /** Sends datagrams from all sources concurrently. Failures are ignored, because a source may have just exited. */
 export async function sendDatagrams(
-  world: RunningWorld,
+  world: ContainerWorld,
   ends: readonly LinkEndpoints[],
   options: { readonly rounds: number; readonly pauseMs: number; readonly each: number; readonly bytes: number },
 ): Promise<void> {
@@ -120,7 +120,7 @@ wait
 
 /** Returns TCP handshake times in ms, measured inside the source container. Handshakes that time out are omitted. */
 export async function handshakeTimes(
-  world: RunningWorld,
+  world: ContainerWorld,
   { source, host, port }: LinkEndpoints,
   options: { readonly count: number; readonly pauseMs: number; readonly limitS?: number },
 ): Promise<readonly number[]> {
@@ -147,7 +147,7 @@ timeout 1 dd bs=4096 count=1 <&3 2>/dev/null | od -An -v -tx1
 
 /** Sends one A query over UDP from inside a container. Returns null if no response arrives within a second. */
 export async function queryDns(
-  world: RunningWorld,
+  world: ContainerWorld,
   source: Target,
   host: string,
   name: string,
@@ -163,7 +163,7 @@ export async function queryDns(
 }
 
 /** The running containers among those that a fault's target names. */
-export async function runningServicesOf(world: RunningWorld, target: string): Promise<readonly Service[]> {
+export async function runningServicesOf(world: ContainerWorld, target: string): Promise<readonly Service[]> {
   const running = await runningContainerNames(world)
   return servicesOf(world.topology, target).filter((each) => running.has(targetName(each)))
 }

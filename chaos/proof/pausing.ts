@@ -1,6 +1,6 @@
 // Helpers shared by `region-freeze` and `container-pause`.
 import { clockReply } from '#protocol/wan.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { type Service, type Target, targetName } from '#protocol/service.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { claimOn, type ClaimOwners, describeClaims, noClaims, unclaimedTargets } from '#protocol/claims.ts'
@@ -12,7 +12,7 @@ import { type FaultHandler, FaultUnproven } from '../fault.ts'
 const responseTimeoutMs = 1000
 
 /** @throws FaultUnproven */
-async function provePaused(world: RunningWorld, targets: readonly Service[], label: string): Promise<string> {
+async function provePaused(world: ContainerWorld, targets: readonly Service[], label: string): Promise<string> {
   const awake = (await inspectContainers(world, targets))
     .filter((each) => each.state !== 'paused')
     .map((each) => each.label)
@@ -27,13 +27,13 @@ async function provePaused(world: RunningWorld, targets: readonly Service[], lab
   return probeTargets.length === 0 ? `${label}: paused` : `${label}: paused and not responding`
 }
 
-async function responds(world: RunningWorld, target: Target): Promise<boolean> {
+async function responds(world: ContainerWorld, target: Target): Promise<boolean> {
   const call = { method: 'GET', path: '/clock', reply: clockReply, timeoutMs: responseTimeoutMs } as const
   return (await world.gateway.control(targetName(target), call).catch(() => null)) !== null
 }
 
 /** Resumes the targets, except those that another fault keeps paused. */
-export async function thaw(world: RunningWorld, targets: readonly Target[], claimOwners: ClaimOwners): Promise<void> {
+export async function thaw(world: ContainerWorld, targets: readonly Target[], claimOwners: ClaimOwners): Promise<void> {
   const facts = await inspectContainers(world, unclaimedTargets(targets, 'paused', claimOwners))
   await world.unpause(facts.filter((each) => each.state === 'paused'))
 }

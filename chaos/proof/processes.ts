@@ -1,6 +1,6 @@
 // Lists and signals processes inside a container, using only /proc and a shell.
 import { z } from 'zod'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { type Target, targetName } from '#protocol/service.ts'
 import { quoteOutput } from '#runtime/quoted-output.ts'
 import { NothingToBreak } from '../fault.ts'
@@ -60,10 +60,10 @@ function isCalled({ name, title }: Process, wanted: string): boolean {
 }
 
 export class ContainerProcesses {
-  readonly #world: RunningWorld
+  readonly #world: ContainerWorld
   readonly #container: Target
 
-  constructor(world: RunningWorld, container: Target) {
+  constructor(world: ContainerWorld, container: Target) {
     this.#world = world
     this.#container = container
   }

@@ -2,7 +2,7 @@
 import { type LinkClass, linkClasses } from '#protocol/sites.ts'
 import { type Counters, effectiveLinkSetting, type LinksReply } from '#protocol/wan.ts'
 import { pause } from '#runtime/wait.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { findEndpoints, type LinkEndpoints, runningContainerNames, sendDatagrams } from './network-probes.ts'
 import { type Link, linkName } from './targets.ts'
 
@@ -48,7 +48,7 @@ interface Expectation {
 
 /** Filters out links that another fault or a fence currently blocks. */
 export async function usableLinks(
-  world: RunningWorld,
+  world: ContainerWorld,
   links: readonly Link[],
   linkClass: LinkClass | undefined,
 ): Promise<readonly Link[]> {
@@ -62,7 +62,7 @@ export async function usableLinks(
 
 /** Watches until a packet was dropped on each link of `dropping` and delivered on each of `delivering`, at most for `withinMs`. */
 export async function watchTraffic(
-  world: RunningWorld,
+  world: ContainerWorld,
   options: {
     readonly dropping: readonly Link[]
     readonly delivering: readonly Link[]

@@ -4,7 +4,7 @@ import type { Topology } from '#protocol/topology.ts'
 import type { Fault } from '../fault.ts'
 import { containersInState } from './containers.ts'
 import type { Service } from '#protocol/service.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 
 /**
  * Prints the regular files that are open for writing, except those on a loop device (major number 7), in memory, or
@@ -25,7 +25,10 @@ const notData =
   /^\/(etc|(var\/)?run)\/|\/logs?\/.*\.(log|csv|json)\b|[a-z]\.(log|out|err)$|\.(pid|lock|tmp|conf|ya?ml|pyc|so)$|hsperfdata_|pgpass/
 
 /** Returns a phrase for each such member that is running, such as `db writes to /data/wal`. */
-export async function findDataOffDisks(world: RunningWorld, services: readonly Service[]): Promise<readonly string[]> {
+export async function findDataOffDisks(
+  world: ContainerWorld,
+  services: readonly Service[],
+): Promise<readonly string[]> {
   // The shipped stacks, which have no pods, keep all data in volumes.
   const members = services.filter(({ role, pod }) => role === 'replica' && pod !== undefined)
   const running = await containersInState(world, members, 'running')
@@ -46,7 +49,7 @@ export async function findDataOffDisks(world: RunningWorld, services: readonly S
 /** The methods with which a fault records `offDisks`. */
 export function offDisksEvidence(servicesIn: (topology: Topology, target: string) => readonly Service[]) {
   return {
-    async survey(world: RunningWorld, { target }: { readonly target: string }) {
+    async survey(world: ContainerWorld, { target }: { readonly target: string }) {
       if (world.topology.disks === undefined) return {}
       return { offDisks: await findDataOffDisks(world, servicesIn(world.topology, target)) }
     },

@@ -5,7 +5,7 @@ import { UserError } from '#runtime/errors.ts'
 import { pollFor } from '#runtime/wait.ts'
 import { listServices } from '#world/registry.ts'
 import { type Service, targetName } from '#protocol/service.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { discardPort, effectiveLinkSetting } from '#protocol/wan.ts'
 import { runningContainerNames } from './network-probes.ts'
 import { linkName, namespaceOwner } from './targets.ts'
@@ -15,7 +15,7 @@ import { isUsable, linkCounterValue } from './traffic.ts'
 const countedWithinMs = 3000
 const checkAndProbe = `firedrill-pod wait && for host; do echo >/dev/udp/"$host"/${discardPort}; done`
 
-export function hasPods({ topology }: RunningWorld): boolean {
+export function hasPods({ topology }: ContainerWorld): boolean {
   return listServices(topology).some(({ kind }) => kind === 'pod')
 }
 
@@ -24,7 +24,7 @@ export function hasPods({ topology }: RunningWorld): boolean {
  * @returns a description of the evidence
  * @throws UserError naming the pod whose traffic may bypass the WAN
  */
-export async function proveWanPath(world: RunningWorld): Promise<string> {
+export async function proveWanPath(world: ContainerWorld): Promise<string> {
   if (!hasPods(world)) return 'the sites share no network'
   const [running, links, before] = await Promise.all([
     runningContainerNames(world),
@@ -72,7 +72,7 @@ export async function proveWanPath(world: RunningWorld): Promise<string> {
   return `${pods.length} pods route through the WAN`
 }
 
-function bypassError({ name }: RunningWorld, pods: readonly Service[], reason: string): UserError {
+function bypassError({ name }: ContainerWorld, pods: readonly Service[], reason: string): UserError {
   return new UserError(
     `traffic of ${pods.map(targetName).join(', ')} may bypass the WAN: ${reason}. Remove the world with ./firedrill down --world ${name} and start it again`,
   )

@@ -13,7 +13,7 @@ import {
 import { repeat, type Repetition } from '#runtime/repeat.ts'
 import { type FaultEffect, isMomentary } from '../fault.ts'
 import { WorldPoller } from '../proof/poller.ts'
-import { faultOf } from '../library.ts'
+import { faultOfWorld } from '../library.ts'
 import { claimsOf } from '../conflicts.ts'
 
 const pollIntervalMs = 1000
@@ -74,7 +74,7 @@ export class FaultMonitor {
   begin(entry: LedgerEntry, effect: FaultEffect): void {
     // Docker's events for this fault may not have arrived yet.
     this.#poller.invalidate()
-    const handler = faultOf(this.#world.topology, entry.kind)
+    const handler = faultOfWorld(this.#world, entry.kind)
     const nowMs = this.#ports.nowMs()
     const ways: ('snapshot' | 'probe')[] = []
     if (handler.endedIn !== undefined) ways.push('snapshot')
@@ -104,7 +104,7 @@ export class FaultMonitor {
     if (watched === undefined) return { momentary: false, ended: null, unmonitoredMs: 0 }
     const { ended, entry } = watched
     return {
-      momentary: isMomentary(faultOf(this.#world.topology, entry.kind)),
+      momentary: isMomentary(faultOfWorld(this.#world, entry.kind)),
       ended: ended === null ? null : explainEnd(entry, ended),
       unmonitoredMs: Math.round(watched.unmonitoredMs),
     }
@@ -143,7 +143,7 @@ export class FaultMonitor {
     if (watched.seenAtMs.size === 0) return
     const { entry, effect } = watched
     const { topology } = this.#world
-    const handler = faultOf(this.#world.topology, entry.kind)
+    const handler = faultOfWorld(this.#world, entry.kind)
     const events = snapshot.events.filter(({ atNs }) => atNs > effect.firstNs)
     const judgement = firstEnd(
       handler.endedIn?.(topology, entry, { ...snapshot, events }) ?? 'unseen',
@@ -158,7 +158,7 @@ export class FaultMonitor {
   /** Runs concurrently with polling, because a probe can be slow. Never rejects. */
   #probe(watched: MonitoredFault): Promise<void> {
     const { entry } = watched
-    const handler = faultOf(this.#world.topology, entry.kind)
+    const handler = faultOfWorld(this.#world, entry.kind)
     if (handler.probeEnded === undefined) return Promise.resolve()
     watched.probeStartedMs = this.#ports.nowMs()
     const runProbe = async (): Promise<void> => {

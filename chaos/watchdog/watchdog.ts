@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { LockOwner, LockStatus } from '#protocol/locks.ts'
 import { type LedgerEntry, manualDrill } from '#protocol/wan.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { deploymentOf } from '#world/registry.ts'
 import { healEntries, type HealReport } from '../heal.ts'
@@ -59,19 +59,19 @@ export interface WatchdogPorts {
    * Returns `gone` if the world has no containers, and `asleep` if its WAN is stopped.
    * @throws Error if Docker or the WAN does not respond
    */
-  open(): Promise<RunningWorld | 'gone' | 'asleep'>
+  open(): Promise<ContainerWorld | 'gone' | 'asleep'>
   wakeWan(): Promise<string | null>
   /** Reads the driver lock from the WAN. Unlike `inspectDriver`, it does not check for a running `up` or `down`. */
-  readDriverLock(world: RunningWorld): Promise<LockStatus>
+  readDriverLock(world: ContainerWorld): Promise<LockStatus>
   /** @param opened null if the WAN is stopped. @throws Error if the lock state cannot be read */
-  inspectDriver(opened: RunningWorld | null): Promise<LockStatus>
+  inspectDriver(opened: ContainerWorld | null): Promise<LockStatus>
   /** Takes the driver lock. Returns null if another command owns it. */
   takeLock(): Promise<WatchdogLock | null>
-  healWorld(world: RunningWorld): Promise<HealReport>
-  endLoad(world: RunningWorld): Promise<HealReport>
+  healWorld(world: ContainerWorld): Promise<HealReport>
+  endLoad(world: ContainerWorld): Promise<HealReport>
   log(line: string): void
   /** Stores a notice for the next CLI command to print. */
-  noteHealed(world: RunningWorld, sentence: string): Promise<void>
+  noteHealed(world: ContainerWorld, sentence: string): Promise<void>
   nowMs(): number
 }
 
@@ -92,7 +92,7 @@ export async function runStackTasks(open: WatchdogPorts['open'], log: WatchdogPo
 async function retryInWorld<Result>(
   open: WatchdogPorts['open'],
   log: WatchdogPorts['log'],
-  work: (world: RunningWorld) => Promise<Result>,
+  work: (world: ContainerWorld) => Promise<Result>,
 ): Promise<Result> {
   let lastError = ''
   for (;;) {
@@ -112,7 +112,7 @@ async function retryInWorld<Result>(
 
 export class Watchdog {
   readonly #ports: WatchdogPorts
-  #world: RunningWorld | null = null
+  #world: ContainerWorld | null = null
   #suspect = true
   #unfinished = false
   /** The last ledger read, used while the WAN is down. */
@@ -168,7 +168,7 @@ export class Watchdog {
   }
 
   /** Queries Docker only when the watchdog is about to take the lock. */
-  async #driverOf(world: RunningWorld): Promise<LockStatus> {
+  async #driverOf(world: ContainerWorld): Promise<LockStatus> {
     const lock = await this.#ports.readDriverLock(world)
     return !isLocked(lock) && this.#hasWork(lock) ? this.#ports.inspectDriver(world) : lock
   }
@@ -179,7 +179,7 @@ export class Watchdog {
   }
 
   /** Heals concurrently and across rounds, so that one stuck heal does not delay the others. */
-  async #healExpired(world: RunningWorld, expired: readonly LedgerEntry[]): Promise<void> {
+  async #healExpired(world: ContainerWorld, expired: readonly LedgerEntry[]): Promise<void> {
     for (const entry of expired.filter(({ id }) => !this.#healing.has(id))) {
       const healing = healEntries(world, [entry])
         .then((report) => this.#report(world, report, 'it expired'))
@@ -198,7 +198,7 @@ export class Watchdog {
   }
 
   /** Connects to the world if necessary and refreshes the ledger. */
-  async #open(): Promise<RunningWorld | 'gone' | 'asleep'> {
+  async #open(): Promise<ContainerWorld | 'gone' | 'asleep'> {
     if (this.#world !== null) {
       try {
         await this.#read(this.#world)
@@ -215,7 +215,7 @@ export class Watchdog {
     return opened
   }
 
-  async #read(world: RunningWorld): Promise<void> {
+  async #read(world: ContainerWorld): Promise<void> {
     this.#entries = await world.wan.readLedger()
     if (this.#entries.length > 0) this.#clock = { ns: await world.wan.clockNs(), atMs: this.#ports.nowMs() }
   }
@@ -236,14 +236,14 @@ export class Watchdog {
       await this.#report(world, { healed: [woken], left: [] }, 'healing requires the WAN')
   }
 
-  async #healInTime(world: RunningWorld): Promise<void> {
+  async #healInTime(world: ContainerWorld): Promise<void> {
     if (this.#ports.nowMs() < this.#notBeforeMs) return
     await this.#healAlone(world)
     if (this.#left.length > 0) this.#notBeforeMs = this.#ports.nowMs() + retryDelayMs
   }
 
   /** Takes the lock first, so that no drill starts while the world is being healed. */
-  async #healAlone(world: RunningWorld): Promise<void> {
+  async #healAlone(world: ContainerWorld): Promise<void> {
     const lock = await this.#ports.takeLock()
     if (lock === null) return
     await using _lock = lock
@@ -271,7 +271,7 @@ export class Watchdog {
     if (needsFullCleanup) this.#unfinished = false
   }
 
-  async #report(world: RunningWorld, { healed, left }: HealReport, why: string): Promise<void> {
+  async #report(world: ContainerWorld, { healed, left }: HealReport, why: string): Promise<void> {
     for (const sentence of healed) {
       this.#ports.log(`healed because ${why}: ${sentence}`)
       // A failure is harmless, because the message is already logged.

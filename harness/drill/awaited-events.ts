@@ -2,7 +2,7 @@
 import { toClientOperation } from '#harness/measure/history/operations.ts'
 import { firstEffectMs } from '#harness/measure/incidents/effects.ts'
 import { stableRecoveryMs, windowMs } from '#harness/measure/incidents/service.ts'
-import { describeStack, readProblems, stackOf, waitLimitMs } from '#harness/registry.ts'
+import { describeStack, readProblems, stackOfWorld, waitLimitMs } from '#harness/registry.ts'
 import { appRecoveryLimitMs, type AwaitedEvent } from '#protocol/runbook.ts'
 import { labelledConditions, pause, waitUntil } from '#runtime/wait.ts'
 import { targetName } from '#protocol/service.ts'
@@ -57,7 +57,7 @@ export class AwaitedEvents {
         // Fall back on collected events if the stack does not respond.
         const events = this.#collector.eventsOf(dataSet)
         const taken = events.flatMap(({ kind, epoch = 0 }) => (kind === 'epoch-taken' ? [epoch] : []))
-        const current = isNeeded ? await stackOf(runbook.topology).epoch?.(this.#world, dataSet) : null
+        const current = isNeeded ? await stackOfWorld(this.#world).epoch?.(this.#world, dataSet) : null
         return Math.max(previous.epochs[index] ?? 0, current?.epoch ?? 0, ...taken)
       }),
     )
@@ -186,7 +186,7 @@ export class AwaitedEvents {
 }
 
 async function missingForNewEpoch(world: RunningWorld, dataSets: readonly DataSet[], before: readonly number[]): Unmet {
-  const states = await Promise.all(dataSets.map(async (dataSet) => stackOf(world.topology).epoch?.(world, dataSet)))
+  const states = await Promise.all(dataSets.map(async (dataSet) => stackOfWorld(world).epoch?.(world, dataSet)))
   if (!states.some((state, index) => state?.isActive === true && state.epoch > (before[index] ?? 0)))
     return [`no epoch above ${before.join(', ')} is active`]
   if (dataSets.length === 1) return []

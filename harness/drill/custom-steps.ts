@@ -15,12 +15,12 @@ import { loadHostConfig } from '#runtime/config.ts'
 import { quoteOutput } from '#runtime/quoted-output.ts'
 import { type HttpResponse, sendHttpRequest } from '#runtime/http.ts'
 import { maxOutputBytes } from '#runtime/output-limit.ts'
-import { messageOf } from '#runtime/errors.ts'
+import { messageOf, refuseExternal } from '#runtime/errors.ts'
 import { createRandom } from '#runtime/random.ts'
 import { pause, throwIfInterrupted } from '#runtime/wait.ts'
 import { killProcessGroup } from '#world/host/detached.ts'
 import { listServices } from '#world/registry.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import { type ContainerWorld, hasContainers, type RunningWorld } from '#world/running-world.ts'
 import { type Target, targetName } from '#protocol/service.ts'
 import type { Redact } from '#runtime/secrets.ts'
 import { readPrimaries } from './primaries.ts'
@@ -59,6 +59,11 @@ export interface CustomStep {
 /** Docker cannot stop an exec (moby/moby issue 9098), so find its processes by a variable that they all inherit. */
 const killByVariable = 'for _ in 1 2; do kill -KILL $(grep -lsxzF -- "$1" /proc/[0-9]*/environ | cut -d/ -f3); done'
 
+/** Validation refuses these steps for an external system. */
+function containersOf({ world }: TargetScope): ContainerWorld {
+  return hasContainers(world) ? world : refuseExternal('this step')
+}
+
 /** @throws TargetUnresolved */
 async function findContainer({ world, choose }: TargetScope, name: string): Promise<Target> {
   const { topology } = world
@@ -87,12 +92,14 @@ export async function prepareExec(
   }
   const needsCopy = restore && container !== null && (await checkContainersRunning(scope.world, [container])) !== null
   const runIn = (target: Target, signal: AbortSignal) =>
-    needsCopy ? scope.world.execInCopy(target, argv, within, signal) : scope.world.exec(target, argv, within, [marker])
+    needsCopy
+      ? containersOf(scope).execInCopy(target, argv, within, signal)
+      : containersOf(scope).exec(target, argv, within, [marker])
   const marker = `FIREDRILL_STEP=${randomUUID()}`
   let hasExited = false
   const cancel = async (): Promise<void> => {
     if (container !== null && !needsCopy && !hasExited)
-      await scope.world.execWithTools(container, ['bash', '-c', killByVariable, 'bash', marker])
+      await containersOf(scope).execWithTools(container, ['bash', '-c', killByVariable, 'bash', marker])
   }
   const run: CustomStep['run'] = async (setOutput, signal) => {
     let output = ''
@@ -109,7 +116,7 @@ export async function prepareExec(
 
 /** @throws TargetUnresolved */
 export async function prepareStart(scope: TargetScope, { service, within }: StartSpec): Promise<CustomStep> {
-  const { world } = scope
+  const world = containersOf(scope)
   const target = await findContainer(scope, service)
   const run: CustomStep['run'] = async (setOutput, signal) => {
     await world.start([target], 'normal')

@@ -7,7 +7,7 @@ import type { Region } from '#protocol/sites.ts'
 import { reasonOf } from '#runtime/errors.ts'
 import { throwIfInterrupted, waitUntil } from '#runtime/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { describeStack, readRoles, stackOf } from '#harness/registry.ts'
+import { describeStack, readRoles, stackOfWorld } from '#harness/registry.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { type Service, targetName } from '#protocol/service.ts'
 import type { Operation } from '#protocol/operation.ts'
@@ -225,7 +225,7 @@ export async function findWrites(
   regions: readonly Region[],
   writes: readonly Operation[],
 ): Promise<readonly string[]> {
-  const stack = stackOf(world.topology)
+  const stack = stackOfWorld(world)
   if (stack.findWrites !== undefined) return stack.findWrites(world, dataSet, regions, writes)
   let readers = regions.flatMap((region) => keyReadersOf(dataSet.topology).filter(({ site }) => site === region))
   if (readers[0] === undefined) throw new Error('no service in these regions reads keys')

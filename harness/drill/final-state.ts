@@ -1,5 +1,5 @@
 // Inspects one data set after the load has ended: waits for the world to recover, and reads the stores.
-import { describeStack, stackOf, waitLimitMs } from '#harness/registry.ts'
+import { describeStack, stackOfWorld, waitLimitMs } from '#harness/registry.ts'
 import type { FinalState, FinalStateContext, FinalStateReader } from '#harness/stack.ts'
 import type { Evidence, WorldDifferences } from '#protocol/evidence.ts'
 import { isSharedWorkload } from '#protocol/workload.ts'
@@ -116,7 +116,7 @@ async function awaitFreshWorld(
   let problems: Omit<WorldDifferences, 'hasSeveralPrimaries'> = { dead: [], state: [], left: [] }
   const poll = async (): Promise<readonly string[]> => {
     const [state, ledger, links, containers, dormant] = await Promise.all([
-      stackOf(topology).problems(world, dataSet, { atHome }),
+      stackOfWorld(world).problems(world, dataSet, { atHome }),
       world.wan.readLedger(),
       world.wan.linkChanges(),
       world.containers(),

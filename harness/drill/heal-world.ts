@@ -2,7 +2,7 @@
 import { dataSetsOf } from '#harness/registry.ts'
 import { areasOf } from '#protocol/layout.ts'
 import type { Area } from '#protocol/sites.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld, RunningWorld } from '#world/running-world.ts'
 import { noOverrides } from '#protocol/steering/commands.ts'
 import { convergeOverrides } from '#world/steering/traffic.ts'
 import { healAll, type HealReport } from '#chaos/heal.ts'
@@ -14,7 +14,7 @@ import { loadedAreas, stopLoad } from './load.ts'
 const listensWithinMs = 30_000
 
 /** Failures are returned in `left`, not thrown. */
-export async function healWorld(world: RunningWorld): Promise<HealReport> {
+export async function healWorld(world: ContainerWorld): Promise<HealReport> {
   const all = [await healAll(world), await endLoad(world, listensWithinMs), await convergeOverrides(world, noOverrides)]
   return { healed: all.flatMap(({ healed }) => healed), left: all.flatMap(({ left }) => left) }
 }

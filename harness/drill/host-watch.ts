@@ -10,7 +10,7 @@ import { messageOf } from '#runtime/errors.ts'
 import { retryUntilSuccess, withTimeout } from '#runtime/wait.ts'
 import { dormantTargets, hostOfTarget, listServices } from '#world/registry.ts'
 import { includesTarget, targetName } from '#protocol/service.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import { hasContainers, type RunningWorld } from '#world/running-world.ts'
 import { repeat } from '#runtime/repeat.ts'
 import type { Collector } from './collector.ts'
 import type { Note } from './progress.ts'
@@ -123,7 +123,7 @@ export function watchHosts(world: RunningWorld, collector: Pick<Collector, 'note
     /** Waits for a host that was lost on purpose, and starts its containers. A failure aborts `signal`. */
     async heal(host: string, note: Note): Promise<void> {
       const fault = faults.find(({ id, outside, healedNs }) => id === host && !outside && healedNs === null)
-      if (fault === undefined) return
+      if (fault === undefined || !hasContainers(world)) return
       mustStayDown.delete(host)
       const attempt = async (): Promise<void> => {
         fault.healBeganNs ??= `${await world.wan.clockNs()}`

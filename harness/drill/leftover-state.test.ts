@@ -4,10 +4,10 @@ import { test } from 'node:test'
 import { loadTopology } from '#harness/runbook/topology-file.ts'
 import { loadRunbooks } from '#harness/runbook/validate.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { isDueForRecreation, keepWorld, recordLeftoverState } from './leftover-state.ts'
 
-function worldWith(files: Set<string>): RunningWorld {
+function worldWith(files: Set<string>): ContainerWorld {
   return {
     ...createFakeWorld(),
     writeFile: async (_target, path) => void files.add(path),

@@ -1,7 +1,7 @@
 // Tracks state that a drill leaves in a world and that no heal removes, so that the next drill gets a new world.
 import { allLeaves } from '#protocol/runbook-steps.ts'
 import type { Runbook } from '#protocol/runbook.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import { type ContainerWorld, hasContainers, type RunningWorld } from '#world/running-world.ts'
 import { listServices } from '#world/registry.ts'
 import { faultOf } from '#chaos/library.ts'
 
@@ -13,7 +13,7 @@ export const keepFile = '/var/lib/firedrill/wan/keep'
 
 export const leftoverReason = 'an earlier drill left state that could change the verdict'
 
-async function hasFile(world: RunningWorld, file: string): Promise<boolean> {
+async function hasFile(world: ContainerWorld, file: string): Promise<boolean> {
   return (await world.exec(wan, ['ls', file])).stdout.includes(file)
 }
 
@@ -29,17 +29,17 @@ function leavesState(runbook: Runbook): boolean {
 
 /** Call before the first step, in case the drill is killed. @returns whether an earlier drill has left state */
 export async function recordLeftoverState(world: RunningWorld, runbook: Runbook): Promise<boolean> {
-  if (world.topology.external) return false
+  if (!hasContainers(world)) return false
   const hadState = await hasFile(world, leftoverFile)
   if (leavesState(runbook)) await world.writeFile(wan, leftoverFile, '')
   return hadState
 }
 
-export async function keepWorld(world: RunningWorld): Promise<void> {
+export async function keepWorld(world: ContainerWorld): Promise<void> {
   await world.writeFile(wan, keepFile, '')
 }
 
 /** Whether the next drill recreates the world: it has leftover state, and no data that a user may want to keep. */
-export async function isDueForRecreation(world: RunningWorld): Promise<boolean> {
+export async function isDueForRecreation(world: ContainerWorld): Promise<boolean> {
   return (await hasFile(world, leftoverFile)) && !(await hasFile(world, keepFile))
 }

@@ -7,7 +7,7 @@ import type { FaultRecord } from '#protocol/journal.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import { sanitizeLine } from '#protocol/names.ts'
 import { listServices } from '#world/registry.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import { hasContainers, type RunningWorld } from '#world/running-world.ts'
 import { type FaultEffect, type FaultStep, InjectionFailed, isMomentary, NothingToBreak } from '#chaos/fault.ts'
 import { undoFaultWithRetry } from '#chaos/heal.ts'
 import { injectFault, proveFault, renewFault, undoFault } from '#chaos/inject.ts'
@@ -16,13 +16,13 @@ import { renewIntervalMs } from '#protocol/fault-lease.ts'
 import type { ContainerEvent } from '#protocol/fault-status.ts'
 import { InterferenceDetector } from '#chaos/watchdog/interference.ts'
 import { FaultMonitor } from '#chaos/watchdog/fault-monitor.ts'
-import { messageOf } from '#runtime/errors.ts'
+import { messageOf, refuseExternal } from '#runtime/errors.ts'
 import type { Redact } from '#runtime/secrets.ts'
 import { withTimeout } from '#runtime/wait.ts'
 import { truncate } from '#harness/report/format.ts'
 import { formatMs } from '#protocol/values.ts'
 import { targetName } from '#protocol/service.ts'
-import { faultOf } from '#chaos/library.ts'
+import { faultOfWorld } from '#chaos/library.ts'
 import type { HostWatch } from './host-watch.ts'
 import type { IsolatingFault } from './isolation.ts'
 import type { Note } from './progress.ts'
@@ -131,6 +131,7 @@ export class LiveFaults {
   /** Reads the log at once, because a restart would append to it. Never rejects. */
   async #recordExit({ name, exitCode, atNs }: ContainerEvent): Promise<void> {
     const { world } = this.#context
+    if (!hasContainers(world)) return
     const { searchedLines, timeoutMs } = exitLog
     const target = listServices(world.topology).find((each) => targetName(each) === name)
     const reading = world.logs(target ?? { site: null, service: name }, searchedLines)
@@ -160,7 +161,7 @@ export class LiveFaults {
   ): Promise<FaultEffect | null> {
     const { world, drill, collector } = this.#context
     await this.#watch.start()
-    const isOptional = faultOf(this.#context.world.topology, spec.kind).isOptional?.(spec) ?? false
+    const isOptional = faultOfWorld(this.#context.world, spec.kind).isOptional?.(spec) ?? false
     const { id, kind, target, background } = spec
     const role = requestedTarget === target ? {} : { requestedTarget, members }
     const identity = { id, kind, target, background, ...role, isolatedAreas: [...isolatedAreas(world.topology, spec)] }
@@ -190,7 +191,7 @@ export class LiveFaults {
     await collector.note('fault', faultName(spec), { id, ...role }, effect.firstNs)
     note(await this.#prove(fault))
     // Start this after verification, because a process that has not exited yet would appear to have restarted.
-    if (isMomentary(faultOf(this.#context.world.topology, spec.kind))) void this.#noteReturn(fault)
+    if (isMomentary(faultOfWorld(this.#context.world, spec.kind))) void this.#noteReturn(fault)
     return effect
   }
 
@@ -210,7 +211,7 @@ export class LiveFaults {
     const { entry } = fault
     while (!this.#stopped && fault.healing === null && fault.record.healedNs === null) {
       await sleep(returnEveryMs, undefined, { ref: false })
-      const isBack = await faultOf(this.#context.world.topology, entry.kind)
+      const isBack = await faultOfWorld(this.#context.world, entry.kind)
         .isHealed(world, entry)
         .then((proof) => proof !== null)
         .catch(() => false)
@@ -244,7 +245,7 @@ export class LiveFaults {
 
   async #observe(fault: LiveFault, stage: 'proven' | 'ending' | 'ended'): Promise<void> {
     const { world } = this.#context
-    const evidence = await faultOf(world.topology, fault.entry.kind).observe?.(world, fault.entry, stage)
+    const evidence = await faultOfWorld(world, fault.entry.kind).observe?.(world, fault.entry, stage)
     fault.record = { ...fault.record, ...evidence }
   }
 
@@ -266,6 +267,7 @@ export class LiveFaults {
   /** Restarts the apps, including any that has crashed, without reporting that as an external fault. */
   async restartApps(note: Note): Promise<void> {
     const { world } = this.#context
+    if (!hasContainers(world)) refuseExternal('a restart step')
     const apps = appsOf(world.topology)
     note(`restarting ${apps.map(({ service }) => service).join(', ')}`)
     const stopped = this.#outside.registerOwnStop(apps.map(targetName), await world.wan.clockNs())

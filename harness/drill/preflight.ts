@@ -1,7 +1,7 @@
 // Checks that the world is healthy and idle before a drill, and records the initial state of its stores.
-import { faultOf } from '#chaos/library.ts'
+import { faultOfWorld } from '#chaos/library.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
-import { dataSetsOf, stackOf, waitLimitMs } from '#harness/registry.ts'
+import { dataSetsOf, stackOfWorld, waitLimitMs } from '#harness/registry.ts'
 import type { Evidence } from '#protocol/evidence.ts'
 import { methodLeaves } from '#protocol/runbook-steps.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
@@ -69,7 +69,7 @@ export async function runPreflight(
     throw new DrillRefused(
       `world ${world.name} still has faults (${ledger.map((entry) => `${entry.kind} of ${entry.target}`).join(', ')}): run ./firedrill fault heal --world ${world.name}`,
     )
-  const stack = stackOf(world.topology)
+  const stack = stackOfWorld(world)
   const dataSets = dataSetsOf(world.topology)
   const busy = new Set(
     (await Promise.all(dataSets.map(({ controlPort }) => loadedAreas(world, undefined, controlPort)))).flat(),
@@ -94,7 +94,7 @@ export async function runPreflight(
   if (missing.length > 0) throw new DrillRefused(`world ${world.name} is not healthy: ${missing.join('; ')}`)
   for (const { fault, skipped } of methodLeaves(loaded.runbook).map(({ step }) => step))
     if (fault && skipped === undefined)
-      await faultOf(world.topology, fault.kind).checkPrerequisites?.(world, nominalTarget(world.topology, fault))
+      await faultOfWorld(world, fault.kind).checkPrerequisites?.(world, nominalTarget(world.topology, fault))
   const baselines = dataSets.map(async (dataSet): Promise<DataSetBaseline> => {
     const current = (await stack.epoch?.(world, dataSet)) ?? null
     const epoch = current && { epoch: current.epoch, region: current.region }

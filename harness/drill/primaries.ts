@@ -1,5 +1,5 @@
 // Finds the primary of a data set, from the stack's epochs if it has them and otherwise from its members' claims.
-import { dataSetsOf, describeStack, readRoles, stackOf } from '#harness/registry.ts'
+import { dataSetsOf, describeStack, readRoles, stackOfWorld } from '#harness/registry.ts'
 import type { OperatorCommand } from '#harness/stack.ts'
 import type { DataSet, Member } from '#protocol/data-set.ts'
 import type { Region } from '#protocol/sites.ts'
@@ -11,7 +11,7 @@ export async function readPrimaries(world: RunningWorld, dataSet?: DataSet): Pro
 }
 
 export async function readPrimaryRegions(world: RunningWorld, dataSet: DataSet): Promise<readonly Region[]> {
-  const stack = stackOf(world.topology)
+  const stack = stackOfWorld(world)
   if (stack.epoch === undefined) return (await readPrimaries(world, dataSet)).map(({ site }) => site)
   const current = await stack.epoch(world, dataSet)
   return current?.isActive && current.region !== null ? [current.region] : []
@@ -19,7 +19,7 @@ export async function readPrimaryRegions(world: RunningWorld, dataSet: DataSet):
 
 export async function hasSeveralWriters(world: RunningWorld, dataSet: DataSet): Promise<boolean> {
   if (!describeStack(dataSet.topology).hasPrimary) return false
-  const stack = stackOf(world.topology)
+  const stack = stackOfWorld(world)
   if (stack.epoch === undefined) return (await readPrimaries(world, dataSet)).length > 1
   const current = await stack.epoch(world, dataSet)
   return current?.isActive === true && current.writableRegions.some((region) => region !== current.region)

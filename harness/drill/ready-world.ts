@@ -1,7 +1,7 @@
 // Resets a world between drills, so that each drill starts healthy and in the stack's initial configuration.
 import { readProblems, stackOf, waitLimitMs } from '#harness/registry.ts'
 import type { Runbook } from '#protocol/runbook.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { requireHosts } from '#world/swarm/host-status.ts'
 import { waitUntil } from '#runtime/wait.ts'
@@ -13,7 +13,7 @@ import type { Note, Progress } from './progress.ts'
 
 const readyWithinMs = 120_000
 
-export interface ReadyOptions<World extends RunningWorld = RunningWorld> {
+export interface ReadyOptions<World extends ContainerWorld = ContainerWorld> {
   /** Replaces a world that cannot be repaired. */
   readonly recreate: (why: string) => Promise<World>
   /** Set if a drill follows whose verdict must not depend on earlier ones. */
@@ -23,7 +23,7 @@ export interface ReadyOptions<World extends RunningWorld = RunningWorld> {
 }
 
 /** Heals leftover faults and fails back. Recreates the world if that fails, or if it is unfit for the next drill. */
-export async function prepareWorld<World extends RunningWorld>(
+export async function prepareWorld<World extends ContainerWorld>(
   world: World,
   options: ReadyOptions<World>,
 ): Promise<World> {
@@ -52,7 +52,7 @@ export async function prepareWorld<World extends RunningWorld>(
  * @throws Error on timeout
  */
 export async function restoreHomePrimary(
-  world: RunningWorld,
+  world: ContainerWorld,
   note: Note,
   signal: AbortSignal,
 ): Promise<readonly string[]> {

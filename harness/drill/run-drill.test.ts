@@ -20,7 +20,7 @@ import { plainRecord } from '#test/fixtures/plain-histories.ts'
 import { plainStack, plainTopology } from '#test/fixtures/plain-stack.ts'
 import { liveFolder } from '#world/host/checkout.ts'
 import { redactor } from '#runtime/secrets.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { maintenanceFlag } from '#test/fixtures/maintenance-flag.ts'
 import type { Topology } from '#protocol/topology.ts'
 import type { Area } from '#protocol/sites.ts'
@@ -33,7 +33,10 @@ import { statusOf } from '#test/fixtures/results.ts'
 
 const topology = { ...plainTopology, stack: 'simulated' }
 const areas = areasOf(topology)
-const adapters = new WeakMap<RunningWorld, Required<Pick<Stack, 'problems' | 'roles' | 'findWrites' | 'beginDrill'>>>()
+const adapters = new WeakMap<
+  ContainerWorld,
+  Required<Pick<Stack, 'problems' | 'roles' | 'findWrites' | 'beginDrill'>>
+>()
 registerStack({
   ...plainStack,
   name: topology.stack,
@@ -121,7 +124,7 @@ function simulate(own: Topology, claimants: string[], host?: FakeHost, readStore
     .intercept({ path: '/api/v1/query?query=up' })
     .reply(200, { data: { result: [{ value: [1, '0'] }] } })
     .persist()
-  const control: RunningWorld['gateway']['control'] = async (host, { method, port, path, body, reply }) => {
+  const control: ContainerWorld['gateway']['control'] = async (host, { method, port, path, body, reply }) => {
     if (path === '/markers') {
       stored.add(`marker-${host}`)
       return reply.parse([{ ...plainRecord().operations[0], key: `marker-${host}` }])
@@ -136,7 +139,7 @@ function simulate(own: Topology, claimants: string[], host?: FakeHost, readStore
     const running = state.plan !== null && state.untilNs === null
     return reply.parse({ running, planned: done, done, inFlight: 0, run: 'run', drill: state.plan?.drill })
   }
-  const local: RunningWorld = {
+  const local: ContainerWorld = {
     ...fake,
     name: `test-${randomUUID().slice(0, 8)}`,
     redact: redactor(['stack-s3cret', 'redis']),
@@ -176,7 +179,7 @@ async function drill(
   return { ...result, lost }
 }
 
-async function drillIn(world: RunningWorld, loaded: LoadedRunbook, options: Partial<DrillOptions> = {}) {
+async function drillIn(world: ContainerWorld, loaded: LoadedRunbook, options: Partial<DrillOptions> = {}) {
   const drillsFolder = await mkdtemp(join(tmpdir(), 'drills-'))
   await using cleanup = new AsyncDisposableStack()
   for (const path of [drillsFolder, liveFolder(world.name)])

@@ -1,5 +1,6 @@
 // Runs one drill from steady state to report: load, steps, heal, final reads and output files.
 import { basename, join, resolve } from 'node:path'
+import { hasContainers } from '#world/running-world.ts'
 import {
   type DataSetRecord,
   type DrillRecord,
@@ -136,7 +137,7 @@ export async function runDrill(options: DrillOptions): Promise<DrillResult> {
   const bytes = recordBaseBytes + Math.ceil(count) * operationBytes
   const folder = await createDrillFolder(options.drillsFolder, drillName(loaded.name, startedAt), bytes)
   const drill = basename(folder.path)
-  await world.storeSecrets(findRunbookSecrets(loaded.runbook))
+  if (hasContainers(world)) await world.storeSecrets(findRunbookSecrets(loaded.runbook))
   const hadLeftoverState = await recordLeftoverState(world, runbook)
   const { atNs: originNs, wallMs: originWallMs } = await world.wan.readClocks()
   const live = new LiveDrillFile({
@@ -198,7 +199,8 @@ export async function runDrill(options: DrillOptions): Promise<DrillResult> {
 
 /** Compiles Porcupine first, so that the build disturbs no measurement and cannot fail after the drill. */
 async function getReady({ world, loaded, progress, signal }: DrillOptions) {
-  const building = loaded.runbook.load.workload === 'register' ? world.prepareJob('porcupine', signal) : undefined
+  const needsPorcupine = loaded.runbook.load.workload === 'register' && hasContainers(world)
+  const building = needsPorcupine ? world.prepareJob('porcupine', signal) : undefined
   const porcupine = await building?.finally(() => throwIfInterrupted(signal))
   const title = `Check that the ${world.topology.external ? 'system' : 'world'} is healthy`
   return { porcupine, ...(await progress.step(title, (note) => runPreflight(world, loaded, note, signal))) }

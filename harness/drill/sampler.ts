@@ -6,7 +6,7 @@ import { listServices } from '#world/registry.ts'
 import { cpuTimes } from '#protocol/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import type { DataSet, Member } from '#protocol/data-set.ts'
-import { dataSetsOf, stackOf } from '#harness/registry.ts'
+import { dataSetsOf, stackOfWorld } from '#harness/registry.ts'
 import type { MachineLoad } from './machine-load.ts'
 import type { CpuWaitReader } from './cpu-wait-reader.ts'
 import { timedHosts } from './one-clock.ts'
@@ -14,7 +14,7 @@ import { timedHosts } from './one-clock.ts'
 const timeoutMs = 900
 
 async function readMembers(world: RunningWorld, dataSet: DataSet): Promise<Pick<Sample, 'nodes' | 'members'>> {
-  const { members, nodes } = await stackOf(world.topology).roles(world, dataSet, timeoutMs)
+  const { members, nodes } = await stackOfWorld(world).roles(world, dataSet, timeoutMs)
   const services = listServices(world.topology)
   return {
     nodes: nodes ?? highestRoles(members),

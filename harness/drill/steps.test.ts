@@ -5,7 +5,7 @@ import { dataSetsOf } from '#harness/registry.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { createFakeWorld, type FakeWorld } from '#test/fixtures/fake-world.ts'
 import { fakeAgentStatus, fakeControllerStatus } from '#test/fixtures/fake-view.ts'
 import { toOperation, write } from '#test/fixtures/histories.ts'
@@ -18,7 +18,7 @@ import { parseFault } from '#chaos/fault-schema.ts'
 import '#cli/stacks.ts'
 
 /** Always reports a steady load. */
-function steadyCollector(world: RunningWorld, testRunbook: Runbook): Collector {
+function steadyCollector(world: ContainerWorld, testRunbook: Runbook): Collector {
   const part = { dataSet: dataSetsOf(world.topology)[0], runbook: testRunbook, seed: 1 }
   const collector = new Collector(world, [part], { timeline: () => {}, operations: () => {}, sample: () => {} }, String)
   collector.catchUp = async () => {}
@@ -41,7 +41,11 @@ function runbookWith(method: readonly unknown[]): Runbook {
   return referenceRunbookSchema.parse(runbookInput(method))
 }
 
-const noPostmaster: Awaited<ReturnType<RunningWorld['exec']>> = { exitCode: 3, stdout: '', stderr: 'no postmaster ran' }
+const noPostmaster: Awaited<ReturnType<ContainerWorld['exec']>> = {
+  exitCode: 3,
+  stdout: '',
+  stderr: 'no postmaster ran',
+}
 
 /** Steps on a fake world that logs every request. */
 interface Rig {
@@ -56,7 +60,7 @@ function createRig(testRunbook: Runbook, killed = noPostmaster, signal = new Abo
   const progress: string[] = []
   const fake = createFakeWorld()
   const requests: string[] = []
-  const world: RunningWorld = {
+  const world: ContainerWorld = {
     ...fake,
     // The fake world handles the handshake probes. Any other command is the crash.
     exec: async (target, argv) => {
@@ -219,7 +223,7 @@ void test('a failed branch lets the others finish, then ends the method', async 
 void test('a failed heal ends all branches at once', async () => {
   const fault = { id: 'p', kind: 'container-pause', target: 'app.b' }
   const { steps } = createRig(runbookWith([{ fault }, { parallel: [{ heal: 'p' }, { hold: '1h' }] }]))
-  steps.scopeOf('').world.unpause = () => Promise.reject(new Error('Docker is not well'))
+  Object.assign(steps.scopeOf('').world, { unpause: () => Promise.reject(new Error('Docker is not well')) })
   await assert.rejects(steps.method(), /Docker is not well/)
 })
 

@@ -13,7 +13,7 @@ import {
 } from '#harness/runbook/role-targets.ts'
 import { backupWaitMs } from '#harness/runbook/duration.ts'
 import { kindOf, titleOf } from '#harness/runbook/titles.ts'
-import { dataSetsOf, readRoles, stackOf, waitLimitMs } from '#harness/registry.ts'
+import { dataSetsOf, readRoles, stackOfWorld, waitLimitMs } from '#harness/registry.ts'
 import type { FaultSpec } from '#protocol/faults.ts'
 import type { FaultRecord } from '#protocol/journal.ts'
 import type { ActionSpec, AwaitedEvent, SingleStep } from '#protocol/runbook.ts'
@@ -501,7 +501,7 @@ export class StepRunner {
     onSent: () => void = () => {},
   ): Promise<void> {
     const { world, collector } = this.#context
-    const stack = stackOf(world.topology)
+    const stack = stackOfWorld(world)
     if (stack.operate === undefined)
       throw new StepFailed(`this stack has no ${action.kind} command; use an exec or http step`)
     if (action.kind === 'failover') await startBurst(world, collector.loads, branch.followsFault)

@@ -10,7 +10,7 @@ import { messageOf } from '#runtime/errors.ts'
 import type { Redact } from '#runtime/secrets.ts'
 import { readClockOffset } from '#world/host-clocks.ts'
 import { listServices } from '#world/registry.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import { type ContainerWorld, hasContainers, type RunningWorld } from '#world/running-world.ts'
 import { LogSampler } from './log-sampler.ts'
 
 /** The time before the drill that is included, which shows periodic lines such as Patroni's. */
@@ -40,12 +40,13 @@ export async function collectLogs(
   scope: LogScope,
   signal = AbortSignal.timeout(timeoutMs),
 ): Promise<Pick<SharedRecord, 'logs' | 'logSources'>> {
-  if (scope.world.topology.external) return { logs: [], logSources: [] }
-  const services = listServices(scope.world.topology).filter(({ kind }) => kind !== 'pod' && kind !== 'disks')
+  const { world } = scope
+  if (!hasContainers(world)) return { logs: [], logSources: [] }
+  const services = listServices(world.topology).filter(({ kind }) => kind !== 'pod' && kind !== 'disks')
   const results = await Promise.all(
     [{ ...wanTarget, kind: 'wan' }, ...services].map(async (target) => {
       const service = shortName(services, target)
-      const { lines, omitted } = await readLog(scope, target, signal)
+      const { lines, omitted } = await readLog(world, scope, target, signal)
       const isTestbed = target.kind === 'wan' || target.kind === 'client'
       return {
         source: { service, site: target.site ?? '', isTestbed, omitted },
@@ -60,8 +61,8 @@ export async function collectLogs(
   return { logs: sortByTime(results.flatMap(({ lines }) => lines)), logSources: results.map(({ source }) => source) }
 }
 
-async function readLog(scope: LogScope, target: Target, signal: AbortSignal) {
-  const { world, originNs } = scope
+async function readLog(world: ContainerWorld, scope: LogScope, target: Target, signal: AbortSignal) {
+  const { originNs } = scope
   const changesMs = scope.changesNs.map((atNs) => sinceMs(originNs, atNs)).toSorted((left, right) => left - right)
   const problems = new Set<string>()
   const readSpan = async ({ fromMs, toMs }: Span, maxCount = Infinity) => {

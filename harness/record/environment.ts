@@ -3,7 +3,7 @@ import { arch, cpus, release, totalmem, type } from 'node:os'
 import type { Environment } from '#protocol/journal.ts'
 import { checkout, isInstalled, userName } from '#world/host/checkout.ts'
 import { runProcess } from '#runtime/child-process.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import { hasContainers, type RunningWorld } from '#world/running-world.ts'
 import { targetName } from '#protocol/service.ts'
 import manifest from '../../package.json' with { type: 'json' }
 
@@ -24,7 +24,7 @@ export async function describeEnvironment(world: RunningWorld, operator = userNa
   const cores = cpus()
   const [firedrill, docker, containers] = await Promise.all([
     firedrillVersion(),
-    world.engine().catch(() => null),
+    hasContainers(world) ? world.engine().catch(() => null) : null,
     world.containers().catch(() => []),
   ])
   return {

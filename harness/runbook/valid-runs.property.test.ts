@@ -17,7 +17,7 @@ import { SeededRandom } from '#runtime/random.ts'
 import { loadSiteConfig } from '#test/fixtures/reference-layouts.ts'
 import { environmentOf, referenceComposeFile } from '#test/fixtures/compose-files.ts'
 import { referenceRunbook } from '#test/fixtures/valid-runbook.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import type { GatewayCall } from '#world/gateway.ts'
 import { readTopology } from '#world/topology-environment.ts'
 import { drillName } from '#harness/record/drill-folder.ts'
@@ -197,7 +197,7 @@ function loadRuns(runbook: Runbook, random: SeededRandom): void {
 }
 
 /** Wraps the fake world so that request bodies are validated with the real schemas. */
-function strictWorld(world: FakeWorld): RunningWorld {
+function strictWorld(world: FakeWorld): ContainerWorld {
   const read = (call: Pick<GatewayCall<z.ZodType>, 'method' | 'path' | 'body'>): void => {
     const request = `${call.method} /${call.path.split('/')[1]}`
     if (request === 'POST /links') linkRequest.parse(call.body)

@@ -19,7 +19,7 @@ import { readLiveDrill } from '#harness/drill/live-drill.ts'
 import { healWorld } from '#harness/drill/heal-world.ts'
 import { checkFaultSemantics, injectManualFault } from '#harness/runbook/manual-fault.ts'
 import { type LoadedRunbook, loadRunbooks, namedRunbooks } from '#harness/runbook/validate.ts'
-import { stackOf } from '#harness/registry.ts'
+import { stackOfWorld } from '#harness/registry.ts'
 import { describeTopologyMismatch, requiresApproval } from './catalogue.ts'
 import { readForm } from './fault-form.ts'
 import type { FieldProblem } from './model/catalogue.ts'
@@ -127,7 +127,7 @@ export class DashboardActions {
     const { world } = this.#watch
     const { kind, to, acceptDataLoss } = request
     const { regions } = world.topology
-    const stack = stackOf(world.topology)
+    const stack = stackOfWorld(world)
     if (stack.operate === undefined)
       throw new ActionRefused(`this stack has no ${kind} command. Inject a fault instead`)
     const target = kind === 'failback' ? world.topology.home : to === '' ? null : to

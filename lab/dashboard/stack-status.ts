@@ -1,6 +1,6 @@
 // Polls the state of the stack. By default, that is each region's services, the members' roles and the stack's health.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { describeStack, readProblems, readRoles, stackOf } from '#harness/registry.ts'
+import { describeStack, readProblems, readRoles, stackOfWorld } from '#harness/registry.ts'
 import type { Roles } from '#protocol/data-set.ts'
 import type { StatusContext } from '#harness/stack.ts'
 import { mapSites, siteEntries } from '#protocol/layout.ts'
@@ -35,12 +35,12 @@ export async function pollStackState(
   probe: StatusContext['probe'],
 ): Promise<void> {
   const containersIn = (site: Site) => stackContainersIn(observed, site)
-  const own = await stackOf(world.topology).status?.(world, { containersIn, probe })
+  const own = await stackOfWorld(world).status?.(world, { containersIn, probe })
   observed.stack = own ?? defaultStackState(observed, await probe('roles', () => readRoles(world)))
 }
 
 export async function pollProblems(world: RunningWorld, observed: WorldObservations): Promise<void> {
-  if (stackOf(world.topology).status !== undefined) return
+  if (stackOfWorld(world).status !== undefined) return
   // A health check may write to the database, which would disturb a drill.
   observed.problems = observed.busyWith === null ? await readProblems(world, { atHome: false }) : []
 }

@@ -5,7 +5,7 @@ import { isWholeTopology } from '#harness/runbook/topology-file.ts'
 import { topologyOptions } from '#world/topology-environment.ts'
 import { dataSetJournals, type Verdict, worstVerdict } from '#protocol/journal.ts'
 import { EnvironmentError, messageOf } from '#runtime/errors.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { SeededRandom } from '#runtime/random.ts'
 import { Interrupted } from '#runtime/wait.ts'
 import type { Progress } from '#harness/drill/progress.ts'
@@ -27,7 +27,7 @@ import { formatLongestOutages, longestOutages } from './longest-outages.ts'
 import { fuzzProfileOf } from './profile.ts'
 
 export interface FuzzOptions {
-  readonly world: RunningWorld
+  readonly world: ContainerWorld
   readonly seed: number
   /** Numbers of the runs, from 1. */
   readonly runs: readonly number[]
@@ -40,7 +40,7 @@ export interface FuzzOptions {
   readonly drillsFolder: string
   readonly keepAll: boolean
   /** Replaces the world after a violation, or when it cannot be repaired. */
-  readonly recreate: (why: string) => Promise<RunningWorld>
+  readonly recreate: (why: string) => Promise<ContainerWorld>
   readonly progress: Progress
   readonly print: (line: string) => void
   readonly signal: AbortSignal
@@ -53,10 +53,10 @@ export interface FuzzResult {
 
 /** Operations on the world, which tests replace with fakes. */
 export interface FuzzPorts {
-  ready(world: RunningWorld, options: FuzzOptions): Promise<RunningWorld>
+  ready(world: ContainerWorld, options: FuzzOptions): Promise<ContainerWorld>
   drill(options: DrillOptions): Promise<DrillResult>
   readEvidence(drill: DrillResult): Promise<readonly DataSetEvidence[]>
-  bringHome(world: RunningWorld, note: (text: string) => void, signal: AbortSignal): Promise<unknown>
+  bringHome(world: ContainerWorld, note: (text: string) => void, signal: AbortSignal): Promise<unknown>
 }
 
 const realPorts: FuzzPorts = {
@@ -119,7 +119,7 @@ export async function runFuzz(options: FuzzOptions, ports: FuzzPorts = realPorts
  * Returns the world for the next run. It is recreated after a violation, or if it cannot be repaired or is nearly full.
  * @throws EnvironmentError if recreating it fails
  */
-async function worldFor(last: FuzzRun | undefined, options: FuzzOptions, ports: FuzzPorts): Promise<RunningWorld> {
+async function worldFor(last: FuzzRun | undefined, options: FuzzOptions, ports: FuzzPorts): Promise<ContainerWorld> {
   let { world } = options
   // Recreate after a violation so that the next run does not report it again. `unknown` may only mean a busy machine.
   if (last?.verdict === 'fail') world = await options.recreate(`run ${last.run} failed`)

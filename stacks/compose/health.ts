@@ -3,11 +3,11 @@ import type { Member } from '#protocol/data-set.ts'
 import { type Peers, rolesReply } from '#protocol/driver.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { type ContainerFacts, includesTarget, type Target, targetName, wanTarget } from '#protocol/service.ts'
-import type { RunningWorld } from '#harness/plugin.ts'
+import type { ContainerWorld } from '#harness/plugin.ts'
 import { quoteOutput } from '#runtime/quoted-output.ts'
 import { composeServices, type ComposeTopology, membersOf } from './topology.ts'
 
-export type ComposeWorld = RunningWorld<ComposeTopology>
+export type ComposeWorld = ContainerWorld<ComposeTopology>
 
 /** The `primary.exec` command as JSON, in the WAN container. It may contain a password, so it is not in the topology. */
 export const roleCommandFile = '/var/lib/firedrill/wan/role-command.json'

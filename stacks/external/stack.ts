@@ -21,7 +21,7 @@ function workloadsOf({ driver, isReadOnly }: ExternalSystem): readonly WorkloadN
   return driver === 'http' ? ['set'] : ['set', 'counter', 'or-set', 'bank']
 }
 
-export const externalStack: Stack<ExternalTopology> = {
+export const externalStack: Stack<ExternalTopology, unknown> = {
   name: 'external',
   load: async (file, overrides) => ({ ...(await loadExternal(file, overrides)), describeAccess: () => [] }),
   services: () => [{ ...client, hostname: 'localhost', port: ports.control, events: 'optional', readsKeys: 'batched' }],

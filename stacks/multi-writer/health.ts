@@ -7,11 +7,11 @@ import type { MultiWriterTopology } from '#services/shared/multi-writer/topology
 import { type Area, ports, type Region } from '#protocol/sites.ts'
 import { EnvironmentError, messageOf } from '#runtime/errors.ts'
 import { waitUntil } from '#runtime/wait.ts'
-import { type ReadyOptions, type RunningWorld, steeringProblems } from '#harness/plugin.ts'
+import { type ReadyOptions, type ContainerWorld, steeringProblems } from '#harness/plugin.ts'
 import { includesTarget, targetName, wanTarget } from '#protocol/service.ts'
 import { containersOf } from './containers.ts'
 
-export type World = RunningWorld<MultiWriterTopology>
+export type World = ContainerWorld<MultiWriterTopology>
 export type Status = z.infer<typeof statusReply> & { readonly region: Region }
 
 const timeoutMs = 2000

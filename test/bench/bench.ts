@@ -1,9 +1,9 @@
 // Options and results common to all benchmarks.
 import type { Progress } from '#harness/drill/progress.ts'
 import type { Verdict } from '#protocol/journal.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 
-export interface BenchOptions<World extends RunningWorld = RunningWorld> {
+export interface BenchOptions<World extends ContainerWorld = ContainerWorld> {
   readonly world: World
   readonly drillsFolder: string
   /** Replaces a world that cannot be repaired. */

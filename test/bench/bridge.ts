@@ -9,7 +9,7 @@ import type { Region } from '#protocol/sites.ts'
 import { pause } from '#runtime/wait.ts'
 import { lastLines } from '#runtime/child-process.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { readClockOffset } from '#world/host-clocks.ts'
 import { countDelivery } from '#stacks/multi-writer/bus/delivery.ts'
 import type { BenchResult } from './bench.ts'
@@ -26,7 +26,7 @@ export type BridgeMetrics = Readonly<
 >
 
 /** @param rate records per second from each region @throws EnvironmentError if a probe fails; Interrupted */
-export async function measureBridge(world: RunningWorld, rate: number, signal: AbortSignal): Promise<BridgeMetrics> {
+export async function measureBridge(world: ContainerWorld, rate: number, signal: AbortSignal): Promise<BridgeMetrics> {
   const { regions } = world.topology
   // The extra seconds keep the load running while Docker takes the second reading.
   const count = Math.ceil(rate * (warmUpS + measuredS + 4))

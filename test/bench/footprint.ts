@@ -1,5 +1,5 @@
 // CPU and memory of a world and of its host processes: first idle, then during a drill without faults.
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { targetName } from '#protocol/service.ts'
 import { describeStack } from '#harness/registry.ts'
 import type { Topology } from '#protocol/topology.ts'
@@ -78,7 +78,7 @@ function totalOf(parts: Footprints): Footprint {
 
 /** The host is read inside the container readings, so that their cost is not charged to dockerd or the harness. */
 export async function footprintDuring<Result>(
-  world: RunningWorld,
+  world: ContainerWorld,
   work: () => Promise<Result>,
 ): Promise<{ readonly footprints: WorldFootprint; readonly result: Result }> {
   const containersBefore = await containerUsage(world)
@@ -88,7 +88,7 @@ export async function footprintDuring<Result>(
   return { footprints: splitFootprint(world.topology, containersBefore, await containerUsage(world), host), result }
 }
 
-export function steadyRunbook(world: RunningWorld, rate: number): Runbook {
+export function steadyRunbook(world: ContainerWorld, rate: number): Runbook {
   const parsed = referenceRunbookSchema.parse({
     title: `Steady load of ${rate} operations/s`,
     load: {

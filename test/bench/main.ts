@@ -9,7 +9,7 @@ import { addRecreateOption } from '#cli/world-manager.ts'
 import { isReference } from '#services/shared/reference/topology.ts'
 import { UserError } from '#runtime/errors.ts'
 import { asReference, type ReferenceWorld } from '#stacks/reference/control/data-set-view.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { patternNames } from '#services/shared/reference/patterns/patterns.ts'
 import { runScript } from '#test/run-script.ts'
 import { benchCheckers } from './checkers.ts'
@@ -82,7 +82,7 @@ async function bench(name: keyof typeof listed, options: Options): Promise<void>
   if (!isReference(topology) || topology.regions.length < 2)
     throw new UserError(`${name} needs the reference stack with at least two regions; choose another --topology`)
   await runBenchmark(name, topology, options, async (common, lock) => {
-    const handOver = async (world: RunningWorld): Promise<ReferenceWorld> => {
+    const handOver = async (world: ContainerWorld): Promise<ReferenceWorld> => {
       // This benchmark runs drills as child processes, which acquire the world lock themselves.
       if (name === 'watchdog') await lock.release()
       return asReference(world)

@@ -1,5 +1,5 @@
 // Runs a benchmark's Node.js script inside a container.
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import type { Target } from '#protocol/service.ts'
 
 /**
@@ -8,7 +8,7 @@ import type { Target } from '#protocol/service.ts'
  * @throws Error with the script's stderr if it fails
  */
 export async function runScript(
-  world: RunningWorld,
+  world: ContainerWorld,
   target: Target,
   script: string,
   ...args: readonly string[]

@@ -5,7 +5,7 @@ import { createLoadPlan } from '#harness/runbook/load-plan.ts'
 import { areasOf } from '#protocol/layout.ts'
 import { cpuTimes, type CpuTimes } from '#protocol/wan.ts'
 import { pause } from '#runtime/wait.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { footprintDuring, steadyRunbook } from './footprint.ts'
 
 /** A saturated host has only `memoryMb`, because its rates would describe the machine instead of the world. */
@@ -14,7 +14,7 @@ type Results = Partial<{ containers: number; startUpSeconds: number; idle: Usage
 export type ScaleRow = { regions: number } & Results
 type Reading = Readonly<{ seconds: number; packets: number; hosts: Record<string, { cpuTimes: CpuTimes }> }>
 
-async function read(world: RunningWorld): Promise<Reading> {
+async function read(world: ContainerWorld): Promise<Reading> {
   const { atNs, links } = await world.wan.linkCounters()
   const hub = await world.gateway.wan({ method: 'GET', path: '/cpu-times', reply: cpuTimes, timeoutMs: 3000 })
   const remote = world.topology.swarm && (await world.wan.readHostEstimates()).hosts
@@ -31,7 +31,7 @@ export function usageBetween(before: Reading, after: Reading, total: Usage): Usa
   return { ...total, packetsPerSecond: (after.packets - before.packets) / (after.seconds - before.seconds) }
 }
 
-export async function measureUsage(world: RunningWorld, signal: AbortSignal): Promise<Usage> {
+export async function measureUsage(world: ContainerWorld, signal: AbortSignal): Promise<Usage> {
   await pause(6000, signal) // Warm-up.
   const readLater = (): Promise<Reading> => pause(8000, signal).then(() => read(world))
   const { footprints, result } = await footprintDuring(world, () => Promise.all([read(world), readLater()]))
@@ -39,7 +39,7 @@ export async function measureUsage(world: RunningWorld, signal: AbortSignal): Pr
 }
 
 /** Runs no drill, whose checks would take longer than the measurement. @throws Error if the load was not served */
-export async function measureLoaded(world: RunningWorld, rate: number, signal: AbortSignal): Promise<Usage> {
+export async function measureLoaded(world: ContainerWorld, rate: number, signal: AbortSignal): Promise<Usage> {
   const areas = areasOf(world.topology)
   await startLoad(world, areas, createLoadPlan(steadyRunbook(world, rate), 'bench-scale', 1, await world.wan.clockNs()))
   const usage = await measureUsage(world, signal)

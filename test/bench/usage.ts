@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { type Target, targetName } from '#protocol/service.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 
 /** One reading of a container or a host process. */
 export interface ResourceUsage {
@@ -23,12 +23,12 @@ export const hostComponents = ['harness', 'watchdog', 'dashboard', 'dockerd'] as
 const tickMs = 10
 
 /** Reads every running container. @throws Error if Docker has no accounting for one of them */
-export async function containerUsage(world: RunningWorld): Promise<readonly ResourceUsage[]> {
+export async function containerUsage(world: ContainerWorld): Promise<readonly ResourceUsage[]> {
   const running = (await world.containers()).filter(({ state }) => state === 'running')
   return Promise.all(running.map((container) => readUsage(world, container)))
 }
 
-export async function readUsage(world: RunningWorld, container: Target): Promise<ResourceUsage> {
+export async function readUsage(world: ContainerWorld, container: Target): Promise<ResourceUsage> {
   const id = targetName(container)
   const { wallMs, cpuMs, anonymousBytes } = await world.statistics(container)
   if (cpuMs === null || anonymousBytes === null)

@@ -4,7 +4,7 @@ import { discardPort } from '#protocol/wan.ts'
 import { percentile } from '#harness/measure/incidents/service.ts'
 import { areasOf } from '#protocol/layout.ts'
 import { ports } from '#protocol/sites.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { type Target, targetName } from '#protocol/service.ts'
 
 const accuracy = { roundTripMs: 80, errorP95Ms: 2, loss: 0.001 }
@@ -34,7 +34,7 @@ const probeReply = z.object({ sent: z.number(), seconds: z.number(), rtts: z.arr
 type Probe = z.infer<typeof probeReply>
 
 /** Times 100 handshakes in ms while sending `rate` datagrams per second. An unanswered handshake is `Infinity`. */
-export async function probeLink(world: RunningWorld, from: Target, to: string, rate = 0): Promise<Probe> {
+export async function probeLink(world: ContainerWorld, from: Target, to: string, rate = 0): Promise<Probe> {
   const { exitCode, stdout, stderr } = await world.exec(from, ['node', '-e', probeScript, to, String(rate)])
   if (exitCode !== 0) throw new Error(`the probe from ${targetName(from)} to ${to} failed: ${stderr.trim()}`)
   return probeReply.parse(JSON.parse(stdout))
@@ -66,7 +66,7 @@ export async function findCapacity(send: (rate: number) => Promise<Probe & { arr
 }
 
 /** Loads the link from the first client area to the last region of a temporary world, whose delay stays changed. */
-export async function measureCapacity(world: RunningWorld, signal: AbortSignal): Promise<WanCapacity> {
+export async function measureCapacity(world: ContainerWorld, signal: AbortSignal): Promise<WanCapacity> {
   const from = { site: areasOf(world.topology)[0]!, service: 'client' }
   const to = { site: world.topology.regions.at(-1)!, service: 'gate' }
   const ends = [from.site, to.site]

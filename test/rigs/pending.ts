@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { asReference } from '#stacks/reference/control/data-set-view.ts'
 import { waitForWatchdogOperations } from '#stacks/reference/control/pending-operations.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { cliEntryPoint } from './firedrill.ts'
 import { eventually } from './rig.ts'
 
@@ -17,6 +17,6 @@ export async function killCommandWhen(argv: readonly string[], isDue: () => Prom
   assert.deepEqual(await exited, [null, 'SIGKILL'])
 }
 
-export async function untilNothingIsPending(world: RunningWorld): Promise<void> {
+export async function untilNothingIsPending(world: ContainerWorld): Promise<void> {
   assert.deepEqual(await waitForWatchdogOperations(asReference(world)), [])
 }

@@ -1,4 +1,4 @@
-// Implements RunningWorld on Docker. Addresses, topology and secrets are all read from Docker, so it does not matter
+// Implements ContainerWorld on Docker. Addresses, topology and secrets are all read from Docker, so it does not matter
 // which process started the world, or whether it was started with `up` or with compose.
 import type Dockerode from 'dockerode'
 import { remoteHostsOf } from '#protocol/hosts.ts'
@@ -38,7 +38,7 @@ import type {
   EventStream,
   Job,
   LogRequest,
-  RunningWorld,
+  ContainerWorld,
   StartPriority,
 } from '../running-world.ts'
 import { readTopology } from '../topology-environment.ts'
@@ -72,8 +72,8 @@ export const listenTimeoutMs = 15_000
 const execTimeoutMs = 180_000
 const listenPauseMs = 200
 
-/** A RunningWorld with the Docker-specific members that only `world/` and `cli/` need. */
-export class DockerWorld implements RunningWorld {
+/** A ContainerWorld with the Docker-specific members that only `world/` and `cli/` need. */
+export class DockerWorld implements ContainerWorld {
   readonly name: string
   readonly topology: Topology
   readonly redact: Redact = (text) => this.redactKnown(text)
@@ -281,7 +281,7 @@ export class DockerWorld implements RunningWorld {
     target: Target,
     argv: readonly string[],
     limitMs = execTimeoutMs,
-  ): ReturnType<RunningWorld['exec']> {
+  ): ReturnType<ContainerWorld['exec']> {
     const pod = findService(this.topology, target)?.pod
     if (pod === undefined) return this.exec(target, argv, limitMs)
     const { Image: image, Config } = await this.on({ site: target.site, service: pod }, (container) =>

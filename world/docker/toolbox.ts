@@ -2,7 +2,7 @@
 import { addAbortListener } from 'node:events'
 import { throwIfInterrupted } from '#runtime/wait.ts'
 import { roleLabel } from '#protocol/labels.ts'
-import type { Job, RunningWorld } from '../running-world.ts'
+import type { Job, ContainerWorld } from '../running-world.ts'
 import { setStreamTimeout } from './docker-client.ts'
 import { writeContainerFile } from './docker-files.ts'
 import { demultiplex } from './docker-output.ts'
@@ -21,7 +21,7 @@ interface ToolboxRun {
 }
 
 /** The exit code is 137 if the other container exits first. If this process dies, `down` finds the toolbox by its label. */
-export async function runInToolbox(docker: Dockerode, run: ToolboxRun): ReturnType<RunningWorld['exec']> {
+export async function runInToolbox(docker: Dockerode, run: ToolboxRun): ReturnType<ContainerWorld['exec']> {
   const toolbox = await docker.createContainer({
     Image: run.image,
     Cmd: [...run.argv],

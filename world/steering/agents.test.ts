@@ -3,14 +3,14 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
-import type { RunningWorld } from '../running-world.ts'
+import type { ContainerWorld } from '../running-world.ts'
 import { steeringProblems, waitForSteering } from './agents.ts'
 
 const reason = 'GET http://gate.b:8080/nope: status 404'
 const options = { isNew: true, signal: AbortSignal.any([]) }
 
 /** A null status stands for an agent that does not respond. */
-function worldWith(statuses: Record<string, object | null>, containers: readonly object[] = []): RunningWorld {
+function worldWith(statuses: Record<string, object | null>, containers: readonly object[] = []): ContainerWorld {
   const control = async (host: string) =>
     statuses[host] === null ? assert.fail('timeout') : { problems: [], unhealthy: {}, ...statuses[host] }
   return {
@@ -18,7 +18,7 @@ function worldWith(statuses: Record<string, object | null>, containers: readonly
     gateway: { control },
     containers: async () => containers,
     logs: async () => 'starting\nBIRD refused its configuration: "syntax error"\n',
-  } as unknown as RunningWorld
+  } as unknown as ContainerWorld
 }
 
 test('lists failed checks first, and only for the regions that should serve', async () => {

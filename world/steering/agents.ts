@@ -11,7 +11,7 @@ import { listServices } from '../registry.ts'
 import type { ReadyOptions } from '../deployment.ts'
 import { findExit } from '../find-exit.ts'
 import type { GatewayCall } from '../gateway.ts'
-import type { RunningWorld } from '../running-world.ts'
+import type { ContainerWorld, RunningWorld } from '../running-world.ts'
 
 /** Time for the agents to start and for their BGP sessions to open, once the stack is healthy. */
 const readyWithinMs = 20_000
@@ -69,7 +69,7 @@ export async function steeringProblems(world: RunningWorld, serving: readonly Re
  * @throws UserError with the first problem, or with the last message of an agent that has exited
  */
 export async function waitForSteering(
-  world: RunningWorld,
+  world: ContainerWorld,
   serving: readonly Region[],
   { isNew, signal, note }: ReadyOptions,
 ): Promise<void> {

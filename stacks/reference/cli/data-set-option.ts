@@ -1,10 +1,10 @@
 import { toPrintable } from '#protocol/names.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
-import type { RunningWorld } from '#harness/plugin.ts'
+import type { ContainerWorld } from '#harness/plugin.ts'
 import { asReference, type DataSetView, dataSetViews } from '../control/data-set-view.ts'
 
 /** Returns a view of the named data set, or of each if `name` is undefined. @throws EnvironmentError if it is unknown */
-export function selectDataSetViews(world: RunningWorld, name: string | undefined): readonly DataSetView[] {
+export function selectDataSetViews(world: ContainerWorld, name: string | undefined): readonly DataSetView[] {
   const views = dataSetViews(asReference(world))
   if (name === undefined) return views
   const named = views.filter(({ dataSet }) => dataSet.name === name)

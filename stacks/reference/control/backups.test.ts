@@ -4,12 +4,12 @@ import { fakeControllerStatus } from '#test/fixtures/fake-view.ts'
 import { skipPauses } from '#test/fixtures/skip-pauses.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { primaryOf, runSql } from './backups.ts'
 import { type DataSetView, ordersView } from './data-set-view.ts'
 
 void test('runSql uses the 30-minute backup timeout instead of the default for exec', async () => {
-  const exec: RunningWorld['exec'] = (_target, _argv, limitMs) =>
+  const exec: ContainerWorld['exec'] = (_target, _argv, limitMs) =>
     Promise.resolve({ exitCode: 0, stdout: String(limitMs), stderr: '' })
   assert.equal(Number(await runSql(ordersView({ ...createFakeWorld(), exec }), a, 'VACUUM')), 30 * 60_000)
 })
@@ -20,7 +20,7 @@ function viewAfterMove(claimedResponses: number): DataSetView {
   const active = fakeControllerStatus(b, 2, b)
   const claimed = { ...active, epoch: { ...active.epoch, state: 'claimed', primary: null } }
   let responses = 0
-  const control: RunningWorld['gateway']['control'] = async (host, { reply }) => {
+  const control: ContainerWorld['gateway']['control'] = async (host, { reply }) => {
     if (host.startsWith('controller.')) responses += 1
     return reply.parse(responses > claimedResponses ? active : claimed)
   }

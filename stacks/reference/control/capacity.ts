@@ -2,7 +2,7 @@
 import { busReply } from '#services/shared/reference/bus.ts'
 import { type DiskCapacity, diskCapacity, type RedisMemoryUsage } from '#services/shared/reference/capacity.ts'
 import type { Region } from '#protocol/sites.ts'
-import type { RunningWorld } from '#harness/plugin.ts'
+import type { ContainerWorld } from '#harness/plugin.ts'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { formatMegabytes } from '#protocol/values.ts'
 
@@ -18,7 +18,7 @@ export type WorldCapacity = Readonly<Record<Region, RegionCapacity>>
 export async function readWorldCapacity({
   gateway,
   topology,
-}: Pick<RunningWorld, 'gateway' | 'topology'>): Promise<WorldCapacity> {
+}: Pick<ContainerWorld, 'gateway' | 'topology'>): Promise<WorldCapacity> {
   const call = { method: 'GET', timeoutMs } as const
   const entries = await Promise.all(
     topology.regions.map(async (region): Promise<[Region, RegionCapacity]> => {

@@ -4,9 +4,9 @@ import { isReference, type ReferenceTopology, topologyForDataSet } from '#servic
 import type { Site } from '#protocol/sites.ts'
 import { UserError } from '#runtime/errors.ts'
 import { labelledConditions } from '#runtime/wait.ts'
-import type { Gateway, RunningWorld } from '#harness/plugin.ts'
+import type { Gateway, ContainerWorld } from '#harness/plugin.ts'
 
-export type ReferenceWorld = RunningWorld<ReferenceTopology>
+export type ReferenceWorld = ContainerWorld<ReferenceTopology>
 
 export interface DataSetView {
   readonly world: ReferenceWorld
@@ -18,7 +18,7 @@ export interface DataSetView {
 }
 
 /** @throws UserError if the world runs another stack */
-export function asReference(world: RunningWorld): ReferenceWorld {
+export function asReference(world: ContainerWorld): ReferenceWorld {
   if (isReference(world.topology)) return world as ReferenceWorld
   throw new UserError(
     `this command needs the reference stack, but world ${world.name} runs a ${world.topology.stack} stack. Use that stack's own tools, or choose another world with --world NAME`,

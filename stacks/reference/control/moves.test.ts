@@ -8,7 +8,7 @@ import { fakeControllerStatus } from '#test/fixtures/fake-view.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { a, b, c, smallLayout, wideLayout } from '#test/fixtures/layouts.ts'
 import { topologyWith } from '#test/fixtures/reference-layouts.ts'
-import type { RunningWorld } from '#world/running-world.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { type DataSetView, dataSetViews, ordersView } from './data-set-view.ts'
 import { selectDataSetsToMove, failover, switchover } from './moves.ts'
 
@@ -41,7 +41,7 @@ void test('a failover tries a controller outside the home region first, then all
 /** Two data sets: `orders` (home a) and `stock` (home b). `primaries` is keyed by control port. */
 function worldWith(primaries: Readonly<Record<number, Region>>, replicas = {}): readonly DataSetView[] {
   const fake = createFakeWorld()
-  const control: RunningWorld['gateway']['control'] = async (host, { port = ports.control, reply }) => {
+  const control: ContainerWorld['gateway']['control'] = async (host, { port = ports.control, reply }) => {
     const primary = primaries[port]
     if (primary === undefined || !host.startsWith('controller.')) throw new Error(`${host} does not answer`)
     return reply.parse(fakeControllerStatus(a, 3, primary))
@@ -80,7 +80,7 @@ void test('skips a data set without a replica at the destination, and fails if i
 void test('a switchover is requested up to three times if it is refused, and once if it is aborted', async () => {
   const run = async (...outcomes: string[]): Promise<string> => {
     const fake = createFakeWorld()
-    const control: RunningWorld['gateway']['control'] = async (_host, { path, reply }) =>
+    const control: ContainerWorld['gateway']['control'] = async (_host, { path, reply }) =>
       reply.parse(
         path === '/switchover'
           ? { outcome: outcomes.shift(), epoch: 2, primary: b, reason: 'a slow transaction' }

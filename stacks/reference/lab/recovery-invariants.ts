@@ -5,7 +5,7 @@ import type { RecoveryRange, RecoveryTarget } from '#services/shared/reference/r
 import type { Region } from '#protocol/sites.ts'
 import type { SeededRandom } from '#runtime/random.ts'
 import { waitUntil } from '#runtime/wait.ts'
-import type { FuzzInvariants, RunningWorld } from '#harness/plugin.ts'
+import type { FuzzInvariants, ContainerWorld } from '#harness/plugin.ts'
 import { isAmbiguousTime } from '#services/shared/reference/refusal.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { asReference, type DataSetView, dataSetViews } from '../control/data-set-view.ts'
@@ -128,7 +128,7 @@ async function readRestoredKeys(
 }
 
 export function recoveryInvariants(): FuzzInvariants {
-  const earlier = new WeakMap<RunningWorld, { runs: readonly (readonly RunHistory[])[]; hadClockStep: boolean }>()
+  const earlier = new WeakMap<ContainerWorld, { runs: readonly (readonly RunHistory[])[]; hadClockStep: boolean }>()
   const watch: FuzzInvariants['watch'] = async (world, signal) => {
     // The Postgres client is slow to load.
     const { sampleWal } = await import('./sample-wal.ts')
