@@ -24,6 +24,7 @@ const pages = globSync(['*.md', '{docs,contributing,runbooks,examples,stacks}/**
 })
 const read = (file: string): string => readFileSync(join(checkout, file), 'utf8')
 const userPages = pages.filter((page) => page.startsWith('docs/'))
+const countWords = (page: string): number => read(page).match(/\S+/g)?.length ?? 0
 const codeBlock = /^ *```[^]*?^ *```/gm
 const codeSpan = /`([^`]+)`/g
 
@@ -232,8 +233,17 @@ void test("a guide's output may differ only in its times, nonzero losses and omi
 })
 
 void test('the README has fewer than 900 words, and docs/ at most 40,000', () => {
-  const countWords = (page: string): number => read(page).match(/\S+/g)?.length ?? 0
   assert.ok(countWords('README.md') < 900)
   const total = userPages.reduce((sum, page) => sum + countWords(page), 0)
   assert.ok(total <= 40_000, `docs/ has ${total} words`)
+})
+
+void test("the contributors' documents have at most 25,000 words", () => {
+  const documents = globSync('**/*.md', {
+    cwd: checkout,
+    exclude: ['**/node_modules', 'dist', 'drills', 'docs', 'examples', 'runbooks'],
+  }).filter((page) => !['README.md', 'CHANGELOG.md'].includes(page))
+  assert.ok(documents.includes('HACKING.md'))
+  const total = documents.reduce((sum, page) => sum + countWords(page), 0)
+  assert.ok(total <= 25_000, `the contributors' documents have ${total} words`)
 })

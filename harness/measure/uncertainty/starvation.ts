@@ -1,4 +1,4 @@
-// Decides whether measured run-queue delay can explain a miss. The rules are in contributing/measuring.md, "CPU starvation".
+// Decides whether measured run-queue delay can explain a miss. See contributing/measuring.md#cpu-starvation.
 import { allRegions, regionInTarget, servicesInTarget } from '#protocol/fault-target.ts'
 import type { CpuWait } from '#protocol/journal.ts'
 import { formatMs } from '#protocol/values.ts'
