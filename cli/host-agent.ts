@@ -18,6 +18,7 @@ import { createClientListener } from '#testbed/client/listener.ts'
 import { readCpuTimes } from '#testbed/wan/cpu-times.ts'
 import { addLedgerRoutes, Ledger } from '#testbed/wan/ledger.ts'
 import type { HostWorldSettings } from '#world/host-world.ts'
+import './database-plugins.ts'
 import { removeRunEntry } from './run-ledger.ts'
 
 /** The parent's first message. Each later one is a boolean: whether to remove the test data if the parent dies. */

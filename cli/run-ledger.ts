@@ -7,7 +7,7 @@ import { z } from 'zod'
 import { readJsonFile } from '#runtime/files.ts'
 import { runsFolder } from '#world/host/checkout.ts'
 import { inspectFileLock, tryLock } from '#world/host/process-lock.ts'
-import { shellQuote } from '#world/topology-environment.ts'
+import { shellQuote } from '#runtime/shell-quote.ts'
 
 const runEntry = z.object({
   /** The folder of a watch that needs its data for the final read. */

@@ -2,6 +2,7 @@
 import { registerStack } from '#harness/registry.ts'
 import { composeStack } from '#stacks/compose/stack.ts'
 import { externalStack } from '#stacks/external/stack.ts'
+import './database-plugins.ts'
 import { plugins } from './plugins.ts'
 
 for (const stack of [...plugins, composeStack, externalStack]) registerStack(stack)

@@ -3,11 +3,13 @@ import { execFileSync } from 'node:child_process'
 import { cpSync, globSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, relative, resolve } from 'node:path'
+import '#cli/database-plugins.ts'
+import { pluginFolders } from '#databases/registry.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { bundleBrowserCode, bundleHostCode, nativeModule } from './bundle.ts'
 
 /** Images are built from these sources, so they have the same hashes as in a clone. */
-const imageSources = ['protocol', 'runtime', 'testbed', 'services', 'orchestrator']
+const imageSources = ['protocol', 'runtime', 'testbed', 'databases', 'services', 'orchestrator']
 const data = [
   '{runbooks,topologies,experiments,examples,docs,README.md,CHANGELOG.md,LICENSE}',
   '{action.yml,packaging/action.sh}',
@@ -36,7 +38,8 @@ function licensesOf(inputs: readonly string[]): string {
 /** Writes the package's files into an empty folder. @returns the bundled files */
 export async function stagePackage(folder: string): Promise<readonly string[]> {
   const filter = (path: string): boolean => !omitted.test(relative(checkout, path))
-  for (const path of globSync([...imageSources, ...data], { cwd: checkout }))
+  const plugins = pluginFolders().map((plugin) => plugin.folder)
+  for (const path of globSync([...imageSources, ...plugins, ...data], { cwd: checkout }))
     cpSync(join(checkout, path), join(folder, path), { recursive: true, filter })
   const inputs = (await Promise.all([bundleHostCode(folder), bundleBrowserCode(folder)])).flat()
   writeFileSync(join(folder, 'THIRD-PARTY-LICENSES.txt'), licensesOf(inputs))

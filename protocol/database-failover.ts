@@ -1,9 +1,6 @@
 // The emulated failover of a managed database (contributing/fault-injection.md#emulated-database-failover).
 import { z } from 'zod'
 
-export const managedProducts = ['postgres', 'mysql', 'redis'] as const
-export type ManagedProduct = (typeof managedProducts)[number]
-
 export const failoverModes = ['reset', 'silent', 'read-only', 'new-address'] as const
 export type FailoverMode = (typeof failoverModes)[number]
 
@@ -42,9 +39,6 @@ export const failoverEvidence = z.object({
 
 /** In the database's pod. Connections to `admin` reach the database even during a failover. */
 export const failoverPorts = { admin: 9005, relay: 9006 } as const
-
-/** The Redis relay's own command. Its arguments are the commands to refuse on all connections that are now open. */
-export const relayCommand = 'firedrill-refuse'
 
 /**
  * POST /database/admin of a load client. `check` tests the privileges for the last three actions. `disconnect` ends the

@@ -43,9 +43,6 @@ export function databaseUrlOf(driver: DriverSettings): string | undefined {
 /** Each connection to this loopback port starts the driver command, with the socket as its standard input and output. */
 export const driverCommandPort = 9100
 
-/** etcd's consistency levels. A member serves `serializable` reads from its own data, even without a leader. */
-export const etcdLevels = ['linearizable', 'serializable'] as const
-
 const server = z.object({ service: z.string(), url: z.string() })
 
 /** A load client reads these as JSON from FIREDRILL_CLIENT. They contain passwords. */
@@ -63,6 +60,8 @@ export const clientSettings = z.object({
   database: z.string().optional(),
   /** The member at each IP address and host name that has only one. */
   memberByHost: z.record(z.string(), z.string()).optional(),
+  /** The folders of the databases that are not built in, relative to the source root. */
+  databasePlugins: z.array(z.string()).optional(),
   /** Strings to remove from every message that the client emits. */
   secrets: z.array(z.string()),
 })

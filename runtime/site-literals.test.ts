@@ -8,7 +8,7 @@ import { areasOf, sitesOf, standardLayout } from '#protocol/layout.ts'
 import { areaHosts, regionHosts } from '#services/shared/reference/host-numbers.ts'
 
 const checkout = join(import.meta.dirname, '..')
-const folders = 'chaos,cli,harness,lab,orchestrator,protocol,runtime,services,stacks,testbed,world'
+const folders = 'chaos,cli,databases,harness,lab,orchestrator,protocol,runtime,services,stacks,testbed,world'
 /** The default topology, and examples written for it. */
 const exemptFiles = ['protocol/layout.ts', 'cli/init/starter-files.ts', 'cli/examples.ts']
 

@@ -45,6 +45,10 @@ const forbidden: readonly (readonly [string, string, string?])[] = [
   ['services/bridge/core', "import '../../copier.ts'"],
   ['test/simulate', "import '#orchestrator/agent/node.ts'"],
   ['testbed', "import '#services/gate/app.ts'"],
+  ['testbed/client/drivers', "import '#databases/registry.ts'"],
+  ['harness/measure', "import '#databases/registry.ts'"],
+  ['databases', "import '#testbed/client/create-driver.ts'"],
+  ['databases', "import '#world/host/checkout.ts'"],
   ...['world', 'chaos', 'harness', 'harness/drill', 'harness/workloads'].flatMap((folder) =>
     ['#stacks/compose/stack.ts', '../../stacks/reference/stack.ts', '#services/shared/reference/epoch.ts'].map(
       (path) => [folder, `import '${path}'`] as const,

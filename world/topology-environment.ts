@@ -1,6 +1,7 @@
 // Reads a topology from a container's environment, and formats the options that select it.
 import { storedTopology, type Topology } from '#protocol/topology.ts'
 import { parseJson } from '#runtime/parse-json.ts'
+import { shellQuote } from '#runtime/shell-quote.ts'
 import { deploymentOf } from './registry.ts'
 
 /** @param variables a container's environment, `NAME=value` each */
@@ -24,8 +25,4 @@ export function recreateCommand(world: string, topology: Topology | null): strin
 export function topologyOptions(topology: Topology): string {
   const words = deploymentOf(topology).commandOptions(topology)
   return words.map((word) => ` ${shellQuote(word)}`).join('')
-}
-
-export function shellQuote(word: string): string {
-  return /^[\w./:=@%+,-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`
 }

@@ -4,7 +4,8 @@ import { getHeapStatistics } from 'node:v8'
 import { type Command, Option } from 'commander'
 import { createDrillFolder, drillName } from '#harness/record/drill-folder.ts'
 import { byDefault, sourceOf, statementsIn } from '#harness/runbook/limits.ts'
-import { parseDatabaseUrl } from '#protocol/database-url.ts'
+import { requireExternal } from '#databases/registry.ts'
+import { parseDatabaseUrl } from '#databases/url.ts'
 import { registerStack } from '#harness/registry.ts'
 import { defaultMaxRate, localArea } from '#protocol/external.ts'
 import { type Runbook, runbook as runbookSchema } from '#protocol/runbook.ts'
@@ -17,7 +18,7 @@ import { ExternalRun } from '../external-run.ts'
 import { outOption, type OutOptions, requireWritableOut } from '../out-option.ts'
 import { writeJunitError } from '../output-file.ts'
 import { finishCommand, readRunEntry } from '../run-ledger.ts'
-import { setupStatements } from '../setup-statements.ts'
+import '../database-plugins.ts'
 import {
   createInterruptSignal,
   durationParser,
@@ -90,11 +91,17 @@ export function registerWatch(program: Command): void {
     .action(async (url: string, options: Options) => {
       // Removes the URL's password from the process list.
       process.title = 'firedrill watch'
-      if (options.printSetup) return print(readInput('', () => setupStatements(parseDatabaseUrl(url))))
+      if (options.printSetup) return printSetup(url)
       if (options.junit !== undefined && !options.dryRun)
         await writeJunitError(options.junit, 'firedrill did not finish')
       await (options.finish === undefined ? watch(url, options) : resume(url, options.finish, options))
     })
+}
+
+async function printSetup(text: string): Promise<void> {
+  const url = readInput('', () => parseDatabaseUrl(text))
+  const external = await readInput('', () => requireExternal(url)).load()
+  print(readInput('', () => external.setupStatements(url)).join('\n'))
 }
 
 /** Identifies the database without its credentials. */

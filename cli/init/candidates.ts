@@ -10,7 +10,8 @@ import type { Instance } from '#stacks/compose/topology.ts'
 
 export interface Candidate extends Instance {
   readonly settings: ComposeService
-  readonly kind: ServiceKind | 'job' | undefined
+  /** `job` for a service that runs once. */
+  readonly kind: ServiceKind | undefined
   /** The command and the environment, followed by the mounted configuration files without their comments. */
   readonly text: string
 }

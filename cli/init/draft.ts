@@ -1,7 +1,6 @@
 // Drafts a topology for a compose file. A value without evidence is left open, under its question.
 import { stringify } from 'yaml'
-import { draftHints } from '#harness/products/products.ts'
-import { managedProducts } from '#protocol/database-failover.ts'
+import { findScheme, listWithFailover, namesWithPurpose } from '#databases/registry.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
 import { findSecrets, redactor } from '#runtime/secrets.ts'
 import { openValue } from '#stacks/compose/definition.ts'
@@ -11,7 +10,7 @@ import { findSourceSecrets } from '#stacks/compose/secrets.ts'
 import { displayPath, type Variables } from '#stacks/compose/source-file.ts'
 import { readVariables } from '#stacks/compose/sources.ts'
 import { type Candidate, type Group, listCandidates, namesOf, portsOf, stemOf, textOf, uses } from './candidates.ts'
-import { addressOf, type Answer, type Context, databaseUrl, healthEndpoint, sentinelUrl } from './urls.ts'
+import { addressOf, type Answer, type Context, databaseUrl, draftHints, healthEndpoint, sentinelUrl } from './urls.ts'
 
 interface Plan {
   readonly runbook: 'database-failover' | 'region-loss'
@@ -31,10 +30,6 @@ interface DraftOptions {
 
 type Kinds = readonly Candidate['kind'][]
 const regionNames = ['us-east-1', 'eu-central-1', 'ap-southeast-2']
-/** In order of preference: next to another database, Redis is a cache and etcd is a coordinator. */
-const storeKinds: Kinds = ['postgres', 'mysql', 'mongodb', 'database', 'redis', 'kafka', 'broker', 'etcd']
-const managedKinds: Kinds = managedProducts
-const quorumKinds: Kinds = ['etcd', 'coordinator', 'sentinel']
 const replication = /repl(ica|set)|slave|standby|secondary|primary|master|cluster|patroni|repmgr|autoctl|shard/i
 
 const flow = (value: unknown): string =>
@@ -43,6 +38,28 @@ const ofKind = (group: Group, kind: Candidate['kind']): Group => group.filter((o
 /** The sets of numbered services, such as db1 and db2. */
 const similar = (group: Group): Group[] => [...Map.groupBy(group, stemOf).values()].filter(({ length }) => length > 1)
 const nearest = (group: Group): string => (group.length === 1 ? group[0]!.service : `{local:${namesOf(group).join()}}`)
+
+const canFailOver = ({ kind }: Candidate): boolean => findScheme(kind)?.database.failover !== undefined
+const isCoordinator = (kind: Candidate['kind']): boolean => findScheme(kind)?.database.service.purpose === 'coordinator'
+const hasQuorum = (kind: Candidate['kind']): boolean =>
+  kind === 'coordinator' || kind === 'sentinel' || draftHints(kind).hasQuorum === true
+
+/** In order of preference. */
+function listStoreKinds(): Kinds {
+  return [
+    ...namesWithPurpose('database'),
+    'database',
+    ...namesWithPurpose('cache'),
+    ...namesWithPurpose('broker'),
+    'broker',
+    ...namesWithPurpose('coordinator'),
+  ]
+}
+
+/** The databases whose failover can be emulated, as a phrase. */
+function describeManaged(type: Intl.ListFormatType): string {
+  return new Intl.ListFormat('en-GB', { type }).format(listWithFailover().map(({ label }) => label))
+}
 
 /** @param key with its indentation @param comment the origin of an established value */
 function entry(key: string, { value, question }: Answer, comment = ''): string {
@@ -84,13 +101,13 @@ function checkWorkload(context: Context, apps: Group, url: string | undefined): 
 /** @param stores in order of preference */
 function planApp(context: Context, stores: Group, url: string | undefined): Plan {
   const { all } = context
-  const database = stores.find(({ kind }) => managedKinds.includes(kind))
+  const database = stores.find(canFailOver)
   const others = stores.filter((store) => store !== database)
   let answer = database && databaseUrl(context, [database])
   if (answer === undefined || database !== stores[0] || ofKind(stores, database?.kind).length > 1)
     answer = {
       value: answer?.value ?? `postgres://USER:\${DB_PASSWORD}@${stores[0]!.service}/DATABASE`,
-      question: `Which database should fail over (${namesOf(stores).join(' or ')})? It must be Postgres, MySQL or Redis.`,
+      question: `Which database should fail over (${namesOf(stores).join(' or ')})? It must be ${describeManaged('disjunction')}.`,
     }
   const target = database === undefined ? stores : [database]
   const proxies = ofKind(all, 'balancer').filter((proxy) => uses(proxy, target))
@@ -108,15 +125,16 @@ function planApp(context: Context, stores: Group, url: string | undefined): Plan
 function clusterUrl(context: Context, members: Group, proxies: Group): Answer {
   const { kind } = members[0]!
   const sentinels = ofKind(context.all, 'sentinel')
+  const hasMonitors = findScheme(kind)?.database.schemes.some(({ namesMonitors }) => namesMonitors)
   if (proxies.length === 0)
-    return kind === 'redis' && sentinels.length > 0
+    return hasMonitors && sentinels.length > 0
       ? sentinelUrl(context, members, sentinels)
       : databaseUrl(context, members)
   const bound = textOf(proxies)
     .matchAll(/\bbind \S*:(\d+)/g)
     .map(([, port]) => Number(port))
   const offered = [...proxies.flatMap(portsOf), ...bound]
-  const ports = draftHints(kind)['proxy-ports']?.filter((port) => offered.includes(port)) ?? []
+  const ports = draftHints(kind).proxyPorts?.filter((port) => offered.includes(port)) ?? []
   const answer = databaseUrl(context, members, `${nearest(proxies)}:${ports[0] ?? 'PORT'}`)
   if (ports.length === 1 && new Set(proxies.map(stemOf)).size === 1) return answer
   return { ...answer, question: 'Which proxy and port lead to the primary?' }
@@ -138,12 +156,9 @@ function clusterWorkload(
   })
   if (url !== undefined || apps.length > 0) return { sections: [checkWorkload(context, apps, url), primary] }
   const description = `${members[0]!.settings.image} ${textOf(members)}`
-  const isSharded = /(redis|valkey)-cluster|cluster-enabled yes/.test(description)
-  const isGalera = /galera|wsrep|xtradb-cluster/i.test(description)
-  if (
-    [...managedKinds, 'mongodb', 'kafka', 'etcd'].includes(kind) &&
-    !(isSharded && ofKind(others, 'sentinel').length === 0)
-  )
+  const { unsupported, multiPrimary } = draftHints(kind)
+  const isUnsupported = unsupported?.test(description) && ofKind(others, 'sentinel').length === 0
+  if (findScheme(kind) !== undefined && !isUnsupported)
     return {
       sections: [
         entry(
@@ -151,7 +166,9 @@ function clusterWorkload(
           clusterUrl(context, members, proxies),
           "No app was found, so firedrill's own client uses this URL.",
         ),
-        isGalera ? entry('primary', { value: 'none' }, 'Every member of a Galera cluster accepts writes.') : '',
+        multiPrimary?.test(description)
+          ? entry('primary', { value: 'none' }, 'Every member of this cluster accepts writes.')
+          : '',
       ],
     }
   const command = entry('  command', {
@@ -164,8 +181,7 @@ function clusterWorkload(
 /** A client may share the servers' image, and an unrelated database their product. */
 function areCertainMembers(group: Group): boolean {
   const { kind } = group[0]!
-  // A MongoDB server becomes an arbiter only at run time.
-  if (kind === undefined || kind === 'mongodb') return false
+  if (kind === undefined || draftHints(kind).hasArbiters) return false
   if (new Set(group.map(stemOf)).size === 1) return true
   // Shards have one primary each.
   if (similar(group).length > 1) return false
@@ -182,7 +198,7 @@ function findWeaknesses(group: Group, regionCount: number): readonly string[] {
   // The first region receives the largest part of each group.
   const largest = Math.ceil(group.length / regionCount)
   const warnings: string[] = []
-  if ([...quorumKinds, 'mongodb'].includes(first?.kind) && 2 * largest >= group.length)
+  if (hasQuorum(first?.kind) && 2 * largest >= group.length)
     warnings.push(
       `the quorum of ${names} depends on one region: ${regionNames[0]} has ${largest} of ${group.length} votes. Use three or five members.`,
     )
@@ -202,7 +218,8 @@ function planCluster(context: Context, members: Group, url: string | undefined):
   const owners = running.filter(({ service, networkOwner }) => service === networkOwner)
   const groups = [...Map.groupBy(owners, (owner) => (owner.kind !== 'tool' && owner.kind) || stemOf(owner)).values()]
   const regionCount = Math.min(regionNames.length, Math.max(...groups.map(({ length }) => length)))
-  const spread = groups.filter((group) => group.length > 1 || [...storeKinds, ...quorumKinds].includes(group[0]!.kind))
+  const isPlaced = ({ kind }: Candidate): boolean => listStoreKinds().includes(kind) || hasQuorum(kind)
+  const spread = groups.filter((group) => group.length > 1 || isPlaced(group[0]!))
   const withSidecars = (group: Group): Group =>
     running.filter(({ networkOwner }) => namesOf(group).includes(networkOwner))
   const regions = regionNames.slice(0, regionCount).map((region, index) => {
@@ -234,7 +251,7 @@ function planCluster(context: Context, members: Group, url: string | undefined):
 
 function choosePlan(context: Context, file: string, url: string | undefined): Plan {
   const { all } = context
-  const byKind = storeKinds.map((kind) => ofKind(all, kind))
+  const byKind = listStoreKinds().map((kind) => ofKind(all, kind))
   const stores = byKind.flat()
   const cluster = byKind.find(
     (group) =>
@@ -242,17 +259,17 @@ function choosePlan(context: Context, file: string, url: string | undefined): Pl
   )
   const unknown = ofKind(all, undefined)
   const [unknownCluster] = similar(unknown)
-  // etcd may only coordinate a system that we do not know.
-  if (unknownCluster !== undefined && stores.every(({ kind }) => kind === 'etcd'))
+  // A coordinator may only serve a system that we do not know.
+  if (unknownCluster !== undefined && stores.every(({ kind }) => isCoordinator(kind)))
     return planCluster(context, unknownCluster, url)
   if (cluster !== undefined) return planCluster(context, cluster, url)
-  if (stores.some(({ kind }) => managedKinds.includes(kind))) return planApp(context, stores, url)
+  if (stores.some(canFailOver)) return planApp(context, stores, url)
   const possible = unknown.filter(({ service }) => /(?<![a-z])(db|database|cache)$/.test(service))
   if (possible.length > 0) return planApp(context, possible, url)
   throw new EnvironmentError(
     stores.length === 0
-      ? `found no database among the services of ${file} (${namesOf(all).join(', ')}). Add a Postgres, MySQL or Redis service, set COMPOSE_PROFILES if it has a profile, or name the file that has it with --from.`
-      : `${file} has no replica of ${stores[0]!.service}, and a failover can be emulated only for Postgres, MySQL and Redis. Add a replica, then run ./firedrill init again.`,
+      ? `found no database among the services of ${file} (${namesOf(all).join(', ')}). Add a ${describeManaged('disjunction')} service, set COMPOSE_PROFILES if it has a profile, or name the file that has it with --from.`
+      : `${file} has no replica of ${stores[0]!.service}, and a failover can be emulated only for ${describeManaged('conjunction')}. Add a replica, then run ./firedrill init again.`,
   )
 }
 

@@ -1,5 +1,6 @@
 // Derives the URLs of a database and an app from a compose file. They refer to secrets only through variables.
-import { draftHints } from '#harness/products/products.ts'
+import type { DraftHints } from '#databases/database.ts'
+import { findScheme } from '#databases/registry.ts'
 import type { Redact } from '#runtime/secrets.ts'
 import { commandLine } from '#stacks/compose/recognize.ts'
 import type { Variables } from '#stacks/compose/source-file.ts'
@@ -17,6 +18,9 @@ export interface Answer {
   readonly value: string
   readonly question?: string | undefined
 }
+
+/** Empty unless the kind is a database with a driver. */
+export const draftHints = (kind: Candidate['kind']): DraftHints => findScheme(kind)?.database.init ?? {}
 
 /** `SERVICE`, or `SERVICE:PORT` if its configuration states a port. */
 export function addressOf({ service, kind, text }: Candidate): string {
@@ -38,9 +42,10 @@ function findVariable({ variables }: Context, members: Group, names: readonly st
 /** Returns '' if the database needs no password, and null if no variable has it. */
 function passwordReference(context: Context, members: Group): string | null {
   const [hints, text] = [draftHints(members[0]!.kind), textOf(members)]
-  const option = hints['password-option']?.exec(text)?.[1]
-  const stated = option === undefined ? findVariable(context, members, hints.password) : { name: '', value: option }
-  const needsNone = hints['no-password']?.test(text) ?? true
+  const option = hints.passwordOption?.exec(text)?.[1]
+  const stated =
+    option === undefined ? findVariable(context, members, hints.variables?.password) : { name: '', value: option }
+  const needsNone = hints.noPassword?.test(text) ?? true
   if (stated === undefined) return needsNone ? '' : null
   // An empty password usually comes from a variable that the user has yet to set.
   if (stated.value === '') return needsNone ? null : `:\${${stated.name}}`
@@ -60,8 +65,8 @@ export function databaseUrl(context: Context, members: Group, hosts = members.ma
     return /^[\w-]+$/.test(value) && context.redact(value) === value ? value : `\${${name}}`
   }
   const password = passwordReference(context, members)
-  const login = (nameFrom(hints.user) ?? hints['default-user'] ?? '') + (password ?? ':${DB_PASSWORD}')
-  const database = nameFrom(hints.database) ?? hints['default-database']
+  const login = (nameFrom(hints.variables?.user) ?? hints.defaultUser ?? '') + (password ?? ':${DB_PASSWORD}')
+  const database = nameFrom(hints.variables?.database) ?? hints.defaultDatabase
   return {
     value: `${kind}://${login && `${login}@`}${hosts}${database === undefined ? '' : `/${database}`}`,
     question:

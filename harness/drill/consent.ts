@@ -1,11 +1,9 @@
 // Describes everything that leaves this machine for an external system, for the confirmation and the dry run.
+import { findScheme } from '#databases/registry.ts'
 import { requestsOf } from '#harness/runbook/requests.ts'
 import type { Runbook } from '#protocol/runbook.ts'
 import type { Topology } from '#protocol/topology.ts'
 import { hostCommandsOf, runbookRedactor } from './redaction.ts'
-
-/** The drivers that connect to further servers, with the same credentials. */
-const discoversServers = /sentinel|kafka|mongodb/
 
 function describeRunbook(runbook: Runbook, secrets: readonly string[]): readonly string[] {
   const redact = runbookRedactor(runbook, secrets)
@@ -27,7 +25,7 @@ function describeRunbook(runbook: Runbook, secrets: readonly string[]): readonly
  */
 export function describeConsent(topology: Topology, secrets: readonly string[], runbook?: Runbook): readonly string[] {
   const { driver, hosts, variables = {}, changingRequests = [] } = topology.external!
-  const suffix = discoversServers.test(driver) ? ' and the servers named there' : ''
+  const suffix = findScheme(driver)?.discoversServers ? ' and the servers named there' : ''
   const lines = [
     `to ${hosts.join(', ')}${suffix}: the load`,
     ...changingRequests.map((request) => `with the load: the ${request}, which can change something`),

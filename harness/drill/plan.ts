@@ -17,7 +17,7 @@ import { appsOf, describeStack } from '#harness/registry.ts'
 import { describeAbortConditions } from './abort-conditions.ts'
 import { describeConsent } from './consent.ts'
 import { redactRunbook, runbookRedactor } from './redaction.ts'
-import { shellQuote } from '#world/topology-environment.ts'
+import { shellQuote } from '#runtime/shell-quote.ts'
 import { targetName } from '#protocol/service.ts'
 
 const eventDescriptions: Readonly<Record<AwaitedEvent, string>> = {

@@ -7,7 +7,7 @@ import { mapStrings } from '#runtime/json-strings.ts'
 import { loadHostConfig } from '#runtime/config.ts'
 import { listServices } from '#world/registry.ts'
 import { findSecrets, findVariableSecrets, isSensitiveName, type Redact, redactor } from '#runtime/secrets.ts'
-import { shellQuote } from '#world/topology-environment.ts'
+import { shellQuote } from '#runtime/shell-quote.ts'
 import { isSubstitution, redactArguments, redactScript } from './shell-redaction.ts'
 
 export function findRunbookSecrets(runbook: Runbook): readonly string[] {

@@ -1,6 +1,6 @@
 // Recognizes a file that was given in place of another kind, which would otherwise cause an error for each key.
 import type { Document } from 'yaml'
-import { shellQuote } from '#world/topology-environment.ts'
+import { shellQuote } from '#runtime/shell-quote.ts'
 import { RunbookInvalid } from './problems.ts'
 
 const kinds = [

@@ -16,6 +16,7 @@ COPY services/postgres/standalone.sh /etc/firedrill/
 COPY --from=clock /clock /opt/firedrill-clock
 COPY protocol /firedrill/protocol
 COPY runtime /firedrill/runtime
+COPY databases/etcd/client.ts /firedrill/databases/etcd/
 COPY services/shared /firedrill/services/shared
 COPY orchestrator /firedrill/orchestrator
 RUN node /firedrill/build/fill-compile-cache.ts

@@ -2,6 +2,7 @@
 // volume, under their full paths, and mounted from there. Services that share a folder, or a part of one, still do.
 import { existsSync, statSync } from 'node:fs'
 import { basename, dirname, resolve } from 'node:path'
+import { pluginFolders } from '#databases/registry.ts'
 import { RunbookInvalid, type SourceFile } from '#harness/plugin.ts'
 import { hostOfSite } from '#protocol/hosts.ts'
 import { formatBytes } from '#protocol/values.ts'
@@ -84,11 +85,21 @@ function driverMounts({ driver, file }: ComposeTopology, isRemote: boolean): rea
   return [{ service: 'the driver', source: dirname(file), path: needsCopy ? path : null, isWritable: false }]
 }
 
+/** The load clients and relays of every host import these. */
+function pluginMounts(): readonly BindMount[] {
+  return pluginFolders().map(({ path }) => ({
+    service: 'the load client',
+    source: path,
+    path: realPath(path),
+    isWritable: false,
+  }))
+}
+
 /** Includes the sources that do not exist, which Docker would otherwise create. */
 export function copiesOn(host: string | undefined, topology: ComposeTopology, { binds }: Mounts, isHubRemote: boolean) {
   const local = topology.instances.filter(({ site, runsWith }) => hostOfSite(topology, runsWith ?? site) === host)
   const own = binds.filter(({ service }) => local.some(({ source }) => source === service))
-  return own.concat(host === undefined ? driverMounts(topology, isHubRemote) : []).filter(isCopied)
+  return own.concat(pluginMounts(), host === undefined ? driverMounts(topology, isHubRemote) : []).filter(isCopied)
 }
 
 /** The copied folders that get a real disk: those that only one region uses, and that overlap no other mount. */

@@ -1,5 +1,6 @@
 // The topology of a compose stack, and the containers that follow from it.
-import type { ManagedProduct } from '#protocol/database-failover.ts'
+import type { EmulatedFailover } from '#databases/database.ts'
+import { databaseOf } from '#databases/registry.ts'
 import { failoverPorts } from '#protocol/database-failover.ts'
 import { areasOf } from '#protocol/layout.ts'
 import type { RunbookDefaults } from '#protocol/runbook.ts'
@@ -28,7 +29,9 @@ export interface Instance extends Pick<Service, 'isDormant' | 'reserved'> {
 }
 
 /** `unobserved` lists the services whose connections a failover cannot break or count. */
-export type ManagedDatabase = Readonly<{ product: ManagedProduct; port: number; unobserved: readonly string[] }>
+export type ManagedDatabase = Readonly<{ product: string; port: number; unobserved: readonly string[] }>
+
+export const failoverOf = ({ product }: ManagedDatabase): EmulatedFailover => databaseOf(product).failover!
 
 export type ComposeTopology = Topology &
   Readonly<{
@@ -88,9 +91,9 @@ function withClientFeatures(topology: ComposeTopology, service: Service): Servic
   }
 }
 
-/** The relay in the pod of a managed Redis (testbed/redis-relay/), if there is one. */
+/** The relay in the pod of the managed database, if it needs one. */
 export function relaysOf(topology: ComposeTopology): readonly Service[] {
-  if (topology.database?.product !== 'redis') return []
+  if (topology.database === undefined || failoverOf(topology.database).relay === undefined) return []
   const relay = { service: 'firedrill-relay', role: 'relay', image: 'node', port: failoverPorts.relay }
   return membersOf(topology).map((member) => ({ ...serviceOf(member), ...relay }))
 }

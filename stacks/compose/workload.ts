@@ -1,9 +1,9 @@
 // Derives each load client's driver settings, and the database members, from a topology's `workload`.
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import type { ManagedProduct } from '#protocol/database-failover.ts'
-import { memberUrl, parseDatabaseUrl, workloadsOfUrl } from '#protocol/database-url.ts'
-import { databaseUrlOf, type DriverSettings, etcdLevels } from '#protocol/driver.ts'
+import { databaseOf, listDatabases, listWithFailover, nameOf, requireScheme } from '#databases/registry.ts'
+import { canEmulateFailover, memberUrl, parseDatabaseUrl } from '#databases/url.ts'
+import { databaseUrlOf, type DriverSettings } from '#protocol/driver.ts'
 import { splitUrl } from '#protocol/http-template.ts'
 import { areasOf, type Layout, mapSites, nearestRegion } from '#protocol/layout.ts'
 import type { Area, Region } from '#protocol/sites.ts'
@@ -116,7 +116,7 @@ function findMembers(context: Context, urls: readonly string[]): readonly Member
   const { file, settings, outline, instances } = context
   const parsed = urls.map(parseDatabaseUrl)
   const hosts = parsed
-    .flatMap((url) => (url.scheme === 'redis+sentinel' ? [] : url.hosts))
+    .flatMap((url) => (requireScheme(url.scheme).namesMonitors ? [] : url.hosts))
     .flatMap(({ host, port }) => findInstances(outline, instances, host).map((instance) => ({ instance, port })))
   const portOf = (instance: Instance): number | undefined => hosts.find((each) => each.instance === instance)?.port
   if (settings.members !== undefined)
@@ -130,7 +130,8 @@ function findMembers(context: Context, urls: readonly string[]): readonly Member
   const listed = hosts.filter(({ instance }) => instance.site !== null && kindOf(outline, instance) !== 'balancer')
   const distinct = [...new Map(listed.map((each) => [each.instance, each])).values()]
   if (distinct.length > 1) return distinct
-  const kinds = parsed[0]?.scheme.split('+', 1) ?? ['mongodb', 'mysql', 'database', 'kafka', 'broker']
+  const presumed = listDatabases().filter(({ service }) => service.isPresumedMember)
+  const kinds = parsed[0] ? [nameOf(databaseOf(parsed[0].scheme))] : [...presumed.map(nameOf), 'database', 'broker']
   const similar = instances.filter((each) => each.site !== null && kinds.includes(kindOf(outline, each) ?? ''))
   if (similar.length > 0) return similar.map((instance) => ({ instance }))
   return reject(
@@ -146,8 +147,11 @@ function findManagedDatabase(context: Context, url: string) {
   const path = ['database']
   for (const key of ['members', 'primary'] as const)
     if (settings[key] !== undefined) reject(file, [key], `"database" already names the only member. Remove "${key}".`)
-  if (!/^((postgres|postgresql|mysql|mariadb)(\+\w+)?|redis):/.test(url))
-    reject(file, path, 'a failover can be emulated only for a postgres://, mysql://, mariadb:// or redis:// URL.')
+  if (!canEmulateFailover(url)) {
+    const schemes = listWithFailover().map((database) => `${nameOf(database)}://`)
+    const choices = new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(schemes)
+    reject(file, path, `a failover can be emulated only for a ${choices} URL.`)
+  }
   const clientUrl = checkDatabaseUrl(context, url, path)
   const { scheme, hosts } = parseDatabaseUrl(url)
   const [instance, ...others] = hosts.flatMap(({ host }) => requireHost(context, host, path))
@@ -160,7 +164,7 @@ function findManagedDatabase(context: Context, url: string) {
     .filter((other) => other !== instance && other.role !== 'job' && kindOf(outline, other) !== 'tool')
     .filter(({ site, networkOwner }) => site === null || networkOwner === instance.networkOwner)
     .map(({ service }) => service)
-  return { instance, clientUrl, port: hosts[0]!.port, product: scheme as ManagedProduct, unobserved }
+  return { instance, clientUrl, port: hosts[0]!.port, product: scheme, unobserved }
 }
 
 /** The words of a workload that may name its hosts: all but credentials, schemes and paths. */
@@ -187,9 +191,14 @@ function findBypassed({ settings: { workload }, outline, instances }: Context, m
 }
 
 /** Every driver runs `set`, because the readiness check uses it. */
-function capabilitiesOf({ workload }: TopologySettings): Pick<ComposeTopology, 'workloads' | 'consistencyLevels'> {
-  if (typeof workload === 'string')
-    return { workloads: workloadsOfUrl(workload), consistencyLevels: workload.startsWith('etcd:') ? etcdLevels : [] }
+function capabilitiesOf(
+  { workload }: TopologySettings,
+  scheme: string,
+): Pick<ComposeTopology, 'workloads' | 'consistencyLevels'> {
+  if (typeof workload === 'string') {
+    const { workloads = ['set'], consistencyLevels = [] } = databaseOf(scheme)
+    return { workloads, consistencyLevels }
+  }
   if (!('command' in workload)) return { workloads: ['set'], consistencyLevels: [] }
   return { workloads: [...new Set(['set', ...workload.workloads] as const)], consistencyLevels: workload.consistency }
 }
@@ -240,6 +249,7 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
         }
       : { url: memberUrl(managed?.clientUrl ?? url ?? '', host, port) }
   const [first] = drivers
+  const driver = first?.kind === 'url' ? parseDatabaseUrl(first.url).scheme : String(first?.kind)
   const replicas = members.flatMap(({ instance: { service, networkOwner }, port }) =>
     url === undefined ? [] : [{ service, url: memberUrl(url, networkOwner, port) }],
   )
@@ -256,8 +266,8 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
     instances: context.instances.map((each): Instance =>
       members.some(({ instance }) => instance === each) ? { ...each, role: 'replica' } : each,
     ),
-    driver: first?.kind === 'url' ? parseDatabaseUrl(first.url).scheme : String(first?.kind),
-    ...capabilitiesOf(context.settings),
+    driver,
+    ...capabilitiesOf(context.settings, driver),
     ...findEntryPoints(context, layout.regions),
     bypassed: findBypassed(context, members),
     roleProbe,

@@ -1,12 +1,19 @@
 // Derives a world's compose file from the user's project. Each service in a region joins the network namespace of a
 // pod, which takes over its network settings and routes traffic for other sites through the WAN (contributing/decisions.md#pods).
 import { dirname } from 'node:path'
+import { pluginFolders } from '#databases/registry.ts'
 import { clockFolder, clockLibrary } from '#protocol/clock-skew.ts'
 import { driverCommandPort } from '#protocol/driver.ts'
 import { areasOf, nearestRegion, valueForSite } from '#protocol/layout.ts'
 import type { SharedNetwork } from '#protocol/shared-network.ts'
 import type { Area } from '#protocol/sites.ts'
-import { type ComposeEntry, composeKey, type StackComposeFile, type WorldAllocation } from '#protocol/compose-file.ts'
+import {
+  type ComposeEntry,
+  composeKey,
+  secretsMount,
+  type StackComposeFile,
+  type WorldAllocation,
+} from '#protocol/compose-file.ts'
 import { hostOfService, type Service, targetName } from '#protocol/service.ts'
 import { escapeDollars } from '#runtime/json-strings.ts'
 import { lowPorts } from '#protocol/steering/modes.ts'
@@ -115,7 +122,11 @@ class WorldFile {
         (instance) => [composeKey(instance), escapeDollars(this.#container(instance))] as const,
       ),
       ...relaysOf(topology).map(
-        (relay) => [composeKey(relay), { ...relaySettings(topology.database!), ...this.#joinNetwork(relay) }] as const,
+        (relay) =>
+          [
+            composeKey(relay),
+            { ...relaySettings(topology.database!), ...this.#joinNetwork(relay), volumes: this.#pluginMounts(relay) },
+          ] as const,
       ),
       ...areasOf(topology).flatMap((area) => this.#clients(area)),
       ...this.#services
@@ -285,6 +296,14 @@ class WorldFile {
     return mountOfCopy(root, this.#copiesVolume, path, target, isReadOnly)
   }
 
+  /** Adds the folders of the database plug-ins to the sources in the image `node`. */
+  #pluginMounts(service: Service): readonly unknown[] {
+    return pluginFolders().map(({ folder, path }) => {
+      const mount = { type: 'bind', source: path, target: `/firedrill/${folder}`, read_only: true }
+      return this.#mountCopy(service, mount)
+    })
+  }
+
   /** Every volume, whether named, external or anonymous, becomes a new, labeled volume of the world. */
   #mounts(
     service: Service,
@@ -372,14 +391,21 @@ class WorldFile {
   #clients(area: Area): readonly (readonly [string, ComposeEntry])[] {
     const { definition, secrets } = this.#input
     const memberByHost = this.#memberByHost()
-    const settings = escapeDollars(JSON.stringify({ ...valueForSite(definition.clients, area), memberByHost, secrets }))
-    const client = { environment: { FIREDRILL_CLIENT: settings } }
+    const settings = {
+      ...valueForSite(definition.clients, area),
+      memberByHost,
+      databasePlugins: pluginFolders().map(({ folder }) => folder),
+      secrets,
+    }
+    const environment = { FIREDRILL_CLIENT: escapeDollars(JSON.stringify(settings)) }
     return this.#services
       .filter(({ kind, site }) => kind === 'client' && site === area)
       .map((service) => [
         composeKey(service),
         {
-          ...(service.service === 'client' ? client : this.#driver(service, area)),
+          ...(service.service === 'client'
+            ? { environment, volumes: [secretsMount, ...this.#pluginMounts(service)] }
+            : this.#driver(service, area)),
           ...this.#joinNetwork(service),
         },
       ])

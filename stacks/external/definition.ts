@@ -1,6 +1,8 @@
 // Builds the topology and the driver settings of an external system.
 import { z } from 'zod'
-import { type DatabaseUrl, formatHost, parseDatabaseUrl } from '#protocol/database-url.ts'
+import { databaseOf, requireExternal } from '#databases/registry.ts'
+import { parseDatabaseUrl } from '#databases/url.ts'
+import { type DatabaseUrl, formatHost } from '#protocol/database-url.ts'
 import { databaseUrlOf, type DriverSettings } from '#protocol/driver.ts'
 import { canChangeState, defaultMaxRate, type ExternalSystem, localArea } from '#protocol/external.ts'
 import { type HttpTemplate, splitUrl } from '#protocol/http-template.ts'
@@ -40,11 +42,12 @@ const defaults: RunbookDefaults = {
 /** Fewer requests per second would not cover the status checks. */
 const minMaxRate = 10
 
-/** Like libpq, takes a missing Postgres password from PGPASSWORD. */
+/** Like the database's own clients, takes a missing password from the environment. */
 function withPassword(url: string): string {
-  const { scheme, password, parameters } = parseDatabaseUrl(url)
-  const { PGPASSWORD: stated = '' } = loadHostConfig().environment
-  if (scheme !== 'postgres' || password !== '' || 'password' in parameters || stated === '') return url
+  const parsed = parseDatabaseUrl(url)
+  const { variables } = requireExternal(parsed)
+  const stated = variables && loadHostConfig().environment[variables.password]
+  if (!stated || parsed.password !== '' || 'password' in parsed.parameters) return url
   const hasQuery = url.slice(url.lastIndexOf('@') + 1).includes('?')
   return `${url}${hasQuery ? '&' : '?'}password=${encodeURIComponent(stated)}`
 }
@@ -74,12 +77,18 @@ function describeChangingRequests(driver: DriverSettings): string[] {
   return [...new Set(requests)]
 }
 
-/** The variables that a Postgres client sends although the URL does not name them. */
+/**
+ * The variables that the client sends although the URL does not name them.
+ * @throws RangeError if a variable configures TLS, which would have no effect
+ */
 function implicitVariablesOf(database: DatabaseUrl | undefined): Record<string, string[]> {
-  if (database?.scheme !== 'postgres') return {}
+  const variables = database && databaseOf(database.scheme).external?.variables
+  if (database === undefined || variables === undefined) return {}
   const { environment } = loadHostConfig()
-  const names = ['PGOPTIONS']
-  if (database.password === environment['PGPASSWORD']) names.push('PGPASSWORD')
+  if (!database.tls.mode && environment[variables.tlsMode])
+    throw new RangeError(`${variables.tlsMode} is set, but only the URL configures TLS; add sslmode to the URL`)
+  const names = [...variables.sent]
+  if (database.password === environment[variables.password]) names.push(variables.password)
   const hosts = database.hosts.map(formatHost)
   return Object.fromEntries(names.filter((name) => environment[name]).map((name) => [name, hosts]))
 }
@@ -101,8 +110,6 @@ export function defineExternal(
   const hosts = new Set(sequences.flat().map(hostOf))
   const url = databaseUrlOf(driver)
   const database = url === undefined ? undefined : parseDatabaseUrl(url)
-  if (database?.scheme === 'postgres' && !database.tls.mode && loadHostConfig().environment['PGSSLMODE'])
-    throw new RangeError('PGSSLMODE is set, but only the URL configures TLS; add sslmode to the URL')
   for (const host of database?.hosts ?? []) hosts.add(formatHost(host))
   const external = {
     driver: driver.kind === 'url' ? database!.scheme : driver.kind,

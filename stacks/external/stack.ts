@@ -1,7 +1,8 @@
 // The external stack: one load client on this machine, and no services. See docs/how-to/real-environment.md.
+import { findScheme } from '#databases/registry.ts'
 import { commandFault, type Stack } from '#harness/plugin.ts'
 import { singleDataSet } from '#protocol/data-set.ts'
-import { etcdLevels, verifyReply } from '#protocol/driver.ts'
+import { verifyReply } from '#protocol/driver.ts'
 import { type ExternalSystem, localArea, localClient } from '#protocol/external.ts'
 import { ports } from '#protocol/sites.ts'
 import type { WorkloadName } from '#protocol/workload.ts'
@@ -17,8 +18,7 @@ const testWrite = { method: 'POST', path: '/verify', body: { withSetup: false },
 /** `register` is missing, because its checker runs in a container. */
 function workloadsOf({ driver, isReadOnly }: ExternalSystem): readonly WorkloadName[] {
   if (isReadOnly) return []
-  if (driver === 'kafka') return ['set', 'queue']
-  return driver === 'http' ? ['set'] : ['set', 'counter', 'or-set', 'bank']
+  return findScheme(driver)?.database.workloads?.filter((name) => name !== 'register') ?? ['set']
 }
 
 export const externalStack: Stack<ExternalTopology, unknown> = {
@@ -33,7 +33,7 @@ export const externalStack: Stack<ExternalTopology, unknown> = {
     summary: `external ${external.driver} at ${external.hosts.join(', ')}, at most ${external.maxRate} requests/s`,
     stores: [{ name: 'database', label: 'Database' }],
     workloads: workloadsOf(external),
-    consistencyLevels: external.driver === 'etcd' ? etcdLevels : [],
+    consistencyLevels: findScheme(external.driver)?.database.consistencyLevels ?? [],
     // The servers behind an endpoint are not known.
     hasPrimary: false,
     defaults,

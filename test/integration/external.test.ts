@@ -17,7 +17,7 @@ import { eventually } from '#test/rigs/rig.ts'
 import { ExternalRun } from '#cli/external-run.ts'
 import { ensureDashboard } from '#lab/dashboard/address.ts'
 import { defineExternal } from '#stacks/external/definition.ts'
-import { createDriver } from '#testbed/client/drivers/drivers.ts'
+import { createDriver } from '#testbed/client/create-driver.ts'
 import { requestLimit } from '#testbed/client/drivers/request-limit.ts'
 import { resultOf } from '#protocol/rules.ts'
 

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, test } from 'node:test'
 import { Client } from 'pg'
-import { setupStatements } from '#cli/setup-statements.ts'
-import { parseDatabaseUrl } from '#protocol/database-url.ts'
+import { external } from '#databases/postgres/external.ts'
+import { parseDatabaseUrl } from '#databases/url.ts'
 import { add } from '#test/fixtures/drivers.ts'
 import { cliEntryPoint, firedrillWith } from '#test/rigs/firedrill.ts'
 import { startPostgresPair } from '#test/rigs/postgres-pair.ts'
@@ -11,7 +11,7 @@ import { eventually } from '#test/rigs/rig.ts'
 import { assertRefused, startRun, timeoutMs } from '#test/rigs/secured-server.ts'
 import { createUser } from '#test/rigs/server-group.ts'
 import { startWatch } from '#test/rigs/watch-process.ts'
-import { createDriver } from '#testbed/client/drivers/drivers.ts'
+import { createDriver } from '#testbed/client/create-driver.ts'
 
 const pair = await startPostgresPair()
 after(() => pair[Symbol.asyncDispose]())
@@ -118,7 +118,7 @@ test('two addresses of one server count once, and a table that an administrator 
 test('an earlier run is still read and removed after the permanent tables were created', async () => {
   using earlier = await startRun(pair.url())
   await add(earlier, 'key', timeoutMs)
-  await sql(setupStatements(parseDatabaseUrl(pair.url())))
+  await sql(external.setupStatements(parseDatabaseUrl(pair.url())).join('\n'))
   const finisher = await createDriver({ kind: 'url', url: pair.url(), run: earlier.name }, 1)
   const rows = await finisher.finalRead([{ key: 'key', id: null }], timeoutMs).finally(() => finisher.close())
   assert.deepEqual(rows, [['key', '7']])

@@ -11,7 +11,7 @@ import { add } from '#test/fixtures/drivers.ts'
 import { StoreContainer } from '#test/rigs/bus-rig.ts'
 import { eventually } from '#test/rigs/rig.ts'
 import { availabilityCheck, type ConfiguredDriver, progressRead } from '#testbed/client/drivers/driver.ts'
-import { createDriver } from '#testbed/client/drivers/drivers.ts'
+import { createDriver } from '#testbed/client/create-driver.ts'
 import { createVerifier } from '#testbed/client/verify.ts'
 
 const timeoutMs = 30_000

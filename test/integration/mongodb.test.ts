@@ -4,8 +4,8 @@ import dns from 'node:dns/promises'
 import { test } from 'node:test'
 import { runInNewContext } from 'node:vm'
 import { type Document, MongoClient } from 'mongodb'
-import { setupStatements } from '#cli/setup-statements.ts'
-import { parseDatabaseUrl } from '#protocol/database-url.ts'
+import { external } from '#databases/mongodb/external.ts'
+import { parseDatabaseUrl } from '#databases/url.ts'
 import { add, until } from '#test/fixtures/drivers.ts'
 import { buildMongodbImage } from '#test/rigs/mongodb-image.ts'
 import {
@@ -16,8 +16,8 @@ import {
   startSecuredServer,
   timeoutMs,
 } from '#test/rigs/secured-server.ts'
-import { createDriver, readMember } from '#testbed/client/drivers/drivers.ts'
-import { resolveSeedList } from '#testbed/client/drivers/mongodb.ts'
+import { createDriver, readMember } from '#testbed/client/create-driver.ts'
+import { resolveSeedList } from '#databases/mongodb/driver.ts'
 import { createVerifier } from '#testbed/client/verify.ts'
 
 /** The key file enables access control, and is the password of the internal user. */
@@ -64,7 +64,7 @@ test('MongoDB', async (context) => {
     await collection.drop()
     await shop.command({ createUser: 'least', pwd: 'secret', roles: [] })
     const restricted = url.replace('drill:', 'least:')
-    await runInMongosh(root, setupStatements(parseDatabaseUrl(restricted)))
+    await runInMongosh(root, external.setupStatements(parseDatabaseUrl(restricted)).join('\n'))
     await assertSeparateRuns(restricted)
     const driver = { kind: 'command' as const, workloads: [], verify: { url, query: 'firedrill_set.mark' } }
     const { rows } = await readMember(

@@ -6,9 +6,9 @@ import { eventually } from '#test/rigs/rig.ts'
 import { assertRefused, assertSeparateRuns, startRun } from '#test/rigs/secured-server.ts'
 import { Attempt, invokeWith } from '#testbed/client/drivers/attempt.ts'
 import type { DatabaseConnection } from '#testbed/client/drivers/database.ts'
-import { loadUrl } from '#testbed/client/drivers/drivers.ts'
-import { openSession } from '#testbed/client/drivers/failover.ts'
-import { connectMysql } from '#testbed/client/drivers/mysql.ts'
+import { loadUrl } from '#testbed/client/create-driver.ts'
+import { openSession } from '#testbed/client/failover-routes.ts'
+import { connectMysql } from '#databases/mysql/driver.ts'
 import { explainTlsError } from '#testbed/client/drivers/tls.ts'
 
 const server = await startMysqlServer()
@@ -59,7 +59,7 @@ test('a global sql_select_limit does not hide stored keys', async (context) => {
 test('items report the values that they replace', async () => {
   const link = await open()
   await link.setup!(attempt())
-  const items = link.items('k')
+  const items = link.items!('k')
   const replaced = []
   for (const value of [0, 2 ** 52, 5, 5, 5]) replaced.push((await items.put(attempt(), [0, value])).replaced)
   assert.deepEqual(replaced, [[], [0], [2 ** 52], [5], [5]])

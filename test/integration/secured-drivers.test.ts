@@ -1,8 +1,8 @@
 // TLS, grants and ownership on real servers.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { setupStatements } from '#cli/setup-statements.ts'
-import { parseDatabaseUrl } from '#protocol/database-url.ts'
+import { requireExternal } from '#databases/registry.ts'
+import { parseDatabaseUrl } from '#databases/url.ts'
 import {
   assertLoginErrors,
   assertRefused,
@@ -75,7 +75,8 @@ test('etcd', async (context) => {
   const url = `etcd://drill:secret@${address}?${tls}`
   await assertLoginErrors(url)
   await assertRefused(url, /grant the account readwrite/)
-  const statements = setupStatements(parseDatabaseUrl(url)).split('\n').slice(1)
+  const parsed = parseDatabaseUrl(url)
+  const statements = (await requireExternal(parsed).load()).setupStatements(parsed).slice(1)
   for (const statement of statements) await etcdctl(statement.replace('etcdctl ', ''))
   await assertSeparateRuns(url)
   assert.equal(await etcdctl('get --prefix --keys-only firedrill'), 'firedrill/key')

@@ -7,7 +7,7 @@ import { bridgeHeaders, bridgePositionsTopic, bridgedPartitions, eventHeaders } 
 import { ordersTopic } from '#services/shared/reference/order.ts'
 import type { Region } from '#protocol/sites.ts'
 import { KafkaError, type FetchedRecord, type KafkaSession } from '#services/shared/clients/kafka.ts'
-import { openKafka } from '#services/shared/clients/kafkajs-session.ts'
+import { openKafka } from '#services/shared/clients/kafka-session.ts'
 import { Session } from '#services/shared/clients/postgres.ts'
 import { retryUntilSuccess } from '#runtime/wait.ts'
 import { eventually, Rig, type ImageName, type RigContainer, type StartedRigContainer } from './rig.ts'

@@ -1,6 +1,7 @@
 // Connects a load client to the driver in its settings, and serves the routes of protocol/driver.ts.
 import { appendFileSync } from 'node:fs'
 import type { FastifyInstance } from 'fastify'
+import { listDatabases } from '#databases/registry.ts'
 import {
   type ClientSettings,
   finalReadRequest,
@@ -17,7 +18,7 @@ import { messageOf } from '#runtime/errors.ts'
 import { redactor } from '#runtime/secrets.ts'
 import { quoteOutput } from '#runtime/quoted-output.ts'
 import { type Driver, finalReadTimeoutMs, type Observer, ServersDiverged } from './drivers/driver.ts'
-import { createDriver, createReplicaReader, readMember } from './drivers/drivers.ts'
+import { createDriver, createReplicaReader, readMember } from './create-driver.ts'
 import { addFailoverRoutes } from './failover-routes.ts'
 import { createRoleMonitor } from './roles.ts'
 import { addTestDataRoutes } from './external-data-routes.ts'
@@ -41,14 +42,13 @@ export interface ClientModule {
 }
 
 const maxMessageLength = 500
-/** Postgres, Redis, MySQL and MongoDB. */
-const defaultPorts = new Set([':5432', ':6379', ':3306', ':27017'])
 
 /** Names the member at `host[:port]`. An unusual port is kept, because it may distinguish the servers of a container. */
 export function memberAt(node: string, memberByHost: ClientSettings['memberByHost'] = {}): string | undefined {
   const [, host = '', port = ''] = /^([^:]+)(:\d+)?$/.exec(node) ?? []
   if (!Object.hasOwn(memberByHost, host)) return undefined
-  return `${memberByHost[host]}${defaultPorts.has(port) ? '' : port}`
+  const isUsual = listDatabases().some(({ schemes }) => port === `:${schemes[0].port}`)
+  return `${memberByHost[host]}${isUsual ? '' : port}`
 }
 
 /** Limits the memory for an app that sets a new cookie in every response. The secrets of logins are always recorded. */

@@ -1,6 +1,8 @@
 // The routes of protocol/database-failover.ts. The load client serves them because it has the database's password.
 import { lookup } from 'node:dns/promises'
 import type { FastifyInstance } from 'fastify'
+import type { FailoverSession } from '#databases/database.ts'
+import { databaseOf } from '#databases/registry.ts'
 import {
   adminRequest,
   failoverPorts,
@@ -8,28 +10,43 @@ import {
   type ProbeReply,
   probeRequest,
 } from '#protocol/database-failover.ts'
-import type { DatabaseHost } from '#protocol/database-url.ts'
+import type { DatabaseHost, DatabaseUrl } from '#protocol/database-url.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { expectShape } from '#runtime/malformed.ts'
 import { Attempt, connectTimeoutMs } from './drivers/attempt.ts'
-import { loadUrl } from './drivers/drivers.ts'
-import { openSession, type Session } from './drivers/failover.ts'
+import { loadUrl } from './create-driver.ts'
 
 /** A timer can fire this much before its deadline. */
 const timerSlackMs = 20
 
+/** @throws if the connection is not established before the deadline */
+export async function openSession(url: DatabaseUrl, address: DatabaseHost, attempt: Attempt): Promise<FailoverSession> {
+  const session = await databaseOf(url.scheme).failover!.connect(url, address)
+  try {
+    await attempt.send(async () => session.link.open?.())
+    return session
+  } catch (error) {
+    session.link.close()
+    throw error
+  }
+}
+
 export function addFailoverRoutes(control: FastifyInstance, text: string, quote: (text: string) => string): void {
   const url = loadUrl(text)
   const { host, port } = url.hosts[0]!
-  let canary: { readonly session: Session; readonly address: DatabaseHost } | undefined
+  let canary: { readonly session: FailoverSession; readonly address: DatabaseHost } | undefined
 
-  async function withSession<Result>(to: DatabaseHost, attempt: Attempt, work: (session: Session) => Promise<Result>) {
+  async function withSession<Result>(
+    to: DatabaseHost,
+    attempt: Attempt,
+    work: (session: FailoverSession) => Promise<Result>,
+  ) {
     const session = await openSession(url, to, attempt)
     return work(session).finally(() => session.link.close())
   }
 
   async function canWrite(connection: ProbedConnection, attempt: Attempt): Promise<boolean> {
-    const test = (session: Session): Promise<boolean> => session.canWrite(attempt)
+    const test = (session: FailoverSession): Promise<boolean> => session.canWrite(attempt)
     if (connection === 'new') return withSession({ host, port }, attempt, test)
     if (connection === 'canary') {
       canary?.session.link.close()

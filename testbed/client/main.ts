@@ -1,8 +1,9 @@
 // Entry point of an area's load clients, one per data set.
+import type { Database } from '#databases/database.ts'
 import { areasOf } from '#protocol/layout.ts'
 import { loadClientConfig, loadSecrets, loadSteeringConfig } from '#runtime/config.ts'
 import { createLog } from '#runtime/log.ts'
-import { importStackModule } from '#testbed/stack-module.ts'
+import { importStackModule, sourceRoot } from '#testbed/stack-module.ts'
 import type { ClientModule, ClientSetup } from './client-setup.ts'
 import { createClientListener } from './listener.ts'
 import { maxOperations } from './operation-log.ts'
@@ -21,6 +22,11 @@ const maxRetained = Math.floor(maxOperations / clients.length)
 async function loadClients(): Promise<readonly ClientSetup[]> {
   if (config.module !== null) return ((await importStackModule(config.module)) as ClientModule).createClients(site)
   if (settings === null) throw new Error('the load client has no driver; set FIREDRILL_CLIENT or FIREDRILL_MODULE')
+  const { registerDatabase } = await import('#databases/registry.ts')
+  for (const folder of settings.databasePlugins ?? []) {
+    const { database } = (await importStackModule(`${folder}/database.ts`)) as { database: Database }
+    registerDatabase(database, sourceRoot)
+  }
   const { configuredClient } = await import('./client-setup.ts')
   return [await configuredClient(settings, site, areasOf(topology).length, processLog)]
 }

@@ -1,7 +1,7 @@
 // Polls the roles of the database servers in the client's own region, which a partition between regions cannot hide.
 import type { ClientSettings, MemberRole, Peers } from '#protocol/driver.ts'
 import { repeat, type Repetition } from '#runtime/repeat.ts'
-import { loadRoleProbe } from './drivers/drivers.ts'
+import { loadRoleProbe } from './create-driver.ts'
 import { Endpoint, type ServerStatus } from './drivers/endpoint.ts'
 
 const pollMs = 250

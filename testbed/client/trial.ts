@@ -2,7 +2,7 @@
 import type { TrialReply, TrialRequest } from '#protocol/driver.ts'
 import { findSecrets, redactor } from '#runtime/secrets.ts'
 import type { Observer } from './drivers/driver.ts'
-import { createDriver } from './drivers/drivers.ts'
+import { createDriver } from './create-driver.ts'
 import { createVerifier } from './verify.ts'
 
 /** The whole command should take under 10 s, even if the app hangs. */

@@ -1,6 +1,6 @@
-// A client for etcd's JSON gateway (/v3): transactions, reads, leases and leadership. Keys and values are strings.
+// Selects the member of an etcd cluster for each request of the control plane, and limits the request's time.
 import { Agent } from 'undici'
-import { z } from 'zod'
+import { EtcdClient, type KeyValue, type Put, withPrefix } from '#databases/etcd/client.ts'
 import { attemptRequest } from '#runtime/attempt.ts'
 
 /** etcd returned an error or did not respond. A write may still have been applied. */
@@ -16,55 +16,16 @@ export class EtcdError extends Error {
 /** No connection could be opened, so the request had no effect. */
 class NotSent extends EtcdError {}
 
-export interface KeyValue {
-  readonly key: string
-  readonly value: string
-  /** Revision of the key's last change; text, since it is 64 bits wide. */
-  readonly modRevision: string
-  /** ID of the attached lease; `0` if there is none. */
-  readonly leaseId: string
-}
-
-export interface Put {
-  readonly key: string
-  readonly value: string
-  readonly leaseId?: string
-}
-
-const encode = (text: string): string => Buffer.from(text).toString('base64')
-const decode = (text: string): string => Buffer.from(text, 'base64').toString()
-
-const keyValue = z
-  .object({
-    key: z.string(),
-    value: z.string().default(''),
-    mod_revision: z.string(),
-    lease: z.string().default('0'),
-  })
-  .transform((raw): KeyValue => ({
-    key: decode(raw.key),
-    value: decode(raw.value),
-    modRevision: raw.mod_revision,
-    leaseId: raw.lease,
-  }))
-const header = z.object({ revision: z.string().default('0'), member_id: z.string().default('0') })
-const rangeReply = z.object({ header, kvs: z.array(keyValue).default([]) })
-const txnReply = z.object({ header, succeeded: z.boolean().default(false) })
-const grantReply = z.object({ ID: z.string(), TTL: z.string() })
-const keepAliveReply = z.object({ result: z.object({ ID: z.string(), TTL: z.string().default('0') }) })
-const statusReply = z.object({ header, leader: z.string().default('0') })
-const membersReply = z.object({ members: z.array(z.object({ ID: z.string(), name: z.string().default('') })) })
-
 /** How long a member is tried last after a failure. */
 const avoidMs = 3000
-/** Requests that a member can serve only if it reaches the leader. */
-const throughLeader: ReadonlySet<string> = new Set([
-  '/v3/kv/range',
-  '/v3/kv/txn',
-  '/v3/kv/deleterange',
-  '/v3/lease/grant',
-])
 const hedgeMs = 250
+
+interface Request<Reply> {
+  readonly timeoutMs: number
+  /** The member can serve it only if it reaches the leader. */
+  readonly needsLeader?: true
+  send(member: EtcdClient): Promise<Reply>
+}
 
 export class Etcd {
   readonly #endpoints: readonly string[]
@@ -95,8 +56,11 @@ export class Etcd {
 
   /** Linearizable read of all keys with this prefix. Also queries another member if the first is slow or fails. */
   async readPrefix(prefix: string, timeoutMs: number): Promise<readonly KeyValue[]> {
-    const body = { key: encode(prefix), range_end: encode(after(prefix)) }
-    const reply = await this.#hedged((endpoint) => this.#post(endpoint, '/v3/kv/range', body, rangeReply, timeoutMs))
+    const reply = await this.#hedged({
+      timeoutMs,
+      needsLeader: true,
+      send: (member) => member.range(withPrefix(prefix)),
+    })
     return reply.kvs
   }
 
@@ -112,68 +76,47 @@ export class Etcd {
     puts: readonly Put[],
     timeoutMs: number,
   ): Promise<{ readonly done: boolean; readonly revision: string }> {
-    const body = {
-      compare: [{ key: encode(key), target: 'MOD', result: 'EQUAL', mod_revision: revision }],
-      success: puts.map((each) => ({
-        request_put: { key: encode(each.key), value: encode(each.value), lease: each.leaseId ?? '0' },
-      })),
-    }
-    const reply = await this.#once((endpoint) => this.#post(endpoint, '/v3/kv/txn', body, txnReply, timeoutMs))
-    return { done: reply.succeeded, revision: reply.header.revision }
+    const transaction = { unchanged: [{ key, modRevision: revision }], success: puts }
+    const reply = await this.#once({ timeoutMs, needsLeader: true, send: (member) => member.transact(transaction) })
+    return { done: reply.succeeded, revision: reply.revision }
   }
 
   async remove(key: string, timeoutMs: number): Promise<void> {
-    const body = { key: encode(key) }
-    await this.#hedged((endpoint) => this.#post(endpoint, '/v3/kv/deleterange', body, z.unknown(), timeoutMs))
+    await this.#hedged({ timeoutMs, needsLeader: true, send: (member) => member.delete({ key }) })
   }
 
   /** @returns the id of a new lease that lives `ttlS` seconds after its last renewal */
   async grantLease(ttlS: number, timeoutMs: number): Promise<string> {
-    const reply = await this.#once((endpoint) =>
-      this.#post(endpoint, '/v3/lease/grant', { TTL: String(ttlS) }, grantReply, timeoutMs),
-    )
-    return reply.ID
+    return this.#once({ timeoutMs, needsLeader: true, send: (member) => member.grantLease(ttlS) })
   }
 
   /** @returns false if the lease has expired */
   async keepLeaseAlive(leaseId: string, timeoutMs: number): Promise<boolean> {
-    const reply = await this.#once((endpoint) =>
-      this.#post(endpoint, '/v3/lease/keepalive', { ID: leaseId }, keepAliveReply, timeoutMs),
-    )
-    return Number(reply.result.TTL) > 0
+    return this.#once({ timeoutMs, send: (member) => member.keepLeaseAlive(leaseId) })
   }
 
   async revokeLease(leaseId: string, timeoutMs: number): Promise<void> {
-    await this.#once((endpoint) => this.#post(endpoint, '/v3/lease/revoke', { ID: leaseId }, z.unknown(), timeoutMs))
+    await this.#once({ timeoutMs, send: (member) => member.revokeLease(leaseId) })
   }
 
   /** Member ids by name. */
   async members(timeoutMs: number): Promise<ReadonlyMap<string, string>> {
-    const body = { linearizable: false }
-    const reply = await this.#hedged((endpoint) =>
-      this.#post(endpoint, '/v3/cluster/member/list', body, membersReply, timeoutMs),
-    )
-    return new Map(reply.members.map((each) => [each.name, each.ID]))
+    const members = await this.#hedged({ timeoutMs, send: (member) => member.members() })
+    return new Map(members.map(({ name = '', id }) => [name, id]))
   }
 
   /** Id of the leader as the first reachable member sees it; null while there is none. */
   async leader(timeoutMs: number): Promise<string | null> {
-    const reply = await this.#hedged((endpoint) =>
-      this.#post(endpoint, '/v3/maintenance/status', {}, statusReply, timeoutMs),
-    )
-    return reply.leader === '0' ? null : reply.leader
+    return (await this.#hedged({ timeoutMs, send: (member) => member.status() })).leaderId
   }
 
   /** Verifies with a linearizable read that this member is connected to a leader that has a quorum. @throws Error if not */
   async checkMember(endpoint: string, timeoutMs: number): Promise<void> {
-    const body = { key: encode('none'), count_only: true }
-    await this.#post(endpoint, '/v3/kv/range', body, z.unknown(), timeoutMs)
+    await this.#ask(endpoint, { timeoutMs, needsLeader: true, send: (member) => member.range({ key: 'none' }) })
   }
 
-  /** Must be sent to the current leader. etcd drops writes during the transfer, for up to one election timeout. */
   async transferLeadership(leaderEndpoint: string, memberId: string, timeoutMs: number): Promise<void> {
-    const path = '/v3/maintenance/transfer-leadership'
-    await this.#post(leaderEndpoint, path, { targetID: memberId }, z.unknown(), timeoutMs)
+    await this.#ask(leaderEndpoint, { timeoutMs, send: (member) => member.transferLeadership(memberId) })
   }
 
   /** The members in configured order, with recently failed ones last. */
@@ -188,12 +131,12 @@ export class Etcd {
   }
 
   /** Sends a request at most once. Tries the next member only if no connection could be opened. */
-  async #once<Reply>(send: (endpoint: string) => Promise<Reply>): Promise<Reply> {
+  async #once<Reply>(request: Request<Reply>): Promise<Reply> {
     let last: unknown = new EtcdError('none', 'no endpoints are configured')
     // Avoid members that were cut off. Hedged reads detect when they have recovered.
     for (const endpoint of this.#last((each) => this.#cutOff.has(each))) {
       try {
-        return await send(endpoint)
+        return await this.#ask(endpoint, request)
       } catch (error) {
         last = error
         if (!(error instanceof NotSent)) throw error
@@ -203,10 +146,10 @@ export class Etcd {
   }
 
   /** For idempotent requests: also tries the next member after `hedgeMs` or a failure, and returns the first success. */
-  async #hedged<Reply>(send: (endpoint: string) => Promise<Reply>): Promise<Reply> {
+  async #hedged<Reply>(request: Request<Reply>): Promise<Reply> {
     const attempts: Promise<Reply>[] = []
     for (const endpoint of this.#order()) {
-      const latest = send(endpoint)
+      const latest = this.#ask(endpoint, request)
       attempts.push(latest)
       const isAnswered = Promise.withResolvers<boolean>()
       const timer = setTimeout(isAnswered.resolve, hedgeMs, false)
@@ -226,50 +169,30 @@ export class Etcd {
     }
   }
 
-  async #post<Shape extends z.ZodType>(
-    endpoint: string,
-    path: string,
-    body: unknown,
-    shape: Shape,
-    timeoutMs: number,
-  ): Promise<z.infer<Shape>> {
+  /** Sends a request to one member, and records how it fared. */
+  async #ask<Reply>(endpoint: string, request: Request<Reply>): Promise<Reply> {
+    const { timeoutMs, needsLeader } = request
     try {
-      const {
-        sentNs,
-        status,
-        body: text,
-        error,
-      } = await attemptRequest(
-        this.#dispatcher,
-        {
-          origin: `http://${endpoint}`,
-          path,
-          method: 'POST',
-          headers: { 'content-type': 'application/json' },
-          body: JSON.stringify(body),
-          timeoutMs,
-        },
-        Number.POSITIVE_INFINITY,
-      )
-      if (sentNs === null && error !== 'timeout') throw new NotSent(endpoint, `cannot connect: ${error}`)
-      if (text === null) throw new EtcdError(endpoint, `${path} failed: ${error}`)
-      if (status !== 200) throw new EtcdError(endpoint, `${path} returned ${status}: ${text.trim()}`)
-      const reply = shape.parse(JSON.parse(text))
-      if (throughLeader.has(path)) {
+      const reply = await request.send(new EtcdClient((path, body) => this.#post(endpoint, path, body, timeoutMs)))
+      if (needsLeader) {
         this.#failedAtMs.delete(endpoint)
         this.#cutOff.delete(endpoint)
       }
       return reply
     } catch (error) {
       this.#failedAtMs.set(endpoint, this.#now())
-      if (throughLeader.has(path)) this.#cutOff.add(endpoint)
+      if (needsLeader) this.#cutOff.add(endpoint)
       throw error
     }
   }
-}
 
-/** The first key after all that begin with `prefix`. */
-function after(prefix: string): string {
-  const last = prefix.charCodeAt(prefix.length - 1)
-  return prefix.slice(0, -1) + String.fromCharCode(last + 1)
+  async #post(endpoint: string, path: string, body: string, timeoutMs: number): Promise<string> {
+    const headers = { 'content-type': 'application/json' }
+    const request = { origin: `http://${endpoint}`, path, method: 'POST', headers, body, timeoutMs } as const
+    const { sentNs, status, body: text, error } = await attemptRequest(this.#dispatcher, request, Infinity)
+    if (sentNs === null && error !== 'timeout') throw new NotSent(endpoint, `cannot connect: ${error}`)
+    if (text === null) throw new EtcdError(endpoint, `${path} failed: ${error}`)
+    if (status !== 200) throw new EtcdError(endpoint, `${path} returned ${status}: ${text.trim()}`)
+    return text
+  }
 }

@@ -1,6 +1,7 @@
-// The interface to one Kafka broker, implemented by services/shared/clients/kafkajs-session.ts.
+// The interface to one Kafka broker, implemented by services/shared/clients/kafka-session.ts.
 // After any error, callers must open a new session and check the topic ID again: if the cluster was recreated, their
 // stored offsets are invalid.
+import type { TopicMetadata } from '#databases/kafka/client.ts'
 
 export interface KafkaRecord {
   readonly key: string | null
@@ -20,12 +21,6 @@ export interface FetchedPartition {
   readonly nextOffset: number
   /** End of the log when the broker answered. */
   readonly endOffset: number
-}
-
-export interface TopicMetadata {
-  /** Kafka's own id of the topic (32 hex digits): it changes when the topic, or its cluster, is recreated. */
-  readonly id: string
-  readonly partitions: number
 }
 
 /** Every method rejects with KafkaError. */

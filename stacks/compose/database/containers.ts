@@ -1,7 +1,8 @@
 // The container settings that prepare a world for the failover of its managed database.
+import { databaseOf } from '#databases/registry.ts'
 import type { ComposeEntry } from '#protocol/compose-file.ts'
 import { failoverPorts } from '#protocol/database-failover.ts'
-import type { ManagedDatabase } from '../topology.ts'
+import { failoverOf, type ManagedDatabase } from '../topology.ts'
 
 export interface DatabaseInterface {
   readonly address: string
@@ -13,16 +14,18 @@ export interface DatabaseInterface {
  * The variables of testbed/pod/firedrill-database.
  * @param interfaces the database's interfaces on the networks of that pod
  */
-export function podVariables({ product, port }: ManagedDatabase, interfaces: readonly DatabaseInterface[]) {
+export function podVariables(database: ManagedDatabase, interfaces: readonly DatabaseInterface[]) {
+  const { port } = database
   return {
     DATABASE_PORT: String(port),
     ADMIN_PORT: String(failoverPorts.admin),
-    SERVER_PORT: String(product === 'redis' ? failoverPorts.relay : port),
+    SERVER_PORT: String(failoverOf(database).relay === undefined ? port : failoverPorts.relay),
     ADDRESSES: interfaces.map(({ address }) => address).join(' '),
     SPARE_ADDRESSES: interfaces.map(({ spare }) => spare).join(' '),
   }
 }
 
-export function relaySettings({ port }: ManagedDatabase): ComposeEntry {
-  return { command: ['node', 'testbed/redis-relay/main.ts', String(port)], mem_limit: '1g' }
+export function relaySettings(database: ManagedDatabase): ComposeEntry {
+  const program = `${databaseOf(database.product).folder}/${failoverOf(database).relay}`
+  return { command: ['node', program, String(database.port)], mem_limit: '1g' }
 }

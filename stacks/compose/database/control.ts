@@ -10,7 +10,7 @@ import {
 import { type Service, type Target, targetName } from '#protocol/service.ts'
 import { EnvironmentError } from '#runtime/errors.ts'
 import type { ComposeWorld } from '../health.ts'
-import { composeServices, membersOf, podOf } from '../topology.ts'
+import { composeServices, failoverOf, membersOf, podOf } from '../topology.ts'
 import { type AppSocket, parseSockets } from './sockets.ts'
 
 const post = { method: 'POST', timeoutMs: 15_000 } as const
@@ -67,9 +67,9 @@ export async function administer(world: ComposeWorld, action: AdminAction): Prom
   const call = { ...post, path: '/database/admin', body: { action }, reply: adminReply }
   const { problem } = await world.gateway.control(`client.${databasePod(world).site}`, call)
   if (problem === null) return
-  const advice = problem.includes('Lock wait timeout')
-    ? 'An open transaction blocks the mode read-only in MySQL; end it, or use another mode'
-    : `Name a superuser in the topology's "database"; the app can keep its own user`
+  const advice =
+    failoverOf(world.topology.database!).advise?.(problem) ??
+    `Name a superuser in the topology's "database"; the app can keep its own user`
   throw new EnvironmentError(
     `the database did not execute a statement of the emulated failover (${problem}). ${advice}`,
   )

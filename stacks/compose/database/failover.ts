@@ -8,7 +8,7 @@ import { type Target, targetName } from '#protocol/service.ts'
 import { durationWithin, formatMs } from '#protocol/values.ts'
 import type { LedgerEntry } from '#protocol/wan.ts'
 import type { ComposeWorld } from '../health.ts'
-import { type ComposeTopology, membersOf } from '../topology.ts'
+import { type ComposeTopology, failoverOf, membersOf } from '../topology.ts'
 import { administer, databasePod, expectState, otherPods, readAppSockets, runInPods } from './control.ts'
 import { type AppSocket, countHeld, countSpare, findPooled, parseSockets } from './sockets.ts'
 
@@ -79,8 +79,7 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
   },
   async inject(world, entry) {
     const { mode, mark, ports } = detail.parse(entry.detail)
-    // A Redis client usually sends all requests over one connection.
-    const hasPool = ports.length > (world.topology.database?.product === 'redis' ? 1 : 0)
+    const hasPool = ports.length > (failoverOf(world.topology.database!).isMultiplexed ? 1 : 0)
     return world.wan.time(async () => {
       const closed = await runInPods(world, [databasePod(world)], 'fail', mode, mark)
       if (mode === 'reset' && hasPool) spareCounts.set(mark, countSpare(parseSockets(closed), ports))

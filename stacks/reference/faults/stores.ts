@@ -53,7 +53,7 @@ export async function openRegionKafka({ world, dataSet }: DataSetView, region: R
   const forward = await world.gateway.forward(`kafka.${region}`, servicePorts.kafka)
   open.defer(() => forward.close())
   // Imported lazily to keep CLI startup fast.
-  const { openKafka } = await import('#services/shared/clients/kafkajs-session.ts')
+  const { openKafka } = await import('#services/shared/clients/kafka-session.ts')
   const session = await withTopicPrefix(topicPrefixOf(dataSet), openKafka)(`127.0.0.1:${forward.port}`)
   open.defer(() => session.close())
   return Object.assign(open.move(), { session })

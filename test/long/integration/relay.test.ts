@@ -12,7 +12,7 @@ import { otherRegions, standardLayout, mapSites, valueForSite } from '#protocol/
 import { ordersTopic, redisKeys } from '#services/shared/reference/order.ts'
 import type { Region } from '#protocol/sites.ts'
 import { createControlListener } from '#runtime/control-listener.ts'
-import { openKafka } from '#services/shared/clients/kafkajs-session.ts'
+import { openKafka } from '#services/shared/clients/kafka-session.ts'
 import { createLog } from '#runtime/log.ts'
 import { connectRedis, type RedisPort } from '#services/shared/clients/redis.ts'
 import { Projection } from '#services/gate/projection.ts'

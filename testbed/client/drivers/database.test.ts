@@ -13,7 +13,7 @@ import { configuredClient, memberAt } from '../client-setup.ts'
 import { createRoleMonitor } from '../roles.ts'
 import { createVerifier } from '../verify.ts'
 import { connectTimeoutMs } from './attempt.ts'
-import { createDriver } from './drivers.ts'
+import { createDriver } from '../create-driver.ts'
 import { requestLimit } from './request-limit.ts'
 
 function encode(value: unknown): string {

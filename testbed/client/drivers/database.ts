@@ -1,6 +1,6 @@
 // The driver for database URLs. It polls all servers in the background, so no operation waits for an unreachable host.
 import type { Peers } from '#protocol/driver.ts'
-import { type DatabaseHost, formatHost } from '#protocol/database-url.ts'
+import { type DatabaseHost, type DatabaseUrl, formatHost } from '#protocol/database-url.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { Attempt, type Handlers, invokeWith } from './attempt.ts'
 import {
@@ -28,14 +28,28 @@ export interface DatabaseConnection extends Connection<ServerStatus> {
   add(key: string, value: number, attempt: Attempt): Promise<Result>
   /** Returns no rows if the table does not exist. */
   find(keys: readonly string[], attempt: Attempt, isLocal?: boolean): Promise<readonly Row[]>
-  items(key: string): Items
+  /** For the shared workloads. */
+  items?(key: string): Items
   /** Runs a user's `verify.query`, which lists the stored keys. */
-  query(text: string, attempt: Attempt): Promise<readonly Row[]>
+  query?(text: string, attempt: Attempt): Promise<readonly Row[]>
+}
+
+export type QueryConnection = DatabaseConnection & Required<Pick<DatabaseConnection, 'query'>>
+
+/** @throws DriverError if the database runs no shared workloads */
+export function itemsOn(link: DatabaseConnection, key: string): Items {
+  if (link.items !== undefined) return link.items(key)
+  throw new DriverError('this database has no shared workloads; use the workload "set"', { cause: 'contract' })
+}
+
+export async function queryOn(link: DatabaseConnection, text: string, attempt: Attempt): Promise<readonly Row[]> {
+  if (link.query !== undefined) return link.query(text, attempt)
+  throw new DriverError('the database of verify.url has no queries; remove "verify"', { cause: 'contract' })
 }
 
 export type Server = Endpoint<ServerStatus, DatabaseConnection>
 
-export interface Database {
+export interface Connector {
   connect(host: DatabaseHost): DatabaseConnection
   readonly poolSize: number
 }
@@ -56,8 +70,13 @@ const externalPollMs = { ...worldPollMs, searching: 25, loaded: 250 }
 const idleAfterMs = 10_000
 const probeTimeoutMs = 2000
 
-export function createServer(database: Database, address: DatabaseHost): Server {
-  return new Endpoint(formatHost(address), () => database.connect(address), database.poolSize)
+export function createServer(connector: Connector, address: DatabaseHost): Server {
+  return new Endpoint(formatHost(address), () => connector.connect(address), connector.poolSize)
+}
+
+export function discoverHosts({ hosts }: DatabaseUrl, connector: Connector): Discovery {
+  const servers = hosts.map((host) => createServer(connector, host))
+  return { servers: () => servers }
 }
 
 /** A write that was withheld from a server that may be the primary is no evidence of an outage, so it counts as shed. */
@@ -215,7 +234,7 @@ export function createDatabaseDriver(discovery: Discovery, options: DatabaseOpti
     attempt: Attempt,
   ): Promise<readonly Row[]> {
     const stored = keys.map((key) => prefix + key)
-    const rows = await (query === undefined ? link.find(stored, attempt) : link.query(query, attempt))
+    const rows = await (query === undefined ? link.find(stored, attempt) : queryOn(link, query, attempt))
     if (!(await link.status(attempt)).acceptsWrites) throw new Error('the primary was demoted during the final read')
     return rows.map(([key, ...value]) => [key.slice(prefix.length), ...value])
   }
@@ -226,7 +245,7 @@ export function createDatabaseDriver(discovery: Discovery, options: DatabaseOpti
       readResult((await link.find([prefix + read.key], attempt, isLocalRead(read))).length > 0),
     ),
     shared: routed((each, link, attempt) =>
-      invokeOnItems(link.items(prefix + each.key), each, attempt, isLocalRead(each)),
+      invokeOnItems(itemsOn(link, prefix + each.key), each, attempt, isLocalRead(each)),
     ),
   }
 

@@ -4,6 +4,7 @@ FROM ${RUNTIME}
 COPY protocol /firedrill/protocol
 COPY runtime /firedrill/runtime
 COPY testbed /firedrill/testbed
+COPY databases /firedrill/databases
 RUN node /firedrill/build/fill-compile-cache.ts
 # Only the WAN runs as root (docker-compose.yml).
 USER nobody

@@ -18,8 +18,8 @@ const entries = globSync(
   '/firedrill/{testbed,testbed/steering,services,orchestrator}/*/{main,module,data-plane,router,edge}.ts',
 )
 // The load client imports its drivers on demand.
-const drivers = globSync('/firedrill/{testbed/client,services/drivers}/**/*.ts').filter(
-  (file) => !file.endsWith('.test.ts'),
+const drivers = globSync('/firedrill/{testbed/client,databases,services/drivers}/**/*.ts').filter(
+  (file) => !/\.(test|d)\.ts$/.test(file),
 )
 evaluate(
   [exit, ...entries, ...drivers].map((module) => `import ${JSON.stringify(module)}`),

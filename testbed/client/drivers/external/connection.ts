@@ -1,4 +1,4 @@
-// The duties of a driver on a database that firedrill does not own. Each product implements them in its file here.
+// The duties of a driver on a database that firedrill does not own. Each database implements them in its external.ts.
 import type { DatabaseHost } from '#protocol/database-url.ts'
 import { type Leftovers, runName, runPrefix, type ServerReport, type WritePlan } from '#protocol/external-data.ts'
 import { ownershipMarks } from '#protocol/tables.ts'

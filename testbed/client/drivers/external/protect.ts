@@ -1,15 +1,14 @@
 // The precautions that apply to every external database: inspect first, require one primary, and never write elsewhere.
-import type { DatabaseUrl } from '#protocol/database-url.ts'
 import { type Inspection, type ServerReport, teardownTimeoutMs } from '#protocol/external-data.ts'
 import { monotonicMs } from '#runtime/clock.ts'
 import { messageOf } from '#runtime/errors.ts'
 import { Attempt, connectTimeoutMs } from '../attempt.ts'
-import { type Database, type DatabaseDriver, refusalOf } from '../database.ts'
+import { type DatabaseDriver, itemsOn, refusalOf } from '../database.ts'
 import { DriverError, MissingTable, problemOf } from '../driver.ts'
 import { open } from '../endpoint.ts'
 import type { Items } from '../items.ts'
 import { explainTlsError } from '../tls.ts'
-import { type Connect, type ExternalConnection, type ExternalStatus, type RunSettings, Unsafe } from './connection.ts'
+import { type Connect, type ExternalConnection, type ExternalStatus, Unsafe } from './connection.ts'
 
 /** The largest pool for one server. */
 export const externalPoolSize = 4
@@ -17,26 +16,6 @@ export const externalPoolSize = 4
 const withholdMs = 1000
 /** A plan and its setup take about 20 requests, each of which may cross an ocean and wait for the rate limit. */
 const setupTimeoutMs = 30_000
-
-async function loadProduct(url: DatabaseUrl, settings: RunSettings): Promise<[Connect, poolSize: number]> {
-  switch (url.scheme) {
-    case 'postgres':
-      return [(await import('./postgres.ts')).externalPostgres(url, settings), externalPoolSize]
-    case 'mysql':
-      return [(await import('./mysql.ts')).externalMysql(url, settings), externalPoolSize]
-    case 'kafka':
-      return [(await import('./kafka.ts')).externalKafka(url, settings), externalPoolSize]
-    case 'mongodb':
-    case 'mongodb+srv':
-      return [(await import('./mongodb.ts')).externalMongodb(url, settings, externalPoolSize), 1]
-    case 'redis':
-    case 'redis+sentinel':
-      return [(await import('./redis.ts')).externalRedis(url, settings), 2]
-    case 'etcd':
-    default:
-      return [(await import('./etcd.ts')).externalEtcd(url, settings), 1]
-  }
-}
 
 /** The state that all connections of a run share. */
 interface Guard {
@@ -104,10 +83,10 @@ function guardConnection(link: ExternalConnection, guard: Guard): ExternalConnec
   }
 
   const items = (key: string): Items => ({
-    read: (attempt, isLocal) => read(attempt, () => link.items(key).read(attempt, isLocal)),
-    put: (attempt, item) => write(key, attempt, () => link.items(key).put(attempt, item)),
-    delete: (attempt, id) => write(key, attempt, () => link.items(key).delete(attempt, id)),
-    increase: (attempt, amounts) => write(key, attempt, () => link.items(key).increase(attempt, amounts)),
+    read: (attempt, isLocal) => read(attempt, () => itemsOn(link, key).read(attempt, isLocal)),
+    put: (attempt, item) => write(key, attempt, () => itemsOn(link, key).put(attempt, item)),
+    delete: (attempt, id) => write(key, attempt, () => itemsOn(link, key).delete(attempt, id)),
+    increase: (attempt, amounts) => write(key, attempt, () => itemsOn(link, key).increase(attempt, amounts)),
   })
   return {
     ...link,
@@ -119,11 +98,10 @@ function guardConnection(link: ExternalConnection, guard: Guard): ExternalConnec
   }
 }
 
-/** Returns the database whose driver `protectSystem` takes. */
-export async function guardDatabase(url: DatabaseUrl, settings: RunSettings): Promise<Database> {
-  const [connect, poolSize] = await loadProduct(url, settings)
+/** Guards the connections of one run, whose driver `protectSystem` then takes. */
+export function guardConnections(connect: Connect): Connect {
   const guard: Guard = { setups: new Map(), withheld: null }
-  return { connect: (address) => guardConnection(connect(address), guard), poolSize }
+  return (address) => guardConnection(connect(address), guard)
 }
 
 /** A new connection to one address. It has a status or an error. */

@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net'
+import { buffer } from 'node:stream/consumers'
+import { test, type TestContext } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
+import { createRelay, relayCommand } from './relay.ts'
+
+const command = (...words: string[]): string =>
+  `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`
+
+/** Returns a function that connects to a relay in front of an echo server. */
+async function startRelay(context: TestContext): Promise<() => Socket> {
+  async function listen(server: Server): Promise<number> {
+    context.after(() => server.close())
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    return (server.address() as AddressInfo).port
+  }
+  const echo = createServer({ allowHalfOpen: true }, (socket) => socket.pipe(socket))
+  const port = await listen(createRelay(await listen(echo)))
+  return () => connect({ port, host: '127.0.0.1', noDelay: true })
+}
+
+async function exchange(socket: Socket, text: string, chunkBytes = 1): Promise<string> {
+  const reply = buffer(socket)
+  for (let offset = 0; offset < text.length; offset += chunkBytes) {
+    socket.write(text.slice(offset, offset + chunkBytes), 'latin1')
+    await setImmediate()
+  }
+  socket.end()
+  return (await reply).toString('latin1')
+}
+
+void test('large binary values and inline commands pass unchanged', async (context) => {
+  const open = await startRelay(context)
+  const text = `${command('SET', '', '\xff\x00\r\n*1'.repeat(200_000))}PING\r\n`
+  assert.equal(await exchange(open(), text, 50_001), text)
+})
+
+void test('only the writes of connections from before the demotion are refused', async (context) => {
+  const open = await startRelay(context)
+  const old = open()
+  await once(old, 'connect')
+  await exchange(open(), command(relayCommand, 'set', 'xgroup|create'))
+  const read = command('GET', command('SET', 'a', '1'))
+  const text = `${command('Set', 'a', '1')}XGROUP CREATE a\r\n${read}${command('EVAL', 'x', '0')}`
+  assert.equal(await exchange(open(), text), text)
+  assert.equal(
+    await exchange(old, `${text}-ERR unknown command 'firedrill-readonly', with args\r\n`),
+    `${command('firedrill-readonly').repeat(2)}${read}${command('eval_ro', 'x', '0')}-READONLY You can't write against a read only replica.\r\n`,
+  )
+})
+
+void test('a malformed request or a reset ends only its own connection', async (context) => {
+  const open = await startRelay(context)
+  assert.equal(await exchange(open(), '*1\r\n$-9\r\n', 100), '')
+  const reset = open()
+  reset.write('PING\r\n')
+  await once(reset, 'data')
+  reset.resetAndDestroy()
+  assert.equal(await exchange(open(), 'PING\r\n'), 'PING\r\n')
+})

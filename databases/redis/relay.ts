@@ -1,0 +1,104 @@
+// Stands in front of a managed Redis, which cannot make single connections read-only. A refused command gets an unknown
+// name, so Redis itself keeps the replies in order and aborts a transaction. Only the text of its error is replaced.
+import { connect, createServer, type Server } from 'node:net'
+import { pipeline } from 'node:stream'
+
+/** The relay's own command. Its arguments are the commands to refuse on all connections that are now open. */
+export const relayCommand = 'firedrill-refuse'
+
+const unknownCommand = 'firedrill-readonly'
+const refusal =
+  /-ERR (unknown command .(firedrill-readonly|\w+_ro)\b|Write commands are not allowed from read-only scripts|Can not execute a script with write flag).*/g
+const readOnlyError = "-READONLY You can't write against a read only replica."
+/** A replica runs a script until it writes, as the `_ro` variants of these commands do. */
+const scriptCommands = new Set(['eval', 'evalsha', 'fcall'])
+
+interface Command {
+  readonly words: readonly string[]
+  /** In bytes. */
+  readonly length: number
+}
+
+/** Returns the first command, or the least length at which it may be complete. The text has one character per byte. */
+function parseCommand(text: string): Command | number {
+  let offset = text.indexOf('\n') + 1
+  if (offset === 0) return text.length + 1
+  if (!text.startsWith('*')) return { words: text.slice(0, offset).trim().split(/\s+/), length: offset }
+  const words: string[] = []
+  for (let left = Number(text.slice(1, offset)); left > 0; left -= 1) {
+    const start = text.indexOf('\n', offset) + 1
+    if (start === 0) return text.length + 1
+    const size = Number(text.slice(offset + 1, start))
+    if (!(size >= 0)) throw new Error('the request is not valid RESP')
+    offset = start + size + 2
+    if (offset > text.length) return offset
+    words.push(text.slice(start, start + size))
+  }
+  return { words, length: offset }
+}
+
+function encode(...words: string[]): string {
+  return `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`
+}
+
+/** @param port Redis's port, at the address to which each client connected */
+export function createRelay(port: number): Server {
+  let accepted = 0
+  /** The connections up to this number were open at the demotion. */
+  let lastDemoted = 0
+  let refused = new Set<string>()
+
+  /** Returns null if the command passes unchanged. */
+  function rewrite([first = '', ...rest]: readonly string[], connection: number): string | null {
+    const name = first.toLowerCase()
+    if (name === relayCommand) {
+      refused = new Set(rest)
+      if (refused.size > 0) lastDemoted = accepted
+      return encode('PING')
+    }
+    if (connection > lastDemoted || refused.size === 0) return null
+    if (scriptCommands.has(name)) return encode(`${name}_ro`, ...rest)
+    return refused.has(name) || refused.has(`${name}|${rest[0]?.toLowerCase()}`) ? encode(unknownCommand) : null
+  }
+
+  async function* requests(connection: number, chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    let pending = ''
+    let neededLength = 0
+    for await (const chunk of chunks) {
+      pending += chunk.toString('latin1')
+      if (pending.length < neededLength) continue
+      let output = ''
+      let command = parseCommand(pending)
+      while (typeof command !== 'number') {
+        output += rewrite(command.words, connection) ?? pending.slice(0, command.length)
+        pending = pending.slice(command.length)
+        command = parseCommand(pending)
+      }
+      neededLength = command
+      yield Buffer.from(output, 'latin1')
+    }
+  }
+
+  /** Every reply ends with a line feed, so holding back an incomplete line delays nothing. */
+  async function* replies(connection: number, chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    let pending = ''
+    for await (const chunk of chunks) {
+      const end = chunk.lastIndexOf('\n') + 1
+      if (end > 0) {
+        const lines = pending + chunk.toString('latin1', 0, end)
+        yield Buffer.from(connection > lastDemoted ? lines : lines.replaceAll(refusal, readOnlyError), 'latin1')
+        pending = ''
+      }
+      pending += chunk.toString('latin1', end)
+    }
+  }
+
+  return createServer({ noDelay: true, allowHalfOpen: true }, (client) => {
+    accepted += 1
+    const server = connect({ host: client.localAddress, port, noDelay: true })
+    // Iterating over a socket directly would destroy it at the end of its input, before the last replies.
+    const input = client.iterator({ destroyOnReturn: false })
+    pipeline(requests(accepted, input), server, () => {})
+    pipeline(replies(accepted, server), client, () => [client, server].forEach((socket) => socket.destroy()))
+  })
+}
