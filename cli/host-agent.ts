@@ -15,6 +15,10 @@ import { pollFor } from '#runtime/wait.ts'
 import { configuredClient } from '#testbed/client/client-setup.ts'
 import { requestLimit } from '#testbed/client/drivers/request-limit.ts'
 import { createClientListener } from '#testbed/client/listener.ts'
+import { z } from 'zod'
+import { signedNanoseconds } from '#protocol/nanoseconds.ts'
+import { CpuWaitRecorder } from '#runtime/cpu-wait.ts'
+import { expectShape } from '#runtime/malformed.ts'
 import { readCpuTimes } from '#testbed/wan/cpu-times.ts'
 import { addLedgerRoutes, Ledger } from '#testbed/wan/ledger.ts'
 import type { HostWorldSettings } from '#world/host-world.ts'
@@ -34,6 +38,7 @@ const maxRetained = 30_000
 /** A failover may be in progress when the command dies. */
 const cleanupWithinMs = 300_000
 const pollMs = 1000
+const cpuWaitQuery = z.object({ afterNs: signedNanoseconds })
 const log = createLog('agent', 'silent')
 
 async function listen({ driver, secrets, topology, token, folder }: AgentSettings) {
@@ -48,6 +53,8 @@ async function listen({ driver, secrets, topology, token, folder }: AgentSetting
   server.get('/counters', () => ({ atNs: `${monotonicNs()}`, links: [] }))
   server.get('/snapshot', () => ({ wallMs: Date.now(), links: links(), ledger: ledger.history() }))
   server.get('/cpu-times', readCpuTimes)
+  const cpuWait = new CpuWaitRecorder()
+  server.get('/cpu-wait', (request) => cpuWait.since(BigInt(expectShape(cpuWaitQuery, request.query).afterNs)))
   addLedgerRoutes(server, ledger)
   await server.listen({ host: '127.0.0.1', port: 0 })
   return server

@@ -24,7 +24,7 @@ export const sample = z.object({
   ),
   /** The members that were probed, under the names that reports use. */
   members: z.array(z.object({ service: z.string(), region: z.string(), role: z.enum(memberRoles) })).optional(),
-  /** Run-queue delay fetched since the previous sample, by host (`app.a`). Each interval has its own times. */
+  /** Run-queue delay fetched since the previous sample, by container (`app.a`). Each interval has its own times. */
   cpuWait: z.record(z.string(), cpuWaitIntervals).optional(),
   machine: z.object({
     /** CPU utilization since the previous sample, 0..1. */

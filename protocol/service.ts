@@ -59,8 +59,6 @@ export interface Service extends Target {
   readonly port: number | null
   /** The name by which other containers reach it. */
   readonly hostname: string
-  /** Set if it can have a deliberate CPU limit, so that its run-queue delay is no evidence of a busy machine. */
-  readonly isThrottled?: boolean
   /** Set if steering sends clients to it. If no service sets it, every region can receive clients. */
   readonly isEntryPoint?: boolean
   /** The pod, in the same site, whose network namespace it uses. Assume that its own image has no shell or tools. */
@@ -73,7 +71,7 @@ export interface Service extends Target {
   readonly metrics?: readonly MetricsEndpoint[]
   /** True if it has no control listener for data sets other than the first. */
   readonly hasSingleListener?: boolean
-  /** True if a drill checks its clock and CPU wait through its control listener, as it does for the load clients. */
+  /** True if a drill checks its clock through its control listener, as it does for the load clients. */
   readonly isTimed?: boolean
   /** Set if it answers POST /final-read for its region. `singly` means one request to the stack for each key. */
   readonly readsKeys?: 'batched' | 'singly' | undefined

@@ -31,7 +31,5 @@ export const stackFacts = z.object({
   notCovered: z.array(z.string()).readonly(),
   /** The resources that each region and the witness declare for normal operation. Absent if a service declares nothing. */
   capacity: capacity.optional(),
-  /** Services with a deliberate CPU limit, whose run-queue delay is no evidence of a busy machine. */
-  throttledServices: z.array(z.string()).readonly(),
 })
 export type StackFacts = z.infer<typeof stackFacts>

@@ -1,17 +1,10 @@
 // The HTTP server for control APIs, which use JSON and bearer token authentication.
 import { timingSafeEqual } from 'node:crypto'
 import fastify, { type FastifyInstance } from 'fastify'
-import { z } from 'zod'
-import { signedNanoseconds } from '#protocol/nanoseconds.ts'
 import { hybridHeader } from '#protocol/hybrid-stamp.ts'
 import { monotonicNs } from './clock.ts'
-import { CpuWaitRecorder } from './cpu-wait.ts'
 import { hybridClock } from './hybrid-clock.ts'
-import { expectShape, MalformedRequest } from './malformed.ts'
-
-/** Shared by all listeners of the process. */
-const cpuWait = new CpuWaitRecorder()
-const cpuWaitQuery = z.object({ afterNs: signedNanoseconds })
+import { MalformedRequest } from './malformed.ts'
 
 function refuseSchema(): never {
   throw new Error('control routes have no JSON Schemas; use expectShape')
@@ -28,8 +21,7 @@ export interface ControlListenerOptions {
 
 /**
  * Creates a server that requires `authorization: Bearer <token>` and returns errors as `{ error, reason }`. A route that
- * throws `Malformed` returns 400. Two routes are built in: GET /clock (`clockReply`), which is used to verify clock skew,
- * and GET /cpu-wait (`cpuWaitIntervals`).
+ * throws `Malformed` returns 400. GET /clock (`clockReply`) is built in, and is used to verify clock skew.
  */
 export function createControlListener(token: string, options: ControlListenerOptions = {}): FastifyInstance {
   const { tokenDescription: whichToken = 'the bearer token of this world', onError: failed } = options
@@ -55,7 +47,6 @@ export function createControlListener(token: string, options: ControlListenerOpt
     await reply.code(404).send({ error: 'not-found', reason })
   })
   server.get('/clock', () => ({ monotonicNs: monotonicNs().toString(), wallMs: Date.now() }))
-  server.get('/cpu-wait', (request) => cpuWait.since(BigInt(expectShape(cpuWaitQuery, request.query).afterNs)))
   return server
 }
 

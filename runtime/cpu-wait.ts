@@ -1,4 +1,4 @@
-// Records the run-queue delay of this process. Reading its own /proc entry needs no privileges and also works when Docker runs in a VM.
+// Records the run-queue delay of this process. It is the load client of an external system, where no CPU monitor runs.
 import { readFileSync } from 'node:fs'
 import type { CpuWaitInterval } from '#protocol/cpu-wait.ts'
 import { monotonicNs } from './clock.ts'

@@ -15,7 +15,7 @@ import { toDrillFiles } from './checker/as-files.ts'
 import { differences, journalFile } from './checker/journal-metrics.ts'
 import { computeCheckerMetrics } from './checker/metrics.ts'
 import { writeProject } from './fixtures/compose-project.ts'
-import { ns } from './fixtures/histories.ts'
+import { ns, starvedSamples } from './fixtures/histories.ts'
 import { measure, phaseLengths } from './fixtures/measure.ts'
 import {
   type AppModel,
@@ -72,6 +72,23 @@ for (const [behavior, [model, verdict, expected]] of Object.entries(apps))
       assert.match(summary, /reset +met .* new-address +met /s)
       assert.ok(journal.incidents.every(({ cause }) => cause === 'fault'))
     })
+
+const relapses = (afterMs: number) => (afterMs < 0 || (afterMs > 32_000 && afterMs < 35_000) ? 'error' : 'ok')
+
+for (const [behavior, model, starvedStatus, text] of [
+  ['recovers too late', { respond: recoversAfter(18_500) }, 'unknown', /18\.\d+ s/],
+  ['goes down again', { respond: relapses }, 'unknown', /went down again/],
+  ['has hung connections', { connections: { hung: 2 } }, 'unknown', /2 connections hung/],
+  ['crashes', { exitsAfterMs: -4000 }, 'missed', /exited/],
+  ['loses writes', { respond: recoversAfter(0, 'lost') }, 'missed', /writes lost/],
+] as const)
+  test(`an app that ${behavior} is ${starvedStatus} on an overloaded machine, and missed on a busy one`, async () => {
+    const record = await modelledFailovers(model, { ...withWrites, set: ['wait=38s'] })
+    const silentRow = (waitMs: number) =>
+      measure({ ...record, samples: starvedSamples(0, 100_000, waitMs, ['app.local']) }).tables![0]!.rows[1]!
+    assert.deepEqual([silentRow(800)[1], silentRow(200)[1]], [starvedStatus, 'missed'])
+    assert.match(silentRow(800).join(' '), text)
+  })
 
 test('an app without persistent connections passes only with writes', async () => {
   const model = { connections: { open: 0, used: 0 } }

@@ -136,7 +136,7 @@ async function removeOnce(
   const containers = await containersOf(docker, world, creationId)
   const removeInTurn = async (group: readonly Dockerode.ContainerInfo[]): Promise<void> => {
     for (const { Id, Names } of group)
-      await attempt('containers', Names[0] ?? Id, docker.getContainer(Id).remove({ force: true, v: true }))
+      await attempt('containers', Names[0] ?? Id, removeContainer(docker.getContainer(Id)))
   }
   // Docker miscounts a network's endpoints when several of its containers exit at once (moby/moby issue 42119). Remove
   // the WAN first, since it is on every network, and then each site's containers sequentially. Sites with pods share networks.
@@ -156,4 +156,12 @@ async function removeOnce(
     ...(volumes.Volumes ?? []).map(async ({ Name }) => attempt('volumes', Name, docker.getVolume(Name).remove())),
   ])
   return left
+}
+
+async function removeContainer(container: Dockerode.Container): Promise<void> {
+  await container.remove({ force: true, v: true }).catch(async (error: unknown) => {
+    // Docker is already removing the CPU monitor of a drill that has just ended.
+    if (!hasStatus(error, 409) || !(await container.inspect()).HostConfig.AutoRemove) throw error
+    await container.wait({ condition: 'removed' })
+  })
 }

@@ -6,6 +6,7 @@ import type { UnsupportedFault } from './docker/fault-support.ts'
 import type { WanClient } from './wan-client.ts'
 import type { Gateway } from './gateway.ts'
 import type { Environment } from '#protocol/journal.ts'
+import type { CpuReading } from '#protocol/cpu-wait.ts'
 import type { Disks } from '#protocol/disks.ts'
 
 /** The Docker that a world runs on, for reports. */
@@ -130,6 +131,8 @@ export interface Containers {
   /** Applies immediately, or at the next start of a stopped container. Omitted limits are unchanged. */
   limit(target: Target, limits: Partial<ContainerLimits>): Promise<void>
   statistics(target: Target): Promise<ContainerStatistics>
+  /** Reports the use of each Docker host's CPUs every second, and omits a host where that fails. The hub is `undefined`. */
+  monitorCpus(onReading: (host: string | undefined, reading: CpuReading) => void): Promise<AsyncDisposable>
   /** The container's output so far, redacted. `tail` limits it to the last lines. */
   logs(target: Target, tail?: number): Promise<string>
   /** Reads a period of the log, including earlier runs of the container. @throws Error if it is unreadable, or on abort */

@@ -24,7 +24,7 @@ const pollMs = 500
 const recordMs = 2000
 const sampleMs = 1000
 const clockMs = 10_000
-/** Processes keep their own history, so this period does not affect the resolution. */
+/** Intervals have their own times, so this period does not affect the resolution. */
 const cpuWaitMs = 10_000
 /** How long `finish` retries a host that does not respond. */
 const finishTimeoutMs = 10_000
@@ -32,6 +32,7 @@ const finishTimeoutMs = 10_000
 export class Collector {
   readonly clock: WorldClock
   readonly hostClocks = new HostClocks()
+  readonly cpuWait: CpuWaitReader
   /** One per data set. */
   readonly loads: readonly [DataSetLoad, ...DataSetLoad[]]
   readonly samples: Sample[] = []
@@ -41,7 +42,6 @@ export class Collector {
   readonly #files: DrillLines
   readonly #events = new Map<string, TimelineEvent>()
   readonly #machine = new MachineLoad()
-  readonly #cpuWait: CpuWaitReader
   readonly #operationReaders: readonly OperationReader[]
   #eventReaders: ReadonlyMap<EventSource, EventReader> = new Map()
   #inOrder: readonly TimelineEvent[] | null = null
@@ -51,7 +51,7 @@ export class Collector {
 
   constructor(world: RunningWorld, parts: readonly LoadPart[], files: DrillLines, redact: Redact) {
     this.#world = world
-    this.#cpuWait = new CpuWaitReader(world, this.hostClocks)
+    this.cpuWait = new CpuWaitReader(world, this.hostClocks)
     this.#files = files
     this.clock = new WorldClock(() => world.wan.clockNs())
     const recorder = {
@@ -87,7 +87,7 @@ export class Collector {
       repeat({ everyMs: sampleMs, immediate: true, signal }, () => this.#sample()).ended,
       this.#world.topology.swarm &&
         repeat({ everyMs: sampleMs, immediate: true, signal }, () => this.hostClocks.update(this.#world)).ended,
-      repeat({ everyMs: cpuWaitMs, immediate: true, signal }, () => this.#cpuWait.fetch(sinceNs)).ended,
+      repeat({ everyMs: cpuWaitMs, immediate: true, signal }, () => this.cpuWait.fetch(sinceNs)).ended,
     ])
   }
 
@@ -95,7 +95,8 @@ export class Collector {
   async finish(lostRegions: readonly string[] = [], timeoutMs = finishTimeoutMs): Promise<void> {
     this.#stopping.abort()
     await this.#running
-    await this.#cpuWait.fetch(this.#sinceNs)
+    await this.cpuWait.stop()
+    await this.cpuWait.fetch(this.#sinceNs)
     await this.#sample()
     this.#machine.stop()
     const giveUpAtMs = performance.now() + timeoutMs
@@ -146,7 +147,7 @@ export class Collector {
   }
 
   async #sample(): Promise<void> {
-    for (const sample of await takeSamples(this.#world, this.#machine, this.#cpuWait)) {
+    for (const sample of await takeSamples(this.#world, this.#machine, this.cpuWait)) {
       this.samples.push(sample)
       this.#files.sample(sample)
     }

@@ -94,7 +94,7 @@ export async function returnLostRegions({ options, steps }: ExecutionContext): P
 
 async function beginLoad({ options, drill, collector }: ExecutionContext): Promise<void> {
   const { loads } = collector
-  await Promise.all(loads.map((load) => load.writeMarkers(drill)))
+  await Promise.all([collector.cpuWait.start(), ...loads.map((load) => load.writeMarkers(drill))])
   const fromNs = (await collector.clock.query()) + beginsInNs
   await Promise.all(loads.map((load) => load.start(createLoadPlan(load.runbook, drill, load.seed, fromNs))))
   const { rate, ramp, from } = options.loaded.runbook.load

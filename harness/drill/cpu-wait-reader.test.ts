@@ -1,42 +1,72 @@
-// The reader against a real control listener.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createControlListener } from '#runtime/control-listener.ts'
-import { CpuWaitRecorder } from '#runtime/cpu-wait.ts'
+import type { CpuReading } from '#protocol/cpu-wait.ts'
+import { localClient } from '#protocol/external.ts'
+import { targetName } from '#protocol/service.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
+import { overrideGateway } from '#test/fixtures/override-gateway.ts'
 import { worldWithRemoteClock } from '#test/fixtures/remote-clock.ts'
 import { HostClocks } from '#world/host-clocks.ts'
+import type { Containers, RunningWorld } from '#world/running-world.ts'
 import { CpuWaitReader } from './cpu-wait-reader.ts'
 import '#cli/stacks.ts'
 
-void test('fetches each interval once, and catches up after a host was unreachable', async (context) => {
-  context.mock.method(CpuWaitRecorder.prototype, 'since', (afterNs: bigint) => [
-    { fromNs: `${afterNs}`, toNs: `${afterNs + 10n}`, waitMs: 1 },
-  ])
-  const server = createControlListener('token')
-  const world = createFakeWorld()
-  let reachable: readonly string[] = []
-  const control: typeof world.gateway.control = async (host, { path, reply }) => {
-    if (!reachable.includes(host)) throw new Error('unreachable')
-    return reply.parse((await server.inject({ url: path, headers: { authorization: 'Bearer token' } })).json())
+/** Returns a reader that has received one reading, in which `gate.b` and a container of another world ran. */
+async function readerOf(world: RunningWorld, host?: string): Promise<CpuWaitReader> {
+  const { id } = (await world.containers()).find((container) => targetName(container) === 'gate.b')!
+  const containers = { [id]: { cpuMs: 400, waitMs: 600 }, foreign: { cpuMs: 900, waitMs: 50 } }
+  const reading: CpuReading = { fromNs: '6000', toNs: '7000', capacityMs: 2000, idleMs: 100, engineMs: 300, containers }
+  const monitorCpus: Containers['monitorCpus'] = async (onReading) => {
+    onReading(host, reading)
+    return new AsyncDisposableStack()
   }
-  const reader = new CpuWaitReader({ ...world, gateway: { ...world.gateway, control } }, new HostClocks())
-  for (reachable of [['gate.b', 'bridge.b'], [], ['gate.b']]) await reader.fetch(100n)
-  assert.deepEqual(reader.take(), {
-    'gate.b': [
-      { fromNs: '100', toNs: '110', waitMs: 1 },
-      { fromNs: '110', toNs: '120', waitMs: 1 },
-    ],
-  })
+  const monitored = { ...world, monitorCpus }
+  const reader = new CpuWaitReader(monitored, new HostClocks())
+  await reader.start()
+  return reader
+}
+
+void test("keeps the wait of the world's containers once, and counts Docker's CPU time for neither side", async () => {
+  const reader = await readerOf(createFakeWorld())
+  await reader.fetch(0n)
+  await reader.fetch(0n)
+  const usage = { world: 0.2, others: 0.6 }
+  assert.deepEqual(reader.take(), { 'gate.b': [{ fromNs: '6000', toNs: '7000', waitMs: 600, usage }] })
   assert.deepEqual(reader.take(), {})
 })
 
-void test("keeps each interval of a remote host once, on the hub's clock", async () => {
-  const intervals = [100, 200].map((ns) => ({ fromNs: `${ns}`, toNs: `${ns + 100}`, waitMs: 1 }))
-  const { world, state } = worldWithRemoteClock((_, path) =>
-    intervals.filter(({ fromNs }) => Number(fromNs) >= Number(path.split('=')[1])),
-  )
+void test("converts a remote host's readings to the hub's clock, as soon as its offset is known", async () => {
+  const { world, state } = worldWithRemoteClock(() => null)
+  const reader = await readerOf(world, 'lab')
+  for (state.silentMs of [60_000, 0]) await reader.fetch(0n)
+  assert.partialDeepStrictEqual(reader.take(), { 'gate.b': [{ fromNs: '1000', toNs: '2000' }] })
+})
+
+void test('has no data if the monitor cannot start', async () => {
+  const world = { ...createFakeWorld(), monitorCpus: () => Promise.reject(new Error('refused')) }
   const reader = new CpuWaitReader(world, new HostClocks())
-  for (state.offsetNs of [-500, -650]) await reader.fetch(650n)
-  assert.deepEqual(reader.take()['gate.b'], [{ fromNs: '700', toNs: '800', waitMs: 1 }])
+  await reader.start()
+  await reader.stop()
+  await reader.fetch(0n)
+  assert.deepEqual(reader.take(), {})
+})
+
+void test("fetches each interval of an external system's load client once, and catches up after an error", async () => {
+  const fake = createFakeWorld()
+  let isReachable = true
+  const gateway = overrideGateway(fake, {
+    async control(_host, { path, reply }) {
+      if (!isReachable) throw new Error('unreachable')
+      const afterNs = Number(path.split('=')[1])
+      return reply.parse([{ fromNs: `${afterNs}`, toNs: `${afterNs + 10}`, waitMs: 1 }])
+    },
+  })
+  const topology = { ...fake.topology }
+  Object.assign(topology, { external: {} })
+  const reader = new CpuWaitReader({ ...fake, ...gateway, topology }, new HostClocks())
+  for (isReachable of [true, false, true]) await reader.fetch(100n)
+  assert.deepEqual(
+    reader.take()[localClient]?.map(({ toNs }) => toNs),
+    ['110', '120'],
+  )
 })

@@ -1,7 +1,8 @@
 // Takes a periodic sample of the database members and the machine's load.
 import { memberRoles } from '#protocol/driver.ts'
 import type { Sample } from '#protocol/sample.ts'
-import { shortName } from '#protocol/service.ts'
+import type { Topology } from '#protocol/topology.ts'
+import { shortName, targetName, wanTarget } from '#protocol/service.ts'
 import { listServices } from '#world/registry.ts'
 import { cpuTimes } from '#protocol/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
@@ -9,7 +10,6 @@ import type { DataSet, Member } from '#protocol/data-set.ts'
 import { dataSetsOf, stackOfWorld } from '#harness/registry.ts'
 import type { MachineLoad } from './machine-load.ts'
 import type { CpuWaitReader } from './cpu-wait-reader.ts'
-import { timedHosts } from './one-clock.ts'
 
 const timeoutMs = 900
 
@@ -33,6 +33,14 @@ function highestRoles(members: readonly Member[]): Sample['nodes'] {
   return Object.fromEntries(highestLast.map(({ site, role }) => [site, { role }]))
 }
 
+/** The containers whose CPU wait can delay a data set's requests or its failover. */
+function servingContainers(topology: Topology): readonly string[] {
+  const serving = listServices(topology).filter(
+    ({ kind, isAuxiliary, isBypassed }) => ['stack', 'client', 'wan'].includes(kind) && !isAuxiliary && !isBypassed,
+  )
+  return [wanTarget, ...serving].map(targetName)
+}
+
 /** Returns a sample per data set, or none if the WAN is unreachable. Omits unreachable hosts, which are normal. */
 export async function takeSamples(
   world: RunningWorld,
@@ -50,8 +58,8 @@ export async function takeSamples(
   const machine = machineLoad.read(times, (await remote)?.hosts)
   const waits = Object.entries(cpuWaits.take())
   return dataSets.map(({ name, topology }, index) => {
-    // A starved host does not excuse a data set that it does not serve.
-    const cpuWait = Object.fromEntries(waits.filter(([host]) => timedHosts(topology).includes(host)))
+    const serving = servingContainers(topology)
+    const cpuWait = Object.fromEntries(waits.filter(([host]) => serving.includes(host)))
     return { atNs: snapshot.links.atNs, dataSet: name, ...roles[index]!, machine, cpuWait }
   })
 }

@@ -28,10 +28,7 @@ export function stackFactsOf(topology: Topology): StackFacts {
   const services = listServices(topology).filter(({ kind }) => kind !== 'pod' && kind !== 'disks')
   const notCovered = describeNotCovered(services)
   const capacity = capacityBySite(topology, services)
-  const throttledServices = [
-    ...new Set(services.filter(({ isThrottled }) => isThrottled).map(({ service }) => service)),
-  ]
-  const facts: StackFacts = { label, summary, stores, hasPrimary, hasEpochs, notCovered, throttledServices }
+  const facts: StackFacts = { label, summary, stores, hasPrimary, hasEpochs, notCovered }
   if (isAvailabilityOnly) facts.isAvailabilityOnly = true
   if (services.some(({ readsKeys }) => readsKeys === 'singly')) facts.isReadIndirectly = true
   return capacity === undefined ? facts : { ...facts, capacity }

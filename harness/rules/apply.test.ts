@@ -88,9 +88,9 @@ test('a failure without misses is never excused', () => {
   assert.equal(statusWith([], 1), 'fail')
 })
 
-test('CPU starvation excuses neither an event nor more than its own length', () => {
+test('CPU starvation excuses neither an event nor an excess of which it is a small part', () => {
   assert.equal(statusWith([eventAt(42_000)]), 'fail')
-  assert.equal(statusWith([{ ...explained, excessMs: 1900 }]), 'fail')
+  assert.equal(statusWith([{ ...explained, toMs: 61_000, excessMs: 19_000 }]), 'fail')
 })
 
 test('an excuse counts only if the rule accepts it', () => {

@@ -5,7 +5,7 @@ import { isOutageCausedByStarvation } from '#harness/measure/incidents/breakdown
 import { healAftermathMs } from '#harness/measure/incidents/causes.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import { reduceLoadHint } from '#harness/measure/uncertainty/starvation.ts'
-import { sinceMs, spanSince } from '#protocol/nanoseconds.ts'
+import { sinceMs, type Span, spanSince } from '#protocol/nanoseconds.ts'
 import { formatMs } from '#protocol/values.ts'
 import type { Excuse, Miss } from './rule.ts'
 
@@ -44,11 +44,17 @@ export const excuses: Readonly<Record<Excuse, ExcuseDefinition>> = {
   },
 
   cpu: {
-    summary: 'Processes waited for a CPU for long enough to explain the excess. This never excuses a loss or a crash.',
+    summary:
+      'Other programs made a container wait for a CPU long enough to explain the excess. This never excuses a loss or a crash.',
     explain(miss, { context, starvation }) {
-      if (miss.kind === 'delay') return starvation.excuse(miss, miss.excessMs)
-      if (miss.kind === 'outage')
-        return isOutageCausedByStarvation(context, starvation, miss) ? starvation.excuse(miss, 0) : null
+      const explainOutage = (span: Span): string | null =>
+        isOutageCausedByStarvation(context, starvation, span) ? starvation.excuse(span, 0) : null
+      if (miss.kind === 'delay') {
+        // Short waits can keep requests slow for much longer than their sum.
+        const overdue = { fromMs: miss.toMs - miss.excessMs, toMs: miss.toMs }
+        return starvation.excuse(miss, miss.excessMs) ?? (miss.isOutage ? explainOutage(overdue) : null)
+      }
+      if (miss.kind === 'outage') return explainOutage(miss)
       if (miss.kind === 'event') return null
       const remaining = miss.operations.filter((operation) => !starvation.explains(operation))
       if (!miss.isTolerable(remaining)) return null
@@ -60,7 +66,8 @@ export const excuses: Readonly<Record<Excuse, ExcuseDefinition>> = {
     summary: 'A Docker host had been lost unexpectedly before the failure.',
     explain(miss, { context: { record } }) {
       const loss = record.faults.find(({ kind, outside }) => kind === 'host-loss' && outside)
-      if (loss === undefined || sinceMs(record.originNs, loss.firstNs) > miss.fromMs) return null
+      const certainMs = (miss.kind === 'delay' ? miss.certainMs : undefined) ?? miss.fromMs
+      if (loss === undefined || sinceMs(record.originNs, loss.firstNs) > certainMs) return null
       return `host ${loss.target} had been lost`
     },
   },

@@ -7,7 +7,6 @@ import type { Drill } from '#harness/measure/measure.ts'
 import { areasAbove, errorRateOf, formatErrorRate } from '#harness/measure/metrics/error-rate.ts'
 import { compareSurvivorReads } from '#harness/measure/metrics/loss.ts'
 import { describeRivalPrimaries } from '#harness/measure/metrics/roles.ts'
-import { wasSaturated } from '#harness/measure/uncertainty/machine.ts'
 import { sendsProbes } from '#harness/runbook/load-sample.ts'
 import { methodLeaves } from '#protocol/runbook-steps.ts'
 import { applyRule } from './apply.ts'
@@ -167,20 +166,6 @@ const availabilityFindings = [
       causes.some(({ t0Ms }, index) => t0Ms - (causes[index - 1]?.endMs ?? -Infinity) < stableRecoveryMs)
         ? 'Some outages were less than 30 s apart. If one failover caused them, its RTO spans them all.'
         : null,
-  }),
-  finding({
-    id: 'cpus-saturated',
-    summary: "The machine's CPUs are not saturated during an outage.",
-    remedy: 'Lower `load.rate`, or use a machine with idle CPUs.',
-    find({ context, incidents }) {
-      const ids = incidents
-        .filter(({ cause, restored }) =>
-          wasSaturated(context.record, { fromMs: cause.t0Ms, toMs: cause.t0Ms + restored.lowMs }),
-        )
-        .map(({ cause }) => cause.id)
-      if (ids.length === 0) return null
-      return `The machine's CPUs were saturated during ${ids.join(', ')}, which can cause or prolong an outage.`
-    },
   }),
 ]
 

@@ -12,8 +12,8 @@ import { timeoutsOf } from '#harness/measure/uncertainty/cut-off.ts'
 import type { MeasuredIncident } from '#harness/measure/uncertainty/uncertainty.ts'
 import type { WorldDifferences } from '#protocol/evidence.ts'
 import { servicesInTarget } from '#protocol/fault-target.ts'
-import { sinceMs } from '#protocol/nanoseconds.ts'
-import { expectsFinalOutage } from '#protocol/runbook-steps.ts'
+import { sinceMs, spanSince } from '#protocol/nanoseconds.ts'
+import { allLeaves, expectsFinalOutage } from '#protocol/runbook-steps.ts'
 import type { Area } from '#protocol/sites.ts'
 import { formatMs } from '#protocol/values.ts'
 import { maxUnmonitoredMs, notRecorded, whyNotCollected } from './evidence.ts'
@@ -27,6 +27,7 @@ import {
   pass,
   passUnless,
   type Rule,
+  timedOut,
   tooMany,
   unknown,
 } from './rule.ts'
@@ -217,7 +218,7 @@ const abortConditions: Rule = {
   kind: 'liveness',
   summary: "None of the runbook's `abort-when` conditions is met, and all can be evaluated throughout.",
   remedy: 'Find out why the condition was met before you repeat the drill.',
-  excusedBy: ['host-loss'],
+  excusedBy: ['host-loss', 'cpu'],
   notApplicable: ({ context: { record } }) =>
     record.runbook['abort-when'] === undefined
       ? 'the runbook has no abort conditions'
@@ -225,13 +226,7 @@ const abortConditions: Rule = {
   judge({ context: { record } }) {
     if (record.evidence.abort === undefined) return notRecorded()
     const { trigger, probeErrors, unmonitoredMs } = record.evidence.abort
-    if (trigger !== null) {
-      const aborts = record.events.filter(({ source, kind }) => source === 'harness' && kind === 'aborted')
-      return outcomeOf(
-        trigger,
-        aborts.map(({ atNs }) => eventAt(sinceMs(record.originNs, atNs))),
-      )
-    }
+    if (trigger !== null) return outcomeOf(trigger, abortsOf(record))
     const doubts = [...probeErrors]
     if (unmonitoredMs > maxUnmonitoredMs)
       doubts.push(`the conditions could not be evaluated for ${formatMs(unmonitoredMs)}`)
@@ -239,12 +234,29 @@ const abortConditions: Rule = {
   },
 }
 
+/** Slowness can only cause an abort by a condition on the clients' requests. */
+function abortsOf({ events, runbook, originNs }: DrillRecord): readonly Miss[] {
+  const conditions = runbook['abort-when']
+  const periodsMs: Readonly<Record<string, number | undefined>> = {
+    'success-rate': conditions?.['success-rate']?.forMs,
+    p99: conditions?.p99?.forMs,
+    'no-acks-for': conditions?.['no-acks-for'],
+  }
+  return events
+    .filter(({ source, kind }) => source === 'harness' && kind === 'aborted')
+    .map(({ atNs, detail }) => {
+      const toMs = sinceMs(originNs, atNs)
+      const periodMs = periodsMs[String(detail?.['condition'])]
+      return periodMs === undefined ? eventAt(toMs) : timedOut({ fromMs: toMs - periodMs, toMs })
+    })
+}
+
 const rollback: Rule = {
   id: 'rollback',
   kind: 'liveness',
   summary: "Every step of the runbook's `rollback` succeeds.",
   remedy: 'Check the state of the system, and complete the rollback by hand.',
-  excusedBy: ['host-loss'],
+  excusedBy: ['host-loss', 'cpu'],
   notApplicable: ({ context: { record } }) =>
     record.runbook.rollback.length === 0
       ? 'the runbook has no rollback'
@@ -252,9 +264,13 @@ const rollback: Rule = {
   judge({ context: { record } }) {
     const { rollbackFailures } = record.evidence
     if (rollbackFailures === undefined) return notRecorded()
+    const waits = allLeaves(record.runbook).flatMap(({ at, step }) => (step['wait-for'] === undefined ? [] : at))
     const misses = record.steps
       .filter(({ at, failed }) => at.startsWith('rollback') && failed !== null)
-      .map(({ toNs }) => eventAt(sinceMs(record.originNs, toNs)))
+      .map((step) => {
+        const span = spanSince(record.originNs, step)
+        return waits.includes(step.at) ? timedOut(span) : eventAt(span.toMs)
+      })
     const problems = rollbackFailures.map((failure) => outcomeOf(failure, misses))
     return passUnless(problems, `all ${record.runbook.rollback.length} steps completed`)
   },
@@ -265,15 +281,22 @@ const worldRecovered: Rule = {
   kind: 'liveness',
   summary: 'After the heal, all containers run, the members have their roles and replicate, and no fault remains.',
   remedy: 'Read the logs of the named member. Make a restarted member rejoin without manual steps.',
-  excusedBy: [],
+  excusedBy: ['cpu'],
   notApplicable: ({ context: { record } }) =>
     record.runbook.isWatch ? 'a watch does not inspect the system' : whyNotCollected(record, record.evidence.world),
-  judge({ context: { record } }) {
+  judge({ context: { record, load } }) {
     const { world } = record.evidence
     if (world === undefined) return notRecorded()
     const differences = [...world.dead.map((name) => `container ${name} is not running`), ...world.state, ...world.left]
     if (differences.length === 0) return pass(describeInspection(record, world))
-    return isDamageFromOutside(record, world) ? unknown(differences.join('; ')) : fail(differences.join('; '))
+    if (isDamageFromOutside(record, world)) return unknown(differences.join('; '))
+    // After a heal that could not be verified in time, the drill does not wait for the recovery.
+    const lateHeals = record.faults.flatMap(({ healBeganNs, healedNs }) =>
+      healBeganNs === null || healedNs !== null
+        ? []
+        : timedOut({ fromMs: sinceMs(record.originNs, healBeganNs), toMs: load.toMs }),
+    )
+    return fail(differences.join('; '), lateHeals)
   },
 }
 

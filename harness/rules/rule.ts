@@ -51,6 +51,8 @@ export type Miss = Span &
         readonly excessMs: number
         /** The time from which the miss was certain, so that a later loss of a host cannot explain it. */
         readonly certainMs?: number
+        /** Set if the delay is an outage, which lasts for as long as operations fail or are slow. */
+        readonly isOutage?: true
       }
     | {
         /** Too many operations failed or were slow. */
@@ -75,6 +77,11 @@ export const alwaysApplies = (): null => null
 /** The miss of a limit on the number of failed or slow operations. */
 export function tooMany(operations: readonly ClientOperation[], allowed: number, span: Span): Miss {
   return { kind: 'operations', ...span, operations, isTolerable: (remaining) => remaining.length <= allowed }
+}
+
+/** The miss of a deadline that the drill gave up on, so that the excess is unknown. Only an overload excuses it. */
+export function timedOut({ fromMs, toMs }: Span): Miss {
+  return { kind: 'delay', fromMs, toMs, excessMs: toMs - fromMs, certainMs: toMs }
 }
 
 export function eventAt(atMs: number): Miss {

@@ -2,7 +2,7 @@
 import type { DrillRecord } from '#harness/measure/record.ts'
 import { registerStack } from '#harness/registry.ts'
 import type { Sample } from '#protocol/sample.ts'
-import { goodRecord, starvedSamples } from '#test/fixtures/histories.ts'
+import { goodRecord } from '#test/fixtures/histories.ts'
 import { europe, us } from '#test/fixtures/plain-histories.ts'
 import { plainStack, plainTopology } from '#test/fixtures/plain-stack.ts'
 import { doesNotApply, type Examples, passes, warns } from './examples.ts'
@@ -108,14 +108,6 @@ export const findingExamples: Examples = {
   'close-outages': [
     isSilent('they are 30 s apart', watch([failover, ['down', 43, 45]])),
     warns('they are closer', watch([failover, ['down', 20, 22]]), 'less than 30 s apart'),
-  ],
-  'cpus-saturated': [
-    isSilent('there are no samples'),
-    warns(
-      'the CPUs are busy',
-      { ...drill([['down', 10, 15]]), samples: starvedSamples(0, 0) },
-      'saturated during kill',
-    ),
   ],
   'reused-world': [
     isSilent('the world is fresh'),

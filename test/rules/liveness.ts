@@ -58,11 +58,11 @@ const ofTestbed: Failure = { reason: 'the WAN did not respond', isSystemAtFault:
 
 const guarded = withRunbook(good, { 'abort-when': { 'no-acks-for': 5000 } })
 
-function monitored(changes: Partial<NonNullable<Evidence['abort']>>): DrillRecord {
+function monitored(changes: Partial<NonNullable<Evidence['abort']>>, condition = 'epochs'): DrillRecord {
   const record = withEvidence(guarded, { abort: { trigger: null, probeErrors: [], unmonitoredMs: 0, ...changes } })
   if (!changes.trigger) return record
   const aborted = { atNs: at(20), source: 'harness', site: 'local', kind: 'aborted', reason: 'aborted' } as const
-  return { ...record, events: [...record.events, aborted] }
+  return { ...record, events: [...record.events, { ...aborted, detail: { condition } }] }
 }
 
 const withRollback = withRunbook(good, { rollback: [{ hold: 1000 }] })
@@ -163,6 +163,7 @@ export const livenessExamples: Examples = {
   'abort-conditions': [
     passes('no condition is met', monitored({ unmonitoredMs: 10_000 }), 'no condition was met'),
     fails('a condition is met', monitored({ trigger: ofSystem }), 'status 500', 'host-loss'),
+    fails('no write is acked', monitored({ trigger: ofSystem }, 'no-acks-for'), 'status 500', 'host-loss', 'cpu'),
     isUnknown('the testbed stops the drill', monitored({ trigger: ofTestbed }), 'did not respond'),
     isUnknown('a probe never passes', monitored({ probeErrors: ['the probe never passed'] }), 'never passed'),
     isUnknown('monitoring has a gap', monitored({ unmonitoredMs: 10_001 }), 'could not be evaluated'),
@@ -173,6 +174,13 @@ export const livenessExamples: Examples = {
   rollback: [
     passes('every step succeeds', rolledBack(), 'all 1 steps completed'),
     fails('a step fails', rolledBack(ofSystem), 'status 500', 'host-loss'),
+    fails(
+      'a wait times out',
+      withRunbook(rolledBack(ofSystem), { rollback: [{ 'wait-for': { event: 'steady', within: 1000 } }] }),
+      'status 500',
+      'host-loss',
+      'cpu',
+    ),
     isUnknown('the testbed fails', rolledBack(ofTestbed), 'did not respond'),
     isUnknown('the evidence is missing', withRollback, 'missing from the record'),
     doesNotApply('there is no rollback', good, 'no rollback'),
@@ -182,6 +190,12 @@ export const livenessExamples: Examples = {
     fails('a container is dead', leaving({ dead: ['db1.us-east-1'] }), 'container db1.us-east-1 is not running'),
     fails('a member does not replicate', leaving({ state: ['db2 does not replicate'] }), 'does not replicate'),
     fails('a fault remains', leaving({ left: ['a link is still cut'] }), 'still cut'),
+    fails(
+      'a heal times out',
+      leaving({ left: ['fault kill'] }, withFault(good, { healedNs: null })),
+      'fault kill',
+      'cpu',
+    ),
     fails(
       'a kill from outside cannot explain two primaries',
       leaving({ ...deadMember, hasSeveralPrimaries: true }, killedFromOutside),

@@ -161,7 +161,7 @@ const appExamples: Examples = {
       'missed existing',
       'outside-fault',
     ),
-    fails('a connection hangs', withConnections({ hung: 1 }), '1 connection hung', 'outside-fault'),
+    fails('a connection hangs', withConnections({ hung: 1 }), '1 connection hung', 'outside-fault', 'cpu'),
     isUnknown(
       'the limit lies between two requests',
       withObjectives(recovered, { 'app-recovery': '950ms' }),

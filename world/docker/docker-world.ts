@@ -1,6 +1,7 @@
 // Implements ContainerWorld on Docker. Addresses, topology and secrets are all read from Docker, so it does not matter
 // which process started the world, or whether it was started with `up` or with compose.
 import type Dockerode from 'dockerode'
+import type { CpuReading } from '#protocol/cpu-wait.ts'
 import { remoteHostsOf } from '#protocol/hosts.ts'
 import { ports } from '#protocol/sites.ts'
 import type { Topology } from '#protocol/topology.ts'
@@ -18,6 +19,7 @@ import {
 import type { Redact } from '#runtime/secrets.ts'
 import { pause, pollFor } from '#runtime/wait.ts'
 import { waitUntilListed } from './container-state.ts'
+import { startCpuMonitor } from './cpu-monitor.ts'
 import { spareCpuShares } from './cpu-shares.ts'
 import { findEndpoint } from './docker-endpoint.ts'
 import { requireEngine } from './docker-engine.ts'
@@ -321,6 +323,17 @@ export class DockerWorld implements ContainerWorld {
 
   async statistics(target: Target): Promise<ContainerStatistics> {
     return this.on(target, (container, docker) => readContainerStatistics(docker, container))
+  }
+
+  async monitorCpus(onReading: (host: string | undefined, reading: CpuReading) => void): Promise<AsyncDisposable> {
+    const monitors = new AsyncDisposableStack()
+    const start = async (target: Target): Promise<void> => {
+      const report = (reading: CpuReading): void => onReading(hostOfTarget(this.topology, target), reading)
+      monitors.use(await this.on(target, (container, docker) => startCpuMonitor(docker, container, report)))
+    }
+    const uplinks = listServices(this.topology).filter(({ kind }) => kind === 'wan')
+    await Promise.allSettled([wanTarget, ...uplinks].map(start))
+    return monitors
   }
 
   async events(sinceMs: number | null, onEvent: (event: DockerEvent) => void): Promise<EventStream> {

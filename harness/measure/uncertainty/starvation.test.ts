@@ -1,8 +1,7 @@
-// A miss is excused only by enough run-queue delay, at the right time, in a process that the drill does not slow down itself.
+// A miss is excused only by enough run-queue delay, at the right time, that programs outside the world caused.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { busyMachineWarning } from '#harness/report/format.ts'
-import { renderTerminalSummary } from '#harness/report/screen.ts'
 import { goodRecord, ns, recordOf, regularOperations, starvedSamples, write } from '#test/fixtures/histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import type { DrillRecord } from '../record.ts'
@@ -32,12 +31,18 @@ const statuses = (record: DrillRecord): string[] => [
   ...new Set(objectivesOf(measure(record)).map(({ status }) => status)),
 ]
 
+const withUsage = (usage: { world: number; others: number }) => starvedSamples(0, 30_000, 950, ['gate.b'], usage)
+
 for (const [title, samples, expected] of [
   ['a busy machine but no delay data', starvedSamples(0, 30_000, 900, []), 'fail'],
   ['0.3 s of delay', starvedSamples(0, 30_000, 30), 'fail'],
   ['4 s of delay in each of three processes', starvedSamples(0, 30_000, 400, ['gate.a', 'gate.b', 'gate.c']), 'fail'],
   ['delay after the outage', starvedSamples(16_000, 30_000), 'fail'],
   ['9 s of delay in one process', starvedSamples(5000, 16_000), 'unknown'],
+  ['an overload that other programs cause', starvedSamples(0, 30_000, 600), 'unknown'],
+  ['an overload that the world causes', withUsage({ world: 0.9, others: 0.1 }), 'fail'],
+  ['an overload to which other programs add a third', withUsage({ world: 0.67, others: 0.33 }), 'fail'],
+  ['delay on an almost idle machine', withUsage({ world: 0.05, others: 0.15 }), 'fail'],
 ] as const)
   void test(`a 10 s outage against a 2 s limit is ${expected} with ${title}`, () => {
     for (const record of [switchover, failback]) assert.deepEqual(statuses({ ...record, samples }), [expected])
@@ -78,17 +83,6 @@ void test('partial intervals count proportionally, and missing ones not at all',
   assert.equal(waitMs({ ...starved, samples: starved.samples.toSpliced(10, 50) }), 5000)
 })
 
-void test('the target of a fault is ignored until 30 s after the heal', () => {
-  const waits = ['app.b', 'app.b, gate.b', 'region b', 'gate.*'].map((target) =>
-    waitMs({ ...starved, faults: starved.faults.map((each) => ({ ...each, target, background: true })) }),
-  )
-  assert.deepEqual(waits, [10_000, 5400, 5400, 5400])
-})
-
-void test('a service with a deliberate CPU limit is ignored', () => {
-  assert.equal(waitMs({ ...starved, stack: { ...starved.stack, throttledServices: ['gate'] } }), undefined)
-})
-
 void test('a slow operation is explained only if the delay covers its excess latency', () => {
   const starvation = new Starvation(starved)
   assert.deepEqual(
@@ -121,16 +115,32 @@ void test('delay on a remote host is named, and counts even if the primary is on
   assert.equal(excuse('a'), excuse('b'))
 })
 
-void test('saturated CPUs during an outage are a finding, but no excuse', () => {
-  const saturatedBetween = (fromSecond: number, toSecond: number): DrillRecord => ({
-    ...switchover,
-    samples: starvedSamples(0, 0).map((sample, second) => ({
-      ...sample,
-      machine: { lateMs: 3, cpuUtilization: second >= fromSecond && second < toSecond ? 1 : 0.3 },
-    })),
-  })
-  const summaryOf = (record: DrillRecord): string => renderTerminalSummary(measure(record), '')
-  assert.match(summaryOf(saturatedBetween(4, 17)), /^FAIL.*CPUs were saturated during switchover/s)
-  assert.doesNotMatch(summaryOf(saturatedBetween(17, 100)), /saturated/)
-  assert.doesNotMatch(summaryOf(saturatedBetween(5, 8)), /saturated/)
+void test('delay that the world causes is reported, but does not even excuse a narrow miss', () => {
+  const starvation = new Starvation({ ...switchover, samples: withUsage({ world: 0.9, others: 0.1 }) })
+  const span = { fromMs: 6000, toMs: 16_000 }
+  assert.equal(starvation.longestWait(span)?.ms, 9500)
+  assert.equal(starvation.excuse(span, 1), null)
+})
+
+void test('no delay after a crash is an excuse', () => {
+  const detail = { container: 'app.b', exitCode: 1, lastLines: [] }
+  const crash = { atNs: ns(6000), source: 'harness', site: 'harness', kind: 'container-died', reason: '', detail }
+  const record = { ...switchover, events: [crash], samples: starvedSamples(0, 30_000) } as DrillRecord
+  assert.equal(objectivesOf(measure(record))[0]?.status, 'fail')
+})
+
+void test('requests that stay slow miss the RTO unless delay explains each of them', () => {
+  const operations = regularOperations({ everyMs: 100, endMs: 40_000 }).map((operation) =>
+    operation.intendedMs > 5000 && operation.intendedMs < 30_000
+      ? { ...operation, doneMs: operation.intendedMs + 650 }
+      : operation,
+  )
+  const plan = [
+    [0, { hold: '5s' }],
+    [5000, { action: { kind: 'switchover', to: 'b' } }],
+    [5500, { hold: '34s' }],
+  ] as const
+  const record = recordOf(plan, operations, { objectives: { rto: '10s' } })
+  assert.deepEqual(statuses({ ...record, samples: starvedSamples(0, 40_000, 100) }), ['fail'])
+  assert.deepEqual(statuses({ ...record, samples: starvedSamples(0, 40_000, 300) }), ['unknown'])
 })

@@ -1,40 +1,33 @@
 // Decides whether measured run-queue delay can explain a miss. See contributing/measuring.md#cpu-starvation.
-import { allRegions, regionInTarget, servicesInTarget } from '#protocol/fault-target.ts'
+import type { CpuWaitInterval } from '#protocol/cpu-wait.ts'
 import type { CpuWait } from '#protocol/journal.ts'
 import { formatMs } from '#protocol/values.ts'
 import { sinceMs, type Span, spanSince } from '#protocol/nanoseconds.ts'
+import { exitsOf } from '../history/exits.ts'
 import type { ClientOperation } from '../history/operations.ts'
-import { faultEnds } from '../history/fault-spans.ts'
-import { healAftermathMs } from '../incidents/causes.ts'
 import type { DrillRecord } from '../record.ts'
 import { firstAfter } from '../sorted.ts'
 
 /** Advice for a machine that could not carry the load. */
-export const reduceLoadHint = 'reduce the load (--set load.rate=N/s) or use a faster machine'
-/** An immediate error can follow from a health check that timed out shortly before it. */
-const failureLookbackMs = 1000
+export const reduceLoadHint = 'stop other work, reduce the load (--set load.rate=N/s) or use a faster machine'
+/** An operation can fail or be slow because of what preceded it: a health check that timed out, or a backlog. */
+const lookbacksMs = [1000, 5000]
+/** Below this fraction of the CPUs, other programs did not overload the machine. The harness itself uses less. */
+const minOutsideUsage = 0.25
+/** A thread that waits for this fraction of the time is overloaded. Its backlog can delay a request by any amount. */
+const overloadedRatio = 0.5
 
 interface Interval extends Span {
   readonly waitMs: number
+  /** The part of `waitMs` that is due to programs outside the world. Only this part is an excuse. */
+  readonly outsideMs: number
 }
 
-/** Spans in which the drill itself delays a host: the kernel also counts time lost to a CPU quota or to a low start-up priority. */
-function excludedSpans(record: DrillRecord, host: string): readonly Span[] {
-  const [service = '', site] = host.split('.')
-  if (record.stack.throttledServices.includes(service))
-    return [{ fromMs: Number.NEGATIVE_INFINITY, toMs: Number.POSITIVE_INFINITY }]
-  const ends = new Map(faultEnds(record).map(({ fault, toMs }) => [fault, toMs]))
-  return record.faults
-    .filter(
-      ({ target, regions = [] }) =>
-        (target === allRegions && record.runbook.topology.regions.some((region) => region === site)) ||
-        [regionInTarget(target), ...regions].some((each) => each === site) ||
-        servicesInTarget(target).some(({ name }) => name === host || name === `${service}.*`),
-    )
-    .map((fault) => ({
-      fromMs: sinceMs(record.originNs, fault.firstNs),
-      toMs: (ends.get(fault) ?? Number.POSITIVE_INFINITY) + healAftermathMs,
-    }))
+/** On an idle machine, the world would have had the other programs' CPU time too. That limits the delay due to them. */
+function outsideWaitMs({ waitMs, usage }: CpuWaitInterval, { fromMs, toMs }: Span): number {
+  if (usage === undefined) return waitMs
+  if (usage.others < minOutsideUsage) return 0
+  return Math.min(waitMs, ((toMs - fromMs) * usage.others) / (usage.others + usage.world))
 }
 
 function overlapMs(left: Span, right: Span): number {
@@ -50,19 +43,51 @@ export class Starvation {
 
   constructor(record: DrillRecord) {
     const batches = record.samples.flatMap(({ cpuWait = {} }) => Object.entries(cpuWait))
+    // Any miss after a crash may be its consequence.
+    const crashMs = Math.min(...exitsOf(record).map(({ atNs }) => sinceMs(record.originNs, atNs)))
+    const toInterval = (recorded: CpuWaitInterval): Interval => {
+      const span = spanSince(record.originNs, recorded)
+      return { ...span, waitMs: recorded.waitMs, outsideMs: span.toMs > crashMs ? 0 : outsideWaitMs(recorded, span) }
+    }
     this.#record = record
     this.#p99Ms = record.runbook['steady-state-hypothesis'].p99
-    this.#hosts = [...Map.groupBy(batches, ([host]) => host)].map(([host, own]) => {
-      const excluded = excludedSpans(record, host)
-      const intervals = own
-        .flatMap(([, batch]) => batch.map((each) => ({ ...spanSince(record.originNs, each), waitMs: each.waitMs })))
-        .filter((each) => each.toMs > each.fromMs && excluded.every((span) => overlapMs(each, span) === 0))
-      return { host, intervals }
-    })
+    this.#hosts = [...Map.groupBy(batches, ([host]) => host)].map(([host, own]) => ({
+      host,
+      intervals: own.flatMap(([, batch]) => batch.map(toInterval)).filter(({ fromMs, toMs }) => toMs > fromMs),
+    }))
   }
 
-  /** The process that waited longest in `span`; null without data. Processes wait concurrently, so their delays are never added. */
+  /** The container that waited longest in `span`, whatever the cause; null without data. */
   longestWait(span: Span): CpuWait | null {
+    return this.#longest(span, 'waitMs')
+  }
+
+  /** Describes the delay if it can explain why `span` was `excessMs` longer than its limit; otherwise returns null. */
+  excuse(span: Span, excessMs: number): string | null {
+    const wait = this.#longest(span, 'outsideMs')
+    if (wait === null || wait.ms === 0) return null
+    const overdue = { fromMs: span.toMs - excessMs, toMs: span.toMs }
+    if (wait.ms < excessMs && !this.#wasOverloaded(overdue)) return null
+    return `${wait.host} waited ${formatMs(wait.ms)} for ${cpuOf(wait)} in that time: ${reduceLoadHint}`
+  }
+
+  /** Whether delay can explain why an operation was slow, or why it failed. */
+  explains({ outcome, intendedMs, doneMs }: ClientOperation): boolean {
+    const excessMs = doneMs - intendedMs - this.#p99Ms
+    if (outcome === 'ok' && this.#outsideMs({ fromMs: intendedMs, toMs: doneMs }) >= excessMs) return true
+    return lookbacksMs.some((ms) => this.#wasOverloaded({ fromMs: Math.min(intendedMs, doneMs - ms), toMs: doneMs }))
+  }
+
+  #wasOverloaded(span: Span): boolean {
+    return this.#outsideMs(span) >= overloadedRatio * (span.toMs - span.fromMs)
+  }
+
+  #outsideMs(span: Span): number {
+    return this.#longest(span, 'outsideMs')?.ms ?? 0
+  }
+
+  /** Containers wait concurrently, so their delays are never added. */
+  #longest(span: Span, part: 'waitMs' | 'outsideMs'): CpuWait | null {
     let longest: CpuWait | null = null
     for (const { host, intervals } of this.#hosts) {
       const [service, site] = host.split('.')
@@ -72,27 +97,10 @@ export class Starvation {
         firstAfter(intervals, span.fromMs, ({ toMs }) => toMs),
         firstAfter(intervals, span.toMs, ({ fromMs }) => fromMs),
       )
-      const ms = inside.reduce(
-        (sum, each) => sum + (each.waitMs * overlapMs(each, span)) / (each.toMs - each.fromMs),
-        0,
-      )
+      const ms = inside.reduce((sum, each) => sum + (each[part] * overlapMs(each, span)) / (each.toMs - each.fromMs), 0)
       if (inside.length > 0 && (longest === null || ms > longest.ms))
         longest = { host, ms, ...(remote && { remoteHost: remote.name }) }
     }
     return longest
-  }
-
-  /** Describes the delay in `span` if it is at least `excessMs`, the amount by which a limit was missed; otherwise returns null. */
-  excuse(span: Span, excessMs: number): string | null {
-    const wait = this.longestWait(span)
-    if (wait === null || wait.ms < excessMs) return null
-    return `${wait.host} waited ${formatMs(wait.ms)} for ${cpuOf(wait)} in that time: ${reduceLoadHint}`
-  }
-
-  /** Whether delay can explain why an operation was slow, or why it failed. */
-  explains({ outcome, intendedMs, doneMs }: ClientOperation): boolean {
-    const fromMs = outcome === 'ok' ? intendedMs : Math.min(intendedMs, doneMs - failureLookbackMs)
-    const requiredMs = outcome === 'ok' ? doneMs - intendedMs - this.#p99Ms : (doneMs - fromMs) / 2
-    return (this.longestWait({ fromMs, toMs: doneMs })?.ms ?? 0) >= requiredMs
   }
 }

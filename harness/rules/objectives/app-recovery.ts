@@ -12,7 +12,7 @@ import { sinceMs } from '#protocol/nanoseconds.ts'
 import { appRecoveryLimitMs } from '#protocol/runbook.ts'
 import { emulatedFailovers } from '#protocol/runbook-steps.ts'
 import { formatCount, formatMs } from '#protocol/values.ts'
-import { fail, type Outcome, pass, type Rule, unknown } from '../rule.ts'
+import { fail, type Miss, type Outcome, pass, type Rule, unknown } from '../rule.ts'
 import { atMostMs } from './objective.ts'
 
 /** Unlike the other objectives, it has a limit even if the runbook sets none. */
@@ -57,7 +57,7 @@ interface Failover {
 }
 
 function judgeFailover(drill: Drill, failover: Failover): Outcome {
-  const { incident, backMs } = failover
+  const { incident, backMs, healMs } = failover
   const limitMs = appRecoveryLimitMs(drill.context.record.runbook.objectives)
   const timing = timeAfterReturn(failover)
   const time = timing.ongoingOutageMs === null ? formatTiming(timing) : `still down after ${formatMs(timing.lowMs)}`
@@ -66,10 +66,20 @@ function judgeFailover(drill: Drill, failover: Failover): Outcome {
   if (defect !== null)
     return fail(`${time}; ${defect}`, [{ kind: 'event', fromMs: incident.cause.t0Ms, toMs: incident.untilMs }])
   const comparison = compareWithLimit(timing, limitMs)
-  if (comparison === 'above')
-    return fail(time, [
-      { kind: 'delay', fromMs: backMs, toMs: backMs + timing.lowMs, excessMs: timing.lowMs - limitMs },
-    ])
+  const relapses = findRelapses(drill, failover)
+  const hung = healMs >= backMs + limitMs ? countHung(failover.fault) : 0
+  const details = [time]
+  const misses = [...relapses]
+  if (relapses.length > 0) details.push('went down again')
+  if (hung > 0) {
+    details.push(`${formatCount(hung, 'connection')} hung`)
+    misses.push({ kind: 'delay', fromMs: backMs, toMs: healMs, excessMs: healMs - backMs - limitMs })
+  }
+  if (comparison === 'above') {
+    const excessMs = timing.lowMs - limitMs
+    misses.push({ kind: 'delay', fromMs: backMs, toMs: backMs + timing.lowMs, excessMs, isOutage: true })
+  }
+  if (misses.length > 0) return fail(details.join('; '), misses)
   if (timing.unknown !== null) return unknown(time)
   if (timing.highMs === Infinity) return unknown(`${time}; hold longer before the heal, without "until"`)
   const doubt = findDoubt(drill, failover, timing.highMs)
@@ -85,20 +95,32 @@ function timeAfterReturn({ incident: { restored, cutOff, cause }, backMs }: Fail
   return { ...timing, ms: Math.max(0, timing.ms - downtimeMs), highMs }
 }
 
-/** Describes a failure that counts even if requests succeeded in time; null if there is none. */
-function findDefect({ context, incidents }: Drill, { incident, fault, backMs, healMs }: Failover): string | null {
+/** Describes a crash or missing data, which counts even if requests succeeded in time; null if there is none. */
+function findDefect({ context }: Drill, { incident, fault, backMs, healMs }: Failover): string | null {
   const { record, lostByCause } = context
   const [exit] = exitsDuring(record, fault)
   if (exit !== undefined) return `${exit.container} exited`
   const lost = [...lostByCause].find(([cause]) => cause?.id === incident.cause.id)?.[1]
   if (lost !== undefined) return `${formatCount(lost.length, 'acknowledged write')} lost`
-  const span = { fromMs: backMs, toMs: incident.untilMs }
-  if (incidents.some(({ cause }) => cause.kind === 'during' && isWithin(cause.t0Ms, span))) return 'went down again'
-  const { hung = 0, connecting = 0 } = fault.connections ?? {}
   const dueMs = backMs + appRecoveryLimitMs(record.runbook.objectives)
   const misses = countMisses(context, { fromMs: dueMs, toMs: healMs })
-  if (misses > 0) return `${formatCount(misses, 'read')} missed existing keys`
-  return healMs >= dueMs && hung + connecting > 0 ? `${formatCount(hung + connecting, 'connection')} hung` : null
+  return misses > 0 ? `${formatCount(misses, 'read')} missed existing keys` : null
+}
+
+/** The outages that began after the app had recovered. */
+function findRelapses({ incidents }: Drill, { incident, backMs }: Failover): readonly Miss[] {
+  const span = { fromMs: backMs, toMs: incident.untilMs }
+  return incidents
+    .filter(({ cause }) => cause.kind === 'during' && isWithin(cause.t0Ms, span))
+    .map(({ cause, restored, untilMs }) => ({
+      kind: 'outage',
+      fromMs: cause.t0Ms,
+      toMs: Math.min(cause.t0Ms + restored.highMs, untilMs),
+    }))
+}
+
+function countHung({ connections }: FaultRecord): number {
+  return connections === undefined ? 0 : connections.hung + connections.connecting
 }
 
 /** Describes why successful requests do not show that the app recovered; null if they do. */

@@ -169,7 +169,7 @@ function lateRecovery(
   limitMs: number,
 ): Miss {
   const certainMs = firstWrite.lowMs > limitMs ? t0Ms + limitMs : Infinity
-  return { kind: 'delay', fromMs: t0Ms, toMs: Math.min(t0Ms + tookMs, load.toMs), excessMs, certainMs }
+  return { kind: 'delay', fromMs: t0Ms, toMs: Math.min(t0Ms + tookMs, load.toMs), excessMs, certainMs, isOutage: true }
 }
 
 /** Every wait for an acknowledgement that exceeds the limit, the longest first. */

@@ -47,6 +47,8 @@ function judgeReturn({ area, healMs, afterHeal }: RegionReturn, limitMs: number)
   const text = `${ms === null ? `not back ${formatMs(lowMs)}` : formatTiming(afterHeal)} after the heal in ${area}`
   const comparison = compareWithLimit(afterHeal, limitMs)
   if (comparison === 'above')
-    return fail(text, [{ kind: 'delay', fromMs: healMs, toMs: healMs + lowMs, excessMs: lowMs - limitMs }])
+    return fail(text, [
+      { kind: 'delay', fromMs: healMs, toMs: healMs + lowMs, excessMs: lowMs - limitMs, isOutage: true },
+    ])
   return comparison === 'within' ? pass(text) : unknown(text)
 }

@@ -176,11 +176,6 @@ void test('a store is compared only among the regions that host it', () => {
   }
 })
 
-void test('the CPU limits of a warm standby are recorded, so that they are not taken for a busy machine', () => {
-  const warm = measure(withSettings(goodRecord(), { pattern: 'warm-standby' }))
-  assert.ok(warm.stack.throttledServices.includes('gate'))
-})
-
 void test('each data set is analyzed on its own', () => {
   const good = goodRecord()
   const journal = measure(withSecondDataSet(good, { ...good, eventErrors: ['controller.b is not responding'] }))

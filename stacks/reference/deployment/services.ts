@@ -4,7 +4,6 @@ import type { AreaHost, RegionHost } from '#services/shared/reference/host-numbe
 import { hostClass, hostsOf } from '#services/shared/reference/hosts.ts'
 import { type ReferenceTopology, topologyForDataSet } from '#services/shared/reference/topology.ts'
 import { ports, type Region, type Site } from '#protocol/sites.ts'
-import { patterns } from '#services/shared/reference/patterns/patterns.ts'
 import type { MetricsEndpoint, Service } from '#protocol/service.ts'
 import { servicePorts } from '#services/shared/ports.ts'
 import { cpuShares, defaultMemoryMiB } from '#protocol/capacity.ts'
@@ -67,11 +66,9 @@ export function referenceServices(topology: ReferenceTopology): readonly Referen
       const linkClass = hostClass(topology, site, hostNumber)
       // With attachments, every write waits for the object store.
       const own = { ...hosts[service], ...(service === 'objects' && topology.attachments && { cpuShares: serving }) }
-      const isThrottled = service in (patterns[topology.pattern].standby?.cpus ?? {})
       const facts = {
         ...drillFacts[service],
         metrics: metricsEndpoints(topology, site, service),
-        isThrottled,
         clock: clockOf(topology, service),
         connectCommand: connectCommands[service],
       }

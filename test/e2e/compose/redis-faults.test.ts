@@ -10,6 +10,7 @@ import { offDisksEvidence } from '#chaos/proof/unsynced.ts'
 import { prepareExec, prepareStart, runCustomStep } from '#harness/drill/custom-steps.ts'
 import { chooseFirst } from '#harness/runbook/role-targets.ts'
 import { execSpec } from '#protocol/custom-steps.ts'
+import { sample } from '#protocol/sample.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { countLeftoverResources, countStuckNetworks } from '#test/rigs/left-on-machine.ts'
 import { docker } from '#test/rigs/take-world.ts'
@@ -41,7 +42,7 @@ after(async () => {
   assert.deepEqual(devices(), [])
 })
 
-void test('no file has the secrets that a service prints, and no summary quotes its output', async () => {
+void test('no file has the secrets that a service prints, and no summary quotes its output', async (context) => {
   using out = mkdtempDisposableSync(join(tmpdir(), 'firedrill-secrets-'))
   const options = ['--world', name, '--topology', topology, '--out', out.path, '--no-dashboard']
   const run = await firedrill('run', 'test/fixtures/redis-faults/leak.yaml', ...options)
@@ -56,6 +57,12 @@ void test('no file has the secrets that a service prints, and no summary quotes 
   assert.doesNotMatch(read('report.md') + read('junit.xml'), /careless/)
   await firedrill('report', '--out', out.path, '--quote-logs')
   assert.match(read('report.md'), /careless/)
+
+  await context.test("the drill has also recorded the CPU wait of the stack's own containers", () => {
+    const samples = read('samples.ndjson').trim().split('\n')
+    const intervals = samples.flatMap((line) => sample.parse(JSON.parse(line)).cpuWait?.['redis1.a'] ?? [])
+    assert.ok(intervals.some(({ usage }) => usage !== undefined && usage.world > 0))
+  })
 })
 
 void test('a port is cut within a region, connections are reset, and a dead name is removed', async (context) => {

@@ -38,6 +38,13 @@ void test('a crash, hung connections, one bad connection and swallowed errors ea
   assert.match(journal.incidents[0]?.diagnosis?.causes[0]?.evidence?.text ?? '', /Error: /i)
 })
 
+void test('an app that saturates the CPUs after a failover fails, although it waits for them', async () => {
+  const journal = await drill('topology.yaml', 'spin none none none', [/^reset missed still down/])
+  assert.equal(journal.verdict, 'fail')
+  assert.equal(journal.machineLoad?.cpuWait?.host, 'app.local')
+  assert.ok(journal.machineLoad.cpuWait.ms > 10_000)
+})
+
 void test('a check that needs no database, or bypasses the pool, gives unknown', async () => {
   const journal = await drill('check.yaml', 'static bypass none', [
     /^reset unknown requests succeeded while the database was down/,
