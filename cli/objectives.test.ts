@@ -37,7 +37,7 @@ function enterProject(context: TestContext, topology: string, runbook = '', name
 async function load(name: string, ...set: string[]) {
   const { runbook } = await loadRunbook(name, { topology: await loadTopology('firedrill.yaml'), set, canApprove: true })
   const sources = runbook.objectiveSources
-  return { ...runbook, output: [describeAppliedSources(sources), ...describeUnapplied(sources)] }
+  return { ...runbook, output: [describeAppliedSources(sources).join('; '), ...describeUnapplied(sources)] }
 }
 
 const cases = [

@@ -147,7 +147,7 @@ export function renderPlan(
   const { minMs, maxMs } = durationOf(runbook)
   const questions = methodLeaves(runbook).filter(({ step }) => step.manual !== undefined)
   const row = (title: string, text: string): string => `${title.padEnd(12)} ${text}`
-  const sources = [describeAppliedSources(runbook.objectiveSources), ...describeUnapplied(runbook.objectiveSources)]
+  const sources = [...describeAppliedSources(runbook.objectiveSources), ...describeUnapplied(runbook.objectiveSources)]
   const parameterLines = Object.entries(runbook.parameters).map(([key, each]) => {
     const about = typeof each === 'object' && each.description !== undefined ? `  (${each.description})` : ''
     return `  ${key} = ${String(parameters[key])}${about}`
@@ -166,7 +166,7 @@ export function renderPlan(
       `success >= ${formatExactPercent(hypothesis['success-rate'])}, p99 <= ${formatExactMs(hypothesis.p99)}`,
     ),
     row('objectives', describeObjectives(runbook)),
-    ...sources.filter(Boolean).map((text) => row('', text)),
+    ...sources.map((text) => row('', text)),
     row(
       'aborts when',
       conditions === undefined

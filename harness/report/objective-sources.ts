@@ -2,12 +2,12 @@
 import type { ObjectiveSource } from '#protocol/objective-source.ts'
 import type { Fact } from './content.ts'
 
-/** For example `rto, rpo from firedrill.yaml; app-recovery from the defaults`. Empty if no limit applied. */
-export function describeAppliedSources(sources: readonly ObjectiveSource[] = []): string {
+/** One line for each source, such as `rto, rpo from firedrill.yaml`. */
+export function describeAppliedSources(sources: readonly ObjectiveSource[] = []): readonly string[] {
   const applied = sources.filter(({ status }) => status === 'applied')
-  return [...Map.groupBy(applied, ({ source }) => source)]
-    .map(([source, limits]) => `${limits.map(({ name }) => name).join(', ')} from ${source}`)
-    .join('; ')
+  return [...Map.groupBy(applied, ({ source }) => source)].map(
+    ([source, limits]) => `${limits.map(({ name }) => name).join(', ')} from ${source}`,
+  )
 }
 
 export function unappliedFacts(sources: readonly ObjectiveSource[] = []): readonly Fact[] {
@@ -27,6 +27,5 @@ export function describeUnapplied(sources: readonly ObjectiveSource[] | undefine
 }
 
 export function objectiveSourceFacts(sources: readonly ObjectiveSource[] | undefined): readonly Fact[] {
-  const text = describeAppliedSources(sources)
-  return [...(text === '' ? [] : [{ label: 'Limits', text }]), ...unappliedFacts(sources)]
+  return [...describeAppliedSources(sources).map((text) => ({ label: 'Limits', text })), ...unappliedFacts(sources)]
 }
