@@ -27,7 +27,7 @@ runs:
       env:
         ARGUMENTS: ${{ inputs.arguments }}
       # Without exec, the signals of a cancelled job would reach only the runner's shell.
-      run: exec "$GITHUB_ACTION_PATH/packaging/action.sh"
+      run: exec "$GITHUB_ACTION_PATH/src/packaging/action.sh"
     - if: always() && steps.drill.outputs.world != ''
       # A shared runner may have the faults of other jobs.
       shell: bash

@@ -603,7 +603,7 @@ services:
     mem_limit: '1g'
     image: 'firedrill-services:latest'
     cpu_shares: 4096
-    command: [ node, testbed/client/main.ts ]
+    command: [ node, src/containers/client/main.ts ]
     volumes: [ 'secrets:/run/firedrill:ro' ]
     environment: { <<: [ *settings, *node-tuning, *origins, *nets ], FIREDRILL_SITE: na, FIREDRILL_MODULE: services/drivers/orders/clients.ts }
     extra_hosts: *hosts-na
@@ -617,7 +617,7 @@ services:
     mem_limit: '1g'
     image: 'firedrill-services:latest'
     cpu_shares: 4096
-    command: [ node, testbed/client/main.ts ]
+    command: [ node, src/containers/client/main.ts ]
     volumes: [ 'secrets:/run/firedrill:ro' ]
     environment: { <<: [ *settings, *node-tuning, *origins, *nets ], FIREDRILL_SITE: eu, FIREDRILL_MODULE: services/drivers/orders/clients.ts }
     extra_hosts: *hosts-eu
@@ -631,7 +631,7 @@ services:
     mem_limit: '1g'
     image: 'firedrill-services:latest'
     cpu_shares: 4096
-    command: [ node, testbed/client/main.ts ]
+    command: [ node, src/containers/client/main.ts ]
     volumes: [ 'secrets:/run/firedrill:ro' ]
     environment: { <<: [ *settings, *node-tuning, *origins, *nets ], FIREDRILL_SITE: ap, FIREDRILL_MODULE: services/drivers/orders/clients.ts }
     extra_hosts: *hosts-ap
@@ -644,7 +644,7 @@ services:
     <<: *container
     image: 'firedrill-glb:latest'
     cpu_shares: 4096
-    command: [ node, testbed/steering/glb/main.ts ]
+    command: [ node, src/containers/steering/glb/main.ts ]
     sysctls: { net.ipv4.ip_unprivileged_port_start: '0' }
     volumes: [ 'secrets:/run/firedrill:ro' ]
     environment: { <<: [ *settings, *node-tuning, *origins, *nets ], FIREDRILL_SITE: na }
@@ -658,7 +658,7 @@ services:
     <<: *container
     image: 'firedrill-glb:latest'
     cpu_shares: 4096
-    command: [ node, testbed/steering/glb/main.ts ]
+    command: [ node, src/containers/steering/glb/main.ts ]
     sysctls: { net.ipv4.ip_unprivileged_port_start: '0' }
     volumes: [ 'secrets:/run/firedrill:ro' ]
     environment: { <<: [ *settings, *node-tuning, *origins, *nets ], FIREDRILL_SITE: eu }
@@ -672,7 +672,7 @@ services:
     <<: *container
     image: 'firedrill-glb:latest'
     cpu_shares: 4096
-    command: [ node, testbed/steering/glb/main.ts ]
+    command: [ node, src/containers/steering/glb/main.ts ]
     sysctls: { net.ipv4.ip_unprivileged_port_start: '0' }
     volumes: [ 'secrets:/run/firedrill:ro' ]
     environment: { <<: [ *settings, *node-tuning, *origins, *nets ], FIREDRILL_SITE: ap }
@@ -685,7 +685,7 @@ services:
   wan:
     <<: *container
     image: 'firedrill-services:latest'
-    command: [ node, testbed/wan/main.ts ]
+    command: [ node, src/containers/wan/main.ts ]
     cpu_shares: 8192
     user: root
     cap_add: [ DAC_OVERRIDE, NET_ADMIN, NET_RAW ]

@@ -1,8 +1,8 @@
 // Builds the schema and the help of the registered fault kinds.
 import { z } from 'zod'
-import { anyServices, commonFaultFields, type FaultSpec } from '#protocol/faults.ts'
-import type { Topology } from '#protocol/topology.ts'
-import { memoize } from '#runtime/memoize.ts'
+import { anyServices, commonFaultFields, type FaultSpec } from '#schema/faults.ts'
+import type { Topology } from '#schema/topology.ts'
+import { memoize } from '#util/memoize.ts'
 import type { Fault } from './fault.ts'
 import { allFaults, supportedFaults } from './library.ts'
 

@@ -1,9 +1,9 @@
 // The registry of fault kinds.
 import { z } from 'zod'
-import type { Topology } from '#protocol/topology.ts'
-import type { FaultSpec } from '#protocol/faults.ts'
-import { anyOf, serviceNamePattern, servicesPattern } from '#protocol/fault-target.ts'
-import { targetName } from '#protocol/service.ts'
+import type { Topology } from '#schema/topology.ts'
+import type { FaultSpec } from '#schema/faults.ts'
+import { anyOf, serviceNamePattern, servicesPattern } from '#schema/fault-target.ts'
+import { targetName } from '#schema/service.ts'
 import { hasContainers, type RunningWorld } from '#world/running-world.ts'
 import { containerKill } from './faults/container-kill.ts'
 import { containerPause, regionFreeze } from './faults/container-pause.ts'

@@ -1,7 +1,7 @@
 // The rule that no fault is injected on top of an unhealed one. On three nodes, the second could take the quorum.
-import type { LedgerEntry } from '#protocol/wan.ts'
-import { messageOf } from '#runtime/errors.ts'
-import { waitUntil } from '#runtime/wait.ts'
+import type { LedgerEntry } from '#schema/wan.ts'
+import { messageOf } from '#util/errors.ts'
+import { waitUntil } from '#util/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { FaultImpossible, isMomentary } from './fault.ts'
 import { requireHealedCommands } from './faults/command-ledger.ts'

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { parse } from 'yaml'
-import { runProcess } from '#runtime/child-process.ts'
+import { runProcess } from '#util/child-process.ts'
 import { checkout } from '#world/host/checkout.ts'
 
 const standIn = `#!/bin/sh
@@ -28,7 +28,7 @@ async function runAction(status: number, reports: string, stated = '') {
   const cwd = folder.path
   writeFileSync(join(cwd, 'firedrill'), standIn, { mode: 0o755 })
   const environment = { ...process.env, ...runnerIn(cwd), ARGUMENTS: stated, STATUS: String(status), REPORTS: reports }
-  const { exitCode } = await runProcess([join(checkout, 'packaging/action.sh')], { cwd, environment })
+  const { exitCode } = await runProcess([join(checkout, 'src/packaging/action.sh')], { cwd, environment })
   const read = (file: string): string => readFileSync(join(cwd, file), 'utf8')
   const verdict = /^verdict=(.*)$/m.exec(read('output'))?.[1]
   const isInjected = existsSync(join(cwd, 'injected'))
@@ -76,7 +76,7 @@ kill -INT $STEP
 wait
 `
   writeFileSync(join(cwd, 'firedrill'), cancelled, { mode: 0o755 })
-  symlinkSync(join(checkout, 'packaging'), join(cwd, 'packaging'))
+  symlinkSync(join(checkout, 'src'), join(cwd, 'src'))
   const [drill, heal] = parse(readFileSync(join(checkout, 'action.yml'), 'utf8')).runs.steps
   const environment = { ...process.env, ...runnerIn(cwd), ARGUMENTS: '' }
   await runProcess(['bash', '-ec', `export STEP=$$; ${drill.run}; exit`], { cwd, environment })

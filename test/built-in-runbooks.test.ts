@@ -7,7 +7,7 @@ import { test } from 'node:test'
 import { type Claimant, conflictBetween } from '#chaos/conflicts.ts'
 import { nominalTarget } from '#harness/runbook/role-targets.ts'
 import { loadRunbooks } from '#harness/runbook/validate.ts'
-import { methodLeaves } from '#protocol/runbook-steps.ts'
+import { methodLeaves } from '#schema/runbook-steps.ts'
 import { checkout } from '#world/host/checkout.ts'
 
 test('no built-in runbook injects a fault that conflicts with one that it has yet to heal', async () => {

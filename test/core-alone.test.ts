@@ -3,14 +3,14 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { runProcess } from '#runtime/child-process.ts'
+import { runProcess } from '#util/child-process.ts'
 import { copyCore, fakeCompose } from './rigs/core-copy.ts'
 
 const copy = copyCore()
 after(() => copy[Symbol.dispose]())
 
 const node = (...argv: string[]) => runProcess([process.execPath, ...argv], { cwd: copy.path })
-const firedrill = (...argv: string[]) => node('--import', fakeCompose, 'cli/main.ts', ...argv)
+const firedrill = (...argv: string[]) => node('--import', fakeCompose, 'src/cli/main.ts', ...argv)
 
 test('the core validates a runbook for a compose stack, and asks for a topology if there is none', async () => {
   const valid = await firedrill('validate', 'region-loss', '--topology', 'examples/etcd/topology.yaml')

@@ -10,7 +10,7 @@ import GithubSlugger from 'github-slugger'
 import { parse } from 'shell-quote'
 import { parse as parseYaml } from 'yaml'
 import { createProgram } from '#cli/program.ts'
-import { experimentFile } from '#lab/experiment/definition.ts'
+import { experimentFile } from '#tools/experiment/definition.ts'
 import { topologySchema } from '#stacks/compose/topology-schema.ts'
 import { settingsSchema as externalSchema } from '#stacks/external/definition.ts'
 import { checkout } from '#world/host/checkout.ts'
@@ -19,9 +19,12 @@ import { applyDiff, codeBlocks, missingLines, stepsOf } from './guide.ts'
 import { referencePages } from './reference-pages.ts'
 import { withResultTables } from './result-tables.ts'
 
-const pages = globSync(['*.md', '{docs,contributing,runbooks,examples,stacks}/**/*.md', 'cli/init/templates/*.yml'], {
-  cwd: checkout,
-})
+const pages = globSync(
+  ['*.md', '{docs,contributing,runbooks,examples,src,shipped-stacks}/**/*.md', 'src/cli/init/templates/*.yml'],
+  {
+    cwd: checkout,
+  },
+)
 const read = (file: string): string => readFileSync(join(checkout, file), 'utf8')
 const userPages = pages.filter((page) => page.startsWith('docs/'))
 const countWords = (page: string): number => read(page).match(/\S+/g)?.length ?? 0

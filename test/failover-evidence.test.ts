@@ -2,7 +2,7 @@
 import '#cli/stacks.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { runPreflight } from '#harness/drill/preflight.ts'
+import { runPreflight } from '#harness/drill/reset/preflight.ts'
 import { stackOf } from '#harness/registry.ts'
 import { loadRunbook } from '#harness/runbook/validate.ts'
 import { readAppSockets } from '#stacks/compose/database/control.ts'

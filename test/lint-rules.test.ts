@@ -5,67 +5,71 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { checkout } from '#world/host/checkout.ts'
-import { runProcess } from '#runtime/child-process.ts'
+import { runProcess } from '#util/child-process.ts'
 
 /** [folder, forbidden line, rule that must report it] */
 const forbidden: readonly (readonly [string, string, string?])[] = [
-  ['world', "export type { One } from './planted-1.ts'", 'no-cycle'],
-  ['world', "export type { Other } from '#world/planted-by-a-test/planted-0.ts'", 'no-cycle'],
-  ['protocol', "import '#runtime/clock.ts'"],
-  ['runtime', "import '#testbed/wan/tun.ts'"],
+  ['src/world', "export type { One } from './planted-1.ts'", 'no-cycle'],
+  ['src/world', "export type { Other } from '#world/planted-by-a-test/planted-0.ts'", 'no-cycle'],
+  ['src/schema', "import '#util/clock.ts'"],
+  ['src/util', "import '#containers/wan/tun.ts'"],
   ['services', "import '#world/host/checkout.ts'"],
   ['orchestrator', "import '#harness/drill/run-drill.ts'"],
   ['orchestrator/controller/core', "import 'node:fs'"],
-  ['services/gate/core', "import '#runtime/clock.ts'"],
-  ['world', "import '#orchestrator/controller/core/step.ts'"],
+  ['services/gate/core', "import '#util/clock.ts'"],
+  ['src/world', "import '#orchestrator/controller/core/step.ts'"],
   ['chaos', "import 'dockerode'"],
-  ['harness/runbook', "import '#harness/measure/measure.ts'"],
-  ['harness/measure', "import '#harness/drill/run-drill.ts'"],
-  ['harness/report', "import '#harness/drill/run-drill.ts'"],
-  ['harness/drill', "import '#services/gate/app.ts'"],
-  ['harness/measure', "import '../../registry.ts'"],
-  ['harness/measure', "import '#world/registry.ts'"],
-  ['harness/measure', "import 'node:fs/promises'"],
-  ['harness/record', "import '#harness/report/html.tsx'"],
-  ['harness/drill', "import '#lab/fuzz/schedule.ts'"],
-  ['harness/drill', "import '../../plugin.ts'"],
-  ['lab', "import '#stacks/reference/stack.ts'"],
-  ['cli', "import '#stacks/reference/stack.ts'"],
-  ['stacks/compose', "import '#services/shared/ports.ts'"],
+  ['src/harness/runbook', "import '#harness/measure/measure.ts'"],
+  ['src/harness/measure', "import '#harness/drill/run-drill.ts'"],
+  ['src/harness/report', "import '#harness/drill/run-drill.ts'"],
+  ['src/harness/drill', "import '#services/gate/app.ts'"],
+  ['src/harness/measure', "import '../../registry.ts'"],
+  ['src/harness/measure', "import '#world/registry.ts'"],
+  ['src/harness/measure', "import 'node:fs/promises'"],
+  ['src/harness/record', "import '#harness/report/html.tsx'"],
+  ['src/harness/drill', "import '#tools/fuzz/schedule.ts'"],
+  ['src/harness/drill', "import '../../plugin.ts'"],
+  ['src/tools', "import '#shipped-stacks/reference/stack.ts'"],
+  ['src/cli', "import '#shipped-stacks/reference/stack.ts'"],
+  ['src/stacks/compose', "import '#services/shared/ports.ts'"],
   ['orchestrator/agent/core', "import '#services/shared/clients/etcd.ts'"],
-  ...['stacks/compose', 'stacks/reference', 'stacks/multi-writer', 'stacks/new'].flatMap((folder) =>
-    ['#harness/stack.ts', '#world/up.ts', '../../../chaos/fault.ts', '#cli/shared.ts'].map(
-      (path) => [folder, `export type { Any } from '${path}'`] as const,
-    ),
+  ...['src/stacks/compose', 'shipped-stacks/reference', 'shipped-stacks/multi-writer', 'shipped-stacks/new'].flatMap(
+    (folder) =>
+      ['#harness/stack.ts', '#world/up.ts', '../../../chaos/fault.ts', '#cli/shared.ts'].map(
+        (path) => [folder, `export type { Any } from '${path}'`] as const,
+      ),
   ),
-  ['cli', "import '#services/gate/app.ts'"],
+  ['src/cli', "import '#services/gate/app.ts'"],
   ['orchestrator/agent/core', "import 'node:fs/promises'"],
   ['orchestrator/controller/core', "import '#orchestrator/controller/calls.ts'"],
   ['orchestrator/controller/core', "import '../../calls.ts'"],
   ['services/bridge/core', "import '../../copier.ts'"],
   ['test/simulate', "import '#orchestrator/agent/node.ts'"],
-  ['testbed', "import '#services/gate/app.ts'"],
-  ['testbed/client/drivers', "import '#databases/registry.ts'"],
-  ['harness/measure', "import '#databases/registry.ts'"],
-  ['databases', "import '#testbed/client/create-driver.ts'"],
-  ['databases', "import '#world/host/checkout.ts'"],
-  ...['world', 'chaos', 'harness', 'harness/drill', 'harness/workloads'].flatMap((folder) =>
-    ['#stacks/compose/stack.ts', '../../stacks/reference/stack.ts', '#services/shared/reference/epoch.ts'].map(
+  ['src/containers', "import '#services/gate/app.ts'"],
+  ['src/containers/client/drivers', "import '#databases/registry.ts'"],
+  ['src/harness/measure', "import '#databases/registry.ts'"],
+  ['src/databases', "import '#containers/client/create-driver.ts'"],
+  ['src/databases', "import '#world/host/checkout.ts'"],
+  ...['src/world', 'chaos', 'src/harness', 'src/harness/drill', 'src/harness/workloads'].flatMap((folder) =>
+    ['#stacks/compose/stack.ts', '../../shipped-stacks/reference/stack.ts', '#services/shared/reference/epoch.ts'].map(
       (path) => [folder, `import '${path}'`] as const,
     ),
   ),
-  ['world', "import '../../chaos/heal.ts'"],
+  ['src/world', "import '../../chaos/heal.ts'"],
   ['services', "import '#world/host/checkout.ts'"],
-  ...['runtime', 'services', 'orchestrator', 'chaos', 'world', 'harness/measure', 'harness/drill', 'cli'].map(
-    (folder) => [folder, 'export const deadline = Date.now() + 1000', 'no-restricted-properties'] as const,
-  ),
-  ...['services', 'orchestrator', 'world', 'harness/drill', 'cli'].map(
+  ...[
+    'src/util',
+    'services',
+    'orchestrator',
+    'chaos',
+    'src/world',
+    'src/harness/measure',
+    'src/harness/drill',
+    'src/cli',
+  ].map((folder) => [folder, 'export const deadline = Date.now() + 1000', 'no-restricted-properties'] as const),
+  ...['services', 'orchestrator', 'src/world', 'src/harness/drill', 'src/cli'].map(
     (folder) =>
-      [
-        folder,
-        `import type { Region } from '#protocol/sites.ts'\nexport const region: Region = 'a'`,
-        'TS2322',
-      ] as const,
+      [folder, `import type { Region } from '#schema/sites.ts'\nexport const region: Region = 'a'`, 'TS2322'] as const,
   ),
 ]
 
@@ -75,7 +79,7 @@ test('the linter rejects layering violations, wall-clock deadlines and hard-code
   })
   const root = await mkdtemp(join(tmpdir(), 'firedrill-lint-rules-'))
   context.after(() => rm(root, { recursive: true }))
-  for (const each of ['.oxlintrc.json', 'tsconfig.json', 'package.json', 'protocol'])
+  for (const each of ['.oxlintrc.json', 'tsconfig.json', 'package.json', 'src/schema'])
     await cp(join(checkout, each), join(root, each), { recursive: true, filter: (path) => !path.endsWith('.test.ts') })
   await symlink(join(checkout, 'node_modules'), join(root, 'node_modules'))
   for (const { folder, line, index } of planted) {

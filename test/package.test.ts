@@ -15,11 +15,11 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { runProcess } from '#runtime/child-process.ts'
+import { runProcess } from '#util/child-process.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { artifactPattern, hashContext, readContext } from '#world/images/context.ts'
-import { nativeModule } from '../packaging/bundle.ts'
-import { stagePackage } from '../packaging/package.ts'
+import { nativeModule } from '../src/packaging/bundle.ts'
+import { stagePackage } from '../src/packaging/package.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'firedrill-package-'))
 const installed = join(home, 'node_modules/firedrill')
@@ -44,7 +44,10 @@ async function firedrill(exitCode: number, line: string, cwd = home): Promise<st
 void test('the package works in any folder, with the paths that the documentation gives', async () => {
   assert.doesNotMatch(await firedrill(0, '--help'), /\.\/firedrill/)
   await firedrill(0, 'init')
-  await firedrill(0, 'validate gamedays region-loss runbooks/region-loss.yaml --topology topologies/standard.yaml')
+  await firedrill(
+    0,
+    'validate gamedays region-loss runbooks/region-loss.yaml --topology examples/topologies/standard.yaml',
+  )
   await firedrill(0, 'run examples/lose-the-primary.yaml --dry-run')
   assert.match(await firedrill(3, 'test'), /not available in an installed package/)
 })
@@ -73,7 +76,7 @@ void test('a program that waits forever does not exit with success', async () =>
 })
 
 void test('the package builds the same images as the clone', () => {
-  const dockerfiles = globSync('{services,testbed}/**/Dockerfile', { cwd: checkout })
+  const dockerfiles = globSync('{services,src/containers}/**/Dockerfile', { cwd: checkout })
   assert.notDeepEqual(dockerfiles, [])
   for (const dockerfile of dockerfiles) {
     const context = readContext(checkout, dockerfile)
@@ -87,12 +90,18 @@ void test('no bundled module finds files or libraries relative to its own source
   const own = new Set(bundled.filter((file) => !/^(node_modules\/|replaced:|<stdin>)/.test(file)))
   const relative = [...own].filter((file) => /import\.meta|createRequire/.test(read(checkout, file)))
   // These three are written for both layouts.
-  assert.deepEqual(relative.toSorted(), ['cli/agent-process.ts', 'harness/report/bundle.ts', 'world/host/checkout.ts'])
+  assert.deepEqual(relative.toSorted(), [
+    'src/cli/agent-process.ts',
+    'src/harness/report/bundle.ts',
+    'src/world/host/checkout.ts',
+  ])
 })
 
 void test('the package has neither tests nor the sources of the host, and has the licenses of its libraries', () => {
   assert.deepEqual(
-    globSync(['**/*.test.ts', '{cli,harness,lab,stacks,world,chaos}/**/*.{ts,tsx}'], { cwd: installed }),
+    globSync(['**/*.test.ts', '{src/{cli,harness,tools,stacks,world},shipped-stacks,chaos}/**/*.{ts,tsx}'], {
+      cwd: installed,
+    }),
     [],
   )
   assert.doesNotMatch(bundled.join('\n'), /^test\/|\/simulation\//m)

@@ -25,12 +25,17 @@ function membersOf(source: string, name: string): readonly string[] {
 }
 
 test('plugin.ts exports at most 60 names', () => {
-  const names = exportedNames(read('harness/plugin.ts'))
+  const names = exportedNames(read('src/harness/plugin.ts'))
   assert.ok(names.length <= 60, `${names.length} names: ${names.join(', ')}`)
 })
 
 test('a stack implements at most 45 members', () => {
-  const files = ['harness/stack.ts', 'harness/fuzz-profile.ts', 'harness/measure/analysis.ts', 'world/deployment.ts']
+  const files = [
+    'src/harness/stack.ts',
+    'src/harness/fuzz-profile.ts',
+    'src/harness/measure/analysis.ts',
+    'src/world/deployment.ts',
+  ]
   const source = files.map(read).join('\n')
   const members = ['Stack', 'PreparedStack', 'StackDescription', 'Analysis'].flatMap((name) => membersOf(source, name))
   assert.ok(members.length <= 45, `${members.length} members: ${members.join(', ')}`)

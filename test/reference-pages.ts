@@ -5,7 +5,7 @@ import { createProgram } from '#cli/program.ts'
 import { allFaults, supportsFault } from '#chaos/library.ts'
 import { kindSummaries, listRules } from '#cli/rule-screen.ts'
 import { excuses } from '#harness/rules/excuses.ts'
-import { ruleKinds } from '#protocol/rules.ts'
+import { ruleKinds } from '#schema/rules.ts'
 import runbookSchema from '../runbooks/runbook.schema.json' with { type: 'json' }
 
 interface Schema {

@@ -1,8 +1,8 @@
 // Generates the tables between `<!-- results: NAME [METRIC...] -->` and `<!-- end -->` from docs/results/NAME.json.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { contentOf, tableOf } from '#lab/experiment/content.ts'
-import { readResult, type Result } from '#lab/experiment/result.ts'
+import { contentOf, tableOf } from '#tools/experiment/content.ts'
+import { readResult, type Result } from '#tools/experiment/result.ts'
 import { escapeParagraph, markdownTable } from '#harness/report/markdown.ts'
 import { checkout } from '#world/host/checkout.ts'
 

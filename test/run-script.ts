@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import { printNotice } from '#cli/shared.ts'
-import { environmentExitCode, UserError } from '#runtime/errors.ts'
+import { environmentExitCode, UserError } from '#util/errors.ts'
 
 /** Runs the command of an npm script, and exits with the same codes as firedrill. */
 export async function runScript(command: Command): Promise<void> {

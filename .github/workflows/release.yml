@@ -65,7 +65,7 @@ jobs:
       - name: Build every image
         run: |
           node --input-type=module <<'END'
-          import { loadHostConfig } from '#runtime/config.ts'
+          import { loadHostConfig } from '#util/config.ts'
           import { requireEngine } from '#world/docker/docker-engine.ts'
           import { buildImages, imageNames } from '#world/images/build-images.ts'
           const config = loadHostConfig()

@@ -1,13 +1,13 @@
 // Limits containers to a fraction of one CPU to simulate a noisy neighbor. The kernel's throttling counter verifies it.
 import { z } from 'zod'
-import { pollFor } from '#runtime/wait.ts'
-import { settleAllOrThrow } from '#runtime/all-done.ts'
+import { pollFor } from '#util/wait.ts'
+import { settleAllOrThrow } from '#util/all-done.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
-import { type Target, targetName } from '#protocol/service.ts'
-import type { Topology } from '#protocol/topology.ts'
+import { type Target, targetName } from '#schema/service.ts'
+import type { Topology } from '#schema/topology.ts'
 import { inspectContainers } from '../proof/containers.ts'
 import { type Fault, FaultUnproven } from '../fault.ts'
-import { claimOn } from '#protocol/claims.ts'
+import { claimOn } from '#schema/claims.ts'
 import { findChangedLimit, readLimitsToLower, savedLimits } from '../proof/limits.ts'
 import { regionsOfServices, servicesOf } from '../proof/targets.ts'
 

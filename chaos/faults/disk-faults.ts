@@ -1,8 +1,8 @@
-// Faults of the real disks under a service's volumes (protocol/disks.ts).
-import { claimOn } from '#protocol/claims.ts'
-import { type Disk, type DiskState, isSpared } from '#protocol/disks.ts'
-import type { FaultSpec } from '#protocol/faults.ts'
-import { includesTarget, shortName, type Target, targetName } from '#protocol/service.ts'
+// Faults of the real disks under a service's volumes (src/schema/disks.ts).
+import { claimOn } from '#schema/claims.ts'
+import { type Disk, type DiskState, isSpared } from '#schema/disks.ts'
+import type { FaultSpec } from '#schema/faults.ts'
+import { includesTarget, shortName, type Target, targetName } from '#schema/service.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 import { type Fault, FaultImpossible, FaultUnproven } from '../fault.ts'
 import { regionsOfServices, servicesOf, targetableServices } from '../proof/targets.ts'

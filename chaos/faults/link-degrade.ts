@@ -1,21 +1,15 @@
 // Adds delay, loss, reordering or a bandwidth limit to links, for all traffic or for one traffic class.
 import { z } from 'zod'
-import type { Topology } from '#protocol/topology.ts'
-import { anyOf, parseFaultTarget, targetPatterns } from '#protocol/fault-target.ts'
-import { baseDelayMs, sitesOf } from '#protocol/layout.ts'
-import { type LinkClass, linkClasses } from '#protocol/sites.ts'
-import {
-  effectiveLinkSetting,
-  type LedgerEntry,
-  type LinkChange,
-  linkSetting,
-  type LinkSetting,
-} from '#protocol/wan.ts'
-import { delayMs, durationWithin, formatExactMs, fraction } from '#protocol/values.ts'
+import type { Topology } from '#schema/topology.ts'
+import { anyOf, parseFaultTarget, targetPatterns } from '#schema/fault-target.ts'
+import { baseDelayMs, sitesOf } from '#schema/layout.ts'
+import { type LinkClass, linkClasses } from '#schema/sites.ts'
+import { effectiveLinkSetting, type LedgerEntry, type LinkChange, linkSetting, type LinkSetting } from '#schema/wan.ts'
+import { delayMs, durationWithin, formatExactMs, fraction } from '#schema/values.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
-import { bitsPerSecond, classOption, maxTargetLength, portOption } from '#protocol/faults.ts'
-import { faultDurationMs } from '#protocol/fault-lease.ts'
-import { linkFaultStatus } from '#protocol/fault-status.ts'
+import { bitsPerSecond, classOption, maxTargetLength, portOption } from '#schema/faults.ts'
+import { faultDurationMs } from '#schema/fault-lease.ts'
+import { linkFaultStatus } from '#schema/fault-status.ts'
 import {
   type LinkSample,
   proveBandwidth,

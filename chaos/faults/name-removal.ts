@@ -1,11 +1,11 @@
 // The `remove-names` option of the faults that kill containers. A pod owns its service's names, so killing it too makes
 // Docker's DNS forward lookups upstream, as under Compose. The heal needs no change: starting a service starts its pod.
 import { z } from 'zod'
-import { claimOn } from '#protocol/claims.ts'
-import { combineStatuses, containerFaultStatus } from '#protocol/fault-status.ts'
-import { includesTarget, type Service } from '#protocol/service.ts'
-import type { Topology } from '#protocol/topology.ts'
-import type { LedgerEntry } from '#protocol/wan.ts'
+import { claimOn } from '#schema/claims.ts'
+import { combineStatuses, containerFaultStatus } from '#schema/fault-status.ts'
+import { includesTarget, type Service } from '#schema/service.ts'
+import type { Topology } from '#schema/topology.ts'
+import type { LedgerEntry } from '#schema/wan.ts'
 import { listServices } from '#world/registry.ts'
 import { type Fault, FaultUnproven } from '../fault.ts'
 import { namespaceOwner } from '../proof/targets.ts'

@@ -1,6 +1,6 @@
 // Network partitions: links are cut while all containers keep running.
 import { z } from 'zod'
-import type { Topology } from '#protocol/topology.ts'
+import type { Topology } from '#schema/topology.ts'
 import {
   anyOf,
   linkEndpointsOf,
@@ -8,13 +8,13 @@ import {
   parseOrDefault,
   rolePatterns,
   targetPatterns,
-} from '#protocol/fault-target.ts'
-import { isRemoteArea, otherRegions, remoteAreasOf } from '#protocol/layout.ts'
-import { targetName } from '#protocol/service.ts'
-import { formatExactMs } from '#protocol/values.ts'
-import { classOption, flapOption, maxTargetLength, portOption } from '#protocol/faults.ts'
-import { faultDurationMs } from '#protocol/fault-lease.ts'
-import { linkFaultStatus } from '#protocol/fault-status.ts'
+} from '#schema/fault-target.ts'
+import { isRemoteArea, otherRegions, remoteAreasOf } from '#schema/layout.ts'
+import { targetName } from '#schema/service.ts'
+import { formatExactMs } from '#schema/values.ts'
+import { classOption, flapOption, maxTargetLength, portOption } from '#schema/faults.ts'
+import { faultDurationMs } from '#schema/fault-lease.ts'
+import { linkFaultStatus } from '#schema/fault-status.ts'
 import type { Fault, FaultOptionError, SpecWith } from '../fault.ts'
 import { cutChanges, proveCut, verifyDelivery } from '../proof/cut.ts'
 import { containersOf, expandLinks, type Link, linkName, parseCutTarget, regionsOfLinks } from '../proof/targets.ts'

@@ -1,8 +1,8 @@
 // Container status helpers for fault handlers.
 import { requireReachable } from '#world/swarm/host-client.ts'
-import { type ContainerFacts, type Target, targetName } from '#protocol/service.ts'
+import { type ContainerFacts, type Target, targetName } from '#schema/service.ts'
 import type { ContainerWorld, RunningWorld } from '#world/running-world.ts'
-import { type ClaimOwners, unclaimedTargets } from '#protocol/claims.ts'
+import { type ClaimOwners, unclaimedTargets } from '#schema/claims.ts'
 
 export async function inspectContainers(
   world: RunningWorld,

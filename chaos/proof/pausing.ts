@@ -1,10 +1,10 @@
 // Helpers shared by `region-freeze` and `container-pause`.
-import { clockReply } from '#protocol/wan.ts'
+import { clockReply } from '#schema/wan.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
-import { type Service, type Target, targetName } from '#protocol/service.ts'
-import type { Topology } from '#protocol/topology.ts'
-import { claimOn, type ClaimOwners, describeClaims, noClaims, unclaimedTargets } from '#protocol/claims.ts'
-import { containerFaultStatus } from '#protocol/fault-status.ts'
+import { type Service, type Target, targetName } from '#schema/service.ts'
+import type { Topology } from '#schema/topology.ts'
+import { claimOn, type ClaimOwners, describeClaims, noClaims, unclaimedTargets } from '#schema/claims.ts'
+import { containerFaultStatus } from '#schema/fault-status.ts'
 import { inspectContainers } from './containers.ts'
 import { type FaultHandler, FaultUnproven } from '../fault.ts'
 

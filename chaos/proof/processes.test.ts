@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { redactor } from '#runtime/secrets.ts'
+import { redactor } from '#util/secrets.ts'
 import { createFakeWorld } from '#test/fixtures/fake-world.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import { ContainerProcesses, workerTitle } from './processes.ts'

@@ -1,7 +1,7 @@
 // Reads the WAN's packet counters, and generates traffic on idle links so that there is something to count.
-import { type LinkClass, linkClasses } from '#protocol/sites.ts'
-import { type Counters, effectiveLinkSetting, type LinksReply } from '#protocol/wan.ts'
-import { pause } from '#runtime/wait.ts'
+import { type LinkClass, linkClasses } from '#schema/sites.ts'
+import { type Counters, effectiveLinkSetting, type LinksReply } from '#schema/wan.ts'
+import { pause } from '#util/wait.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 import { findEndpoints, type LinkEndpoints, runningContainerNames, sendDatagrams } from './network-probes.ts'
 import { type Link, linkName } from './targets.ts'

@@ -1,9 +1,9 @@
 // Finds the data of database members that is not on a real disk, and that a power loss or a disk fault therefore misses.
-import { faultRecord } from '#protocol/journal.ts'
-import type { Topology } from '#protocol/topology.ts'
+import { faultRecord } from '#schema/journal.ts'
+import type { Topology } from '#schema/topology.ts'
 import type { Fault } from '../fault.ts'
 import { containersInState } from './containers.ts'
-import type { Service } from '#protocol/service.ts'
+import type { Service } from '#schema/service.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 
 /**

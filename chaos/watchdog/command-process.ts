@@ -1,7 +1,7 @@
 // The watchdog of one `command` fault. It inherits the drill's environment, which no file may contain, and runs both
 // commands. It heals when the fault expires, on SIGTERM, or when the drill disconnects, on purpose or by dying.
 import { once } from 'node:events'
-import { redactor } from '#runtime/secrets.ts'
+import { redactor } from '#util/secrets.ts'
 import { waitForLock } from '#world/host/process-lock.ts'
 import {
   type CommandEntry,

@@ -1,16 +1,16 @@
 // Polls a drill's world about once a second to detect faults that end before they are healed, and to record gaps in
 // monitoring. Each snapshot is also passed to a listener.
-import type { LedgerEntry } from '#protocol/wan.ts'
+import type { LedgerEntry } from '#schema/wan.ts'
 import type { RunningWorld } from '#world/running-world.ts'
-import { leaseMs } from '#protocol/fault-lease.ts'
+import { leaseMs } from '#schema/fault-lease.ts'
 import {
   combineStatuses,
   type FaultEnd,
   type FaultSnapshot,
   type FaultStatus,
   ledgerEntryStatus,
-} from '#protocol/fault-status.ts'
-import { repeat, type Repetition } from '#runtime/repeat.ts'
+} from '#schema/fault-status.ts'
+import { repeat, type Repetition } from '#util/repeat.ts'
 import { type FaultEffect, isMomentary } from '../fault.ts'
 import { WorldPoller } from '../proof/poller.ts'
 import { faultOfWorld } from '../library.ts'

@@ -1,12 +1,12 @@
 // Detects interference with a drill: faults injected by others, and Docker events that neither a fault nor the stack
 // explains. Does no I/O; the drill passes in its snapshots.
-import { parseOrDefault, servicesInTarget } from '#protocol/fault-target.ts'
-import { faultRecord, type FaultRecord } from '#protocol/journal.ts'
-import type { Topology } from '#protocol/topology.ts'
-import type { LedgerEntry, LedgerHistory } from '#protocol/wan.ts'
+import { parseOrDefault, servicesInTarget } from '#schema/fault-target.ts'
+import { faultRecord, type FaultRecord } from '#schema/journal.ts'
+import type { Topology } from '#schema/topology.ts'
+import type { LedgerEntry, LedgerHistory } from '#schema/wan.ts'
 import { deploymentOf, listServices } from '#world/registry.ts'
-import { targetName } from '#protocol/service.ts'
-import type { ContainerEvent, FaultSnapshot } from '#protocol/fault-status.ts'
+import { targetName } from '#schema/service.ts'
+import type { ContainerEvent, FaultSnapshot } from '#schema/fault-status.ts'
 import type { PlannedActivity } from '#world/deployment.ts'
 import { isolatedAreas } from '../affected-regions.ts'
 import { removesNames } from '../faults/name-removal.ts'

@@ -1,10 +1,10 @@
 // The watchdog heals expired faults and cleans up after crashed drills. Its decisions depend only on the ledger, the WAN's
 // clock and the world's driver lock. Side effects go through WatchdogPorts.
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { LockOwner, LockStatus } from '#protocol/locks.ts'
-import { type LedgerEntry, manualDrill } from '#protocol/wan.ts'
+import type { LockOwner, LockStatus } from '#schema/locks.ts'
+import { type LedgerEntry, manualDrill } from '#schema/wan.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
-import { messageOf } from '#runtime/errors.ts'
+import { messageOf } from '#util/errors.ts'
 import { deploymentOf } from '#world/registry.ts'
 import { healEntries, type HealReport } from '../heal.ts'
 

@@ -1,4 +1,4 @@
-x-cassandra: &cassandra # firedrill builds this image from testbed/images/cassandra on first use.
+x-cassandra: &cassandra # firedrill builds this image from src/containers/images/cassandra on first use.
   image: firedrill-cassandra
   restart: unless-stopped
   healthcheck:

@@ -16,10 +16,10 @@ import {
   recoveryWindows,
   type RecoveryWindows,
 } from '#services/shared/reference/recovery.ts'
-import { clockLibrary } from '#protocol/clock-skew.ts'
-import { ports, type Region } from '#protocol/sites.ts'
-import type { Secrets } from '#runtime/config.ts'
-import { call } from '#runtime/http.ts'
+import { clockLibrary } from '#schema/clock-skew.ts'
+import { ports, type Region } from '#schema/sites.ts'
+import type { Secrets } from '#util/config.ts'
+import { call } from '#util/http.ts'
 import { pgbackrest, type PgbackrestOptions, repositoryOptions } from '#services/shared/clients/pgbackrest.ts'
 import type { Cluster } from './paths.ts'
 import type { Account } from './postgres-server.ts'

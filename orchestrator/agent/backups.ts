@@ -16,12 +16,12 @@ import {
   type RecoveryTarget,
   type RecoveryWindows,
 } from '#services/shared/reference/recovery.ts'
-import type { Region } from '#protocol/sites.ts'
-import type { EventLog } from '#runtime/event-log.ts'
-import { expectShape, expectSite } from '#runtime/malformed.ts'
-import { messageOf } from '#runtime/errors.ts'
+import type { Region } from '#schema/sites.ts'
+import type { EventLog } from '#util/event-log.ts'
+import { expectShape, expectSite } from '#util/malformed.ts'
+import { messageOf } from '#util/errors.ts'
 import type { Session } from '#services/shared/clients/postgres.ts'
-import { waitUntil } from '#runtime/wait.ts'
+import { waitUntil } from '#util/wait.ts'
 import { Archive, type PrimaryTerm } from './archive.ts'
 import { BackupStore, type BackupStoreOptions } from './backup-store.ts'
 import { compareWal } from './core/history.ts'

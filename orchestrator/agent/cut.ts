@@ -1,7 +1,7 @@
 // Verifies that a standby receives no more WAL and finds where its WAL ends (step 3 of contributing/safety.md).
 import { compareLsns } from '#services/shared/reference/epoch.ts'
 import type { Session } from '#services/shared/clients/postgres.ts'
-import { pause, pollFor, pollUntil, retryUntilSuccess } from '#runtime/wait.ts'
+import { pause, pollFor, pollUntil, retryUntilSuccess } from '#util/wait.ts'
 import { appendRetryWait, endOfReplay, type ReplaySample } from './core/decisions.ts'
 import { countSleeps, sendSignal } from './processes.ts'
 

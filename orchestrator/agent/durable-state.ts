@@ -6,7 +6,7 @@ import { promisify } from 'node:util'
 import { z } from 'zod'
 import type { PersistedState } from './core/decisions.ts'
 import { history } from '#services/shared/reference/epoch.ts'
-import { regionName } from '#protocol/sites.ts'
+import { regionName } from '#schema/sites.ts'
 
 const shape = z.strictObject({
   disk: z.string().min(1),

@@ -2,7 +2,7 @@
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import { describeFullStore } from '#services/shared/reference/backups.ts'
 import type { EpochManifest } from '#services/shared/reference/recovery.ts'
-import { messageOf } from '#runtime/errors.ts'
+import { messageOf } from '#util/errors.ts'
 import { PgbackrestFailed } from '#services/shared/clients/pgbackrest.ts'
 import { Session } from '#services/shared/clients/postgres.ts'
 import type { BackupStore, RunOptions } from './backup-store.ts'

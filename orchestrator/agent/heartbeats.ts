@@ -1,10 +1,10 @@
 // Sends the agent's heartbeats periodically, and immediately after a status change.
 import { lookup } from 'node:dns/promises'
 import type { AgentStatus } from '#services/shared/reference/agent.ts'
-import type { Region } from '#protocol/sites.ts'
+import type { Region } from '#schema/sites.ts'
 import type { Beat } from '#services/shared/clients/beat.ts'
 import type { HeartbeatSender } from '#services/shared/clients/heartbeat.ts'
-import type { Log } from '#runtime/log.ts'
+import type { Log } from '#util/log.ts'
 import { LatenessTracker } from '../controller/core/lateness.ts'
 
 /** Heartbeats carry only the latest epochs. Safety decisions use the full history from the agent's responses. */

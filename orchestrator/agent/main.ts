@@ -1,10 +1,10 @@
 // Entry point of a region's Postgres container. Starts one agent per data set.
 import { randomUUID } from 'node:crypto'
 import { type DataSet, dataSetsInRegion } from '#services/shared/reference/data-set.ts'
-import { electorateOf } from '#protocol/layout.ts'
-import { loadSecrets } from '#runtime/config.ts'
+import { electorateOf } from '#schema/layout.ts'
+import { loadSecrets } from '#util/config.ts'
 import { HeartbeatSender } from '#services/shared/clients/heartbeat.ts'
-import { createLog } from '#runtime/log.ts'
+import { createLog } from '#util/log.ts'
 import { loadRegionConfig, referenceSecrets } from '#services/shared/reference/config.ts'
 import { servicePorts } from '#services/shared/ports.ts'
 import { type Agent, startAgent } from './agent.ts'

@@ -3,7 +3,7 @@ import { Gauge, Histogram, Registry } from 'prom-client'
 import { type AgentStatus, nodeStates } from '#services/shared/reference/agent.ts'
 import { lsnToBigInt } from '#services/shared/reference/epoch.ts'
 import type { DiskCapacity } from '#services/shared/reference/capacity.ts'
-import { registerGauge, registerGauges } from '#runtime/metrics.ts'
+import { registerGauge, registerGauges } from '#util/metrics.ts'
 
 export interface AgentMetrics {
   readonly registry: Registry

@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { z } from 'zod'
-import type { Log } from '#runtime/log.ts'
+import type { Log } from '#util/log.ts'
 
 const run = promisify(execFile)
 

@@ -10,13 +10,13 @@ import type {
   RestoreRequest,
 } from '#services/shared/reference/agent.ts'
 import type { Position } from '#services/shared/reference/epoch.ts'
-import { otherRegions } from '#protocol/layout.ts'
+import { otherRegions } from '#schema/layout.ts'
 import type { CommitMode } from '#services/shared/reference/topology.ts'
-import { monotonicNs } from '#runtime/clock.ts'
+import { monotonicNs } from '#util/clock.ts'
 import { Session } from '#services/shared/clients/postgres.ts'
 import { type CommandHandlers, runProcedure } from '#services/shared/procedure.ts'
-import { ConditionVariable } from '#runtime/condition-variable.ts'
-import { pause } from '#runtime/wait.ts'
+import { ConditionVariable } from '#util/condition-variable.ts'
+import { pause } from '#util/wait.ts'
 import {
   type ConfirmCommand,
   type FollowCommand,

@@ -1,7 +1,7 @@
 // Finds, signals and inspects Postgres processes through /proc.
 import { readdirSync } from 'node:fs'
-import { pollUntil } from '#runtime/wait.ts'
-import { tryReadFile } from '#runtime/files.ts'
+import { pollUntil } from '#util/wait.ts'
+import { tryReadFile } from '#util/files.ts'
 import { type Cluster, paths } from './paths.ts'
 
 const names = new Set(['postgres', 'pg_rewind', 'pg_basebackup'])

@@ -1,6 +1,6 @@
 // Promotes Postgres and verifies that the new timeline starts at the epoch's recorded start LSN.
 import type { Session } from '#services/shared/clients/postgres.ts'
-import { pollFor } from '#runtime/wait.ts'
+import { pollFor } from '#util/wait.ts'
 import type { Cluster } from './paths.ts'
 import { parseForkLsn, readTimeline } from './timelines.ts'
 

@@ -1,9 +1,9 @@
 // Rebuilds this node from the primary with pg_rewind or pg_basebackup.
 import { spawn } from 'node:child_process'
 import { rename, rm } from 'node:fs/promises'
-import type { Region } from '#protocol/sites.ts'
+import type { Region } from '#schema/sites.ts'
 import { Session } from '#services/shared/clients/postgres.ts'
-import type { Log } from '#runtime/log.ts'
+import type { Log } from '#util/log.ts'
 import { syncFolder } from './durable-state.ts'
 import type { Cluster } from './paths.ts'
 import type { Account } from './postgres-server.ts'

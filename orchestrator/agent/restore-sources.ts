@@ -1,7 +1,7 @@
 // Chooses the object store and backup for a restore, and falls back to others.
 import { comparePositions } from '#services/shared/reference/epoch.ts'
 import type { RecoveryPlan, RecoveryTarget } from '#services/shared/reference/recovery.ts'
-import { messageOf } from '#runtime/errors.ts'
+import { messageOf } from '#util/errors.ts'
 import { isAmbiguousTime, refusalReason } from '#services/shared/reference/refusal.ts'
 import { BackupUnusable, type PlannedRestore, type RestoreStore } from './restore.ts'
 

@@ -7,7 +7,7 @@ import { setImmediate } from 'node:timers/promises'
 import type { RecoveryPlan } from '#services/shared/reference/recovery.ts'
 import { segmentBytes, segmentName } from '#services/shared/reference/wal.ts'
 import { a } from '#test/fixtures/layouts.ts'
-import { CallRefused } from '#runtime/errors.ts'
+import { CallRefused } from '#util/errors.ts'
 import { executePlan, type RestoreStore } from './restore.ts'
 import { restoreFromBestSource } from './restore-sources.ts'
 

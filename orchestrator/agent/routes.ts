@@ -13,12 +13,12 @@ import {
   restoreRequest,
   timelineNotice,
 } from '#services/shared/reference/agent.ts'
-import type { Region } from '#protocol/sites.ts'
-import { createControlListener } from '#runtime/control-listener.ts'
-import { addEventsRoute, type EventLog } from '#runtime/event-log.ts'
-import type { Log } from '#runtime/log.ts'
-import { expectShape, expectSite } from '#runtime/malformed.ts'
-import { addMetricsRoute } from '#runtime/metrics.ts'
+import type { Region } from '#schema/sites.ts'
+import { createControlListener } from '#util/control-listener.ts'
+import { addEventsRoute, type EventLog } from '#util/event-log.ts'
+import type { Log } from '#util/log.ts'
+import { expectShape, expectSite } from '#util/malformed.ts'
+import { addMetricsRoute } from '#util/metrics.ts'
 import { expectDataSet } from '#services/shared/reference/expect-data-set.ts'
 import { listTails, readTail } from './lost-tail.ts'
 import type { AgentMetrics } from './metrics.ts'

@@ -1,6 +1,6 @@
 // Copies lost rows from a restored instance to the primary, in one transaction.
 import { type RowRestoreReply, type RowRestoreRequest, tableResult } from '#services/shared/reference/point-in-time.ts'
-import { messageOf } from '#runtime/errors.ts'
+import { messageOf } from '#util/errors.ts'
 import type { Session } from '#services/shared/clients/postgres.ts'
 import {
   copySql,

@@ -2,9 +2,9 @@
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import type { Heartbeat } from '#services/shared/reference/heartbeat.ts'
-import type { Region } from '#protocol/sites.ts'
+import type { Region } from '#schema/sites.ts'
 import { decodeHeartbeats } from '#services/shared/clients/heartbeat.ts'
-import { hybridClock } from '#runtime/hybrid-clock.ts'
+import { hybridClock } from '#util/hybrid-clock.ts'
 import { servicePorts } from '#services/shared/ports.ts'
 import { HeartbeatOrder } from './core/heartbeat-order.ts'
 

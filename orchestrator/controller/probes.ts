@@ -1,10 +1,10 @@
 // Health checks of the local region's app and derived stores. They run concurrently, each with its own deadline.
 import { connect, type Socket } from 'node:net'
-import { type Layout } from '#protocol/layout.ts'
+import { type Layout } from '#schema/layout.ts'
 import { regionsWith } from '#services/shared/reference/hosts.ts'
-import type { Region } from '#protocol/sites.ts'
+import type { Region } from '#schema/sites.ts'
 import { type DerivedStore, derivedStores, mapStores, stores } from '#services/shared/reference/stores.ts'
-import { attemptRequest, createConnectionPool } from '#runtime/attempt.ts'
+import { attemptRequest, createConnectionPool } from '#util/attempt.ts'
 import { onBeat } from '#services/shared/clients/beat.ts'
 
 /** Longer than the probe interval, so that a slow app is not reported as down. A refused connection fails immediately. */

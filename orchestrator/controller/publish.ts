@@ -1,11 +1,11 @@
 // Publishes the write region to gates and bridges concurrently, so that a hung one does not delay the rest.
 import { z } from 'zod'
 import { type DataSet, portsOf } from '#services/shared/reference/data-set.ts'
-import { otherRegions } from '#protocol/layout.ts'
-import type { Region } from '#protocol/sites.ts'
+import { otherRegions } from '#schema/layout.ts'
+import type { Region } from '#schema/sites.ts'
 import type { RegionHost } from '#services/shared/reference/host-numbers.ts'
-import { call } from '#runtime/http.ts'
-import { messageOf } from '#runtime/errors.ts'
+import { call } from '#util/http.ts'
+import { messageOf } from '#util/errors.ts'
 import type { WarmConnections } from '#services/shared/clients/warm-connections.ts'
 import { callTimeouts } from './core/settings.ts'
 

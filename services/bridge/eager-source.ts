@@ -1,6 +1,6 @@
 // Tunes a bridge's sessions with remote brokers for low lag and for quick recovery after a partition.
 import type { FetchedPartition, KafkaSession, OpenKafka } from '#services/shared/clients/kafka.ts'
-import { repeat } from '#runtime/repeat.ts'
+import { repeat } from '#util/repeat.ts'
 
 /** TCP would retransmit a lost SYN only after 1 s (RFC 6298). */
 const dialEveryMs = 150

@@ -1,14 +1,14 @@
 // The driver of the multi-writer stack. It stores each key of the `set` workload as a register.
 import type { Dispatcher } from 'undici'
 import { errorReply, readReply, type Write, writeReply } from '#services/shared/multi-writer/api.ts'
-import { ports } from '#protocol/sites.ts'
-import { dnsZone } from '#protocol/steering/dns.ts'
-import { createConnectionPool } from '#runtime/attempt.ts'
-import { parseJson } from '#runtime/parse-json.ts'
-import type { ClientSetup } from '#testbed/client/client-setup.ts'
-import { type Attempt, connectTimeoutMs, invokeWith } from '#testbed/client/drivers/attempt.ts'
-import { type Driver, DriverError, type Invocation } from '#testbed/client/drivers/driver.ts'
-import { loadTestbedConfig } from '#runtime/config.ts'
+import { ports } from '#schema/sites.ts'
+import { dnsZone } from '#schema/steering/dns.ts'
+import { createConnectionPool } from '#util/attempt.ts'
+import { parseJson } from '#util/parse-json.ts'
+import type { ClientSetup } from '#containers/client/client-setup.ts'
+import { type Attempt, connectTimeoutMs, invokeWith } from '#containers/client/drivers/attempt.ts'
+import { type Driver, DriverError, type Invocation } from '#containers/client/drivers/driver.ts'
+import { loadTestbedConfig } from '#util/config.ts'
 
 /** @param origin `http://host:port` of an app. With steering, it only supplies the Host header. */
 export function invokeAt(pool: Dispatcher, origin: string): Driver['invoke'] {

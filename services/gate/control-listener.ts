@@ -12,10 +12,10 @@ import {
   type PermitRequest,
   type WriteRegion,
 } from '#services/shared/reference/permit.ts'
-import type { Region } from '#protocol/sites.ts'
-import { createControlListener } from '#runtime/control-listener.ts'
-import { addEventsRoute, type EventLog } from '#runtime/event-log.ts'
-import { expectShape, expectSite } from '#runtime/malformed.ts'
+import type { Region } from '#schema/sites.ts'
+import { createControlListener } from '#util/control-listener.ts'
+import { addEventsRoute, type EventLog } from '#util/event-log.ts'
+import { expectShape, expectSite } from '#util/malformed.ts'
 import type { DrainRequest } from './core/drain.ts'
 
 /** Gate operations behind the control API. The `take` methods return false for a stale epoch or a wrong recipient. */

@@ -3,7 +3,7 @@ import { setTimeout } from 'node:timers/promises'
 import { request } from 'undici'
 import { z } from 'zod'
 import { errorReply, forwardedHeader, orderReply } from '#services/shared/reference/order.ts'
-import { createKeepAlivePool } from '#runtime/http.ts'
+import { createKeepAlivePool } from '#util/http.ts'
 import type { ForwardResult } from './core/gate-commands.ts'
 import { type ReadResponse, toReadResponse, type WriteRequest } from './region-app.ts'
 

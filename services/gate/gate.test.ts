@@ -1,7 +1,7 @@
 // A gate without its dependencies. test/integration/gate.test.ts uses real ones.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createLog } from '#runtime/log.ts'
+import { createLog } from '#util/log.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
 import { ordersDataSet } from '#test/fixtures/reference-layouts.ts'
 import { Gate } from './gate.ts'

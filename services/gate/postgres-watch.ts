@@ -1,8 +1,8 @@
 // Implements the Postgres commands of core/gate-steps.ts, using a dedicated session for each purpose.
-import type { Region } from '#protocol/sites.ts'
+import type { Region } from '#schema/sites.ts'
 import type { CommandHandlers } from '#services/shared/procedure.ts'
 import { preparedStatement, QueryTimeout, type Session } from '#services/shared/clients/postgres.ts'
-import { pollUntil } from '#runtime/wait.ts'
+import { pollUntil } from '#util/wait.ts'
 import type { GateCommands, PostgresSnapshot } from './core/gate-commands.ts'
 
 const answerTimeoutMs = 1000

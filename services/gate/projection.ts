@@ -4,16 +4,16 @@ import { type BusReply } from '#services/shared/reference/bus.ts'
 import { maxEpoch } from '#services/shared/reference/epoch-limits.ts'
 import { bridgeHeaders, longPollMs, bridgedPartitions, eventHeaders } from '#services/shared/bridge.ts'
 import { orderEvent, ordersTopic, redisKeys } from '#services/shared/reference/order.ts'
-import type { Region } from '#protocol/sites.ts'
+import type { Region } from '#schema/sites.ts'
 import {
   KafkaError,
   type FetchedPartition,
   type FetchedRecord,
   type OpenKafka,
 } from '#services/shared/clients/kafka.ts'
-import type { Log } from '#runtime/log.ts'
+import type { Log } from '#util/log.ts'
 import type { RedisPort } from '#services/shared/clients/redis.ts'
-import { pause } from '#runtime/wait.ts'
+import { pause } from '#util/wait.ts'
 
 const retryMs = 500
 /** Records per partition in one Lua call. */

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { connect } from 'node:net'
 import { createInterface } from 'node:readline'
 import { test } from 'node:test'
-import { type GateReadiness, parseReadiness } from '#protocol/steering/readiness.ts'
+import { type GateReadiness, parseReadiness } from '#schema/steering/readiness.ts'
 import { ReadinessFeed } from './readiness-feed.ts'
 
 void test('a subscriber gets the state at once, at each change, and otherwise only at its heartbeat', async ({

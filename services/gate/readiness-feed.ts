@@ -1,9 +1,9 @@
-// Server side of the readiness feed (protocol/steering/readiness.ts).
+// Server side of the readiness feed (src/schema/steering/readiness.ts).
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
-import { formatReadiness, type RegionReadiness } from '#protocol/steering/readiness.ts'
-import { onLines } from '#runtime/lines.ts'
-import { repeat, type Repetition } from '#runtime/repeat.ts'
+import { formatReadiness, type RegionReadiness } from '#schema/steering/readiness.ts'
+import { onLines } from '#util/lines.ts'
+import { repeat, type Repetition } from '#util/repeat.ts'
 
 /** Heartbeat intervals are rounded down to a multiple of this, so that one wake-up serves all subscribers. */
 const tickMs = 300

@@ -2,8 +2,8 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import { z } from 'zod'
 import { orderReply } from '#services/shared/reference/order.ts'
-import { attemptRequest, createConnectionPool, type DetailedAttemptOutcome } from '#runtime/attempt.ts'
-import { parseJson } from '#runtime/parse-json.ts'
+import { attemptRequest, createConnectionPool, type DetailedAttemptOutcome } from '#util/attempt.ts'
+import { parseJson } from '#util/parse-json.ts'
 import type { AppWriteResult } from './core/gate-commands.ts'
 import { ConcurrencyLimiter } from './concurrency-limiter.ts'
 

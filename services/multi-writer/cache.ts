@@ -2,9 +2,9 @@
 import { randomUUID } from 'node:crypto'
 import { type ReadReply, readReply } from '#services/shared/multi-writer/api.ts'
 import type { MultiWriterTopology } from '#services/shared/multi-writer/topology.ts'
-import { type ReadType, readTypes } from '#protocol/workload.ts'
-import { monotonicMs } from '#runtime/clock.ts'
-import { parseJson } from '#runtime/parse-json.ts'
+import { type ReadType, readTypes } from '#schema/workload.ts'
+import { monotonicMs } from '#util/clock.ts'
+import { parseJson } from '#util/parse-json.ts'
 
 const retryAfterMs = 1000
 

@@ -1,8 +1,8 @@
 // Models a region's capacity as a queue with a fixed service rate, so that an overload does not depend on the machine.
 import type { FastifyInstance } from 'fastify'
 import type { MultiWriterTopology } from '#services/shared/multi-writer/topology.ts'
-import { monotonicMs } from '#runtime/clock.ts'
-import { pause } from '#runtime/wait.ts'
+import { monotonicMs } from '#util/clock.ts'
+import { pause } from '#util/wait.ts'
 
 /** The longest wait in the queue. With shedding, it is well below the default timeout of a health check. */
 const maxWaitMs = { queueing: 3000, shedding: 250 }

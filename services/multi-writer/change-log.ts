@@ -1,13 +1,13 @@
 // A region's view of the replicated log. Hides the Kafka topics, which depend on the kind of bridge.
 import { bridgedPartitions, copiesPartition, eventHeaders, longPollMs } from '#services/shared/bridge.ts'
-import { otherRegions } from '#protocol/layout.ts'
+import { otherRegions } from '#schema/layout.ts'
 import type { MultiWriterTopology } from '#services/shared/multi-writer/topology.ts'
-import type { Region } from '#protocol/sites.ts'
+import type { Region } from '#schema/sites.ts'
 import type { KafkaSession, OpenKafka } from '#services/shared/clients/kafka.ts'
 import { openKafka } from '#services/shared/clients/kafka-session.ts'
-import type { Log } from '#runtime/log.ts'
-import { messageOf } from '#runtime/errors.ts'
-import { pause } from '#runtime/wait.ts'
+import type { Log } from '#util/log.ts'
+import { messageOf } from '#util/errors.ts'
+import { pause } from '#util/wait.ts'
 import { servicePorts } from '#services/shared/ports.ts'
 
 export const changesTopic = 'changes'

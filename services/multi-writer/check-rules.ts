@@ -1,6 +1,6 @@
 // Tests the topology's rule modules before the regions start. Prints the first defect and exits with code 1.
 import type { MultiWriterTopology } from '#services/shared/multi-writer/topology.ts'
-import { loadTestbedConfig } from '#runtime/config.ts'
+import { loadTestbedConfig } from '#util/config.ts'
 import { findDefect } from './user-rule.ts'
 
 for (const [prefix, rule] of Object.entries((loadTestbedConfig().topology as MultiWriterTopology).rules)) {

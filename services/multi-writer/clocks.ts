@@ -1,6 +1,6 @@
 // The clocks that order writes. Their only state is the region's highest stamp, which is committed with each change.
 import type { MultiWriterTopology } from '#services/shared/multi-writer/topology.ts'
-import { HybridClock } from '#runtime/hybrid-clock.ts'
+import { HybridClock } from '#util/hybrid-clock.ts'
 
 /** Stamps have 16 hexadecimal digits, so they compare as strings. */
 export interface Clock {

@@ -1,5 +1,5 @@
-import type { Region } from '#protocol/sites.ts'
-import { loadTestbedConfig, ownSite, type TestbedConfig } from '#runtime/config.ts'
+import type { Region } from '#schema/sites.ts'
+import { loadTestbedConfig, ownSite, type TestbedConfig } from '#util/config.ts'
 import type { MultiWriterTopology } from '#services/shared/multi-writer/topology.ts'
 
 /** Loads the configuration of a process in a region of the multi-writer stack. @throws Error if a variable is invalid */

@@ -1,7 +1,7 @@
 // A region's Postgres. Work that arrives during a commit shares the next one (group commit), so sequence numbers have
 // no gaps and no request waits for a row lock.
 import { Pool, type PoolConfig } from 'pg'
-import { messageOf } from '#runtime/errors.ts'
+import { messageOf } from '#util/errors.ts'
 import type { Entry } from './core/rule.ts'
 import { schema, statements } from './statements.ts'
 import { type Cursor, type Replica, Transaction } from './transaction.ts'

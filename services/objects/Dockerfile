@@ -11,8 +11,8 @@ RUN unpack-packages openssl \
 COPY --from=versity /usr/local/bin/versitygw /usr/local/bin/
 COPY .firedrill/artifacts/objects /firedrill/services/objects
 COPY --from=clock /clock /opt/firedrill-clock
-COPY protocol /firedrill/protocol
-COPY runtime /firedrill/runtime
+COPY src/schema /firedrill/src/schema
+COPY src/util /firedrill/src/util
 COPY services/shared /firedrill/services/shared
 COPY services/objects /firedrill/services/objects
 RUN node /firedrill/build/fill-compile-cache.ts services/objects/packages/package.json

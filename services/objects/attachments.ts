@@ -7,9 +7,9 @@ import {
   type FindAttachmentsReply,
   maxRequestBodyBytes,
 } from '#services/shared/reference/attachments.ts'
-import { ConditionVariable } from '#runtime/condition-variable.ts'
+import { ConditionVariable } from '#util/condition-variable.ts'
 import { supersedingEpoch } from '#services/shared/reference/epoch-limits.ts'
-import { expectShape, MalformedRequest } from '#runtime/malformed.ts'
+import { expectShape, MalformedRequest } from '#util/malformed.ts'
 import type { ObjectStore } from './store.ts'
 
 const readConcurrency = 8

@@ -8,7 +8,7 @@ import {
   recoveryPlanRequest,
   type RecoveryWindow,
 } from '#services/shared/reference/recovery.ts'
-import { expectShape, MalformedRequest } from '#runtime/malformed.ts'
+import { expectShape, MalformedRequest } from '#util/malformed.ts'
 import { findLineages, type Repository } from './core/lineage.ts'
 import { planRecovery } from './core/plan.ts'
 import { computeWindow, describeGaps } from './core/window.ts'

@@ -3,7 +3,7 @@ import { appendFileSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
-import { HybridClock } from '#runtime/hybrid-clock.ts'
+import { HybridClock } from '#util/hybrid-clock.ts'
 import { type Change, ChangeLog } from './changes.ts'
 
 const version = (key: string, stamp: string): Change => ({

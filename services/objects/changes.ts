@@ -1,7 +1,7 @@
 // Append-only log of the object versions in a store, in arrival order. Other regions replicate by following it.
 import { appendFileSync, existsSync, readFileSync, truncateSync } from 'node:fs'
 import { z } from 'zod'
-import { hybridClock } from '#runtime/hybrid-clock.ts'
+import { hybridClock } from '#util/hybrid-clock.ts'
 
 export const change = z.object({
   key: z.string().refine((key) => !key.split('/').includes('..'), 'expected a key without ".."'),

@@ -1,6 +1,6 @@
 // Records damaged objects and their repair for the timeline, the metrics, `status` and `backup verify`.
 import { type DamageReport, describeObject, recentDamageMs } from '#services/shared/reference/object-damage.ts'
-import type { EventLog } from '#runtime/event-log.ts'
+import type { EventLog } from '#util/event-log.ts'
 
 export type Damage = DamageReport['damage']
 

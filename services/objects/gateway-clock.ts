@@ -1,6 +1,6 @@
 // S3 refuses a request whose signature is more than 15 minutes off. The SDK corrects that only after a failed request.
 import type { S3Client } from '@aws-sdk/client-s3'
-import { monotonicMs } from '#runtime/clock.ts'
+import { monotonicMs } from '#util/clock.ts'
 
 /** The Date header is truncated to seconds and can arrive late. */
 const toleranceMs = 30_000

@@ -2,7 +2,7 @@
 import { Registry } from 'prom-client'
 import { lsnToBigInt } from '#services/shared/reference/epoch.ts'
 import type { RecoveryPoint, RecoveryWindow } from '#services/shared/reference/recovery.ts'
-import { registerCounters, registerGauge, registerGauges } from '#runtime/metrics.ts'
+import { registerCounters, registerGauge, registerGauges } from '#util/metrics.ts'
 
 export function createStoreMetrics(
   { ranges, gaps }: Pick<RecoveryWindow, 'ranges' | 'gaps'>,

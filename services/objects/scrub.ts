@@ -1,6 +1,6 @@
 // Background checks that compare a store's disk with its change log.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { repeat } from '#runtime/repeat.ts'
+import { repeat } from '#util/repeat.ts'
 import type { ObjectStore } from './store.ts'
 
 /** Checking a file's metadata takes a few microseconds. A larger bucket takes several rounds. */

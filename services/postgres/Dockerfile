@@ -14,9 +14,9 @@ COPY services/postgres/postgresql.conf services/postgres/schema.sql services/pos
 RUN setpriv --reuid=postgres --regid=postgres --init-groups sh /etc/firedrill/make-template.sh /var/lib/postgresql/template
 COPY services/postgres/standalone.sh /etc/firedrill/
 COPY --from=clock /clock /opt/firedrill-clock
-COPY protocol /firedrill/protocol
-COPY runtime /firedrill/runtime
-COPY databases/etcd/client.ts /firedrill/databases/etcd/
+COPY src/schema /firedrill/src/schema
+COPY src/util /firedrill/src/util
+COPY src/databases/etcd/client.ts /firedrill/src/databases/etcd/
 COPY services/shared /firedrill/services/shared
 COPY orchestrator /firedrill/orchestrator
 RUN node /firedrill/build/fill-compile-cache.ts

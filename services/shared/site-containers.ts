@@ -1,21 +1,21 @@
-// The compose file of a stack in which each site has its own network (protocol/site-networks.ts).
-import { clockLibrary } from '#protocol/clock-skew.ts'
-import { sitesOf } from '#protocol/layout.ts'
-import type { AddressPlan } from '#protocol/site-networks.ts'
-import type { Site } from '#protocol/sites.ts'
-import type { Origins } from '#protocol/steering/agent.ts'
-import type { Topology } from '#protocol/topology.ts'
-import type { Resources, Service } from '#protocol/service.ts'
+// The compose file of a stack in which each site has its own network (src/schema/site-networks.ts).
+import { clockLibrary } from '#schema/clock-skew.ts'
+import { sitesOf } from '#schema/layout.ts'
+import type { AddressPlan } from '#schema/site-networks.ts'
+import type { Site } from '#schema/sites.ts'
+import type { Origins } from '#schema/steering/agent.ts'
+import type { Topology } from '#schema/topology.ts'
+import type { Resources, Service } from '#schema/service.ts'
 import {
   type ComposeEntry,
   composeKey,
   secretsMount,
   type StackComposeFile,
   type WorldAllocation,
-} from '#protocol/compose-file.ts'
-import { defaultMemoryMiB, parseBytes } from '#protocol/capacity.ts'
-import { roleLabel, siteLabel } from '#protocol/labels.ts'
-import { steeringContainers } from '#protocol/steering/modes.ts'
+} from '#schema/compose-file.ts'
+import { defaultMemoryMiB, parseBytes } from '#schema/capacity.ts'
+import { roleLabel, siteLabel } from '#schema/labels.ts'
+import { steeringContainers } from '#schema/steering/modes.ts'
 import { addressOf, lastOctet, siteHosts, type SiteNetworks } from './site-addresses.ts'
 
 export interface SiteService extends Service {
@@ -78,7 +78,7 @@ function networkSettings(plan: AddressPlan, hosts: readonly string[] | undefined
   if (service !== undefined) return { network_mode: `service:${composeKey({ site, service })}` }
   return {
     extra_hosts: hosts,
-    // Keeps queries for other names inside the world (testbed/wan/dns-sink.ts).
+    // Keeps queries for other names inside the world (src/containers/wan/dns-sink.ts).
     dns: [addressOf(plan, site, site, siteHosts.wan)],
     // Docker 28 would generate a new address at every start, and stale ARP entries must not add to an RTO.
     mac_address: `02:fd:00:00:00:${lastOctet(plan, site, hostNumber).toString(16).padStart(2, '0')}`,

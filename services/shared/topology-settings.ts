@@ -1,7 +1,7 @@
 // Conversions of the settings that both shipped stacks have.
-import type { Links } from '#protocol/links.ts'
-import type { Topology } from '#protocol/topology.ts'
-import { steeringOf } from '#protocol/steering/settings.ts'
+import type { Links } from '#schema/links.ts'
+import type { Topology } from '#schema/topology.ts'
+import { steeringOf } from '#schema/steering/settings.ts'
 
 /** Converts links to their YAML form. The inverse of `linksInText`. */
 export function linksText(links: Links = {}): Readonly<Record<string, string>> {

@@ -1,8 +1,8 @@
 // The fault currently injected into a WAN device (the fence device or the provisioner). It expires automatically.
-import type { EndedFault } from '#protocol/wan.ts'
-import { monotonicNs } from '#runtime/clock.ts'
-import type { Log } from '#runtime/log.ts'
-import { EndedFaults } from '#testbed/wan/ended-faults.ts'
+import type { EndedFault } from '#schema/wan.ts'
+import { monotonicNs } from '#util/clock.ts'
+import type { Log } from '#util/log.ts'
+import { EndedFaults } from '#containers/wan/ended-faults.ts'
 import type { DeviceFaultState } from '#services/shared/reference/device-fault.ts'
 
 export class DeviceFault<Mode> {

@@ -2,10 +2,10 @@
 import type { FastifyInstance } from 'fastify'
 import { z } from 'zod'
 import { abandonRequest, type Intent, intentsReply, scaling } from '#services/shared/reference/intents.ts'
-import { ConditionVariable } from '#runtime/condition-variable.ts'
-import { expectShape } from '#runtime/malformed.ts'
-import { readJson, writeDurably } from '#testbed/wan/durable.ts'
-import { repeat } from '#runtime/repeat.ts'
+import { ConditionVariable } from '#util/condition-variable.ts'
+import { expectShape } from '#util/malformed.ts'
+import { readJson, writeDurably } from '#containers/wan/durable.ts'
+import { repeat } from '#util/repeat.ts'
 
 /** Generous, because a region that stays at full size harms no client. */
 const leaseS = 10

@@ -1,8 +1,8 @@
-// The reference stack's WAN module (testbed/wan/extension.ts): the fence device, the provisioner and the intents.
-import { electorateOf, sitesOf } from '#protocol/layout.ts'
-import { ports } from '#protocol/sites.ts'
+// The reference stack's WAN module (src/containers/wan/extension.ts): the fence device, the provisioner and the intents.
+import { electorateOf, sitesOf } from '#schema/layout.ts'
+import { ports } from '#schema/sites.ts'
 import { referenceSecrets, requireReference } from '#services/shared/reference/config.ts'
-import type { WanContext, WanExtension } from '#testbed/wan/extension.ts'
+import type { WanContext, WanExtension } from '#containers/wan/extension.ts'
 import { servicePorts } from '#services/shared/ports.ts'
 import { createFenceListener, FenceDevice } from './fence-device.ts'
 import { addIntentRoutes } from './intents.ts'

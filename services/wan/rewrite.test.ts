@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
-import { isIpv4Packet } from '#testbed/wan/ipv4.ts'
+import { isIpv4Packet } from '#containers/wan/ipv4.ts'
 import { rewritePacket } from './rewrite.ts'
 
 function sumOf(bytes: Uint8Array): number {

@@ -1,7 +1,7 @@
 // Rewrites the addresses of one IPv4 packet from one site's /24 to another's, statelessly, with incremental checksums
 // (RFC 1624, equation 3): IP, TCP, UDP, and the packet quoted inside an ICMP error.
 
-import { ipv4 } from '#testbed/wan/ipv4.ts'
+import { ipv4 } from '#containers/wan/ipv4.ts'
 
 const protocolIcmp = 1
 const protocolTcp = 6

@@ -1,6 +1,6 @@
 // Times each checker on a simulated history with a partition, clock skew, caches and timeouts.
-import { renderTable } from '#runtime/text-table.ts'
-import { formatMs } from '#protocol/values.ts'
+import { renderTable } from '#util/text-table.ts'
+import { formatMs } from '#schema/values.ts'
 import { checkConsistency } from '#harness/workloads/check.ts'
 import { sharedWorkloads } from '#test/consistency/audit.ts'
 import { Simulation } from '#test/consistency/store.ts'

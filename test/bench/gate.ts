@@ -1,9 +1,9 @@
 // Measures the gate's overhead by sending the same requests to the app directly and through its gate.
 import { randomUUID } from 'node:crypto'
 import { z } from 'zod'
-import { ports } from '#protocol/sites.ts'
+import { ports } from '#schema/sites.ts'
 import { percentile } from '#harness/measure/incidents/service.ts'
-import { renderTable } from '#runtime/text-table.ts'
+import { renderTable } from '#util/text-table.ts'
 import type { DeveloperBenchOptions } from './options.ts'
 import type { BenchResult } from './bench.ts'
 import { runScript } from './run-script.ts'

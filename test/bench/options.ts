@@ -1,5 +1,5 @@
 import type { BenchOptions } from './bench.ts'
-import type { ReferenceWorld } from '#stacks/reference/control/data-set-view.ts'
+import type { ReferenceWorld } from '#shipped-stacks/reference/control/data-set-view.ts'
 
 export interface DeveloperBenchOptions extends BenchOptions<ReferenceWorld> {
   /** Duration of `growth`, `objects` and `steady`. */

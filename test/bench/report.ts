@@ -1,6 +1,6 @@
 // Measures the report of a generated 10-minute drill: 300 requests/s with scattered errors, and 30 full logs.
-import { areasOf } from '#protocol/layout.ts'
-import { formatBytes, formatMs } from '#protocol/values.ts'
+import { areasOf } from '#schema/layout.ts'
+import { formatBytes, formatMs } from '#schema/values.ts'
 import { renderHtml } from '#test/fixtures/html.ts'
 import { inputWith, journal, logAt, nsAt, record, requestAt } from '#test/fixtures/logged-report.ts'
 import { openChromium } from '#test/rigs/chromium.ts'

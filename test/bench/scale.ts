@@ -1,10 +1,10 @@
 // The resource use of one size of world: first idle, then under load.
-import { fetchOperations, startLoad, stopLoad } from '#harness/drill/load.ts'
+import { fetchOperations, startLoad, stopLoad } from '#harness/drill/collect/load.ts'
 import { sum } from '#harness/report/distribution.ts'
 import { createLoadPlan } from '#harness/runbook/load-plan.ts'
-import { areasOf } from '#protocol/layout.ts'
-import { cpuTimes, type CpuTimes } from '#protocol/wan.ts'
-import { pause } from '#runtime/wait.ts'
+import { areasOf } from '#schema/layout.ts'
+import { cpuTimes, type CpuTimes } from '#schema/wan.ts'
+import { pause } from '#util/wait.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 import { footprintDuring, steadyRunbook } from './footprint.ts'
 

@@ -1,7 +1,7 @@
 // Counts false failovers under steady load over degraded links.
-import { areasOf } from '#protocol/layout.ts'
+import { areasOf } from '#schema/layout.ts'
 import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
-import { formatMs } from '#protocol/values.ts'
+import { formatMs } from '#schema/values.ts'
 import { formatMetric, formatRequestCounts, groupUnknownMetrics } from '#harness/report/format-metrics.ts'
 import { runDrill } from '#harness/drill/run-drill.ts'
 import type { BenchOptions, BenchResult } from './bench.ts'

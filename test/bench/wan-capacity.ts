@@ -1,11 +1,11 @@
 // Finds the highest packet rate at which one WAN link keeps its delay.
 import { z } from 'zod'
-import { discardPort } from '#protocol/wan.ts'
+import { discardPort } from '#schema/wan.ts'
 import { percentile } from '#harness/measure/incidents/service.ts'
-import { areasOf } from '#protocol/layout.ts'
-import { ports } from '#protocol/sites.ts'
+import { areasOf } from '#schema/layout.ts'
+import { ports } from '#schema/sites.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
-import { type Target, targetName } from '#protocol/service.ts'
+import { type Target, targetName } from '#schema/service.ts'
 
 const accuracy = { roundTripMs: 80, errorP95Ms: 2, loss: 0.001 }
 const packetRates = [2500, 5000, 10_000, 15_000, 20_000, 30_000, 45_000, 60_000, 90_000, 120_000]

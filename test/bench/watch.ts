@@ -1,9 +1,9 @@
 // Measures the CPU and memory of the installed `watch` and its agent against Postgres with TLS. Needs Linux.
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { tryReadFile } from '#runtime/files.ts'
-import { repeat } from '#runtime/repeat.ts'
-import { pause } from '#runtime/wait.ts'
+import { tryReadFile } from '#util/files.ts'
+import { repeat } from '#util/repeat.ts'
+import { pause } from '#util/wait.ts'
 import { startPostgresPair } from '#test/rigs/postgres-pair.ts'
 import { installTarball } from '#test/rigs/tarball.ts'
 import { startWatch } from '#test/rigs/watch-process.ts'

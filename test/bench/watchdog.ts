@@ -7,23 +7,23 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { stringify } from 'yaml'
-import type { ReferenceWorld } from '#stacks/reference/control/data-set-view.ts'
-import type { FaultSpec } from '#protocol/faults.ts'
-import type { Verdict } from '#protocol/journal.ts'
-import type { LedgerEntry } from '#protocol/wan.ts'
+import type { ReferenceWorld } from '#shipped-stacks/reference/control/data-set-view.ts'
+import type { FaultSpec } from '#schema/faults.ts'
+import type { Verdict } from '#schema/journal.ts'
+import type { LedgerEntry } from '#schema/wan.ts'
 import { entryPoint } from '#world/host/checkout.ts'
 import { unsupportedReason } from '#chaos/inject.ts'
 import { servicesOf } from '#chaos/proof/targets.ts'
-import { loadedAreas } from '#harness/drill/load.ts'
-import { formatMs } from '#protocol/values.ts'
-import { prepareWorld } from '#harness/drill/ready-world.ts'
-import { pause } from '#runtime/wait.ts'
-import { renderTable } from '#runtime/text-table.ts'
+import { loadedAreas } from '#harness/drill/collect/load.ts'
+import { formatMs } from '#schema/values.ts'
+import { prepareWorld } from '#harness/drill/reset/ready-world.ts'
+import { pause } from '#util/wait.ts'
+import { renderTable } from '#util/text-table.ts'
 import { unsupportedBySteering } from '#harness/runbook/capabilities.ts'
-import { messageOf } from '#runtime/errors.ts'
+import { messageOf } from '#util/errors.ts'
 import { faultKinds, faultOf } from '#chaos/library.ts'
 import { parseFault } from '#chaos/fault-schema.ts'
-import { readFence } from '#stacks/reference/control/device-calls.ts'
+import { readFence } from '#shipped-stacks/reference/control/device-calls.ts'
 import type { DeveloperBenchOptions } from './options.ts'
 import type { BenchResult } from './bench.ts'
 
@@ -139,7 +139,7 @@ interface StartedDrill {
 function startDrill(file: string, world: string, drillsFolder: string): StartedDrill {
   const argv = [
     process.execPath,
-    entryPoint('cli/main.ts'),
+    entryPoint('src/cli/main.ts'),
     'run',
     file,
     '--world',

@@ -1,8 +1,8 @@
 // Provides the worlds in which benchmarks run, and prints the results.
-import { exitCodes } from '#protocol/journal.ts'
+import { exitCodes } from '#schema/journal.ts'
 import { bridgeNames } from '#services/shared/multi-writer/topology.ts'
-import type { Topology } from '#protocol/topology.ts'
-import { messageOf } from '#runtime/errors.ts'
+import type { Topology } from '#schema/topology.ts'
+import { messageOf } from '#util/errors.ts'
 import { buildImages } from '#world/images/build-images.ts'
 import type { WorldLock } from '#world/locks/world-lock.ts'
 import { connectEngine } from '#world/docker/docker-engine.ts'

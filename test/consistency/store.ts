@@ -2,13 +2,13 @@
 // writes each read really had. A replica is a list of changes per key.
 import type { ClientOperation } from '#harness/measure/history/operations.ts'
 import type { ConsistencyInput } from '#harness/workloads/check.ts'
-import { areasOf, standardLayout } from '#protocol/layout.ts'
-import type { Area } from '#protocol/sites.ts'
-import type { ReadValue, SharedInvocation, SharedWorkloadName, Transfer } from '#protocol/workload.ts'
-import { type Arrival, arrivals } from '#runtime/arrivals.ts'
-import { createRandom } from '#runtime/random.ts'
-import type { Workload } from '#testbed/client/workloads/workload.ts'
-import { workloads } from '#testbed/client/workloads/workloads.ts'
+import { areasOf, standardLayout } from '#schema/layout.ts'
+import type { Area } from '#schema/sites.ts'
+import type { ReadValue, SharedInvocation, SharedWorkloadName, Transfer } from '#schema/workload.ts'
+import { type Arrival, arrivals } from '#util/arrivals.ts'
+import { createRandom } from '#util/random.ts'
+import type { Workload } from '#containers/client/workloads/workload.ts'
+import { workloads } from '#containers/client/workloads/workloads.ts'
 
 const defaults = {
   seed: 1,

@@ -6,7 +6,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { connect, type AddressInfo, type Socket } from 'node:net'
 import { json as readJson } from 'node:stream/consumers'
 import { after, afterEach, before, describe, test } from 'node:test'
-import type { ProcessResult } from '#runtime/child-process.ts'
+import type { ProcessResult } from '#util/child-process.ts'
 import { createLockOwner } from '#world/locks/lock-owner.ts'
 import { firedrillInProcess } from '../rigs/in-process.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'

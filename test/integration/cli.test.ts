@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { shippedTopologies } from '#harness/runbook/topology-file.ts'
 import { checkout } from '#world/host/checkout.ts'
-import { runProcess } from '#runtime/child-process.ts'
+import { runProcess } from '#util/child-process.ts'
 import { createProgram } from '#cli/program.ts'
 import { lintRoles } from '#test/rigs/firedrill.ts'
 import { firedrillInProcess as firedrill } from '../rigs/in-process.ts'
@@ -148,7 +148,7 @@ test('lint-roles rejects, in one line, a compose file that would exhaust memory 
 })
 
 test('an unreachable Docker daemon is reported with a fix', async () => {
-  const ended = await runProcess([process.execPath, join(checkout, 'cli', 'main.ts'), 'status'], {
+  const ended = await runProcess([process.execPath, join(checkout, 'src/cli', 'main.ts'), 'status'], {
     environment: { ...process.env, DOCKER_HOST: 'unix:///nonexistent/docker.sock' },
   })
   assert.equal(ended.exitCode, 3)

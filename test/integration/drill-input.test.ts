@@ -7,7 +7,7 @@ import { createServer, type Server } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
-import { loadHostConfig } from '#runtime/config.ts'
+import { loadHostConfig } from '#util/config.ts'
 import { lockWorld } from '#world/locks/world-lock.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
@@ -24,7 +24,7 @@ async function firedrill(
   options: { readonly environment?: Readonly<Record<string, string>>; readonly uid?: number } = {},
 ): Promise<Ended> {
   const { environment = {}, ...more } = options
-  const child = spawn(process.execPath, [join(checkout, 'cli', 'main.ts'), ...argv], {
+  const child = spawn(process.execPath, [join(checkout, 'src/cli', 'main.ts'), ...argv], {
     cwd: checkout,
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { ...process.env, ...environment },
@@ -214,7 +214,7 @@ describe('a machine that is not ready for a drill', () => {
 
 describe('a closed output pipe', () => {
   async function unread(stream: 'stdout' | 'stderr', ...argv: readonly string[]): Promise<Ended> {
-    const child = spawn(process.execPath, [join(checkout, 'cli', 'main.ts'), ...argv], {
+    const child = spawn(process.execPath, [join(checkout, 'src/cli', 'main.ts'), ...argv], {
       stdio: ['ignore', 'pipe', 'pipe'],
     })
     const output = { stdout: '', stderr: '' }

@@ -11,7 +11,7 @@ import { eventually } from '#test/rigs/rig.ts'
 import { assertRefused, startRun, timeoutMs } from '#test/rigs/secured-server.ts'
 import { createUser } from '#test/rigs/server-group.ts'
 import { startWatch } from '#test/rigs/watch-process.ts'
-import { createDriver } from '#testbed/client/create-driver.ts'
+import { createDriver } from '#containers/client/create-driver.ts'
 
 const pair = await startPostgresPair()
 after(() => pair[Symbol.asyncDispose]())

@@ -16,9 +16,9 @@ import {
   startSecuredServer,
   timeoutMs,
 } from '#test/rigs/secured-server.ts'
-import { createDriver, readMember } from '#testbed/client/create-driver.ts'
+import { createDriver, readMember } from '#containers/client/create-driver.ts'
 import { resolveSeedList } from '#databases/mongodb/driver.ts'
-import { createVerifier } from '#testbed/client/verify.ts'
+import { createVerifier } from '#containers/client/verify.ts'
 
 /** The key file enables access control, and is the password of the internal user. */
 const script = `mkdir data; echo internal >key; mongod --keyFile key --dbpath data --port 7000 --bind_ip_all --quiet \

@@ -4,12 +4,12 @@ import { after, afterEach, beforeEach, test } from 'node:test'
 import { startMysqlServer } from '#test/rigs/mysql-server.ts'
 import { eventually } from '#test/rigs/rig.ts'
 import { assertRefused, assertSeparateRuns, startRun } from '#test/rigs/secured-server.ts'
-import { Attempt, invokeWith } from '#testbed/client/drivers/attempt.ts'
-import type { DatabaseConnection } from '#testbed/client/drivers/database.ts'
-import { loadUrl } from '#testbed/client/create-driver.ts'
-import { openSession } from '#testbed/client/failover-routes.ts'
+import { Attempt, invokeWith } from '#containers/client/drivers/attempt.ts'
+import type { DatabaseConnection } from '#containers/client/drivers/database.ts'
+import { loadUrl } from '#containers/client/create-driver.ts'
+import { openSession } from '#containers/client/failover-routes.ts'
 import { connectMysql } from '#databases/mysql/driver.ts'
-import { explainTlsError } from '#testbed/client/drivers/tls.ts'
+import { explainTlsError } from '#containers/client/drivers/tls.ts'
 
 const server = await startMysqlServer()
 const { sql, folder } = server

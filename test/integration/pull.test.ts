@@ -1,7 +1,7 @@
 // Pulls the base image from a registry that requires a password.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { loadHostConfig } from '#runtime/config.ts'
+import { loadHostConfig } from '#util/config.ts'
 import { startRegistry } from '#test/rigs/registry.ts'
 import { requireEngine } from '#world/docker/docker-engine.ts'
 import { ensureBaseImage } from '#world/images/base.ts'

@@ -17,14 +17,14 @@ import {
   type TimelineReply,
 } from '#services/shared/reference/agent.ts'
 import type { History, Position } from '#services/shared/reference/epoch.ts'
-import { standardLayout } from '#protocol/layout.ts'
+import { standardLayout } from '#schema/layout.ts'
 import { lastOctet } from '#services/shared/site-addresses.ts'
-import { ports, type Region } from '#protocol/sites.ts'
+import { ports, type Region } from '#schema/sites.ts'
 import { regionHosts } from '#services/shared/reference/host-numbers.ts'
 import type { CommitMode } from '#services/shared/reference/topology.ts'
 import { paths } from '#orchestrator/agent/paths.ts'
-import { CallRefused } from '#runtime/errors.ts'
-import { call } from '#runtime/http.ts'
+import { CallRefused } from '#util/errors.ts'
+import { call } from '#util/http.ts'
 import { siteVariables } from '../fixtures/reference-layouts.ts'
 import { eventually, Rig, type RigNetwork, type StartedRigContainer } from './rig.ts'
 

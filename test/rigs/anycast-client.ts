@@ -3,8 +3,8 @@ import { once } from 'node:events'
 import { createServer, type IncomingMessage, request } from 'node:http'
 import { connect, type Socket } from 'node:net'
 import { buffer, json } from 'node:stream/consumers'
-import { ports } from '#protocol/sites.ts'
-import { anycastAddress, regionHeader } from '#protocol/steering/agent.ts'
+import { ports } from '#schema/sites.ts'
+import { anycastAddress, regionHeader } from '#schema/steering/agent.ts'
 
 export type ProbeRequest = Readonly<{ method?: string; path?: string; bytes?: number }>
 export type ProbeResult = Readonly<{ region?: string; bytes?: number; elapsedMs?: number; error?: string }>

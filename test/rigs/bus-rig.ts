@@ -5,11 +5,11 @@ import { RandomPortGenerator, Wait } from 'testcontainers'
 import { partitionOf } from '#services/shared/reference/bus.ts'
 import { bridgeHeaders, bridgePositionsTopic, bridgedPartitions, eventHeaders } from '#services/shared/bridge.ts'
 import { ordersTopic } from '#services/shared/reference/order.ts'
-import type { Region } from '#protocol/sites.ts'
+import type { Region } from '#schema/sites.ts'
 import { KafkaError, type FetchedRecord, type KafkaSession } from '#services/shared/clients/kafka.ts'
 import { openKafka } from '#services/shared/clients/kafka-session.ts'
 import { Session } from '#services/shared/clients/postgres.ts'
-import { retryUntilSuccess } from '#runtime/wait.ts'
+import { retryUntilSuccess } from '#util/wait.ts'
 import { eventually, Rig, type ImageName, type RigContainer, type StartedRigContainer } from './rig.ts'
 
 const pickPort = new RandomPortGenerator()

@@ -1,7 +1,7 @@
 // Launches Chromium for browser tests, installing Debian's package if necessary.
 import { existsSync } from 'node:fs'
 import { type Browser, chromium } from 'playwright-core'
-import { messageOf } from '#runtime/errors.ts'
+import { messageOf } from '#util/errors.ts'
 import { installPackage } from './install-package.ts'
 
 const places = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome']

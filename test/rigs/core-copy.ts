@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import { checkout } from '#world/host/checkout.ts'
 
-export const shippedStacks = ['stacks/reference', 'stacks/multi-writer', 'orchestrator', 'services']
+export const shippedStacks = ['shipped-stacks', 'orchestrator', 'services']
 export const fakeCompose = './test/fixtures/fake-compose.ts'
 const linked = ['node_modules', '.firedrill']
 /** The tests are omitted too, because many of them use the reference stack as their example. */
@@ -20,9 +20,9 @@ export function copyCore(): Disposable & { readonly path: string } {
   cpSync(join(checkout, fakeCompose), join(copy.path, fakeCompose))
   for (const folder of linked) symlinkSync(join(checkout, folder), join(copy.path, folder))
 
-  const list = join(copy.path, 'cli', 'plugins.ts')
+  const list = join(copy.path, 'src/cli', 'plugins.ts')
   const original = readFileSync(list, 'utf8')
-  const emptied = original.replaceAll(/^import .* from '#stacks\/.*\n/gm, '').replace(/= \[[^\]]+\]/, '= []')
+  const emptied = original.replaceAll(/^import .* from '#shipped-stacks\/.*\n/gm, '').replace(/= \[[^\]]+\]/, '= []')
   assert.notEqual(emptied, original)
   writeFileSync(list, emptied)
   return copy

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type Journal, journal as journalShape } from '#protocol/journal.ts'
-import { runProcess } from '#runtime/child-process.ts'
+import { type Journal, journal as journalShape } from '#schema/journal.ts'
+import { runProcess } from '#util/child-process.ts'
 import { database } from '#test/fixtures/memcached/database.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { copyCore } from './core-copy.ts'
@@ -13,12 +13,13 @@ export function addMemcached() {
   const { folder } = database
   const copy = copyCore()
   cpSync(join(checkout, folder), join(copy.path, folder), { recursive: true })
-  const list = join(copy.path, 'cli/database-plugins.ts')
+  const list = join(copy.path, 'src/cli/database-plugins.ts')
   const listed = readFileSync(list, 'utf8').replace('= []', '= [memcached]')
   writeFileSync(list, `import { database as memcached } from '../${folder}/database.ts'\n${listed}`)
 
   const world = testWorldName('plugin')
-  const firedrill = (...argv: string[]) => runProcess([process.execPath, 'cli/main.ts', ...argv], { cwd: copy.path })
+  const firedrill = (...argv: string[]) =>
+    runProcess([process.execPath, 'src/cli/main.ts', ...argv], { cwd: copy.path })
   return {
     firedrill,
     async drill(runbook: 'kill' | 'pause'): Promise<Journal> {

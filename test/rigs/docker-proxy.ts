@@ -1,7 +1,7 @@
 // Simulates the loss of Docker, or a faulty one, for a single process.
 import { once } from 'node:events'
 import { connect, createServer, type Server, type Socket } from 'node:net'
-import { loadHostConfig } from '#runtime/config.ts'
+import { loadHostConfig } from '#util/config.ts'
 import { findEndpoint } from '#world/docker/docker-endpoint.ts'
 
 /** Proxies Docker's socket at another path. `disconnect` closes it and aborts all requests in flight. */

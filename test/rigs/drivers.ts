@@ -38,7 +38,7 @@ export async function runCli(
   origin: Origin,
   ...argv: readonly string[]
 ): Promise<{ readonly exitCode: number | null; readonly words: string }> {
-  const child = spawnCli(origin, ['cli/main.ts', ...argv])
+  const child = spawnCli(origin, ['src/cli/main.ts', ...argv])
   let output = ''
   for (const stream of [child.stdout, child.stderr]) stream?.on('data', (chunk: Buffer) => (output += chunk.toString()))
   const [exitCode] = (await once(child, 'close')) as [number | null]
@@ -47,7 +47,7 @@ export async function runCli(
 
 const program = (world: string, mode: 'hold' | 'claim', fault: object | null): string => `
 import '#cli/stacks.ts'
-import { loadHostConfig } from '#runtime/config.ts'
+import { loadHostConfig } from '#util/config.ts'
 import '#cli/stacks.ts'
 import { lockWorld } from '#world/locks/world-lock.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'

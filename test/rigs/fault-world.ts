@@ -1,7 +1,7 @@
 // The world of the `faults` folders. It meets the requirements of every fault kind.
 import assert from 'node:assert/strict'
-import { primaryOf, runSql } from '#stacks/reference/control/backups.ts'
-import { asReference, ordersView } from '#stacks/reference/control/data-set-view.ts'
+import { primaryOf, runSql } from '#shipped-stacks/reference/control/backups.ts'
+import { asReference, ordersView } from '#shipped-stacks/reference/control/data-set-view.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
 import { acquireSharedWorld } from './take-world.ts'
 

@@ -2,10 +2,10 @@
 import '#cli/stacks.ts'
 import { join } from 'node:path'
 import { checkout } from '#world/host/checkout.ts'
-import { type ProcessResult, runProcess } from '#runtime/child-process.ts'
+import { type ProcessResult, runProcess } from '#util/child-process.ts'
 
 /** Path of the CLI's entry point. */
-export const cliEntryPoint = join(checkout, 'cli', 'main.ts')
+export const cliEntryPoint = join(checkout, 'src/cli', 'main.ts')
 
 /** The slowest command in the tests, a cold standby drill including `up`, took up to 370 s on two slow CPUs. */
 const endsWithinMs = 600_000

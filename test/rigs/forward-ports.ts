@@ -2,7 +2,7 @@
 // The process listens here, and hands each connection to its child in the engine's network namespace.
 import { spawn } from 'node:child_process'
 import { connect, createServer, type Server, type Socket } from 'node:net'
-import { pause } from '#runtime/wait.ts'
+import { pause } from '#util/wait.ts'
 import { createDocker } from '#world/docker/docker-client.ts'
 
 const delayMs = 5000

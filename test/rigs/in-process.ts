@@ -1,7 +1,7 @@
 import '#cli/stacks.ts'
 import { mock } from 'node:test'
 import { runCommand } from '#cli/run-command.ts'
-import type { ProcessResult } from '#runtime/child-process.ts'
+import type { ProcessResult } from '#util/child-process.ts'
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { lastLines, runProcess } from '#runtime/child-process.ts'
+import { lastLines, runProcess } from '#util/child-process.ts'
 
 /** Test files run concurrently, and apt-get fails instead of waiting for another instance. */
 const lock = join(tmpdir(), 'firedrill-tests-apt.lock')

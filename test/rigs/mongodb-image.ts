@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { runProcess } from '#runtime/child-process.ts'
+import { runProcess } from '#util/child-process.ts'
 import { checkout } from '#world/host/checkout.ts'
 
 export async function buildMongodbImage(): Promise<void> {

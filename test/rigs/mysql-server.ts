@@ -5,7 +5,7 @@ import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import mysql from 'mysql2/promise'
-import { runProcess } from '#runtime/child-process.ts'
+import { runProcess } from '#util/child-process.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { eventually, Rig } from './rig.ts'
 

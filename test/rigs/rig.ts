@@ -18,7 +18,7 @@ import { buildImages } from '#world/images/build-images.ts'
 import { removeWorld } from '#world/down.ts'
 import { freeze, thaw } from '#world/docker/freeze.ts'
 import { worldLabel } from '#world/docker/world-containers.ts'
-import { parseNetwork } from '#runtime/ipv4-address.ts'
+import { parseNetwork } from '#util/ipv4-address.ts'
 import { testWorldName } from './world-name.ts'
 import type Dockerode from 'dockerode'
 

@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { checkout } from '#world/host/checkout.ts'
-import type { ProcessResult } from '#runtime/child-process.ts'
+import type { ProcessResult } from '#util/child-process.ts'
 import { cliEntryPoint } from './firedrill.ts'
 
 interface Interruption {

@@ -7,8 +7,8 @@ import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { newRunName } from '#cli/external-run.ts'
 import { add } from '#test/fixtures/drivers.ts'
-import { createDriver } from '#testbed/client/create-driver.ts'
-import { createVerifier } from '#testbed/client/verify.ts'
+import { createDriver } from '#containers/client/create-driver.ts'
+import { createVerifier } from '#containers/client/verify.ts'
 import { eventually, type ImageName, Rig } from './rig.ts'
 
 export const timeoutMs = 60_000

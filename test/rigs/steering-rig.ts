@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict'
 import { fileURLToPath } from 'node:url'
 import { request } from 'undici'
-import { areasOf, mapSites, standardLayout } from '#protocol/layout.ts'
+import { areasOf, mapSites, standardLayout } from '#schema/layout.ts'
 import { lastOctet, siteHosts } from '#services/shared/site-addresses.ts'
-import { ports as sitePorts, type Region, type Site } from '#protocol/sites.ts'
-import { type AgentStatus, agentStatus, type Origins, type TrafficOverrides } from '#protocol/steering/agent.ts'
-import type { TimelineEvent } from '#protocol/timeline.ts'
+import { ports as sitePorts, type Region, type Site } from '#schema/sites.ts'
+import { type AgentStatus, agentStatus, type Origins, type TrafficOverrides } from '#schema/steering/agent.ts'
+import type { TimelineEvent } from '#schema/timeline.ts'
 import { a } from '#test/fixtures/layouts.ts'
 import { topologyVariable } from '#test/fixtures/reference-layouts.ts'
 import { regionHosts } from '#services/shared/reference/host-numbers.ts'
@@ -117,7 +117,7 @@ export class SteeringRig implements AsyncDisposable {
     return this.start({
       image: 'services',
       octet: lastOctet(standardLayout, options.site, 1),
-      command: ['node', 'testbed/client/main.ts'],
+      command: ['node', 'src/containers/client/main.ts'],
       environment: { ...steeringVariables(options), FIREDRILL_MODULE: 'services/drivers/orders/clients.ts' },
       ports: [sitePorts.control],
     })

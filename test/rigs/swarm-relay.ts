@@ -1,6 +1,6 @@
 // Returns each packet to a TUN device after a delay, because some kernels lack netem. Started by swarm.sh.
 import { readFileSync } from 'node:fs'
-import { createPacketWaiter, openTun, readPacket, reduceTimerSlack, writePacket } from '#testbed/wan/tun.ts'
+import { createPacketWaiter, openTun, readPacket, reduceTimerSlack, writePacket } from '#containers/wan/tun.ts'
 
 const reloadIntervalMs = 100
 

@@ -1,7 +1,7 @@
 // Runs the CLI against one world in a Swarm that lasts for the test file.
 import assert from 'node:assert/strict'
 import { after } from 'node:test'
-import { runProcess } from '#runtime/child-process.ts'
+import { runProcess } from '#util/child-process.ts'
 import { firedrillWith } from './firedrill.ts'
 import { startSwarm } from './swarm.ts'
 import { testWorldName } from './world-name.ts'

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { dockerOf } from '#world/docker/docker-engine.ts'
 import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
 import { removeWorld } from '#world/down.ts'
-import { loadHostConfig } from '#runtime/config.ts'
+import { loadHostConfig } from '#util/config.ts'
 import { firedrill } from './firedrill.ts'
 import { testWorldName } from './world-name.ts'
 

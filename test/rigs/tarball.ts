@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { cpSync } from 'node:fs'
 import { join } from 'node:path'
-import { runProcess } from '#runtime/child-process.ts'
+import { runProcess } from '#util/child-process.ts'
 import { checkout } from '#world/host/checkout.ts'
 
 /** Runs a command of the setup, and returns its output. */

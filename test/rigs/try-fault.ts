@@ -1,17 +1,17 @@
 // Injects and heals one fault, verifies both, and reports the proofs and durations.
 import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
-import { asReference, ordersView } from '#stacks/reference/control/data-set-view.ts'
+import { asReference, ordersView } from '#shipped-stacks/reference/control/data-set-view.ts'
 import { healFault, injectFault, proveFault } from '#chaos/inject.ts'
-import { unmetHealthConditions } from '#stacks/reference/control/conditions.ts'
-import { readWorldView } from '#stacks/reference/control/view-world.ts'
-import { manualDrill } from '#protocol/wan.ts'
+import { unmetHealthConditions } from '#shipped-stacks/reference/control/conditions.ts'
+import { readWorldView } from '#shipped-stacks/reference/control/view-world.ts'
+import { manualDrill } from '#schema/wan.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
 import type { FaultExample } from '#test/fixtures/fault-examples.ts'
 import { parseFault } from '#chaos/fault-schema.ts'
 import { faultOf } from '#chaos/library.ts'
 import { isMomentary } from '#chaos/fault.ts'
-import { pollUntil } from '#runtime/wait.ts'
+import { pollUntil } from '#util/wait.ts'
 
 /** A Kafka that lost its disk is filled again before it is healed. */
 const healWithinMs = 120_000

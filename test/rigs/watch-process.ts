@@ -3,9 +3,9 @@ import assert from 'node:assert/strict'
 import { spawn, type SpawnOptionsWithoutStdio } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
-import { operation, type Operation } from '#protocol/operation.ts'
-import { tryReadFile } from '#runtime/files.ts'
-import { pollFor } from '#runtime/wait.ts'
+import { operation, type Operation } from '#schema/operation.ts'
+import { tryReadFile } from '#util/files.ts'
+import { pollFor } from '#util/wait.ts'
 
 /** @param options `cwd` receives the folder `drills` */
 export function startWatch(

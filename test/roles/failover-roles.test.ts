@@ -7,10 +7,10 @@ import type { AgentStatus } from '#services/shared/reference/agent.ts'
 import type { EpochRecord } from '#services/shared/reference/epoch.ts'
 import { referenceTopology } from '#services/shared/reference/topology.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
-import { latestAgents } from '#stacks/reference/deployment/roles.ts'
+import { latestAgents } from '#shipped-stacks/reference/deployment/roles.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import { checkout } from '#world/host/checkout.ts'
-import { failoverRoles } from '#stacks/reference/deployment/services.ts'
+import { failoverRoles } from '#shipped-stacks/reference/deployment/services.ts'
 import { checkActualRole, checkRoleLabel, type ObservedRoles, type Resource } from './failover-roles.ts'
 
 const part = (name: string, role: string | null, more: Partial<Resource> = {}): Resource => ({

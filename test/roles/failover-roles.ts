@@ -1,21 +1,21 @@
 // Validates the `failover_role` label, which states the designed role of each container, network and volume. Pure.
 // See contributing/world.md#the-failover_role-label for the values.
-import type { Topology } from '#protocol/topology.ts'
-import { roleLabel } from '#protocol/labels.ts'
+import type { Topology } from '#schema/topology.ts'
+import { roleLabel } from '#schema/labels.ts'
 import {
   configuredRole,
   type FailoverRole,
   failoverRoles,
   type Host,
   hosts,
-} from '#stacks/reference/deployment/services.ts'
-import { latestAgents, type RoleLayout, siteRole } from '#stacks/reference/deployment/roles.ts'
+} from '#shipped-stacks/reference/deployment/services.ts'
+import { latestAgents, type RoleLayout, siteRole } from '#shipped-stacks/reference/deployment/roles.ts'
 import type { AgentStatus } from '#services/shared/reference/agent.ts'
 import { listServices } from '#world/registry.ts'
 import { isReference } from '#services/shared/reference/topology.ts'
-import { isRegion, isSite } from '#protocol/layout.ts'
+import { isRegion, isSite } from '#schema/layout.ts'
 import type { EpochRecord } from '#services/shared/reference/epoch.ts'
-import type { Region } from '#protocol/sites.ts'
+import type { Region } from '#schema/sites.ts'
 import type { ControllerStatus } from '#services/shared/reference/controller.ts'
 
 export interface Resource {

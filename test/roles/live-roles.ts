@@ -1,6 +1,6 @@
 // Lists a world's Docker resources with their `failover_role` labels.
 import type Dockerode from 'dockerode'
-import { roleLabel, serviceLabel, siteLabel } from '#protocol/labels.ts'
+import { roleLabel, serviceLabel, siteLabel } from '#schema/labels.ts'
 import { worldLabel } from '#world/docker/world-containers.ts'
 import type { LocatedResource, Resource } from './failover-roles.ts'
 import { dockerAt } from '#world/swarm/host-client.ts'

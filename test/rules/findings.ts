@@ -1,7 +1,7 @@
 // Examples of the rules of the kind `finding`.
 import type { DrillRecord } from '#harness/measure/record.ts'
 import { registerStack } from '#harness/registry.ts'
-import type { Sample } from '#protocol/sample.ts'
+import type { Sample } from '#schema/sample.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
 import { europe, us } from '#test/fixtures/plain-histories.ts'
 import { plainStack, plainTopology } from '#test/fixtures/plain-stack.ts'

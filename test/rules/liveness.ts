@@ -1,8 +1,8 @@
 // Examples of the rules of the kind `liveness`.
 import type { DrillRecord } from '#harness/measure/record.ts'
-import type { Evidence, Failure, WorldDifferences } from '#protocol/evidence.ts'
-import { areaName } from '#protocol/sites.ts'
-import { populationNames } from '#protocol/steering/settings.ts'
+import type { Evidence, Failure, WorldDifferences } from '#schema/evidence.ts'
+import { areaName } from '#schema/sites.ts'
+import { populationNames } from '#schema/steering/settings.ts'
 import { cleanEvidence } from '#test/fixtures/histories.ts'
 import { europe, us } from '#test/fixtures/plain-histories.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'

@@ -1,6 +1,6 @@
 // Examples of the rules of the kind `objective`.
 import type { DrillRecord } from '#harness/measure/record.ts'
-import type { AppConnections } from '#protocol/database-failover.ts'
+import type { AppConnections } from '#schema/database-failover.ts'
 import { europe, us } from '#test/fixtures/plain-histories.ts'
 import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import { doesNotApply, type Examples, fails, isUnknown, passes } from './examples.ts'

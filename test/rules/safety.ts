@@ -1,6 +1,6 @@
 // Examples of the rules of the kind `safety`.
 import type { DrillRecord } from '#harness/measure/record.ts'
-import type { FinalReads } from '#protocol/final-reads.ts'
+import type { FinalReads } from '#schema/final-reads.ts'
 import { goodOperations, goodRecord } from '#test/fixtures/histories.ts'
 import { doesNotApply, type Examples, fails, isUnknown, passes } from './examples.ts'
 import {

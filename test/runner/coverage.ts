@@ -1,4 +1,4 @@
-// Summarizes Node's line coverage by top-level folder.
+// Summarizes Node's line coverage by the folders of the root and of src/.
 import { globSync, readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 
@@ -26,7 +26,7 @@ export function summarizeCoverage(loaded: readonly FileCoverage[], root: string)
   }
   // The positions that Node reports for a .tsx file are those of its compiled form.
   const sources = globSync('*/**/*.ts', { cwd: root, exclude: notProductCode }).toSorted()
-  const folders = Map.groupBy(sources, (file) => file.slice(0, file.indexOf('/')))
+  const folders = Map.groupBy(sources, (file) => /^(src\/)?[^/]+/.exec(file)![0])
   return [
     'line coverage of the unit tests:',
     ...[...folders].map(([folder, files]) => formatRow(folder, files)),

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { planTests, selectShard } from './test-plan.ts'
 
-const unit = 'world/up.test.ts'
+const unit = 'src/world/up.test.ts'
 const integration = 'test/integration/wan.test.ts'
 const longIntegration = 'test/long/integration/two-drivers.test.ts'
 const cold = 'test/e2e/cold/z.test.ts'

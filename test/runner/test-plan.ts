@@ -1,6 +1,6 @@
 // Selects and orders test files. A file's folder decides how it runs; see "Tests" in HACKING.md.
 import { basename, dirname } from 'node:path'
-import { EnvironmentError } from '#runtime/errors.ts'
+import { EnvironmentError } from '#util/errors.ts'
 
 /** All paths are relative to the checkout. */
 export interface TestPlan {

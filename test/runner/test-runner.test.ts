@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { pathToFileURL } from 'node:url'
-import { type ProcessResult, runProcess } from '#runtime/child-process.ts'
+import { type ProcessResult, runProcess } from '#util/child-process.ts'
 
 let folder = ''
 before(async () => {
@@ -173,7 +173,7 @@ void test('a batch that exits before its last file fails', async () => {
 })
 
 void test('the areas of a large folder run in separate processes', async () => {
-  const areas = ['harness/one', 'harness/two', 'stacks/reference/one', 'stacks/reference/two']
+  const areas = ['src/harness/one', 'src/harness/two', 'shipped-stacks/reference/one', 'shipped-stacks/reference/two']
   const files = areas.map(async (area) => {
     await mkdir(join(folder, area), { recursive: true })
     await writeFile(join(folder, area, 'pid.test.mjs'), 'console.log(`pid ${process.pid}`)')

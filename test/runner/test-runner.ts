@@ -6,8 +6,8 @@ import { dirname, join, relative } from 'node:path'
 import { Readable } from 'node:stream'
 import { run as runFiles } from 'node:test'
 import { spec, type TestEvent } from 'node:test/reporters'
-import { loadHostConfig } from '#runtime/config.ts'
-import { messageOf } from '#runtime/errors.ts'
+import { loadHostConfig } from '#util/config.ts'
+import { messageOf } from '#util/errors.ts'
 import { notProductCode, summarizeCoverage } from './coverage.ts'
 
 export interface TestGroup {
@@ -126,9 +126,10 @@ async function* eventsOf(
   for (const [name, count] of totals) yield diagnostic(`${name} ${count}`)
 }
 
-/** Batches by top-level folder, except that the large harness/ and stacks/ are split by area, and the simulator runs apart. */
+/** Batches by the folders of the root and of src/, except that the harness and the stacks are split by area, and the simulator runs apart. */
 function batchOf(file: string): string {
-  const [folder = ''] = /^test\/simulate|^(?:harness\/|stacks\/(?:reference\/)?)?[^/]+/.exec(dirname(file)) ?? []
+  const [folder = ''] =
+    /^test\/simulate|^(?:src\/(?:harness\/|stacks\/)?|shipped-stacks\/(?:reference\/)?)?[^/]+/.exec(dirname(file)) ?? []
   return folder.replaceAll('/', '-')
 }
 

@@ -7,7 +7,7 @@ import {
   patternNames,
   patterns,
 } from '#services/shared/reference/patterns/patterns.ts'
-import { SeededRandom } from '#runtime/random.ts'
+import { SeededRandom } from '#util/random.ts'
 import type { Schedule, ScheduleOptions } from './schedule.ts'
 import { generateFault } from './faults/generate-fault.ts'
 import { archiveFaultKinds, type Fault, sizeFaultKinds } from './faults/kinds.ts'

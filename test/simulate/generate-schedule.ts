@@ -1,7 +1,7 @@
 // Generates a schedule (world options and faults) from a seed. It is complete before the run starts, so that it can be
 // printed, replayed and shrunk.
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
-import { SeededRandom } from '#runtime/random.ts'
+import { SeededRandom } from '#util/random.ts'
 import type { Schedule, ScheduleOptions } from './schedule.ts'
 import { generateDisaster, generatePatternFaults, generatePolicy, withPattern } from './generate-pattern.ts'
 import { generateFault } from './faults/generate-fault.ts'

@@ -2,7 +2,7 @@
 import { Command, Option } from 'commander'
 import { maxAdditionalDataSets } from '#services/shared/reference/data-set.ts'
 import { type PatternName, patternNames } from '#services/shared/reference/patterns/patterns.ts'
-import { EnvironmentError } from '#runtime/errors.ts'
+import { EnvironmentError } from '#util/errors.ts'
 import { Coverage, coveragePoints } from './coverage.ts'
 import type { Schedule, ScheduleOptions } from './schedule.ts'
 import { unmetPatternRequirement } from './generate-pattern.ts'

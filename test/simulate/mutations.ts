@@ -1,5 +1,5 @@
 // Mutation testing: removes one safety rule at a time from a copy of the code, and searches for an invariant violation.
-import { EnvironmentError } from '#runtime/errors.ts'
+import { EnvironmentError } from '#util/errors.ts'
 import { type MutationSearchResult, replayMutated, searchMutation } from './hunt.ts'
 import { mutations } from './mutations/list.ts'
 import { filesOf, type Mutation } from './mutations/mutation.ts'

@@ -1,5 +1,5 @@
 // Model of the links between sites, per traffic class: delay, jitter, loss, duplicates and cuts. Only TCP retransmits.
-import type { SeededRandom } from '#runtime/random.ts'
+import type { SeededRandom } from '#util/random.ts'
 import type { Timeline } from './timeline.ts'
 
 export const linkClasses = ['control', 'replication', 'app', 'kafka'] as const

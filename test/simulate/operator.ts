@@ -1,4 +1,4 @@
-// Simulates an operator's scaling requests (stacks/reference/control/scaling.ts). No-ops in patterns without a standby size.
+// Simulates an operator's scaling requests (shipped-stacks/reference/control/scaling.ts). No-ops in patterns without a standby size.
 import { findBySite } from './process.ts'
 import type { World } from './world.ts'
 

@@ -1,7 +1,7 @@
 // A simulated process that can be killed, frozen or slowed down. Messages to a frozen process are queued.
 import { heartbeatIntervalMs } from '#services/shared/reference/heartbeat.ts'
 import type { Beat } from '#services/shared/clients/beat.ts'
-import type { SeededRandom } from '#runtime/random.ts'
+import type { SeededRandom } from '#util/random.ts'
 import type { Timeline } from './timeline.ts'
 
 type Task = () => void

@@ -1,7 +1,7 @@
 // Runs many schedules in parallel, with one worker per CPU. Each of n workers takes every n-th seed.
 import { availableParallelism } from 'node:os'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
-import { repeat } from '#runtime/repeat.ts'
+import { repeat } from '#util/repeat.ts'
 import { Coverage, type CoverageCounts } from './coverage.ts'
 import type { Schedule, ScheduleOptions } from './schedule.ts'
 import { generateSchedule } from './generate-schedule.ts'

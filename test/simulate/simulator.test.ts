@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { suite, test } from 'node:test'
 import { defaultPattern, patternNames } from '#services/shared/reference/patterns/patterns.ts'
-import { SeededRandom } from '#runtime/random.ts'
+import { SeededRandom } from '#util/random.ts'
 import { a, b, c, cloudLayout } from '#test/fixtures/layouts.ts'
 import { call } from './calls.ts'
 import { Network } from './network.ts'

@@ -1,4 +1,4 @@
-// Condition waits in simulated time: the counterpart of runtime/condition-variable.ts.
+// Condition waits in simulated time: the counterpart of src/util/condition-variable.ts.
 import type { CommandCallback } from './run-procedure.ts'
 import type { Process } from './process.ts'
 import type { SimulatedAbort } from './steps.ts'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { suite, test } from 'node:test'
 import type { PromiseReply } from '#services/shared/reference/agent.ts'
-import type { Region } from '#protocol/sites.ts'
+import type { Region } from '#schema/sites.ts'
 import type { Effect } from './effects.ts'
 import { claimFromSwap, type ReplacedRecordState } from './evidence.ts'
 import { agentStatus, controllerHeartbeat, failoverFrom, fencingMove, settingsOf } from '#test/fixtures/core-states.ts'

@@ -1,7 +1,7 @@
 // Tests the downsampling of recorded WAL positions.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Region } from '#protocol/sites.ts'
+import type { Region } from '#schema/sites.ts'
 import { settingsOf } from '#test/fixtures/core-states.ts'
 import { recordRelayedWal } from './primary-wal.ts'
 import { a, b } from '#test/fixtures/layouts.ts'

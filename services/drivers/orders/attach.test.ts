@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { hash, randomUUID } from 'node:crypto'
 import { test } from 'node:test'
 import { attachmentBytes, contentDigest } from '#services/shared/reference/attachments.ts'
-import type { AttemptOutcome } from '#runtime/attempt.ts'
+import type { AttemptOutcome } from '#util/attempt.ts'
 import { withAttachment } from './attach.ts'
 import { classifyWrite } from './classify.ts'
 

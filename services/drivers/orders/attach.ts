@@ -1,7 +1,7 @@
 // Uploads an order's attachment, which is the second request of a write when attachments are enabled.
 import { createHash, hash } from 'node:crypto'
 import { attachmentBytes, attachmentPath, contentDigest } from '#services/shared/reference/attachments.ts'
-import type { AttemptOutcome, AttemptRequest } from '#runtime/attempt.ts'
+import type { AttemptOutcome, AttemptRequest } from '#util/attempt.ts'
 import { classifyWrite } from './classify.ts'
 
 export type ShopRequest = Omit<AttemptRequest, 'origin' | 'timeoutMs'>

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { AttemptOutcome } from '#runtime/attempt.ts'
+import type { AttemptOutcome } from '#util/attempt.ts'
 import { classifyRead, classifyWrite } from './classify.ts'
 
 const id = '6b1f0b7e-3c0a-4a57-9a9e-0d4cbb2f2d11'

@@ -1,8 +1,8 @@
 // Classifies the result of a request as ok, failed (definitely not applied) or unknown.
 import { errorReply, order, orderReply } from '#services/shared/reference/order.ts'
-import type { AttemptOutcome } from '#runtime/attempt.ts'
-import { parseJson } from '#runtime/parse-json.ts'
-import type { Result } from '#testbed/client/drivers/driver.ts'
+import type { AttemptOutcome } from '#util/attempt.ts'
+import { parseJson } from '#util/parse-json.ts'
+import type { Result } from '#containers/client/drivers/driver.ts'
 
 const nothing = { id: null, node: null, epoch: null }
 

@@ -1,11 +1,11 @@
 // The reference stack has one load client per data set, all in one process.
 import { portsOf } from '#services/shared/reference/data-set.ts'
 import { forwardedHeader } from '#services/shared/reference/order.ts'
-import type { Area, Region } from '#protocol/sites.ts'
-import { dnsNamesOf } from '#protocol/steering/dns.ts'
-import { attemptRequest, createConnectionPool } from '#runtime/attempt.ts'
-import type { ClientSetup } from '#testbed/client/client-setup.ts'
-import type { Driver } from '#testbed/client/drivers/driver.ts'
+import type { Area, Region } from '#schema/sites.ts'
+import { dnsNamesOf } from '#schema/steering/dns.ts'
+import { attemptRequest, createConnectionPool } from '#util/attempt.ts'
+import type { ClientSetup } from '#containers/client/client-setup.ts'
+import type { Driver } from '#containers/client/drivers/driver.ts'
 import { loadWorldConfig } from '#services/shared/reference/config.ts'
 import { createOrdersDriver } from './orders.ts'
 

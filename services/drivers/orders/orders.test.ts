@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { na } from '#test/fixtures/layouts.ts'
-import { createSetWorkload } from '#testbed/client/workloads/set.ts'
+import { createSetWorkload } from '#containers/client/workloads/set.ts'
 import { createOrdersDriver } from './orders.ts'
 
 void test('the workloads become shop requests, and an order is read no sooner than 1 s after its acknowledgement', async () => {

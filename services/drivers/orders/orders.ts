@@ -1,9 +1,9 @@
 // The reference stack's driver. Every write of the `set` workload places an order.
 import type { OrderRequest } from '#services/shared/reference/order.ts'
 import { loadCustomer } from '#services/shared/reference/own-customers.ts'
-import type { Area } from '#protocol/sites.ts'
-import type { AttemptOutcome } from '#runtime/attempt.ts'
-import { monotonicMs } from '#runtime/clock.ts'
+import type { Area } from '#schema/sites.ts'
+import type { AttemptOutcome } from '#util/attempt.ts'
+import { monotonicMs } from '#util/clock.ts'
 import {
   type Completion,
   type Driver,
@@ -12,7 +12,7 @@ import {
   type Result,
   type Transport,
   valueLimit,
-} from '#testbed/client/drivers/driver.ts'
+} from '#containers/client/drivers/driver.ts'
 import { type ShopRequest, withAttachment } from './attach.ts'
 import { classifyRead, classifyWrite } from './classify.ts'
 import { classifyShared, sharedRequest } from './shared.ts'

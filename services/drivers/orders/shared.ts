@@ -1,11 +1,11 @@
 // Runs an operation of a shared workload as one request to the order service.
 import { randomUUID } from 'node:crypto'
 import { itemsReply } from '#services/shared/reference/items.ts'
-import type { SharedInvocation } from '#protocol/workload.ts'
-import type { AttemptOutcome } from '#runtime/attempt.ts'
-import { parseJson } from '#runtime/parse-json.ts'
-import type { Result } from '#testbed/client/drivers/driver.ts'
-import { changeOf, readValueOf } from '#testbed/client/drivers/items.ts'
+import type { SharedInvocation } from '#schema/workload.ts'
+import type { AttemptOutcome } from '#util/attempt.ts'
+import { parseJson } from '#util/parse-json.ts'
+import type { Result } from '#containers/client/drivers/driver.ts'
+import { changeOf, readValueOf } from '#containers/client/drivers/items.ts'
 import type { ShopRequest } from './attach.ts'
 import { classifyWrite, failedRead } from './classify.ts'
 

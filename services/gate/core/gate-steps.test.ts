@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { runProcedure, type CommandHandlers } from '#services/shared/procedure.ts'
-import { ConditionVariable } from '#runtime/condition-variable.ts'
+import { ConditionVariable } from '#util/condition-variable.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
 import type { GateCommands, Steps } from './gate-commands.ts'
 import { GateSteps } from './gate-steps.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createCommandCaller, runProcedure, type CommandHandlers } from '#services/shared/procedure.ts'
-import { ConditionVariable } from '#runtime/condition-variable.ts'
+import { ConditionVariable } from '#util/condition-variable.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
 import type { WriteResponse, GateCommands } from './gate-commands.ts'
 import { acceptWriteRegion, noAuthority } from './authority.ts'

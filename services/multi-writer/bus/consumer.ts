@@ -1,6 +1,6 @@
 // One region's member of a consumer group. Every member follows the log, but only the leader delivers.
 import type { z } from 'zod'
-import { parseJson } from '#runtime/parse-json.ts'
+import { parseJson } from '#util/parse-json.ts'
 import {
   covers,
   type EventId,

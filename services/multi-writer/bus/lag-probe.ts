@@ -1,8 +1,8 @@
 // `node lag-probe.ts RATE COUNT` runs in all regions at once for the bridge benchmark. It publishes COUNT records at RATE per
 // second, and prints those of the other regions as a JSON array of `{ origin, seq, lagMs }` on the last line.
-import { monotonicMs } from '#runtime/clock.ts'
-import { createLog } from '#runtime/log.ts'
-import { pause, pollFor } from '#runtime/wait.ts'
+import { monotonicMs } from '#util/clock.ts'
+import { createLog } from '#util/log.ts'
+import { pause, pollFor } from '#util/wait.ts'
 import { openChangeLog } from '../change-log.ts'
 import { loadMultiWriterConfig } from '../config.ts'
 

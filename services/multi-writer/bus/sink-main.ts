@@ -1,9 +1,9 @@
 // Entry point of the sink, which runs outside the regions.
 import { groupNames, syncRequest } from '#services/shared/multi-writer/delivery.ts'
-import { ports } from '#protocol/sites.ts'
-import { loadSecrets, loadTestbedConfig } from '#runtime/config.ts'
-import { createControlListener } from '#runtime/control-listener.ts'
-import { expectShape } from '#runtime/malformed.ts'
+import { ports } from '#schema/sites.ts'
+import { loadSecrets, loadTestbedConfig } from '#util/config.ts'
+import { createControlListener } from '#util/control-listener.ts'
+import { expectShape } from '#util/malformed.ts'
 import { Sink } from './sink.ts'
 
 const config = loadTestbedConfig()

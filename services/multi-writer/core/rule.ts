@@ -1,4 +1,4 @@
-// The interface of merge rules, which are state-based CRDTs. See stacks/multi-writer/README.md.
+// The interface of merge rules, which are state-based CRDTs. See shipped-stacks/multi-writer/README.md.
 import type { z } from 'zod'
 import type { Change, Version, Write } from '#services/shared/multi-writer/api.ts'
 import { mergeOffsets } from '#services/shared/multi-writer/delivery.ts'

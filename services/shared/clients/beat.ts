@@ -1,7 +1,7 @@
 // One timer for the periodic work of a process. Waking an idle process costs more CPU than the work does, so all of it runs on the same
 // beat. Beats fall on multiples of the period on the monotonic clock, which lets the WAN and the receivers batch packets too.
 import { heartbeatIntervalMs as beatMs } from '../reference/heartbeat.ts'
-import { monotonicMs } from '#runtime/clock.ts'
+import { monotonicMs } from '#util/clock.ts'
 
 export interface Beat {
   /** How late the timer fired, ms. */

@@ -1,7 +1,7 @@
 // Selects the member of an etcd cluster for each request of the control plane, and limits the request's time.
 import { Agent } from 'undici'
 import { EtcdClient, type KeyValue, type Put, withPrefix } from '#databases/etcd/client.ts'
-import { attemptRequest } from '#runtime/attempt.ts'
+import { attemptRequest } from '#util/attempt.ts'
 
 /** etcd returned an error or did not respond. A write may still have been applied. */
 export class EtcdError extends Error {

@@ -2,8 +2,8 @@
 // control token.
 import { createSocket, type Socket } from 'node:dgram'
 import { heartbeat, type AgentHeartbeat, type Heartbeat, type ControllerHeartbeat } from '../reference/heartbeat.ts'
-import { hybridClock } from '#runtime/hybrid-clock.ts'
-import { signDatagram, verifyDatagram } from '#runtime/signed-datagram.ts'
+import { hybridClock } from '#util/hybrid-clock.ts'
+import { signDatagram, verifyDatagram } from '#util/signed-datagram.ts'
 
 /** The fields that all heartbeats in a datagram share. */
 export type HeartbeatHeader = Pick<Heartbeat, 'from' | 'region' | 'incarnation' | 'seq' | 'hybrid'>

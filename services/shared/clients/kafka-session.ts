@@ -1,4 +1,4 @@
-// Implements services/shared/clients/kafka.ts: adds time limits and batching to the client of databases/kafka/.
+// Implements services/shared/clients/kafka.ts: adds time limits and batching to the client of src/databases/kafka/.
 import {
   type Batch,
   type BrokerError,
@@ -7,7 +7,7 @@ import {
   type KafkaClient,
   type TopicMetadata,
 } from '#databases/kafka/client.ts'
-import { retryUntilSuccess } from '#runtime/wait.ts'
+import { retryUntilSuccess } from '#util/wait.ts'
 import { type FetchedPartition, KafkaError, type KafkaRecord, type KafkaSession } from './kafka.ts'
 
 /** Of Produce, Fetch, ListOffsets and CreateTopics. */

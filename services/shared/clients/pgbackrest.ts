@@ -1,7 +1,7 @@
 // pgBackRest, on a repository in the object store of one region (https://pgbackrest.org/configuration.html).
 import { execFile } from 'node:child_process'
 import { createHmac } from 'node:crypto'
-import type { Secrets } from '#runtime/config.ts'
+import type { Secrets } from '#util/config.ts'
 import { backupBucket, repositoryOf } from '../reference/backups.ts'
 import { servicePorts } from '../ports.ts'
 

@@ -1,5 +1,5 @@
 import type { Dispatcher } from 'undici'
-import { createKeepAlivePool } from '#runtime/http.ts'
+import { createKeepAlivePool } from '#util/http.ts'
 
 /**
  * Keeps connections open for latency-critical calls. Two pools are warmed alternately, so a call always finds one that

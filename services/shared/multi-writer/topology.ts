@@ -1,6 +1,6 @@
 // The settings of the multi-writer stack. docs/learn/multi-writer.md describes them.
-import type { StatedSteering } from '#protocol/steering/settings.ts'
-import type { Topology } from '#protocol/topology.ts'
+import type { StatedSteering } from '#schema/steering/settings.ts'
+import type { Topology } from '#schema/topology.ts'
 
 export const clockNames = ['wall', 'lamport', 'hlc', 'vector', 'truetime'] as const
 export const ruleNames = ['lww', 'counter', 'set', 'max', 'siblings'] as const

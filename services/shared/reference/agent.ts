@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { history, lsn, position } from './epoch.ts'
 import { recoveryTarget } from './recovery.ts'
 import { commitModes } from './topology.ts'
-import { regionName } from '#protocol/sites.ts'
+import { regionName } from '#schema/sites.ts'
 import { epochNumber } from './epoch-limits.ts'
 
 /** States of a Postgres node. `rewinding` covers pg_rewind and base backups, when the node counts towards no quorum. */

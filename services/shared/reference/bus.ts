@@ -2,7 +2,7 @@
 import { z } from 'zod'
 import { redisMemoryUsage } from './capacity.ts'
 import { copiesPartition } from '../bridge.ts'
-import { regionName } from '#protocol/sites.ts'
+import { regionName } from '#schema/sites.ts'
 
 /** The partition to which the relay writes an order's events: the first 32 bits of the order's id, modulo. */
 export function partitionOf(orderId: string): number {

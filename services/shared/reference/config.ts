@@ -1,7 +1,7 @@
 // The configuration and the secrets of the reference stack's processes.
 import { z } from 'zod'
-import type { Region, Site } from '#protocol/sites.ts'
-import type { Topology } from '#protocol/topology.ts'
+import type { Region, Site } from '#schema/sites.ts'
+import type { Topology } from '#schema/topology.ts'
 import {
   loadTestbedConfig,
   ownSite,
@@ -9,9 +9,9 @@ import {
   secretsShape,
   type TestbedConfig,
   type Variables,
-} from '#runtime/config.ts'
-import type { AddressPlan } from '#protocol/site-networks.ts'
-import { electorateOf } from '#protocol/layout.ts'
+} from '#util/config.ts'
+import type { AddressPlan } from '#schema/site-networks.ts'
+import { electorateOf } from '#schema/layout.ts'
 import { type DataSet, dataSetsOf } from './data-set.ts'
 import type { ReferenceLayout } from './hosts.ts'
 import { isReference, type ReferenceTopology } from './topology.ts'

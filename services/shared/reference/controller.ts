@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { agentStatus } from './agent.ts'
 import { epochRecord } from './epoch.ts'
 import { recoveryTarget } from './recovery.ts'
-import { regionName } from '#protocol/sites.ts'
+import { regionName } from '#schema/sites.ts'
 
 /** GET /status. `epoch` is null until the first epoch has been claimed. */
 export const controllerStatus = z.object({

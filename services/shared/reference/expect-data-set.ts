@@ -1,4 +1,4 @@
-import { MalformedRequest } from '#runtime/malformed.ts'
+import { MalformedRequest } from '#util/malformed.ts'
 
 /** @throws MalformedRequest if a request is for a different data set than the one this listener serves */
 export function expectDataSet(own: string, requested: string): void {

@@ -3,8 +3,8 @@
 import { z } from 'zod'
 import { agentStatus } from './agent.ts'
 import { position } from './epoch.ts'
-import { hybridStamp } from '#protocol/hybrid-stamp.ts'
-import { regionName } from '#protocol/sites.ts'
+import { hybridStamp } from '#schema/hybrid-stamp.ts'
+import { regionName } from '#schema/sites.ts'
 import { mapStores, storeNames } from './stores.ts'
 import { maxEpoch } from './epoch-limits.ts'
 

@@ -1,7 +1,7 @@
 // The topology settings `replicas` and `stores`, which restrict a data set or a store to certain regions
 // (contributing/protocol.md#data-sets). The default is all regions.
 import { z } from 'zod'
-import { type Region, regionName } from '#protocol/sites.ts'
+import { type Region, regionName } from '#schema/sites.ts'
 import { storeNames } from './stores.ts'
 
 /** Regions, by the name of a data set or of a store. */
@@ -12,7 +12,7 @@ const someRegions = z
   .refine((regions) => new Set(regions).size === regions.length, 'expected each region once')
   .readonly()
 
-/** stacks/reference/validation/placement-problems.ts checks the names against the rest of the topology. */
+/** shipped-stacks/reference/validation/placement-problems.ts checks the names against the rest of the topology. */
 export const replicasSchema = z.record(z.string(), someRegions)
 export const storesSchema = z.partialRecord(z.enum(storeNames), someRegions)
 

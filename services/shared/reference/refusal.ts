@@ -1,4 +1,4 @@
-import { CallRefused, messageOf } from '#runtime/errors.ts'
+import { CallRefused, messageOf } from '#util/errors.ts'
 /** The `reason` field of an error response if there is one, and otherwise the error's message. */
 export function refusalReason(error: unknown): string {
   const { reason } = (error instanceof CallRefused ? (error.body ?? {}) : {}) as { readonly reason?: unknown }

@@ -1,7 +1,7 @@
 // Assigns client areas to data sets.
-import { areasOf, baseDelayMs, type Layout } from '#protocol/layout.ts'
+import { areasOf, baseDelayMs, type Layout } from '#schema/layout.ts'
 import { type PatternName, patterns } from './patterns/patterns.ts'
-import type { Area, Region } from '#protocol/sites.ts'
+import type { Area, Region } from '#schema/sites.ts'
 
 /**
  * The client areas that use the data set with this home.

@@ -1,13 +1,13 @@
 // Runs every client population against real unbound instances and the real DNS servers.
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it } from 'node:test'
-import { standardLayout } from '#protocol/layout.ts'
-import { loadStatus, operation, type Operation } from '#protocol/operation.ts'
+import { standardLayout } from '#schema/layout.ts'
+import { loadStatus, operation, type Operation } from '#schema/operation.ts'
 import { lastOctet, siteHosts } from '#services/shared/site-addresses.ts'
-import { ports, type Site } from '#protocol/sites.ts'
-import { type Population, populationNames } from '#protocol/steering/settings.ts'
-import { monotonicNs } from '#runtime/clock.ts'
-import { createKeepAlivePool, sendHttpRequest } from '#runtime/http.ts'
+import { ports, type Site } from '#schema/sites.ts'
+import { type Population, populationNames } from '#schema/steering/settings.ts'
+import { monotonicNs } from '#util/clock.ts'
+import { createKeepAlivePool, sendHttpRequest } from '#util/http.ts'
 import { a, b, c, eu, na } from '#test/fixtures/layouts.ts'
 import { eventually } from '#test/rigs/rig.ts'
 import { controlToken, type FakeApp, type RigAgent, SteeringRig } from '#test/rigs/steering-rig.ts'
@@ -77,7 +77,7 @@ async function startPlan(): Promise<void> {
 
 function startAgent(service: 'dns' | 'resolver', site: Site): Promise<RigAgent> {
   const octet = lastOctet(standardLayout, site, siteHosts.steering)
-  const command = ['node', `testbed/steering/${service}/main.ts`]
+  const command = ['node', `src/containers/steering/${service}/main.ts`]
   return rig.startAgent({ ...shared, image: service === 'dns' ? 'node' : service, site, octet, command, ports: [] })
 }
 

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { request } from 'undici'
-import { standardLayout, valueForSite } from '#protocol/layout.ts'
+import { standardLayout, valueForSite } from '#schema/layout.ts'
 import { lastOctet, siteHosts } from '#services/shared/site-addresses.ts'
-import { type LoadPlan, loadStatus, type LoadStatus, operation, type Operation } from '#protocol/operation.ts'
-import type { Region, Site } from '#protocol/sites.ts'
-import { monotonicNs } from '#runtime/clock.ts'
-import { arrivals, countArrivalsBefore } from '#runtime/arrivals.ts'
+import { type LoadPlan, loadStatus, type LoadStatus, operation, type Operation } from '#schema/operation.ts'
+import type { Region, Site } from '#schema/sites.ts'
+import { monotonicNs } from '#util/clock.ts'
+import { arrivals, countArrivalsBefore } from '#util/arrivals.ts'
 import { a, b, eu, na } from '#test/fixtures/layouts.ts'
 import { eventually, type StartedRigContainer } from '#test/rigs/rig.ts'
 import { controlToken, type FakeApp, SteeringRig } from '#test/rigs/steering-rig.ts'
@@ -77,7 +77,7 @@ void describe('the load client', () => {
         site,
         octet,
         steering,
-        command: ['node', `testbed/steering/${service}/main.ts`],
+        command: ['node', `src/containers/steering/${service}/main.ts`],
         ports: [],
       })
     }

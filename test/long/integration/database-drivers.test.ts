@@ -2,15 +2,15 @@
 import assert from 'node:assert/strict'
 import { after, before, suite, test, type TestContext } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
-import type { ReadType } from '#protocol/workload.ts'
+import type { ReadType } from '#schema/workload.ts'
 import { until } from '#test/fixtures/drivers.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import { Rig, type StartedRigContainer } from '#test/rigs/rig.ts'
-import type { Completion, Driver, Invocation } from '#testbed/client/drivers/driver.ts'
-import { createDriver, createReplicaReader } from '#testbed/client/create-driver.ts'
-import { readReplicas } from '#testbed/client/final-values.ts'
-import { createRoleMonitor } from '#testbed/client/roles.ts'
-import { createVerifier } from '#testbed/client/verify.ts'
+import type { Completion, Driver, Invocation } from '#containers/client/drivers/driver.ts'
+import { createDriver, createReplicaReader } from '#containers/client/create-driver.ts'
+import { readReplicas } from '#containers/client/final-values.ts'
+import { createRoleMonitor } from '#containers/client/roles.ts'
+import { createVerifier } from '#containers/client/verify.ts'
 
 const etcd = (name: string): string =>
   `etcd --name ${name} --data-dir /tmp/data --listen-client-urls http://0.0.0.0:2379 --listen-peer-urls http://0.0.0.0:2380 \

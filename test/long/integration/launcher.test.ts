@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { checkout } from '#world/host/checkout.ts'
-import { type ProcessResult, runProcess } from '#runtime/child-process.ts'
+import { type ProcessResult, runProcess } from '#util/child-process.ts'
 
 const launcher = join(checkout, 'firedrill')
 const npmCli = join(checkout, '.firedrill', 'toolchain', 'node_modules', 'npm', 'bin', 'npm-cli.js')

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { after, before, describe, test } from 'node:test'
-import { leaseDurationS, type LocksReply } from '#protocol/locks.ts'
-import { loadHostConfig } from '#runtime/config.ts'
+import { leaseDurationS, type LocksReply } from '#schema/locks.ts'
+import { loadHostConfig } from '#util/config.ts'
 import { lockWorld, type WorldLock } from '#world/locks/world-lock.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
 import { openWorldOn } from '#world/docker/docker-world.ts'
@@ -136,12 +136,12 @@ describe('a world with a WAN', () => {
   })
 
   test('has one watchdog, which exits when one with different code replaces it', async () => {
-    const former = spawnCli(localOrigin, ['cli/watchdog-process.ts', small.name, 'watchdog with other code'])
+    const former = spawnCli(localOrigin, ['src/cli/watchdog-process.ts', small.name, 'watchdog with other code'])
     let output = ''
     former.stdout?.on('data', (chunk: Buffer) => (output += chunk.toString()))
     const ended = once(former, 'exit')
     await eventually('a watchdog', async () => (await currentLocks()).watchdog.holder?.pid === former.pid)
-    const second = spawnCli(localOrigin, ['cli/watchdog-process.ts', small.name, 'watchdog with other code'])
+    const second = spawnCli(localOrigin, ['src/cli/watchdog-process.ts', small.name, 'watchdog with other code'])
     assert.deepEqual(await once(second, 'exit'), [0, null])
     const at = ['--world', small.name]
     assert.match((await runCli(localOrigin, 'status', ...at)).words, new RegExp(`watchdog: process ${former.pid} `))

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import type { Browser } from 'playwright-core'
-import type { Journal } from '#protocol/journal.ts'
+import type { Journal } from '#schema/journal.ts'
 import { goodRecord } from '#test/fixtures/reference-histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict'
 import { connect } from 'node:net'
 import { after, before, describe, it } from 'node:test'
 import type { Packet, StringAnswer } from 'dns-packet'
-import { nearestRegion, siteIndex, standardLayout, valueForSite } from '#protocol/layout.ts'
+import { nearestRegion, siteIndex, standardLayout, valueForSite } from '#schema/layout.ts'
 import { regionHosts } from '#services/shared/reference/host-numbers.ts'
 import { lastOctet, siteHosts } from '#services/shared/site-addresses.ts'
-import type { Area, Region, Site } from '#protocol/sites.ts'
-import { dnsNamesOf } from '#protocol/steering/dns.ts'
+import type { Area, Region, Site } from '#schema/sites.ts'
+import { dnsNamesOf } from '#schema/steering/dns.ts'
 import { dataOf, encodeQuery, sendUdp, withSubnet } from '#test/fixtures/dns-zone.ts'
 import { a, b, c, eu, na } from '#test/fixtures/layouts.ts'
 import { eventually } from '#test/rigs/rig.ts'
@@ -79,7 +79,7 @@ void describe('names through an area’s resolver', () => {
       image,
       site,
       octet: lastOctet(standardLayout, site, siteHosts.steering),
-      command: ['node', `testbed/steering/${folder}/main.ts`],
+      command: ['node', `src/containers/steering/${folder}/main.ts`],
       steering: { mode: 'dns', ttl: `${ttlS}s` },
       environment: { FIREDRILL_NETS: nets.join(',') },
       ports: ['53/udp', 53],

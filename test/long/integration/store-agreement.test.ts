@@ -8,16 +8,16 @@ import {
   type FinalReadOptions,
   FinalStores,
   readBaseline,
-} from '#stacks/reference/final-reads/final-reads.ts'
-import type { DataSetView } from '#stacks/reference/control/data-set-view.ts'
-import { findOrphanedProjections } from '#stacks/reference/final-reads/redis-reads.ts'
-import type { StoreAgreement } from '#stacks/reference/analysis/evidence.ts'
+} from '#shipped-stacks/reference/final-reads/final-reads.ts'
+import type { DataSetView } from '#shipped-stacks/reference/control/data-set-view.ts'
+import { findOrphanedProjections } from '#shipped-stacks/reference/final-reads/redis-reads.ts'
+import type { StoreAgreement } from '#shipped-stacks/reference/analysis/evidence.ts'
 import { partitionOf } from '#services/shared/reference/bus.ts'
-import { standardLayout, valueForSite } from '#protocol/layout.ts'
+import { standardLayout, valueForSite } from '#schema/layout.ts'
 import { ordersTopic, redisKeys } from '#services/shared/reference/order.ts'
 import { eventHeaders } from '#services/shared/bridge.ts'
-import type { Region } from '#protocol/sites.ts'
-import { messageOf } from '#runtime/errors.ts'
+import type { Region } from '#schema/sites.ts'
+import { messageOf } from '#util/errors.ts'
 import { a, b } from '#test/fixtures/layouts.ts'
 import { ordersDataSet } from '#test/fixtures/reference-layouts.ts'
 import { eventOf, KafkaContainer, PostgresContainer, RedisContainer } from '#test/rigs/bus-rig.ts'

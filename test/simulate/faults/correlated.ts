@@ -1,7 +1,7 @@
 // Generates correlated faults, such as a primary failure followed by faults on its successor or on the acting controller.
 // Most safety rules only matter when two or three faults coincide, which independent faults rarely do.
 import type { CommitMode } from '#services/shared/reference/topology.ts'
-import type { SeededRandom } from '#runtime/random.ts'
+import type { SeededRandom } from '#util/random.ts'
 import { generateFault } from './generate-fault.ts'
 import { generateScenario } from './scenarios.ts'
 import { type Fault, type FaultKind, faultKinds, type TargetRole } from './kinds.ts'

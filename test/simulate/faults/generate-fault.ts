@@ -1,5 +1,5 @@
 // Generates one random fault, including the parameters of every kind.
-import type { SeededRandom } from '#runtime/random.ts'
+import type { SeededRandom } from '#util/random.ts'
 import { linkClasses } from '../network.ts'
 import { phases } from '../phases.ts'
 import type { Fault, FaultKind } from './kinds.ts'

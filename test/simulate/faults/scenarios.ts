@@ -1,6 +1,6 @@
 // Hand-written fault sequences with random timing. Each would lose a write if one safety rule were missing.
 import type { CommitMode } from '#services/shared/reference/topology.ts'
-import type { SeededRandom } from '#runtime/random.ts'
+import type { SeededRandom } from '#util/random.ts'
 import { generateFault } from './generate-fault.ts'
 import type { Fault, FaultKind, FaultStart, TargetRole } from './kinds.ts'
 

@@ -1,6 +1,6 @@
 // Model of the fence device. It isolates a region, rejects lower epochs, and is unreachable without control links.
-import { regionAt } from '#protocol/layout.ts'
-import type { Region } from '#protocol/sites.ts'
+import { regionAt } from '#schema/layout.ts'
+import type { Region } from '#schema/sites.ts'
 import type { Network } from '../network.ts'
 import type { Process } from '../process.ts'
 

@@ -2,7 +2,7 @@
 // It deliberately gives no guarantees beyond those of the real one.
 import { canonicalLsn, type Fork, type StreamRejection } from '#orchestrator/agent/core/decisions.ts'
 import { segmentBytes } from '#services/shared/reference/wal.ts'
-import type { SeededRandom } from '#runtime/random.ts'
+import type { SeededRandom } from '#util/random.ts'
 import type { Network } from '../network.ts'
 import type { Process } from '../process.ts'
 import {

@@ -1,10 +1,10 @@
 // Model of the provisioner and the watchdog that executes its requests. Rejects lower epochs, and starts or stops a
-// region's containers one at a time (services/wan/provisioner.ts, stacks/reference/faults/provision.ts).
+// region's containers one at a time (services/wan/provisioner.ts, shipped-stacks/reference/faults/provision.ts).
 import type { ProvisionOutcome } from '#orchestrator/controller/core/inputs.ts'
 import type { StandbySize } from '#services/shared/reference/patterns/pattern.ts'
 import type { ProvisionRequest } from '#services/shared/reference/provisioner.ts'
 import type { RegionHost } from '#services/shared/reference/host-numbers.ts'
-import type { SeededRandom } from '#runtime/random.ts'
+import type { SeededRandom } from '#util/random.ts'
 import type { Process } from '../process.ts'
 import type { Container } from '../containers.ts'
 import type { Timeline } from '../timeline.ts'

@@ -7,11 +7,11 @@ import { type Mutation, applyPatch } from './mutation.ts'
 
 export const root = fileURLToPath(new URL('../../..', import.meta.url))
 
-/** Includes `package.json`, so that subpath imports such as #protocol resolve inside the copy. */
+/** Includes `package.json`, so that subpath imports such as #schema resolve inside the copy. */
 const parts = [
   'package.json',
-  'protocol',
-  'runtime',
+  'src/schema',
+  'src/util',
   'orchestrator',
   'services/shared',
   'services/gate/core',

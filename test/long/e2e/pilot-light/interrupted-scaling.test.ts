@@ -2,17 +2,17 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { healEntries } from '#chaos/heal.ts'
-import { asReference, ordersView } from '#stacks/reference/control/data-set-view.ts'
-import { movePrimaries } from '#stacks/reference/control/moves.ts'
-import { readPendingOperations } from '#stacks/reference/control/pending-operations.ts'
-import { readStandbyRegions } from '#stacks/reference/control/sizes.ts'
+import { asReference, ordersView } from '#shipped-stacks/reference/control/data-set-view.ts'
+import { movePrimaries } from '#shipped-stacks/reference/control/moves.ts'
+import { readPendingOperations } from '#shipped-stacks/reference/control/pending-operations.ts'
+import { readStandbyRegions } from '#shipped-stacks/reference/control/sizes.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { killCommandWhen, untilNothingIsPending } from '#test/rigs/pending.ts'
 import { eventually } from '#test/rigs/rig.ts'
 import { acquireSharedWorld, docker, releaseSharedWorld } from '#test/rigs/take-world.ts'
 import type { DockerWorld } from '#world/docker/docker-world.ts'
-import { targetName } from '#protocol/service.ts'
+import { targetName } from '#schema/service.ts'
 
 let world: DockerWorld
 before(async () => void (world = await acquireSharedWorld('--set', 'topology.pattern=pilot-light')))

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { attachmentPath } from '#services/shared/reference/attachments.ts'
-import { journal as journalShape } from '#protocol/journal.ts'
-import { loadHostConfig } from '#runtime/config.ts'
+import { journal as journalShape } from '#schema/journal.ts'
+import { loadHostConfig } from '#util/config.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
 import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
@@ -11,7 +11,7 @@ import { removeWorld } from '#world/down.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
 import { requestGate } from '#test/rigs/request-gate.ts'
-import { resultOf } from '#protocol/rules.ts'
+import { resultOf } from '#schema/rules.ts'
 
 const name = testWorldName('files')
 const docker = dockerOf(loadHostConfig())

@@ -1,7 +1,7 @@
 // Runs database-failover on an app that has another defect in each mode.
 import assert from 'node:assert/strict'
 import { afterEach, test } from 'node:test'
-import { journal as journalShape, type Journal } from '#protocol/journal.ts'
+import { journal as journalShape, type Journal } from '#schema/journal.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
 

@@ -1,8 +1,8 @@
 // Drills a stack that firedrill knows nothing about: three etcd members in an image without a shell.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { journal as journalShape } from '#protocol/journal.ts'
-import { loadHostConfig } from '#runtime/config.ts'
+import { journal as journalShape } from '#schema/journal.ts'
+import { loadHostConfig } from '#util/config.ts'
 import { requireEngine } from '#world/docker/docker-engine.ts'
 import { openWorld } from '#test/rigs/open-world.ts'
 import { assertPassed } from '#test/rigs/assert-passed.ts'

@@ -1,18 +1,18 @@
 // Consumer groups over a region loss with each bridge, and the bridge benchmark. Timing is not asserted.
 import assert from 'node:assert/strict'
 import { afterEach, test } from 'node:test'
-import { journal as journalShape } from '#protocol/journal.ts'
+import { journal as journalShape } from '#schema/journal.ts'
 import { groupNames } from '#services/shared/multi-writer/delivery.ts'
 import { bridgeNames } from '#services/shared/multi-writer/topology.ts'
-import { loadHostConfig } from '#runtime/config.ts'
+import { loadHostConfig } from '#util/config.ts'
 import type { BridgeMetrics } from '#test/bench/bridge.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
 import { removeWorld } from '#world/down.ts'
 import { checkout } from '#world/host/checkout.ts'
-import { runProcess } from '#runtime/child-process.ts'
-import { resultOf } from '#protocol/rules.ts'
+import { runProcess } from '#util/child-process.ts'
+import { resultOf } from '#schema/rules.ts'
 
 const world = testWorldName('bus')
 afterEach(() => removeWorld(dockerOf(loadHostConfig()), world))

@@ -5,7 +5,7 @@ import { mkdirSync, readdirSync, readFileSync, statfsSync, truncateSync, writeFi
 import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
-import { loadHostConfig } from '#runtime/config.ts'
+import { loadHostConfig } from '#util/config.ts'
 import { writeProject } from '#test/fixtures/compose-project.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'

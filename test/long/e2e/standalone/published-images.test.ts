@@ -1,8 +1,8 @@
 // Replaces builds by pulls. The registry has this engine's own images, so that no other test can get a wrong one.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { runProcess } from '#runtime/child-process.ts'
-import { loadHostConfig } from '#runtime/config.ts'
+import { runProcess } from '#util/child-process.ts'
+import { loadHostConfig } from '#util/config.ts'
 import { startRegistry } from '#test/rigs/registry.ts'
 import { requireEngine } from '#world/docker/docker-engine.ts'
 import { checkout } from '#world/host/checkout.ts'
@@ -25,7 +25,7 @@ async function forget(name: string): Promise<void> {
 
 /** Returns the progress messages. */
 async function obtain(name: string, variables: Readonly<Record<string, string>>): Promise<string> {
-  const script = `import { loadHostConfig } from '#runtime/config.ts'
+  const script = `import { loadHostConfig } from '#util/config.ts'
     import { requireEngine } from '#world/docker/docker-engine.ts'
     import { buildImages } from '#world/images/build-images.ts'
     await buildImages(await requireEngine(loadHostConfig()), loadHostConfig(), ['${name}'])`

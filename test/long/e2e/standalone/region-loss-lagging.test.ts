@@ -2,8 +2,8 @@
 // asserted, because machines differ.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { journal as journalShape } from '#protocol/journal.ts'
-import { loadHostConfig } from '#runtime/config.ts'
+import { journal as journalShape } from '#schema/journal.ts'
+import { loadHostConfig } from '#util/config.ts'
 import { dockerOf } from '#world/docker/docker-engine.ts'
 import { removeWorld } from '#world/down.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'

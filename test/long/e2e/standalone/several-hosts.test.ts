@@ -1,8 +1,8 @@
 // The reference stack on three engines. The tests share one world and run in order.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { journal as journalShape } from '#protocol/journal.ts'
-import { pollFor } from '#runtime/wait.ts'
+import { journal as journalShape } from '#schema/journal.ts'
+import { pollFor } from '#util/wait.ts'
 import { assertPassed } from '#test/rigs/assert-passed.ts'
 import { swarmWorld } from '#test/rigs/swarm-world.ts'
 import type { WorldStatus } from '#world/status.ts'

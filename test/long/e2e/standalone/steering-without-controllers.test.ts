@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { steeringModes } from '#protocol/steering/settings.ts'
+import { steeringModes } from '#schema/steering/settings.ts'
 import { assertPassed } from '#test/rigs/assert-passed.ts'
 import { drillInNewWorld } from '#test/rigs/outage-pair.ts'
 

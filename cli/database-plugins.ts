@@ -1,8 +1,0 @@
-// Registers the databases whose folders are outside databases/. Unlike plugins.ts, `watch` loads this file too.
-import type { Database } from '#databases/database.ts'
-import { registerDatabase } from '#databases/registry.ts'
-import { checkout } from '#world/host/checkout.ts'
-
-const plugins: readonly Database[] = []
-
-for (const database of plugins) registerDatabase(database, checkout)

@@ -1,0 +1,47 @@
+// The metrics that only the reference stack has.
+import { describeRecoveryLevel, patterns } from '#services/shared/reference/patterns/patterns.ts'
+import { eventFedStores, storeLabels } from '#services/shared/reference/stores.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
+import type { Analysis, AnalysisInput } from '#harness/plugin.ts'
+import { countOrLowerBound, type MeasuredCount } from '#schema/counts.ts'
+import { countDuplicateEvents, discardedTable, divergentTable, duplicatedTable } from './order-tables.ts'
+import { countFalseFailovers, epochsOf } from './epochs.ts'
+import { discardedByRewinds, divergentWrites, duplicatedEvents } from './items.ts'
+import { phaseErrorMs, phasesByIncident } from './phases.ts'
+import { capacityTable } from './capacity-table.ts'
+import { backupTable } from './backup-table.ts'
+
+export function countRepeatedEvents({
+  topology,
+  record,
+}: AnalysisInput<ReferenceTopology>): Record<'deliveredTwice' | 'appliedTwice', MeasuredCount> {
+  const { delivered, appliedTwice } = countDuplicateEvents(topology, record.finalReads)
+  const unread = `${eventFedStores.map((store) => storeLabels[store]).join(' or ')} was not read`
+  return {
+    deliveredTwice: countOrLowerBound(null, delivered, unread),
+    appliedTwice: countOrLowerBound(null, appliedTwice, unread),
+  }
+}
+
+export function analyzeReference(input: AnalysisInput<ReferenceTopology>): Analysis {
+  const { topology, record, acks } = input
+  const epochs = epochsOf(topology, record)
+  const falseFailovers = countFalseFailovers(record, epochs, acks)
+  const { deliveredTwice, appliedTwice } = countRepeatedEvents(input)
+  const duplicated = duplicatedEvents(record.finalReads)
+  const divergent = divergentWrites(record, acks)
+  const exports = discardedByRewinds(record)
+  const tables = [
+    patterns[topology.pattern].standby === null ? null : capacityTable(input, epochs),
+    backupTable(record.events, record.load?.fromNs ?? record.originNs),
+    divergentTable(divergent),
+    discardedTable(exports),
+    duplicatedTable(duplicated),
+  ]
+  return {
+    phases: phasesByIncident(input),
+    tables: tables.filter((table) => table !== null).filter(({ rows }) => rows.length > 0),
+    metrics: { epochs, falseFailovers, deliveredTwice, appliedTwice, phaseErrorMs: phaseErrorMs(record) },
+    details: { recoveryLevel: describeRecoveryLevel(topology), duplicated, divergent, exports },
+  }
+}

@@ -1,0 +1,40 @@
+// The fault kinds that the reference stack adds or adapts.
+import { clockSkew, type Fault, processCrashWith } from '#harness/plugin.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
+import { regionOf } from '#schema/fault-target.ts'
+import { backupsDeleted, badBackup } from './backup-faults.ts'
+import { badDelete, badDeploy } from './operator-errors.ts'
+import { referenceDiskLoss } from './disk-loss.ts'
+import { etcdLoss } from './etcd-loss.ts'
+import { fenceBreak } from './fence-break.ts'
+import { kafkaLoss } from './kafka-loss.ts'
+import { postgresCrash } from './postgres-crash.ts'
+import { noCapacity, provisionerDown } from './provisioner-faults.ts'
+import { redisEmpty } from './redis-empty.ts'
+import { redisHang } from './redis-hang.ts'
+import { replicationLag } from './replication-lag.ts'
+import { checkPostgresRecovered } from './stores.ts'
+
+const processCrash = processCrashWith<ReferenceTopology>(async (world, { service, site }) => {
+  if (service !== 'postgres') return null
+  return (await checkPostgresRecovered(world, regionOf(world.topology, site ?? ''))) !== null
+})
+
+export const referenceFaults: readonly Fault<ReferenceTopology>[] = [
+  processCrash,
+  replicationLag,
+  postgresCrash,
+  referenceDiskLoss,
+  clockSkew,
+  redisEmpty,
+  redisHang,
+  kafkaLoss,
+  etcdLoss,
+  fenceBreak,
+  provisionerDown,
+  noCapacity,
+  badDelete,
+  badDeploy,
+  badBackup,
+  backupsDeleted,
+]

@@ -1,0 +1,164 @@
+// Queries and behavior shared by the Postgres, Kafka, Redis and etcd faults.
+import {
+  type Fault,
+  FaultUnproven,
+  NothingToBreak,
+  runningContainerNames,
+  runningServicesOf,
+  servicesOf,
+} from '#harness/plugin.ts'
+import { topicPrefixOf } from '#services/shared/reference/data-set.ts'
+import { otherElectors } from '#schema/layout.ts'
+import { ordersTopic } from '#services/shared/reference/order.ts'
+import type { LinkClass, Region } from '#schema/sites.ts'
+import { type KafkaSession, withTopicPrefix } from '#services/shared/clients/kafka.ts'
+import { type Target, targetName } from '#schema/service.ts'
+import { regionsDependingOn } from '#schema/fault-target.ts'
+import {
+  claimOn,
+  type ClaimOwners,
+  describeClaims,
+  noClaims,
+  type SharedClaimType,
+  unclaimedTargets,
+} from '#schema/claims.ts'
+import { containerFaultStatus } from '#schema/fault-status.ts'
+import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
+import { servicePorts } from '#services/shared/ports.ts'
+import type { AgentStatus } from '#services/shared/reference/agent.ts'
+import { type DataSetView, proveInEachDataSet, type ReferenceWorld } from '../control/data-set-view.ts'
+import { queryAgent } from '../control/view-world.ts'
+
+export interface OpenSession extends AsyncDisposable {
+  readonly session: KafkaSession
+}
+
+/** Runs a script in a container and returns its stdout. @throws FaultUnproven if it fails */
+export async function runShellScript(world: ReferenceWorld, target: Target, script: string): Promise<string> {
+  const { exitCode, stdout, stderr } = await world.exec(target, ['sh', '-c', script])
+  if (exitCode !== 0) throw new FaultUnproven(`"${script}" failed in ${targetName(target)}: ${stderr.trim()}`)
+  return stdout
+}
+
+/** @throws NothingToBreak if no target is running */
+export async function runningTargets(world: ReferenceWorld, target: string): Promise<readonly Target[]> {
+  const found = await runningServicesOf(world, target)
+  if (found.length === 0) throw new NothingToBreak(`${target} is not running`)
+  return found
+}
+
+/** Opens a session to a region's Kafka through the gateway, scoped to the data set's topics. */
+export async function openRegionKafka({ world, dataSet }: DataSetView, region: Region): Promise<OpenSession> {
+  await using open = new AsyncDisposableStack()
+  const forward = await world.gateway.forward(`kafka.${region}`, servicePorts.kafka)
+  open.defer(() => forward.close())
+  // Imported lazily to keep CLI startup fast.
+  const { openKafka } = await import('#services/shared/clients/kafka-session.ts')
+  const session = await withTopicPrefix(topicPrefixOf(dataSet), openKafka)(`127.0.0.1:${forward.port}`)
+  open.defer(() => session.close())
+  return Object.assign(open.move(), { session })
+}
+
+/** Returns the ID of the `orders` topic and the end offset of each partition, or null if the topic does not exist. */
+export async function readOrdersEndOffsets(
+  view: DataSetView,
+  region: Region,
+): Promise<{ readonly topicId: string; readonly ends: readonly number[] } | null> {
+  await using opened = await openRegionKafka(view, region)
+  const { session } = opened
+  const facts = await session.topic(ordersTopic)
+  if (facts === null) return null
+  const ends: number[] = []
+  for (let partition = 0; partition < facts.partitions; partition += 1)
+    ends.push((await session.offsets(ordersTopic, partition)).end)
+  return { topicId: facts.id, ends }
+}
+
+/** Returns the other regions, including a witness, that have working links with `region` in both directions. */
+export async function reachableRegions(
+  world: ReferenceWorld,
+  region: Region,
+  linkClass: LinkClass,
+): Promise<readonly Region[]> {
+  const { effective, fenced } = await world.wan.readLinksState()
+  if (fenced.includes(region)) return []
+  const isCut = (other: Region): boolean =>
+    effective.some(
+      (link) =>
+        link.class === linkClass &&
+        !link.up &&
+        ((link.from === region && link.to === other) || (link.from === other && link.to === region)),
+    )
+  return otherElectors(world.topology, region).filter((other) => !fenced.includes(other) && !isCut(other))
+}
+
+/** Returns evidence that the restarted container has recovered; null until then. */
+type RecoveryCheck = (world: ReferenceWorld, target: Target, running: ReadonlySet<string>) => Promise<string | null>
+
+/** The behavior of a fault that kills stores, and restarts them in its heal. */
+export function storeLoss(checkRecovered: RecoveryCheck) {
+  return {
+    affectedRegions: (topology, target) => regionsDependingOn(topology, servicesOf(topology, target)),
+    claims: (topology, target) => servicesOf(topology, target).map(claimOn('dead')),
+    endedIn: (topology, entry, snapshot) => containerFaultStatus(servicesOf(topology, entry.target), 'dead', snapshot),
+
+    async inject(world, entry) {
+      const targets = await runningTargets(world, entry.target)
+      return world.wan.time(() => world.kill(targets))
+    },
+
+    heal(world, entry, claimOwners = noClaims) {
+      const targets = unclaimedTargets(servicesOf(world.topology, entry.target), 'dead', claimOwners)
+      return world.start(targets)
+    },
+
+    isHealed: async (world, entry, claimOwners = noClaims) => {
+      const running = await runningContainerNames(world)
+      const targets = servicesOf(world.topology, entry.target)
+      const evidence = unclaimedTargets(targets, 'dead', claimOwners).map((target) =>
+        checkRecovered(world, target, running).catch(() => null),
+      )
+      return describeRecovery(await Promise.all(evidence), targets, 'dead', claimOwners)
+    },
+  } satisfies Partial<Fault<ReferenceTopology>>
+}
+
+/** Joins the recovery evidence of each container and lists remaining claims. Returns null if any evidence is still null. */
+export function describeRecovery(
+  evidence: readonly (string | null)[],
+  targets: readonly Target[],
+  type: SharedClaimType,
+  claimOwners: ClaimOwners,
+): string | null {
+  return evidence.includes(null)
+    ? null
+    : `${evidence.join('; ')}${describeClaims(targets, type, claimOwners)}`.replace(/^; /, '')
+}
+
+const requestTimeoutMs = 1500
+
+/** Returns null if the region's agent does not respond. */
+export async function nodeStatus(view: DataSetView, region: Region): Promise<AgentStatus | null> {
+  return queryAgent(view, region, requestTimeoutMs).catch(() => null)
+}
+
+/** Returns the status of the primary with the highest epoch, or null if no primary responds. */
+export async function findPrimary(view: DataSetView): Promise<AgentStatus | null> {
+  const all = await Promise.all(view.dataSet.replicas.map((region) => nodeStatus(view, region)))
+  const primaries = all.filter((each) => each?.state === 'primary').filter((each) => each !== null)
+  return primaries.toSorted((left, right) => right.promised - left.promised)[0] ?? null
+}
+
+/** Returns evidence that the region's Postgres has recovered for every data set; null until then. */
+export function checkPostgresRecovered(world: ReferenceWorld, region: Region): Promise<string | null> {
+  return proveInEachDataSet(world, region, (view) => isBackIn(view, region))
+}
+
+async function isBackIn(view: DataSetView, region: Region): Promise<string | null> {
+  const status = await nodeStatus(view, region)
+  if (status?.responsive === true) return `Postgres of region ${region} responds to its agent`
+  // A node with an interrupted rebuild cannot start until it has a primary to copy. The crash itself counts as healed.
+  return status?.consistent === false
+    ? `the agent of region ${region} responds; Postgres will start after it is rebuilt`
+    : null
+}

@@ -1,0 +1,59 @@
+import type { Command } from 'commander'
+import { type Definition, loadDefinition } from '#tools/experiment/definition.ts'
+import { isStoredResult } from '#tools/experiment/result.ts'
+import { EnvironmentError } from '#util/errors.ts'
+import { addExperimentOptions, type ExperimentOptions, planWithOptions } from '../experiment-options.ts'
+import { runExperiment } from '../experiment.ts'
+import { outOption } from '../out-option.ts'
+import { parseSeed, quoteLogsOption, rateParser, worldOption } from '../shared.ts'
+import { runbookSettingOption } from '../topology-options.ts'
+
+interface Options extends ExperimentOptions {
+  readonly only?: string
+  readonly runbook?: string
+}
+
+export function registerCompare(program: Command): void {
+  const command = program
+    .command('compare')
+    .description('compare designs or settings by running an experiment file')
+    .argument('<experiment>', 'a YAML file, or the name of a built-in experiment, such as stacks')
+    .argument('[variants...]', 'topologies that replace the variants')
+  addExperimentOptions(command)
+    .option('--only <variants>', 'comma-separated variants to run')
+    .option('--runbook <name>', 'runbook for all tables')
+    .addOption(runbookSettingOption())
+    .option('--rate <number>', 'operations per second; short for --set load.rate=<number>/s', rateParser(1))
+    .option('--seed <number>', 'random seed of the experiment (default: generated)', parseSeed)
+    .option('--dry-run', 'validate and list the drills; needs no Docker daemon')
+    .option('--yes', 'confirm a duration of more than an hour')
+    .option('--skip-manual', 'skip manual steps')
+    .option('--allow-exec', 'let exec steps run commands on this machine')
+    .option('--junit <file>', 'write a JUnit file')
+    .addOption(quoteLogsOption())
+    .option('--json', 'print the result as JSON')
+    .addOption(worldOption())
+    .addOption(outOption())
+    .action(compare)
+}
+
+async function compare(experiment: string, variants: readonly string[], options: Options): Promise<void> {
+  if (isStoredResult(experiment))
+    throw new EnvironmentError(
+      `${experiment} is a stored result, not an experiment file; to show it, use ./firedrill report`,
+    )
+  const definition = select(await loadDefinition(experiment), variants, options)
+  await runExperiment(await planWithOptions(definition, options), options)
+}
+
+function select(definition: Definition, topologies: readonly string[], { only, runbook }: Options): Definition {
+  const all =
+    topologies.length > 0 ? topologies.map((topology) => ({ name: topology, topology, set: [] })) : definition.variants
+  const known = all.map(({ name }) => name)
+  const wanted = only?.split(/, */) ?? known
+  const wrong = wanted.find((name) => !known.includes(name))
+  if (wrong !== undefined)
+    throw new EnvironmentError(`unknown variant ${JSON.stringify(wrong)} in --only; choose from ${known.join(', ')}`)
+  const tables = definition.tables.map((table) => ({ ...table, runbook: runbook ?? table.runbook }))
+  return { ...definition, tables, variants: all.filter(({ name }) => wanted.includes(name)) }
+}

@@ -1,0 +1,62 @@
+import { once } from 'node:events'
+import { Argument, type Command } from 'commander'
+import { keepFile } from '#harness/drill/reset/leftover-state.ts'
+import { writeContainerFile } from '#world/docker/docker-files.ts'
+import { openWorldOn } from '#world/docker/docker-world.ts'
+import { type Engine, requireEngine } from '#world/docker/docker-engine.ts'
+import { EnvironmentError } from '#util/errors.ts'
+import { runInteractively } from '#world/docker/terminal.ts'
+import { findContainer, listContainers } from '#world/docker/world-containers.ts'
+import { targetName } from '#schema/service.ts'
+import { dockerAt } from '#world/swarm/host-client.ts'
+import { findService } from '#world/registry.ts'
+import { ensureWatchdog } from '../watchdog.ts'
+import { createInterruptSignal, hostConfig, integerParser, print, worldOption } from '../shared.ts'
+import { resolveContainerTarget, worldTopology } from '../target.ts'
+
+export function registerConnect(program: Command): void {
+  program
+    .command('connect')
+    .description('open a client or shell in a container, or forward a port')
+    .addArgument(
+      new Argument(
+        '<target>',
+        'container, as SERVICE.SITE or as a unique SERVICE; with :PORT, forward a local port to it',
+      ),
+    )
+    .argument('[command...]', 'command to run instead; put -- before it if it has options')
+    .addOption(worldOption())
+    .action(async (name: string, command: readonly string[], options: { readonly world: string }) => {
+      const [, container = name, portText] = /^(.*):(.*)$/.exec(name) ?? []
+      const port = portText === undefined ? null : integerParser('the port', 1, 65_535)(portText)
+      if (port !== null && command.length > 0)
+        throw new EnvironmentError('specify either a port or a command, not both')
+      const engine = await requireEngine(hostConfig())
+      const topology = await worldTopology(engine, options.world)
+      const target = resolveContainerTarget(topology, container)
+      await ensureWatchdog(engine, options.world)
+      const { id, host, state } = await findContainer(engine.docker, options.world, target)
+      const docker = dockerAt(engine.docker, host)
+      if (state !== 'running')
+        throw new EnvironmentError(
+          `${name} of world ${options.world} is not running (${state}); run ./firedrill fault heal --world ${options.world}`,
+        )
+      const wan = (await listContainers(engine.docker, options.world)).find(({ service }) => service === 'wan')
+      if (wan !== undefined) await writeContainerFile(engine.docker.getContainer(wan.id), keepFile, '')
+      const client = findService(topology, target)?.connectCommand
+      if (port !== null) await forwardPort(engine, options.world, targetName(target), port)
+      else process.exitCode = await runInteractively(docker, id, command.length > 0 ? command : (client ?? ['sh']))
+    })
+}
+
+async function forwardPort({ docker }: Engine, name: string, host: string, port: number): Promise<void> {
+  await using world = await openWorldOn(docker, name)
+  const probe = await world.gateway.connect(host, port).catch((error: Error) => {
+    throw new EnvironmentError(`cannot connect to ${host}:${port} (${error.message}); check the port number`)
+  })
+  probe.destroy()
+  const local = await world.gateway.forward(host, port)
+  print(`forwarding 127.0.0.1:${local.port} to ${host}:${port}; press Ctrl-C to stop`)
+  await once(createInterruptSignal('stopping'), 'abort')
+  await local.close()
+}

@@ -1,0 +1,27 @@
+import type { Command } from 'commander'
+import { requireEngine } from '#world/docker/docker-engine.ts'
+import { hostConfig, createInterruptSignal, printNotice, worldOption } from '../shared.ts'
+import { beforeManualFault } from './fault.ts'
+
+export function registerDashboardServer(program: Command): void {
+  program
+    .command('dashboard-server', { hidden: true })
+    .description('serve the dashboard until its world is removed')
+    .addOption(worldOption())
+    .action(async ({ world }: { readonly world: string }) => {
+      const config = hostConfig()
+      const engine = await requireEngine(config)
+      // Loaded late, because --help imports every command.
+      const { runDashboard } = await import('#tools/dashboard/run-dashboard.ts')
+      await runDashboard({
+        world,
+        source: {
+          docker: engine.docker,
+          environment: config.environment,
+          beforeFault: () => beforeManualFault(engine, world),
+        },
+        say: printNotice,
+        signal: createInterruptSignal('stopping the dashboard'),
+      })
+    })
+}

@@ -1,0 +1,56 @@
+import { type Command, InvalidArgumentError } from 'commander'
+import { moveTraffic } from '#harness/drill/steps/move-traffic.ts'
+import { unsupportedBySteering } from '#harness/runbook/capabilities.ts'
+import type { TrafficCommand } from '#schema/steering/commands.ts'
+import { EnvironmentError } from '#util/errors.ts'
+import type { Topology } from '#schema/topology.ts'
+import type { Region } from '#schema/sites.ts'
+import { isRegion } from '#schema/layout.ts'
+import { print, worldOption } from '../shared.ts'
+import { commandContext } from '../command-context.ts'
+
+export function registerShiftTraffic(parent: Command): void {
+  parent
+    .command('shift-traffic')
+    .description("move a percentage of a region's traffic to other regions")
+    .argument('<region>', 'region to move traffic from')
+    .argument('<percent>', 'such as 50 or 50%; it replaces an earlier shift, and 0 ends it', parsePercent)
+    .addOption(worldOption())
+    .option('--to <region>', "region that receives the traffic (default: the policy's next choice)")
+    .action((from: string, percent: number, { world, to }: { readonly world: string; readonly to?: string }) =>
+      send(world, { kind: 'shift-traffic', from, percent, to }),
+    )
+}
+
+export function registerDrain(parent: Command): void {
+  parent
+    .command('drain')
+    .description('steer clients away from a region before maintenance')
+    .argument('<region>', 'region to drain')
+    .addOption(worldOption())
+    .option('--undo', 'steer clients to the region again')
+    .action((from: string, { world, undo }: { readonly world: string; readonly undo?: true }) =>
+      send(world, { kind: undo ? 'undrain' : 'drain', from }),
+    )
+}
+
+function parsePercent(text: string): number {
+  if (/^(100|\d\d?)%?$/.test(text)) return Number.parseInt(text, 10)
+  throw new InvalidArgumentError('expected a whole percentage from 0 to 100, such as 50 or 50%')
+}
+
+function send(name: string, command: TrafficCommand<string>): Promise<void> {
+  return commandContext.inWorld(name, `fault ${command.kind}`, async (world) => {
+    const from = resolveRegion(world.topology, command.from, 'the region')
+    const to = command.to === undefined ? undefined : resolveRegion(world.topology, command.to, '--to')
+    const unsupported = unsupportedBySteering(world.topology, command.kind)
+    if (unsupported !== null)
+      throw new EnvironmentError(`${unsupported}. See ./firedrill help up to recreate world ${name}`)
+    print((await moveTraffic(world, { ...command, from, to })).summary)
+  })
+}
+
+function resolveRegion(topology: Topology, name: string, label: string): Region {
+  if (isRegion(topology, name)) return name
+  throw new EnvironmentError(`${label} must be one of ${topology.regions.join(', ')}, not ${JSON.stringify(name)}`)
+}

@@ -1,0 +1,131 @@
+import { existsSync, readFileSync } from 'node:fs'
+import { open, rm } from 'node:fs/promises'
+import { delimiter, dirname, join, normalize, relative, resolve } from 'node:path'
+import type { Command } from 'commander'
+import { RunbookInvalid } from '#harness/runbook/problems.ts'
+import { runbookSchema } from '#harness/runbook/schema.ts'
+import { EnvironmentError, messageOf } from '#util/errors.ts'
+import { makeFolder } from '#util/files.ts'
+import { loadDefinition } from '#stacks/compose/definition.ts'
+import { readOutline } from '#stacks/compose/outline.ts'
+import { readVariables } from '#stacks/compose/sources.ts'
+import { checkout } from '#world/host/checkout.ts'
+import { shellQuote } from '#util/shell-quote.ts'
+import { draftTopology } from '../init/draft.ts'
+import { type StarterFile, starterFiles } from '../init/starter-files.ts'
+import { findUpwards, runbookFolder, topologyName } from '#harness/runbook/project.ts'
+import { hostConfig, print, printNotice } from '../shared.ts'
+import { collectRepeatedOption } from '../topology-options.ts'
+
+interface InitOptions {
+  readonly from: readonly string[]
+  readonly url?: string
+}
+
+/** In Compose's order of preference. */
+const composeNames = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml']
+
+export function registerInit(program: Command): void {
+  program
+    .command('init')
+    .description('create a topology, runbook and workflow for your compose file')
+    .argument('[folder]', "folder to write to (default: the compose file's)")
+    .option(
+      '--from <compose-file>',
+      'compose file (repeatable; default: those that Compose would use)',
+      collectRepeatedOption,
+      [],
+    )
+    .option('--url <url>', 'a URL of your app that queries the database (default: its health check)')
+    .addHelpText(
+      'after',
+      '\nWithout a compose file, it creates a starter runbook for the reference stack in gamedays/.',
+    )
+    .action(init)
+}
+
+async function init(folder: string | undefined, { from, url }: InitOptions): Promise<void> {
+  if (folder?.trim() === '') throw new EnvironmentError('the folder name is empty; specify one such as gamedays')
+  const paths = from.length > 0 ? from.map((path) => resolve(path)) : findComposeFiles(folder ?? '.')
+  if (paths.length > 0) return initProject(folder ?? relative('.', dirname(paths[0]!)), paths, url)
+  if (url !== undefined)
+    throw new EnvironmentError('found no compose file in this folder or above; name it with --from')
+  return initRunbook(normalize(folder ?? runbookFolder).replace(/\/$/, ''))
+}
+
+function findComposeFiles(folder: string): readonly string[] {
+  const listed = readVariables(resolve(folder, composeNames[0]!), hostConfig().environment)['COMPOSE_FILE']
+  if (listed) return listed.split(delimiter).map((path) => resolve(folder, path))
+  const main = findUpwards(folder, composeNames)
+  // A clone's own compose file is the reference stack.
+  if (main === undefined || dirname(main) === resolve(checkout)) return []
+  const overrides = composeNames.map((name) => join(dirname(main), name.replace('.', '.override.')))
+  return [main, ...overrides.filter((path) => existsSync(path)).slice(0, 1)]
+}
+
+async function initProject(folder: string, paths: readonly string[], url: string | undefined): Promise<void> {
+  const { environment } = hostConfig()
+  const compose = paths.map((path) => relative(folder, path))
+  const draft = draftTopology(await readOutline(paths, environment), { compose, environment, url })
+  const template = (name: string): string => readFileSync(join(checkout, 'src/cli/init/templates', name), 'utf8')
+  const runbook = readFileSync(join(checkout, 'runbooks', `${draft.runbook}.yaml`), 'utf8')
+  const header = `# A copy of the built-in runbook ${draft.runbook}; see docs/reference/runbooks.md.\n`
+  const files = [
+    { name: topologyName, text: draft.text },
+    { name: `${runbookFolder}/${draft.runbook}.yaml`, text: runbook.replace(/^(#.*\n)*/, header) },
+    { name: '.github/workflows/firedrill.yml', text: template('workflow.yml') },
+  ]
+  if (draft.needsDriver)
+    for (const name of ['driver/driver.py', 'driver/Dockerfile']) files.push({ name, text: template(name) })
+  await writeNewFiles(folder, files)
+  for (const { name } of files) print(`created ${join(folder, name)}`)
+  for (const warning of draft.warnings) printNotice(`warning: ${warning}`)
+  const topology = join(folder, topologyName)
+  const option = findUpwards('.', [topologyName]) === resolve(topology) ? '' : ` --topology ${shellQuote(topology)}`
+  try {
+    await loadDefinition(topology)
+    print(`next: ./firedrill run${option}`)
+  } catch (error) {
+    if (!(error instanceof RunbookInvalid)) throw error
+    print(`\n${error.message}\n\nnext: edit ${topology}, then ./firedrill run${option}`)
+  }
+}
+
+async function initRunbook(folder: string): Promise<void> {
+  const files = starterFiles(folder, runbookSchema())
+  await writeNewFiles(folder, files)
+  const runbookFile = join(folder, 'lose-a-region.yaml')
+  print(
+    [
+      'found no compose file of yours, so this runbook is for the reference stack; --from names one',
+      `created ${files.map(({ name }) => name).join(', ')} in ${folder}/; next:`,
+      `./firedrill run ${shellQuote(runbookFile)} --dry-run`,
+      `./firedrill run ${shellQuote(runbookFile)}`,
+    ].join('\n'),
+  )
+}
+
+/** Never overwrites a file. @throws EnvironmentError if a file already exists or cannot be written */
+async function writeNewFiles(folder: string, files: readonly StarterFile[]): Promise<void> {
+  const existing = files.map(({ name }) => join(folder, name)).filter((file) => existsSync(file))
+  if (existing.length > 0)
+    throw new EnvironmentError(
+      `refusing to overwrite ${existing.join(', ')}; choose another folder, as in ./firedrill init FOLDER, or move the existing files`,
+    )
+  const written: string[] = []
+  try {
+    for (const { name, text } of files) {
+      makeFolder(dirname(join(folder, name)))
+      await using file = await open(join(folder, name), 'wx')
+      written.push(join(folder, name))
+      await file.writeFile(text)
+    }
+  } catch (error) {
+    // Leftover files would make the next attempt fail.
+    for (const file of written) await rm(file, { force: true })
+    throw new EnvironmentError(
+      `cannot write to ${normalize(folder)} (${messageOf(error)}); choose another folder, for example: ./firedrill init ~/gamedays`,
+      { cause: error },
+    )
+  }
+}

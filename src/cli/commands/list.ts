@@ -1,0 +1,130 @@
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { Argument, type Command } from 'commander'
+import type { Runbook } from '#schema/runbook.ts'
+import { describeFaults, unsupportedFaults } from '#chaos/fault-schema.ts'
+import { loadTopology, shippedTopologies } from '#harness/runbook/topology-file.ts'
+import { checkout } from '#world/host/checkout.ts'
+import { EnvironmentError } from '#util/errors.ts'
+import { alignColumns } from '#util/text-table.ts'
+import { faultDurationParameter } from '#harness/runbook/manual-fault.ts'
+import { loadRunbooks } from '#harness/runbook/validate.ts'
+import { checkFaultKind } from '../fault-kind.ts'
+import { formatFaultDetails } from '../fault-screen.ts'
+import { readExistingTopology } from '../existing-topology.ts'
+import { formatRuleDetails, formatRules, listRules } from '../rule-screen.ts'
+import { print, printNotice, worldOption } from '../shared.ts'
+import { addTopologyFile, topologyFromOptions } from '../topology-options.ts'
+import { matchRunbooks, type RunbookMatch } from '../match-runbooks.ts'
+
+const categories = ['runbooks', 'topologies', 'faults', 'rules'] as const
+
+interface ListOptions {
+  readonly world: string
+  readonly topology?: string
+  readonly all?: true
+  readonly json?: true
+}
+
+interface Entry extends Partial<Pick<Runbook, 'description' | 'owner' | 'tags'>> {
+  readonly name: string
+  readonly title: string
+  /** Only for a runbook of the project. */
+  readonly file?: string | undefined
+}
+
+export function registerList(program: Command): void {
+  addTopologyFile(program.command('list'))
+    .description('list the runbooks, built-in topologies, fault kinds or rules')
+    .addArgument(new Argument('[category]', 'category to list').choices(categories).default('runbooks'))
+    .argument('[name]', 'with faults or rules: show the details of this one')
+    .option('--all', 'also list the runbooks that do not fit the topology')
+    .option('--json', 'print the result as JSON')
+    .addOption(worldOption())
+    .addHelpText(
+      'after',
+      '\nRunbooks and faults are those that fit --topology, or else the running world, or else the default topology.',
+    )
+    .action(list)
+}
+
+async function list(
+  category: (typeof categories)[number],
+  kind: string | undefined,
+  options: ListOptions,
+): Promise<void> {
+  if (options.all === true && category !== 'runbooks')
+    throw new EnvironmentError(`--all applies only to runbooks; omit it for ${category}`)
+  if (category === 'faults') return printFaultKinds(kind, options)
+  if (category === 'rules') return printRules(kind, options)
+  if (kind !== undefined)
+    throw new EnvironmentError(`list ${category} takes no argument; remove ${JSON.stringify(kind)}`)
+  if (category === 'runbooks') return printRunbooks(options)
+  printEntries(await Promise.all((await shippedTopologies()).map(topologyEntry)), options)
+}
+
+async function printRunbooks(options: ListOptions): Promise<void> {
+  const topology = options.topology === undefined ? undefined : await loadTopology(options.topology)
+  const world = topology === undefined ? await readExistingTopology(options.world) : null
+  const matches = await matchRunbooks({ topology, world, set: [] })
+  const shown = matches.filter(
+    ({ misfit, projectFile }) => options.all === true || misfit === undefined || projectFile !== undefined,
+  )
+  printEntries(await Promise.all(shown.map(runbookEntry)), options)
+  if (shown.length < matches.length)
+    printNotice(`${matches.length - shown.length} more runbooks need another --topology; --all lists them`)
+}
+
+async function runbookEntry({ name, projectFile: file, runbook, misfit }: RunbookMatch): Promise<Entry> {
+  if (file !== undefined && misfit !== undefined) return { name, file, title: `(cannot run: ${misfit})` }
+  const loaded = runbook ?? (await loadRunbooks([name], { set: [], canApprove: true })).valid[0]?.runbook
+  if (loaded === undefined) return { name, title: '(needs another --topology)' }
+  const { title, description, owner, tags } = loaded
+  return { name, file, title, description, owner, tags }
+}
+
+function printEntries(entries: readonly Entry[], { json }: ListOptions): void {
+  print(json === true ? JSON.stringify(entries, null, 2) : formatEntries(entries))
+}
+
+/** The title of a built-in topology is the comment on its first line. */
+async function topologyEntry(name: string): Promise<Entry> {
+  const text = await readFile(join(checkout, 'examples/topologies', `${name}.yaml`), 'utf8')
+  return { name, title: /^# (.*)/.exec(text)?.[1] ?? '' }
+}
+
+async function printFaultKinds(kind: string | undefined, options: ListOptions): Promise<void> {
+  if (kind !== undefined) checkFaultKind(kind)
+  const existing = options.topology === undefined ? await readExistingTopology(options.world) : null
+  const topology = existing ?? (await topologyFromOptions({ ...options, set: [] }, true))
+  const kinds = describeFaults(topology).filter((each) => kind === undefined || each.kind === kind)
+  if (kinds.length === 0)
+    throw new EnvironmentError(`the ${topology.stack} stack does not support ${kind}; run ./firedrill list faults`)
+  if (options.json === true)
+    return print(JSON.stringify({ kinds, for: faultDurationParameter, notOffered: unsupportedFaults }, null, 2))
+  if (kind !== undefined) return print(formatFaultDetails(kinds, faultDurationParameter))
+  print(formatEntries(kinds.map((each) => ({ name: each.kind, title: each.summary }))))
+  printNotice('for targets and parameters, run ./firedrill list faults KIND')
+}
+
+function printRules(id: string | undefined, { json }: ListOptions): void {
+  const all = listRules()
+  const rules = all.filter((rule) => id === undefined || rule.id === id)
+  if (rules[0] === undefined)
+    throw new EnvironmentError(`there is no rule ${JSON.stringify(id)}; run ./firedrill list rules`)
+  if (json === true) return print(JSON.stringify(rules, null, 2))
+  if (id !== undefined) return print(formatRuleDetails(rules[0]))
+  print(formatRules(rules))
+  printNotice('for the remedy and the excuses of a rule, run ./firedrill list rules ID')
+}
+
+function formatEntries(entries: readonly Entry[]): string {
+  return alignColumns(
+    entries.map(({ name, title, file, tags = [] }) => {
+      const words = [title]
+      if (tags.length > 0) words.push(`[${tags.join(', ')}]`)
+      if (file !== undefined) words.push(`(${file})`)
+      return [name, words.join(' ')]
+    }),
+  ).join('\n')
+}

@@ -1,0 +1,38 @@
+// Reads logs directly from Docker, so that the command works while the WAN is down.
+import { type Command, Argument } from 'commander'
+import { findShellSecrets } from '#harness/drill/redaction.ts'
+import { redactor } from '#util/secrets.ts'
+import { requireEngine } from '#world/docker/docker-engine.ts'
+import { readContainerOutput } from '#world/docker/docker-output.ts'
+import { followLogs } from '#world/docker/terminal.ts'
+import { findContainer } from '#world/docker/world-containers.ts'
+import { readRedactor } from '#world/redact.ts'
+import { dockerAt } from '#world/swarm/host-client.ts'
+import { ensureWatchdog } from '../watchdog.ts'
+import { hostConfig, createInterruptSignal, print, worldOption } from '../shared.ts'
+import { resolveContainerTarget, worldTopology } from '../target.ts'
+
+export function registerLogs(program: Command): void {
+  program
+    .command('logs')
+    .description("print a container's log")
+    .addArgument(new Argument('<target>', 'container, as SERVICE.SITE or as a unique SERVICE, such as wan'))
+    .addOption(worldOption())
+    .option('-f, --follow', 'stream new output until Ctrl-C')
+    .action(async (name: string, options: { readonly world: string; readonly follow?: true }) => {
+      const engine = await requireEngine(hostConfig())
+      const topology = await worldTopology(engine, options.world)
+      const target = resolveContainerTarget(topology, name)
+      await ensureWatchdog(engine, options.world)
+      const { id, host } = await findContainer(engine.docker, options.world, target)
+      const docker = dockerAt(engine.docker, host)
+      // The log is read first, so that the redactor knows the latest tokens in it.
+      const output = options.follow ? null : await readContainerOutput(docker.getContainer(id))
+      const redactStored = await readRedactor(engine.docker, options.world)
+      // A runbook's command on the host may have sent a variable to a service.
+      const redactShell = redactor(findShellSecrets(topology))
+      const redact = (text: string): string => redactShell(redactStored(text))
+      if (output === null) await followLogs(docker, id, redact, createInterruptSignal('stopping'))
+      else print(redact(output))
+    })
+}

@@ -1,0 +1,138 @@
+import { join } from 'node:path'
+import { type Command, Option } from 'commander'
+import { renderMarkdown } from '#harness/report/markdown.ts'
+import { findDrill, reportDrill } from '#harness/report/past-drill.ts'
+import { exitCodes } from '#schema/journal.ts'
+import { EnvironmentError, messageOf, UserError } from '#util/errors.ts'
+import { renderJunit } from '#tools/experiment/render.ts'
+import { isStoredResult, readResult, type Result } from '#tools/experiment/result.ts'
+import { allDrills, findDuplicateGroups, findGroup } from '#harness/report/find-drills.ts'
+import { recomputeSoak, soakText } from '#tools/soak/soak-folder.ts'
+import { renderSoak } from '#tools/soak/format.ts'
+import { recomputeDrill } from '#harness/drill/recompute.ts'
+import { outOption, type OutOptions } from '../out-option.ts'
+import { parseSlo, print, printNotice, quoteLogsOption } from '../shared.ts'
+import { printExperiment } from '../print-experiment.ts'
+import { writeOutput } from '../output-file.ts'
+import { resultOfDrills } from '#tools/experiment/stored-drills.ts'
+import type { SummaryOptions } from '#harness/report/summary-options.ts'
+
+interface ReportOptions extends OutOptions, SummaryOptions {
+  readonly verbose?: true
+  readonly json?: true
+  readonly markdown?: true
+  readonly recompute?: true
+
+  readonly compare?: true
+  readonly soak?: true
+  /** 0..1. */
+  readonly slo?: number
+  readonly junit?: string
+}
+
+export function registerReport(program: Command): void {
+  program
+    .command('report')
+    .description('show the results of past drills and experiments')
+    .argument(
+      '[results...]',
+      'a drill, whose HTML report is also regenerated, or a stored experiment (default: the latest drill)',
+    )
+    .option('-v, --verbose', 'print all results instead of the summary')
+    .addOption(outOption())
+    .option('--json', 'print the results as JSON; with --recompute, the recomputed journal')
+    .addOption(new Option('--markdown', 'print the results as Markdown').conflicts(['json', 'soak']))
+    .option('--recompute', 'recompute the results from the raw files and compare them with journal.json')
+    .addOption(
+      modeOption('compare', 'summarize and compare drills, runbooks, globs or NAME=drill,drill (default: all)'),
+    )
+    .addOption(modeOption('soak', "recompute a soak test's availability from its files"))
+    .option('--slo <percent>', 'with --soak: use another availability objective', parseSlo)
+    .option('--junit <file>', 'with an experiment or --compare: write a JUnit file')
+    .addOption(quoteLogsOption())
+    .addHelpText(
+      'after',
+      '\nExit codes: 0 success, 1 a file was modified or a recomputed result differs, 3 usage or environment error.\nFor an experiment, --compare and --soak, the verdict determines the exit code: 0 pass, 1 fail, 2 unknown.',
+    )
+    .action(report)
+}
+
+/** Creates an option that selects another kind of report than that of one drill. */
+function modeOption(name: string, description: string): Option {
+  const exclusive = ['compare', 'soak', 'recompute', 'verbose']
+  return new Option(`--${name}`, description).conflicts(exclusive.filter((other) => other !== name))
+}
+
+async function report(names: readonly string[], options: ReportOptions): Promise<void> {
+  if (options.slo !== undefined && options.soak !== true)
+    throw new EnvironmentError('--slo applies only to a soak test; specify --soak too')
+  if (options.compare === true) return showExperiment(await groupDrills(names, options.out), options)
+  if (names.length > 1) throw new EnvironmentError('specify one result, or compare several drills with --compare')
+  const [name] = names
+  if (name !== undefined && isStoredResult(name)) return showExperiment(await readResult(name), options)
+  if (options.junit !== undefined)
+    throw new EnvironmentError('--junit applies only to an experiment or --compare; for a drill, specify it with run')
+
+  if (options.soak === true) return showSoak(name, options)
+  return showDrill(name, options).catch(explainDamagedFiles)
+}
+
+async function showExperiment(result: Result, options: ReportOptions): Promise<void> {
+  if (options.soak ?? options.recompute)
+    throw new EnvironmentError('--soak and --recompute do not apply to an experiment; specify one of its drills')
+  if (options.json === true) printExperiment(result, 'json')
+  else printExperiment(result, options.markdown === true ? 'markdown' : 'text', options)
+  if (options.junit !== undefined) await writeOutput('--junit', options.junit, renderJunit(result, options))
+}
+
+async function groupDrills(names: readonly string[], drillsFolder: string): Promise<Result> {
+  const selectors = names.length > 0 ? names : ['all=*']
+  const all = await allDrills(drillsFolder, printNotice)
+  const groups = await Promise.all(selectors.map((selector) => findGroup(selector, drillsFolder, all, printNotice)))
+  const same = findDuplicateGroups(groups)
+  if (same !== null) throw new EnvironmentError(`${same.join(' and ')} select the same drills; specify different ones`)
+  return resultOfDrills(groups)
+}
+
+async function showSoak(drill: string | undefined, { out, slo, json }: ReportOptions): Promise<void> {
+  const { soak, changed } = await recomputeSoak(await findDrill(out, drill), slo)
+  print(json === true ? soakText(soak) : renderSoak(soak))
+  process.exitCode = exitCodes[soak.verdict]
+  reportProblems(changed)
+}
+
+async function showDrill(drill: string | undefined, options: ReportOptions): Promise<void> {
+  if (options.recompute === true) return recompute(drill, options)
+  const { journal, folder, screen, summary, integrity } = await reportDrill(options.out, drill, options)
+  if (options.json === true) print(JSON.stringify(journal, null, 2))
+  else if (options.markdown === true) print(renderMarkdown(journal, integrity, options))
+  else print(options.verbose === true ? screen : summary)
+  // The summary already includes the path.
+  if (options.json ?? options.markdown ?? options.verbose ?? false)
+    printNotice(`report: ${join(folder, 'report.html')}`)
+  reportProblems(integrity.changed)
+}
+
+async function recompute(drill: string | undefined, options: ReportOptions): Promise<void> {
+  const { folder, journal, integrity, different, seedMismatches } = await recomputeDrill(options.out, drill)
+  if (options.json === true) print(JSON.stringify(journal, null, 2))
+  else if (options.markdown === true) print(renderMarkdown(journal, integrity, options))
+  reportProblems([...integrity.changed, ...seedMismatches, ...different])
+  if (different.length === 0)
+    printNotice(`recomputed the journal from the raw files in ${folder}: the results are the same`)
+}
+
+function reportProblems(problems: readonly string[]): void {
+  for (const problem of problems) printNotice(problem)
+  if (problems.length > 0) process.exitCode = exitCodes.fail
+}
+
+function explainDamagedFiles(error: unknown): never {
+  const { code, syscall } = error as NodeJS.ErrnoException
+  // System errors such as a full disk do not indicate a damaged drill, except for a missing or misplaced file.
+  const isSystemError = syscall !== undefined && code !== 'ENOENT' && code !== 'EISDIR'
+  if (error instanceof UserError || isSystemError) throw error
+  throw new EnvironmentError(`the drill's files are missing or damaged (${messageOf(error)}); choose another drill`, {
+    cause: error,
+  })
+}

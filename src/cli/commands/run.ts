@@ -1,0 +1,283 @@
+import { writeFile } from 'node:fs/promises'
+import { type Command, Option } from 'commander'
+import { requireHealedCommands } from '#chaos/faults/command-ledger.ts'
+import {
+  groupByTopology,
+  renderGameDayJunit,
+  renderSummary,
+  runGameDay,
+  worstExitCode,
+} from '#harness/drill/game-day.ts'
+import type { ConfirmPrompt } from '#harness/drill/live-drill.ts'
+import { renderPlan } from '#harness/drill/plan.ts'
+import { redactRunbook, runbookRedactor } from '#harness/drill/redaction.ts'
+import { renderJunit } from '#harness/report/junit.ts'
+import { reportDrill } from '#harness/report/past-drill.ts'
+import type { DrillResult } from '#harness/drill/run-drill.ts'
+import { type LoadedRunbook, loadRunbooks } from '#harness/runbook/validate.ts'
+import { loadTopology, reloadTopology, withCurrentDefaults } from '#harness/runbook/topology-file.ts'
+import { dataSetJournals, type Journal } from '#schema/journal.ts'
+import type { Topology } from '#schema/topology.ts'
+import { EnvironmentError } from '#util/errors.ts'
+import { RunbookInvalid } from '#harness/runbook/problems.ts'
+import { defaultRunbooks } from '#harness/runbook/project.ts'
+import { canPrompt, promptYesNo } from '../prompt.ts'
+import { readExistingTopology } from '../existing-topology.ts'
+import { drillExternal, type ExternalOptions } from '../external-run.ts'
+import { writeJunitError } from '../output-file.ts'
+import { outOption, requireWritableOut } from '../out-option.ts'
+import {
+  createInterruptSignal,
+  formatWorldFlag,
+  parseSeed,
+  print,
+  printNotice,
+  quoteLogsOption,
+  rateParser,
+  stillRunningHint,
+  worldOption,
+} from '../shared.ts'
+import { addTopologyFile, runbookSettingOption, steeringModeOption } from '../topology-options.ts'
+import { addRecreateOption, type RecreateOptions, WorldManager } from '../world-manager.ts'
+import {
+  addExperimentOptions,
+  addGateOptions,
+  type ExperimentOptions,
+  isExperiment,
+  planFromRunOptions,
+} from '../experiment-options.ts'
+import { commandOf, setsSites, settingsOf } from '../run-settings.ts'
+import { matchRunbooks, type TopologySelection } from '../match-runbooks.ts'
+
+interface RunOptions extends ExperimentOptions, RecreateOptions {
+  readonly all?: true
+  readonly approveInDashboard?: true
+  readonly operator?: string
+  readonly job?: string
+  readonly verbose?: true
+  readonly dashboard: boolean
+}
+
+export function registerRun(program: Command): void {
+  const command = program
+    .command('run')
+    .description('run drills and measure their RTO and RPO')
+    .argument('[runbooks...]', 'runbook names such as region-loss, or files (default: those in gamedays/)')
+    .addOption(worldOption())
+    .option('--all', "run the project's and the built-in runbooks that fit the topology")
+    .addOption(runbookSettingOption())
+    .addOption(steeringModeOption())
+    .option('--rate <number>', 'operations per second; short for --set load.rate=<number>/s', rateParser(1))
+    .option('--seed <number>', 'random seed for the load (default: generated)', parseSeed)
+    .option('--dry-run', 'print the steps, their targets and the duration; needs no Docker daemon')
+    .option('--yes', 'confirm requests to an external system, --recreate, or an experiment of more than an hour')
+    .option('--allow-exec', 'allow commands on this machine, and HTTP requests that can change an external system')
+    .addOption(new Option('--skip-manual', 'skip manual steps').conflicts('approveInDashboard'))
+    .option('--approve-in-dashboard', 'confirm manual steps in the dashboard, even without a terminal')
+    .option('--operator <name>', 'name in the test record (default: your login name)')
+    .option('--job <name>', 'mark the command faults, so that "fault heal --job" heals only these')
+    .option('--junit <file>', 'write one JUnit file, with a suite for each runbook')
+    .addOption(quoteLogsOption())
+    .option('-v, --verbose', 'print all results instead of the summary')
+    .addOption(outOption())
+    .option('--json', 'print the journal as JSON (an array for several runbooks)')
+    .option('--no-dashboard', 'do not start the dashboard')
+    .addHelpText(
+      'after',
+      '\nExit codes: 0 pass, 1 fail, 2 unknown, 3 usage or environment error.\nWith several runbooks, 3 takes precedence over 1, and 1 over 2.',
+    )
+  addRecreateOption(addTopologyFile(command))
+  addGateOptions(addExperimentOptions(command.optionsGroup('Experiments:'))).action(run)
+}
+
+async function run(stated: readonly string[], options: RunOptions): Promise<void> {
+  const names = stated.length > 0 || options.all === true ? stated : defaultRunbooks(options.topology)
+  const present = await findInheritedTopology(options)
+  if (isExperiment(options)) {
+    if ((options.all ?? options.approveInDashboard) !== undefined)
+      throw new EnvironmentError('an experiment does not support --all or --approve-in-dashboard; remove it')
+    const plan = await planFromRunOptions(names, options, present)
+    const { runExperiment } = await import('../experiment.ts')
+    return runExperiment(plan, options)
+  }
+  let runbooks = await loadAll(names, options, present)
+  if (options.dryRun === true && options.json === true)
+    throw new EnvironmentError('--dry-run cannot be combined with --json, because a dry run produces no journal')
+  if (options.dryRun === true) return print((await Promise.all(runbooks.map(planOf))).join('\n\n\n'))
+  // This remains if the process is killed, and detects an unwritable file before an hour of drills.
+  if (options.junit !== undefined) await writeJunitError(options.junit, 'firedrill did not finish')
+  const interrupted = createInterruptSignal('rolling back and healing the injected faults')
+  const doing = runbooks.length === 1 ? runbooks[0]?.name : `${runbooks.length} runbooks`
+  requireWritableOut(options)
+  const isExternal = runbooks.some(({ runbook }) => runbook.topology.external)
+  const opening = { ...options, interrupted, doing: `run ${doing}`, purpose: 'drill' } as const
+  await using manager = isExternal ? null : await WorldManager.open(opening)
+  // If Docker had to be started, an existing world only becomes visible now.
+  const started = present === null ? await findInheritedTopology(options) : null
+  if (started !== null) runbooks = await loadAll(names, options, started)
+  if (options.all !== true && names.length === 1 && runbooks[0] !== undefined)
+    return printResult(await drillIn(manager, runbooks[0], opening), options)
+  const outcomes = await runGameDay({
+    runbooks: groupByTopology(runbooks),
+    signal: manager?.signal ?? interrupted,
+    drill: async (loaded) => {
+      const result = await drillIn(manager, loaded, opening)
+      if (options.verbose === true && options.json !== true)
+        print((await reportDrill(options.out, result.folder, options)).screen)
+      return result
+    },
+    ended: ({ loaded, result, refused }) => {
+      printNotice(`${loaded.name}: ${result?.journal.verdict.toUpperCase() ?? `refused: ${refused}`}`)
+    },
+  })
+  if (options.junit !== undefined) await writeFile(options.junit, renderGameDayJunit(outcomes, options))
+  const journals = outcomes.flatMap(({ result }) => (result === null ? [] : [result.journal]))
+  print(options.json === true ? JSON.stringify(journals, null, 2) : renderSummary(outcomes))
+  if (!isExternal) printNotice(stillRunningHint(options.world))
+  process.exitCode = worstExitCode(outcomes)
+}
+
+async function planOf(loaded: LoadedRunbook): Promise<string> {
+  const { topology } = loaded.runbook
+  const stack = await reloadTopology(topology)
+  return renderPlan(loaded, stack?.secrets, stack?.describeAccess())
+}
+
+/** Returns the topology of the existing world, or null if there is none or the options override its sites. */
+async function findInheritedTopology(options: RunOptions): Promise<Topology | null> {
+  // CI machines use --all --recreate, and must not inherit the topology of a previous job.
+  const isFresh = options.all === true && options.recreate === true
+  if (options.topology !== undefined || setsSites(options) || isFresh) return null
+  const existing = await readExistingTopology(options.world)
+  return existing && withCurrentDefaults(existing)
+}
+
+/** Validates all runbooks before the first one runs. @throws RunbookInvalid */
+async function loadAll(
+  names: readonly string[],
+  options: RunOptions,
+  world: Topology | null,
+): Promise<readonly LoadedRunbook[]> {
+  if (options.all === true && names.length > 0)
+    throw new EnvironmentError(`specify either runbooks (${names.join(', ')}) or --all, not both`)
+  const topology = options.topology === undefined ? undefined : await loadTopology(options.topology)
+  const canApprove =
+    options.dryRun === true || options.skipManual === true || options.approveInDashboard === true || canPrompt()
+  const loadOptions = {
+    topology,
+    world,
+    set: settingsOf(options),
+    canApprove,
+    allowExec: options.allowExec ?? options.dryRun,
+  }
+  const wanted = options.all === true ? await listCompatibleRunbooks(loadOptions) : names
+  if (wanted.length === 0)
+    throw new EnvironmentError(
+      'specify a runbook or --all; ./firedrill list runbooks shows the available ones, and ./firedrill init creates one for your compose file',
+    )
+  const { valid, problems } = await loadRunbooks(wanted, loadOptions)
+  if (problems.length > 0) throw new RunbookInvalid(problems)
+  // Refuse a command that cannot be displayed before a world is created or a request is sent.
+  for (const { runbook } of valid) redactRunbook(runbook, runbookRedactor(runbook))
+  return valid
+}
+
+/** Returns the runbooks that fit the topology and should pass, and prints those that it skips. */
+async function listCompatibleRunbooks(selection: TopologySelection): Promise<readonly string[]> {
+  const all = await matchRunbooks(selection)
+  // If no runbook fits, the topology itself is invalid. Loading one runbook reports why.
+  if (all.every(({ misfit }) => misfit !== undefined)) return ['region-loss']
+  const names: string[] = []
+  for (const { name, projectFile, runbook, misfit } of all) {
+    // Skipping an invalid runbook of the project would pass without its objectives. Loading it reports the problem.
+    if (projectFile !== undefined && runbook === undefined) names.push(name)
+    else if (misfit !== undefined) printNotice(`skipping ${name}: ${misfit}`)
+    else if (runbook?.tags.includes('expected-to-fail')) printNotice(`skipping ${name}: it is expected to fail`)
+    else names.push(name)
+  }
+  return names
+}
+
+/** @param manager null for an external system */
+async function drillIn(
+  manager: WorldManager | null,
+  loaded: LoadedRunbook,
+  options: RunOptions & ExternalOptions,
+): Promise<DrillResult> {
+  const seed = options.seed ?? Math.floor(Math.random() * 2 ** 31)
+  const command = commandOf(loaded, options, seed)
+  const drill = {
+    loaded,
+    seed,
+    command,
+    drillsFolder: options.out,
+    approve: approver(options),
+    operator: options.operator,
+    job: options.job,
+  }
+  if (manager === null)
+    await requireHealedCommands(loaded.runbook.topology.external!.hosts, null, options.interrupted).finally(() =>
+      options.interrupted.throwIfAborted(),
+    )
+  const result = await (manager?.drill(drill) ?? drillExternal(drill, options))
+  // The drill has written its summaries without the logs.
+  if (options.quoteLogs) await reportDrill(options.out, result.folder, options)
+  if (await manager?.isDueForRecreation())
+    printNotice(`the next drill will recreate world ${options.world} and delete its data, to start from the same state`)
+  return result
+}
+
+export async function printResult(
+  { journal, folder }: DrillResult,
+  options: Pick<RunOptions, 'junit' | 'json' | 'out' | 'verbose' | 'quoteLogs'>,
+): Promise<void> {
+  if (options.junit !== undefined) await writeFile(options.junit, renderJunit(journal, [], options))
+  if (options.json === true) print(JSON.stringify(journal, null, 2))
+  else {
+    const { screen, summary } = await reportDrill(options.out, folder, options)
+    print(options.verbose === true ? screen : summary)
+  }
+  for (const line of cleanupHints(journal)) printNotice(line)
+  process.exitCode = journal.exitCode
+}
+
+/** Describes the state that a drill left behind, with the commands to clean it up. */
+function cleanupHints(journal: Journal): readonly string[] {
+  const { world, faults } = journal
+  const where = formatWorldFlag(world)
+  const away = dataSetJournals(journal).flatMap(({ dataSet, epochs, topology: { home } }) => {
+    const primary = epochs.findLast(({ region }) => region !== null)?.region ?? home
+    if (primary === home) return []
+    return `region ${primary} is primary${journal.dataSets === undefined ? '' : ` of ${dataSet}`}`
+  })
+  return [
+    ...faults
+      .filter((fault) => fault.healedNs === null && fault.kind !== 'command')
+      .map(({ kind, target, outside }) =>
+        outside
+          ? `${kind} of ${target} came from outside this drill and is still active; run ./firedrill fault heal${where}`
+          : `${kind} of ${target} is not healed; run ./firedrill fault heal${where}`,
+      ),
+    ...(away.length === 0
+      ? []
+      : [`${away.join(', ')}; once all replicas are streaming, run ./firedrill failback${where}`]),
+    ...(journal.topology.external ? oldPrimaryHints(journal) : [stillRunningHint(world)]),
+  ]
+}
+
+function oldPrimaryHints({ rpo, world }: Journal): readonly string[] {
+  if (!Object.values(rpo).some(({ lostCount }) => lostCount)) return []
+  return [`an old primary keeps its copy of the test data (${world}) until it is rebuilt`]
+}
+
+function approver(options: RunOptions): ConfirmPrompt | null {
+  if (options.skipManual === true) return null
+  if (canPrompt()) return (instruction, signal) => promptYesNo(`${instruction} Confirm?`, signal)
+  return (question, signal) =>
+    new Promise((_resolve, reject) => {
+      printNotice(`waiting for approval in the dashboard: ${question}`)
+      const cancel = (): void => reject(new Error('the approval request was cancelled'))
+      if (signal.aborted) cancel()
+      else signal.addEventListener('abort', cancel, { once: true })
+    })
+}

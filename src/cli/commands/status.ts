@@ -1,0 +1,53 @@
+import { type Command, Option } from 'commander'
+import { requireEngine } from '#world/docker/docker-engine.ts'
+import { ensureDashboard } from '#tools/dashboard/address.ts'
+import { openWorldOn } from '#world/docker/docker-world.ts'
+import { readStatus } from '../read-status.ts'
+import { ensureWatchdog } from '../watchdog.ts'
+import { hostConfig, print, worldOption } from '../shared.ts'
+import { formatStatus, hasProblem } from '../status-screen.ts'
+import { outOption, type OutOptions } from '../out-option.ts'
+
+interface StatusOptions extends OutOptions {
+  readonly world: string
+  readonly json?: true
+  readonly dashboard?: true
+  readonly metrics?: true
+}
+
+export function registerStatus(program: Command): void {
+  program
+    .command('status')
+    .description("show a world's state, its dashboard URL or its metrics")
+    .addOption(worldOption())
+    .option('--json', 'print the result as JSON')
+    .addOption(
+      new Option('--dashboard', 'only start the live dashboard and print its URL').conflicts(['json', 'metrics']),
+    )
+    .addOption(
+      new Option('--metrics', 'only print Prometheus metrics of the world and of the drills in --out').conflicts(
+        'json',
+      ),
+    )
+    .addOption(outOption())
+    .addHelpText(
+      'after',
+      '\nExit codes: 0 healthy, 1 a problem or an active fault, 3 usage or environment error.\n--dashboard and --metrics never exit with 1.',
+    )
+    .action(showStatus)
+}
+
+async function showStatus(options: StatusOptions): Promise<void> {
+  if (options.dashboard === true) return print(await ensureDashboard(options.world, hostConfig().environment))
+  const engine = await requireEngine(hostConfig())
+  if (options.metrics === true) {
+    await using world = await openWorldOn(engine.docker, options.world)
+    // Loaded late, because --help imports every command.
+    const { renderWorldMetrics } = await import('#tools/metrics/world-metrics.ts')
+    return print(await renderWorldMetrics(world, options.out))
+  }
+  await ensureWatchdog(engine, options.world)
+  const status = await readStatus(engine.docker, options.world)
+  print(options.json === true ? JSON.stringify(status, null, 2) : formatStatus(status))
+  if (hasProblem(status)) process.exitCode = 1
+}

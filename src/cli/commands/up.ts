@@ -1,0 +1,94 @@
+import { type Command, Option } from 'commander'
+import { keepWorld } from '#harness/drill/reset/leftover-state.ts'
+import { reloadTopology, topologyNotes } from '#harness/runbook/topology-file.ts'
+import { describeTopology } from '#harness/runbook/describe-topology.ts'
+import { connectEngine, requireEngine } from '#world/docker/docker-engine.ts'
+import { EnvironmentError } from '#util/errors.ts'
+import { planUp } from '#world/up.ts'
+import { runbookDefaultsShape } from '#schema/runbook.ts'
+import type { Topology } from '#schema/topology.ts'
+import { buildImages } from '#world/images/build-images.ts'
+import { removeOldImages } from '#world/images/old-images.ts'
+import { describeStack, stackOf } from '#harness/registry.ts'
+import { imagesOf } from '#world/registry.ts'
+import { createInterruptSignal, formatWorldFlag, hostConfig, print, printNotice, worldOption } from '../shared.ts'
+import { readExistingTopology } from '../existing-topology.ts'
+import {
+  addTopologyOptions,
+  mergeTopologyOptions,
+  topologyFromOptions,
+  type TopologyOptions,
+} from '../topology-options.ts'
+import { addRecreateOption, type RecreateOptions, WorldManager } from '../world-manager.ts'
+import { composeText } from '../compose-text.ts'
+import { plugins } from '../plugins.ts'
+
+interface UpOptions extends TopologyOptions, RecreateOptions {
+  readonly world: string
+  readonly dashboard: boolean
+  readonly dryRun?: true
+  readonly buildOnly?: true
+  readonly printCompose?: true
+}
+
+export function registerUp(program: Command): void {
+  const worldOptions = ['world', 'dryRun', 'recreate']
+  const command = program
+    .command('up')
+    .description('create or repair a world and wait until it is ready')
+    .addOption(worldOption())
+    .option('--no-dashboard', 'do not start the dashboard')
+    .option('--dry-run', 'print the planned changes; needs Docker')
+    .addOption(
+      new Option('--build-only', "only build the topology's missing images, and remove outdated ones").conflicts(
+        worldOptions,
+      ),
+    )
+    .addOption(
+      new Option('--print-compose', "only print the topology's Docker Compose file").conflicts([
+        ...worldOptions,
+        'buildOnly',
+      ]),
+    )
+  addRecreateOption(addTopologyOptions(command)).action(up)
+}
+
+async function up(options: UpOptions): Promise<void> {
+  if (options.buildOnly === true) return build(await topologyFromOptions(options))
+  if (options.printCompose === true) return print(await composeText(await topologyFromOptions(options)))
+  // Plain `up` must not replace a world of another stack with the default one.
+  const stated = await mergeTopologyOptions(options)
+  const isPlain = options.topology === undefined && Object.keys(stated).length === 0
+  const existing = isPlain ? await readExistingTopology(options.world) : null
+  const topology = existing !== null && stackOf(existing) !== plugins[0] ? existing : await topologyFromOptions(options)
+  for (const note of topologyNotes(topology)) printNotice(note)
+  const unstored = Object.keys(stated).filter((key) => key in runbookDefaultsShape)
+  if (unstored.length > 0)
+    printNotice(`note: a world does not store ${unstored.join(', ')}; state them for each run, with --topology FILE`)
+  if (options.dryRun === true) {
+    const engine = await requireEngine(hostConfig())
+    print(await planUp(engine.docker, options.world, topology, options.recreate === true))
+    print(`requested: ${describeTopology(topology, describeStack(topology).summary)}`)
+    for (const line of (await reloadTopology(topology))?.describeAccess() ?? []) print(`  ${line}`)
+    return
+  }
+  const interrupted = createInterruptSignal('stopping, and removing the world if this command created it')
+  await using manager = await WorldManager.open({ ...options, interrupted, doing: 'up', purpose: 'lifecycle' })
+  const world = await manager.ready(topology)
+  await keepWorld(world)
+  if (interrupted.aborted) throw new EnvironmentError(`interrupted; world ${world.name} is still running`)
+  const where = formatWorldFlag(world.name)
+  let first = topology.regions.length === 1 && topology.file === undefined ? 'region-restart' : 'region-loss'
+  if ('database' in topology) first = 'database-failover'
+  print(`world ${world.name} is ready; next: ./firedrill status${where}, ./firedrill run ${first}${where}`)
+}
+
+async function build(topology: Topology): Promise<void> {
+  const config = hostConfig()
+  const engine = await connectEngine(config, printNotice)
+  const { tag, images } = await buildImages(engine, config, imagesOf(topology))
+  const built = images.filter((image) => image.built).length
+  print(`${images.length} images, ${built} built now, tag ${tag}`)
+  const removed = await removeOldImages(engine.docker, new Set(images.map(({ id }) => id)), Date.now())
+  if (removed > 0) print(`removed ${removed} outdated images`)
+}

@@ -1,0 +1,88 @@
+import { stat } from 'node:fs/promises'
+import type { Command } from 'commander'
+import { describeUnapplied } from '#harness/report/objective-sources.ts'
+import { runbookSchema } from '#harness/runbook/schema.ts'
+import { fileOfTopology, loadTopology, topologyNotes } from '#harness/runbook/topology-file.ts'
+import { loadRunbooks, namedRunbooks } from '#harness/runbook/validate.ts'
+import { EnvironmentError, environmentExitCode } from '#util/errors.ts'
+import { RunbookInvalid } from '#harness/runbook/problems.ts'
+import { orShipped } from '#world/host/checkout.ts'
+import { defaultRunbooks, yamlFilesIn } from '#harness/runbook/project.ts'
+import { redactError } from '../redact-error.ts'
+import { print, printNotice } from '../shared.ts'
+import { addTopologyFile, runbookSettingOption, topologyFromOptions } from '../topology-options.ts'
+
+export function registerValidate(program: Command): void {
+  const command = program
+    .command('validate')
+    .description('check runbooks or a topology for errors')
+    .argument('[runbooks...]', 'runbook names such as region-loss, files or folders (default: gamedays/)')
+    .option('--json', 'print { valid, validFiles, problems } as JSON')
+    .option('--allow-exec', 'accept commands on this machine, and HTTP requests that can change an external system')
+    .option('--schema', 'print the JSON Schema of runbooks, for editors')
+    .addOption(runbookSettingOption())
+  addTopologyFile(command).action(validate)
+}
+
+interface ValidateOptions {
+  readonly topology?: string
+  readonly set: readonly string[]
+  readonly schema?: true
+  readonly allowExec?: true
+  readonly json?: true
+}
+
+interface ValidationResult {
+  readonly validFiles: readonly string[]
+  readonly problems: readonly string[]
+}
+
+async function validate(stated: readonly string[], options: ValidateOptions): Promise<void> {
+  const names = stated.length > 0 ? stated : defaultRunbooks(options.topology)
+  if (options.schema === true) return print(runbookSchema())
+  if (names.length === 0 && options.topology === undefined)
+    throw new EnvironmentError('specify a runbook, a folder, --topology or --schema')
+  const { validFiles, problems } = await validateFiles(names, options).catch(toFailedResult)
+  if (options.json === true) {
+    const shown = problems.map((problem) => redactError(problem, [...stated, options.topology ?? '', ...options.set]))
+    print(JSON.stringify({ valid: problems.length === 0, validFiles, problems: shown }, null, 2))
+    if (problems.length > 0) process.exitCode = environmentExitCode
+    return
+  }
+  for (const file of validFiles) print(`${file} is valid`)
+  if (problems.length > 0) throw new RunbookInvalid(problems)
+}
+
+async function validateFiles(names: readonly string[], options: ValidateOptions): Promise<ValidationResult> {
+  if (names.length === 0 && options.topology !== undefined) {
+    const topology = await topologyFromOptions(options, true)
+    for (const note of topologyNotes(topology)) printNotice(note)
+    return { validFiles: [options.topology], problems: [] }
+  }
+  const topology = options.topology === undefined ? undefined : await loadTopology(options.topology)
+  const named = await namedRunbooks(fileOfTopology(topology))
+  // As in `run`, a runbook's name takes precedence over a path.
+  const files = (
+    await Promise.all(names.map(async (name) => (named.has(name) ? [name] : expandFolder(orShipped(name)))))
+  ).flat()
+  const { valid, problems } = await loadRunbooks(files, { ...options, topology, canApprove: true })
+  for (const { file, runbook } of valid)
+    for (const note of describeUnapplied(runbook.objectiveSources)) printNotice(`${file}: ${note}`)
+  return { validFiles: valid.map(({ file }) => file), problems }
+}
+
+function toFailedResult(error: unknown): ValidationResult {
+  if (error instanceof RunbookInvalid) return { validFiles: [], problems: error.problems }
+  if (error instanceof EnvironmentError) return { validFiles: [], problems: [error.message] }
+  throw error
+}
+
+/** Expands a folder to the YAML files directly in it. */
+async function expandFolder(name: string): Promise<readonly string[]> {
+  const stats = await stat(name).catch(() => null)
+  if (stats?.isDirectory() !== true) return [name]
+  const files = yamlFilesIn(name)
+  if (files.length === 0)
+    throw new EnvironmentError(`folder ${name} contains no .yaml or .yml files; create a runbook with ./firedrill init`)
+  return files
+}

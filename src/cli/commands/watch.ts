@@ -1,0 +1,231 @@
+import { realpath } from 'node:fs/promises'
+import { join, resolve } from 'node:path'
+import { getHeapStatistics } from 'node:v8'
+import { type Command, Option } from 'commander'
+import { createDrillFolder, drillName } from '#harness/record/drill-folder.ts'
+import { byDefault, sourceOf, statementsIn } from '#harness/runbook/limits.ts'
+import { requireExternal } from '#databases/registry.ts'
+import { parseDatabaseUrl } from '#databases/url.ts'
+import { registerStack } from '#harness/registry.ts'
+import { defaultMaxRate, localArea } from '#schema/external.ts'
+import { type Runbook, runbook as runbookSchema } from '#schema/runbook.ts'
+import { maxDrillMs } from '#schema/values.ts'
+import { EnvironmentError, messageOf } from '#util/errors.ts'
+import { defineExternal, type ExternalDefinition } from '#stacks/external/definition.ts'
+import { type ProcessLock, tryLock } from '#world/host/process-lock.ts'
+import { drillProgress } from '../drill-progress.ts'
+import { ExternalRun } from '../external-run.ts'
+import { outOption, type OutOptions, requireWritableOut } from '../out-option.ts'
+import { writeJunitError } from '../output-file.ts'
+import { finishCommand, readRunEntry } from '../run-ledger.ts'
+import '../database-plugins.ts'
+import {
+  createInterruptSignal,
+  durationParser,
+  integerParser,
+  print,
+  printNotice,
+  quoteLogsOption,
+  rateParser,
+  readInput,
+} from '../shared.ts'
+import { WatchScreen } from '../watch-screen.ts'
+
+interface Options extends OutOptions {
+  readonly yes?: true
+  readonly dryRun?: true
+  readonly printSetup?: true
+  readonly readOnly?: true
+  readonly rate?: number
+  readonly maxRate?: number
+  readonly for?: number
+  readonly rto?: number
+  readonly rpo?: number
+  readonly environment?: string
+  readonly operator?: string
+  readonly finish?: string
+  readonly dashboard?: true
+  readonly junit?: string
+  readonly quoteLogs?: true
+}
+
+/** Notices an outage within 50 ms. */
+const defaultRate = 20
+/** The heap that the report needs for each operation, with a margin. */
+const operationBytes = 4000
+
+export function registerWatch(program: Command): void {
+  const settings = ['dryRun', 'readOnly', 'rate', 'for', 'rto', 'rpo', 'environment', 'operator']
+  program
+    .command('watch')
+    .description('measure a real failover from this machine, without Docker')
+    .argument('<url>', 'database URL, or an HTTP URL whose availability is checked')
+    .option('--yes', 'write without asking for confirmation')
+    .option('--dry-run', 'inspect the database and show what a watch would do, without writing')
+    .addOption(
+      new Option('--print-setup', 'print the statements that prepare an account with row access only').conflicts([
+        'readOnly',
+        'dryRun',
+        'finish',
+      ]),
+    )
+    .option('--read-only', 'write nothing, and measure availability only')
+    .option('--rate <number>', `operations per second (default: ${defaultRate})`, rateParser(1))
+    .option(
+      '--max-rate <number>',
+      `limit for all requests per second (default: ${defaultMaxRate}, or twice the rate)`,
+      integerParser('--max-rate', 1, 10_000),
+    )
+    .option('--for <time>', 'end after this time instead of at Ctrl-C', durationParser('--for'))
+    .option('--rto <time>', 'fail if an outage is longer', durationParser('--rto'))
+    .option('--rpo <time>', 'fail if the lost writes span more time (default: 0s)', durationParser('--rpo'))
+    .option('--environment <name>', 'label in the test record, such as production')
+    .option('--operator <name>', 'name in the test record (default: your login name)')
+    .addOption(new Option('--finish <folder>', 'verify, report and clean up an unfinished watch').conflicts(settings))
+    .option('--dashboard', 'serve the dashboard, which needs more memory')
+    .option('--junit <file>', 'write a JUnit file')
+    .addOption(quoteLogsOption())
+    .addOption(outOption())
+    .option('--json', 'print the journal as JSON')
+    .addHelpText('after', '\nExit codes: 0 pass, 1 fail, 2 unknown or no outage, 3 usage or environment error.')
+    .action(async (url: string, options: Options) => {
+      // Removes the URL's password from the process list.
+      process.title = 'firedrill watch'
+      if (options.printSetup) return printSetup(url)
+      if (options.junit !== undefined && !options.dryRun)
+        await writeJunitError(options.junit, 'firedrill did not finish')
+      await (options.finish === undefined ? watch(url, options) : resume(url, options.finish, options))
+    })
+}
+
+async function printSetup(text: string): Promise<void> {
+  const url = readInput('', () => parseDatabaseUrl(text))
+  const external = await readInput('', () => requireExternal(url)).load()
+  print(readInput('', () => external.setupStatements(url)).join('\n'))
+}
+
+/** Identifies the database without its credentials. */
+function targetOf({ topology, driver }: ExternalDefinition): string {
+  const hosts = topology.external.hosts.join()
+  if (driver.kind !== 'url') return hosts
+  const { path, parameters } = parseDatabaseUrl(driver.url)
+  return 'schema' in parameters ? `${hosts}/${path}?schema=${parameters['schema']}` : `${hosts}/${path}`
+}
+
+/** @throws EnvironmentError if the options contradict each other */
+function runbookOf(definition: ExternalDefinition, options: Options): Runbook {
+  const [{ topology }, target] = [definition, targetOf(definition)]
+  const { maxLoad, isReadOnly } = topology.external
+  const { rate = Math.min(defaultRate, Math.floor(maxLoad)), rto, rpo = isReadOnly ? undefined : 0 } = options
+  const limitMs =
+    60_000 *
+    Math.floor(Math.min(maxDrillMs / 60_000 - 1, getHeapStatistics().heap_size_limit / operationBytes / rate / 60))
+  const hold = options.for ?? limitMs
+  if (rate > maxLoad) throw new EnvironmentError(`--max-rate allows a --rate of ${maxLoad}; change one of them`)
+  if (isReadOnly && rpo !== undefined)
+    throw new EnvironmentError('--rpo needs writes, but this watch only reads; remove it')
+  if (hold > limitMs)
+    throw new EnvironmentError(`a watch at ${rate}/s can last ${limitMs / 60_000} min; lower --for or --rate`)
+  const fixed = runbookSchema.parse({
+    title: 'Watch',
+    parameters: { target },
+    load: { rate: `${rate}/s`, reads: Number(isReadOnly), from: [localArea] },
+    'steady-state-hypothesis': { 'success-rate': '>= 99%', p99: '<= 1s' },
+    method: [{ hold: `${hold}ms` }],
+  })
+  const objectives = { rto, rpo }
+  const objectiveSources = statementsIn({ objectives }, ([, name]) =>
+    Object.hasOwn(options, name!) ? { kind: 'option', source: `--${name}` } : byDefault(),
+  ).map((statement) => sourceOf(statement, 'applied'))
+  return { ...fixed, title: `Watch of ${target}`, topology, objectives, objectiveSources, isWatch: true }
+}
+
+/** The command line for the report, without the URL. */
+function commandOf({ load, objectives }: Runbook): string {
+  const words = [`./firedrill watch "$URL" --rate ${load.rate}`]
+  if (load.reads === 1) words.push('--read-only')
+  for (const name of ['rto', 'rpo'] as const)
+    if (objectives[name] !== undefined) words.push(`--${name} ${objectives[name] / 1000}s`)
+  return words.join(' ')
+}
+
+async function lockFolder(folder: string): Promise<ProcessLock> {
+  const attempt = await tryLock(join(folder, 'watch.lock'), 'watch')
+  if (attempt.taken) return attempt.lock
+  throw new EnvironmentError(`process ${attempt.holder.pid} is still writing to ${folder}; end it with Ctrl-C`)
+}
+
+/** Loaded late, because the first write does not need it. */
+async function loadStack(): Promise<void> {
+  registerStack((await import('#stacks/external/stack.ts')).externalStack)
+}
+
+async function watch(url: string, options: Options): Promise<void> {
+  const { rate = 0, maxRate = Math.max(defaultMaxRate, 2 * rate), readOnly, environment, operator } = options
+  const definition = readInput('', () =>
+    defineExternal(url, { 'max-rate': maxRate, 'read-only': readOnly, environment }),
+  )
+  const runbook = runbookOf(definition, options)
+  const signal = createInterruptSignal('ending the watch')
+  const opening = [definition, runbook.load.rate, { ...options, interrupted: signal }] as const
+  if (options.dryRun) return (await ExternalRun.inspect(...opening))[Symbol.asyncDispose]()
+  requireWritableOut(options)
+  await using run = await ExternalRun.start(...opening)
+  await loadStack()
+  const folder = await createDrillFolder(options.out, drillName('watch', new Date()))
+  await using _lock = await lockFolder(folder.path)
+  function onResumable(): void {
+    run.keepDataFor(resolve(folder.path))
+    printNotice(
+      `watching until Ctrl-C, for at most ${Math.ceil(runbook.method[0]!.hold! / 60_000)} min. If this process is killed, run: ${finishCommand(folder.path)}`,
+    )
+  }
+  try {
+    using files = new WatchScreen(folder.files, (text) => run.world.redact(text))
+    const { recordWatch } = await import('#harness/drill/watch/record-watch.ts')
+    await recordWatch({
+      world: run.world,
+      runbook,
+      folder,
+      files,
+      signal,
+      operator,
+      onResumable,
+      command: commandOf(runbook),
+    })
+  } catch (error) {
+    throw new EnvironmentError(
+      `the watch failed (${messageOf(error)}); to report what it recorded, run: ${finishCommand(folder.path)}`,
+      { cause: error },
+    )
+  }
+  await finish(run, folder.path, options)
+}
+
+async function resume(url: string, folder: string, options: Options): Promise<void> {
+  await loadStack()
+  const { readWatch } = await import('#harness/drill/watch/finish-watch.ts')
+  const { runbook, world } = await readWatch(folder)
+  await using _lock = await lockFolder(await realpath(folder))
+  if ((await readRunEntry(world))?.isRemoved)
+    throw new EnvironmentError(
+      `./firedrill cleanup has removed the data of this watch, so its writes cannot be verified`,
+    )
+  const { maxRate, isReadOnly, environment } = runbook.topology.external!
+  const settings = { 'max-rate': options.maxRate ?? maxRate, 'read-only': isReadOnly, environment }
+  const definition = readInput('', () => defineExternal(url, settings))
+  await using run = await ExternalRun.connect(definition, world)
+  await finish(run, await realpath(folder), options, targetOf(definition) === runbook.parameters['target'])
+}
+
+async function finish(run: ExternalRun, folder: string, options: Options, isSameUrl = true): Promise<void> {
+  const { finishWatch, isVerified } = await import('#harness/drill/watch/finish-watch.ts')
+  const journal = await finishWatch(run.world, folder, drillProgress, isSameUrl)
+  if (isVerified(journal)) run.removeDataAtEnd()
+  const { printResult } = await import('./run.ts')
+  await printResult({ journal, folder }, options)
+  if (!isVerified(journal))
+    printNotice(
+      `the writes could not be verified, so the test data was kept. Once the database has one reachable primary, run: ${finishCommand(folder)}`,
+    )
+}

@@ -1,0 +1,66 @@
+// No error prints a password, wherever the user has put it by mistake.
+import assert from 'node:assert/strict'
+import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { EnvironmentError } from '#util/errors.ts'
+import { firedrillInProcess } from '#test/rigs/in-process.ts'
+import { formatError } from './format-error.ts'
+
+const passwords = ['Zq', 'Zq@Zq:Zq//Zq?Zq#Zq%Zq "&$éZq', "12/Zq,Zq='Zq", `Zq ${'Zq'.repeat(150)}`]
+const urls = passwords.flatMap((password) => [
+  `postgres://app:${password}@db/app`,
+  `postgres://db/app?password=${password}&sslmode=require`,
+])
+
+async function assertRefused(...argv: string[]): Promise<void> {
+  const { exitCode, stdout, stderr } = await firedrillInProcess(...argv)
+  assert.equal(exitCode, 3, argv.join(' '))
+  assert.doesNotMatch(stdout + stderr, /Zq/)
+}
+
+test('a URL in the wrong place of a command line', async () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'firedrill-errors-'))
+  const junit = join(folder.path, 'junit.xml')
+  for (const url of [...urls, 'app:Zq/Zq@db:5432/app', "host=db password='Zq Zq'"]) {
+    await assertRefused(url)
+    await assertRefused('watch', 'redis://db', url)
+    await assertRefused('watch', 'redis://db', '--finish', url)
+    await assertRefused('watch', 'redis://db', `--url=${url}`)
+    await assertRefused('watch', 'redis://db', '--for', url)
+    await assertRefused('validate', url, '--json')
+    await assertRefused('validate', 'region-loss', '--set', url)
+    await assertRefused('validate', '--topology', url)
+    await assertRefused('report', url)
+    await assertRefused('report', '--compare', url, '--out', folder.path)
+    await assertRefused('run', '--rate', url, '--junit', junit)
+    assert.doesNotMatch(readFileSync(junit, 'utf8'), /Zq/)
+  }
+})
+
+test('a URL in the wrong place of a file', async () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'firedrill-errors-'))
+  const file = join(folder.path, 'topology.yaml')
+  for (const url of [...urls, 'postgres://app:Zq #Zq@db'])
+    for (const text of [`max-rate: ${url}`, `max-rate: "${url}`, `${JSON.stringify(url)}: 1`, `read-only: | ${url}`]) {
+      writeFileSync(file, `external: redis://db\n${text}\n`)
+      await assertRefused('validate', '--topology', file)
+    }
+})
+
+test('an internal error and its saved stack trace', () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'firedrill-errors-'))
+  for (const url of urls) {
+    assert.doesNotMatch(formatError(new TypeError(`invalid URL ${url}`), ['watch', url], folder.path), /Zq/)
+    assert.match(readFileSync(join(folder.path, 'last-bug.txt'), 'utf8'), /^watch postgres:(?!.*Zq).*\n {4}at /s)
+  }
+})
+
+test('the rest of the message stays, also if the password is an ordinary word', async () => {
+  const { stderr } = await firedrillInProcess('validate', 'postgres://file:file@db/file')
+  assert.match(stderr, /postgres:\/\/file:\*{3}@db\/file: no such file\. /)
+  const hint =
+    'redis://db:6379 is down; write postgres://app:${DB_PASSWORD}@db/app or redis://host:port, as ops@example'
+  assert.equal(formatError(new EnvironmentError(hint), []), hint)
+})

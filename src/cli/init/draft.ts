@@ -1,0 +1,304 @@
+// Drafts a topology for a compose file. A value without evidence is left open, under its question.
+import { stringify } from 'yaml'
+import { findScheme, listWithFailover, namesWithPurpose } from '#databases/registry.ts'
+import { EnvironmentError } from '#util/errors.ts'
+import { findSecrets, redactor } from '#util/secrets.ts'
+import { openValue } from '#stacks/compose/definition.ts'
+import { type Outline, serviceVariables } from '#stacks/compose/outline.ts'
+import { commandLine } from '#stacks/compose/recognize.ts'
+import { findSourceSecrets } from '#stacks/compose/secrets.ts'
+import { displayPath, type Variables } from '#stacks/compose/source-file.ts'
+import { readVariables } from '#stacks/compose/sources.ts'
+import { type Candidate, type Group, listCandidates, namesOf, portsOf, stemOf, textOf, uses } from './candidates.ts'
+import { addressOf, type Answer, type Context, databaseUrl, draftHints, healthEndpoint, sentinelUrl } from './urls.ts'
+
+interface Plan {
+  readonly runbook: 'database-failover' | 'region-loss'
+  /** Parts of the file, of which some may be empty. */
+  readonly sections: readonly string[]
+  readonly warnings: readonly string[]
+  readonly needsDriver?: boolean
+}
+
+interface DraftOptions {
+  /** The value of the `compose` key. */
+  readonly compose: readonly string[]
+  readonly environment: Variables
+  /** From `--url`. */
+  readonly url?: string | undefined
+}
+
+type Kinds = readonly Candidate['kind'][]
+const regionNames = ['us-east-1', 'eu-central-1', 'ap-southeast-2']
+const replication = /repl(ica|set)|slave|standby|secondary|primary|master|cluster|patroni|repmgr|autoctl|shard/i
+
+const flow = (value: unknown): string =>
+  stringify(value, { collectionStyle: 'flow', flowCollectionPadding: false, lineWidth: 0 }).trim()
+const ofKind = (group: Group, kind: Candidate['kind']): Group => group.filter((other) => other.kind === kind)
+/** The sets of numbered services, such as db1 and db2. */
+const similar = (group: Group): Group[] => [...Map.groupBy(group, stemOf).values()].filter(({ length }) => length > 1)
+const nearest = (group: Group): string => (group.length === 1 ? group[0]!.service : `{local:${namesOf(group).join()}}`)
+
+const canFailOver = ({ kind }: Candidate): boolean => findScheme(kind)?.database.failover !== undefined
+const isCoordinator = (kind: Candidate['kind']): boolean => findScheme(kind)?.database.service.purpose === 'coordinator'
+const hasQuorum = (kind: Candidate['kind']): boolean =>
+  kind === 'coordinator' || kind === 'sentinel' || draftHints(kind).hasQuorum === true
+
+/** In order of preference. */
+function listStoreKinds(): Kinds {
+  return [
+    ...namesWithPurpose('database'),
+    'database',
+    ...namesWithPurpose('cache'),
+    ...namesWithPurpose('broker'),
+    'broker',
+    ...namesWithPurpose('coordinator'),
+  ]
+}
+
+/** The databases whose failover can be emulated, as a phrase. */
+function describeManaged(type: Intl.ListFormatType): string {
+  return new Intl.ListFormat('en-GB', { type }).format(listWithFailover().map(({ label }) => label))
+}
+
+/** @param key with its indentation @param comment the origin of an established value */
+function entry(key: string, { value, question }: Answer, comment = ''): string {
+  const comments = question === undefined ? comment.split('\n') : [question, `For example: ${value}`]
+  const indent = ' '.repeat(key.search(/\S/))
+  return [
+    ...comments.map((line) => `${indent}# ${line}`),
+    `${key}: ${question === undefined ? value : openValue}`,
+  ].join('\n')
+}
+
+function listEntry(key: string, group: Group, comment: string): string {
+  return group.length === 0 ? '' : entry(key, { value: flow(namesOf(group)) }, comment)
+}
+
+function checkWorkload(context: Context, apps: Group, url: string | undefined): string {
+  const checked = apps.filter((app) => healthEndpoint(context, app) !== undefined)
+  const app =
+    checked[0] ?? [...apps, ...ofKind(context.all, undefined)].find((other) => portsOf(other).length > 0) ?? apps[0]
+  const copies = context.all.filter((other) => app !== undefined && stemOf(other) === stemOf(app))
+  const endpoint = app && (healthEndpoint(context, app) ?? `:${portsOf(app)[0] ?? 'PORT'}/PATH`)
+  const suggested = app === undefined ? 'http://SERVICE:PORT/PATH' : `http://${nearest(copies)}${endpoint}`
+  const isKnown = url !== undefined || new Set(checked.map(stemOf)).size === 1
+  const question = isKnown
+    ? undefined
+    : "Which URL of your app queries the database? Use the service's name and its container port."
+  return [
+    '# A check measures availability only. To find lost writes and read-only connections too, replace it with',
+    '# "write" and "read" requests: see docs/reference/drivers.md.',
+    'workload:\n  check:',
+    entry(
+      '    get',
+      { value: flow(url ?? suggested), question },
+      `From ${url === undefined ? 'the health check' : '--url'}. It must query the database through the app's connection pool.`,
+    ),
+  ].join('\n')
+}
+
+/** @param stores in order of preference */
+function planApp(context: Context, stores: Group, url: string | undefined): Plan {
+  const { all } = context
+  const database = stores.find(canFailOver)
+  const others = stores.filter((store) => store !== database)
+  let answer = database && databaseUrl(context, [database])
+  if (answer === undefined || database !== stores[0] || ofKind(stores, database?.kind).length > 1)
+    answer = {
+      value: answer?.value ?? `postgres://USER:\${DB_PASSWORD}@${stores[0]!.service}/DATABASE`,
+      question: `Which database should fail over (${namesOf(stores).join(' or ')})? It must be ${describeManaged('disjunction')}.`,
+    }
+  const target = database === undefined ? stores : [database]
+  const proxies = ofKind(all, 'balancer').filter((proxy) => uses(proxy, target))
+  const apps = ofKind(all, undefined).filter((app) => !stores.includes(app) && uses(app, [...target, ...proxies]))
+  const untouched = others.length === 0 ? '' : ` No fault affects ${namesOf(others).join(', ')}.`
+  const sections = [
+    `regions:\n  local: ${flow(namesOf(all.filter(({ kind }) => kind !== 'job')))}`,
+    entry('database', answer, `The database whose failover is emulated.${untouched}`),
+    checkWorkload(context, apps, url),
+  ]
+  return { runbook: 'database-failover', sections, warnings: [] }
+}
+
+/** Goes through the stack's proxies or Sentinels, if it has any. */
+function clusterUrl(context: Context, members: Group, proxies: Group): Answer {
+  const { kind } = members[0]!
+  const sentinels = ofKind(context.all, 'sentinel')
+  const hasMonitors = findScheme(kind)?.database.schemes.some(({ namesMonitors }) => namesMonitors)
+  if (proxies.length === 0)
+    return hasMonitors && sentinels.length > 0
+      ? sentinelUrl(context, members, sentinels)
+      : databaseUrl(context, members)
+  const bound = textOf(proxies)
+    .matchAll(/\bbind \S*:(\d+)/g)
+    .map(([, port]) => Number(port))
+  const offered = [...proxies.flatMap(portsOf), ...bound]
+  const ports = draftHints(kind).proxyPorts?.filter((port) => offered.includes(port)) ?? []
+  const answer = databaseUrl(context, members, `${nearest(proxies)}:${ports[0] ?? 'PORT'}`)
+  if (ports.length === 1 && new Set(proxies.map(stemOf)).size === 1) return answer
+  return { ...answer, question: 'Which proxy and port lead to the primary?' }
+}
+
+function clusterWorkload(
+  context: Context,
+  members: Group,
+  url: string | undefined,
+): Pick<Plan, 'sections' | 'needsDriver'> {
+  const { kind } = members[0]!
+  const others = context.all.filter((other) => !members.includes(other))
+  const unknown = ofKind(others, undefined)
+  const proxies = ofKind(others, 'balancer').filter((proxy) => uses(proxy, members) || !uses(proxy, unknown))
+  const apps = unknown.filter((app) => uses(app, [...members, ...proxies, ...ofKind(others, 'sentinel')]))
+  const primary = entry('primary', {
+    question: 'Which "http" or "exec" probe succeeds only on the primary? Write "none" if every member accepts writes.',
+    value: draftHints(kind).primary ?? "{ http: ':PORT/PATH', standby: ':PORT/PATH' }",
+  })
+  if (url !== undefined || apps.length > 0) return { sections: [checkWorkload(context, apps, url), primary] }
+  const description = `${members[0]!.settings.image} ${textOf(members)}`
+  const { unsupported, multiPrimary } = draftHints(kind)
+  const isUnsupported = unsupported?.test(description) && ofKind(others, 'sentinel').length === 0
+  if (findScheme(kind) !== undefined && !isUnsupported)
+    return {
+      sections: [
+        entry(
+          'workload',
+          clusterUrl(context, members, proxies),
+          "No app was found, so firedrill's own client uses this URL.",
+        ),
+        multiPrimary?.test(description)
+          ? entry('primary', { value: 'none' }, 'Every member of this cluster accepts writes.')
+          : '',
+      ],
+    }
+  const command = entry('  command', {
+    question: 'This system has no built-in driver. Have you completed driver/driver.py? Then enter its command.',
+    value: flow(['python3', '/workload/driver/driver.py', ...(proxies.length > 0 ? proxies : members).map(addressOf)]),
+  })
+  return { sections: [`workload:\n  build: ./driver\n${command}`, primary], needsDriver: true }
+}
+
+/** A client may share the servers' image, and an unrelated database their product. */
+function areCertainMembers(group: Group): boolean {
+  const { kind } = group[0]!
+  if (kind === undefined || draftHints(kind).hasArbiters) return false
+  if (new Set(group.map(stemOf)).size === 1) return true
+  // Shards have one primary each.
+  if (similar(group).length > 1) return false
+  const programs = group.flatMap(({ settings }) => /^[^-\s]\S*/.exec(commandLine(settings['command'])) ?? [])
+  const replicating = group.filter(({ service, text }) => replication.test(`${service} ${text}`))
+  const isConnected = (member: Candidate): boolean =>
+    replicating.some((other) => other === member || uses(other, [member]))
+  return new Set(programs).size <= 1 && (group.every(isConnected) || (group.length === 2 && programs.length === 0))
+}
+
+function findWeaknesses(group: Group, regionCount: number): readonly string[] {
+  const [first] = group
+  const names = namesOf(group).join(', ')
+  // The first region receives the largest part of each group.
+  const largest = Math.ceil(group.length / regionCount)
+  const warnings: string[] = []
+  if (hasQuorum(first?.kind) && 2 * largest >= group.length)
+    warnings.push(
+      `the quorum of ${names} depends on one region: ${regionNames[0]} has ${largest} of ${group.length} votes. Use three or five members.`,
+    )
+  if (first?.kind === 'balancer' && group.length === 1)
+    warnings.push(
+      `${names} is the only load balancer, so it is a single point of failure. Under "outside" it never fails, and traffic through it has no delay.`,
+    )
+  if (/--wsrep[-_]new[-_]cluster|--force-new-cluster/.test(textOf(group)))
+    warnings.push(
+      `one of ${names} has a bootstrap flag. If the flag is always set, that member forms a second cluster when it restarts.`,
+    )
+  return warnings
+}
+
+function planCluster(context: Context, members: Group, url: string | undefined): Plan {
+  const running = context.all.filter(({ kind }) => kind !== 'job')
+  const owners = running.filter(({ service, networkOwner }) => service === networkOwner)
+  const groups = [...Map.groupBy(owners, (owner) => (owner.kind !== 'tool' && owner.kind) || stemOf(owner)).values()]
+  const regionCount = Math.min(regionNames.length, Math.max(...groups.map(({ length }) => length)))
+  const isPlaced = ({ kind }: Candidate): boolean => listStoreKinds().includes(kind) || hasQuorum(kind)
+  const spread = groups.filter((group) => group.length > 1 || isPlaced(group[0]!))
+  const withSidecars = (group: Group): Group =>
+    running.filter(({ networkOwner }) => namesOf(group).includes(networkOwner))
+  const regions = regionNames.slice(0, regionCount).map((region, index) => {
+    const placed = spread.flatMap((group) => group.filter((_, at) => at % regionCount === index))
+    return `  ${region}: ${flow(namesOf(withSidecars(placed)))}`
+  })
+  const outside = withSidecars(groups.filter((group) => !spread.includes(group)).flat())
+  const question = areCertainMembers(members)
+    ? undefined
+    : 'Which services store the same data? Omit other shards, clients, coordinators, arbiters and routers.'
+  const workload = clusterWorkload(context, members, url)
+  const sections = [
+    [
+      '# Similar services are spread evenly, 80 ms apart. Change this to match production.',
+      'regions:',
+      ...regions,
+    ].join('\n'),
+    listEntry('outside', outside, 'These have one instance each. No delay or fault affects them.'),
+    entry('members', { value: flow(members.map(addressOf)), question }, 'These store the data.'),
+    ...workload.sections,
+  ]
+  return {
+    ...workload,
+    runbook: 'region-loss',
+    sections,
+    warnings: groups.flatMap((group) => findWeaknesses(group, regionCount)),
+  }
+}
+
+function choosePlan(context: Context, file: string, url: string | undefined): Plan {
+  const { all } = context
+  const byKind = listStoreKinds().map((kind) => ofKind(all, kind))
+  const stores = byKind.flat()
+  const cluster = byKind.find(
+    (group) =>
+      group.length > 1 && (similar(group).length > 0 || replication.test(namesOf(group).join() + textOf(group))),
+  )
+  const unknown = ofKind(all, undefined)
+  const [unknownCluster] = similar(unknown)
+  // A coordinator may only serve a system that we do not know.
+  if (unknownCluster !== undefined && stores.every(({ kind }) => isCoordinator(kind)))
+    return planCluster(context, unknownCluster, url)
+  if (cluster !== undefined) return planCluster(context, cluster, url)
+  if (stores.some(canFailOver)) return planApp(context, stores, url)
+  const possible = unknown.filter(({ service }) => /(?<![a-z])(db|database|cache)$/.test(service))
+  if (possible.length > 0) return planApp(context, possible, url)
+  throw new EnvironmentError(
+    stores.length === 0
+      ? `found no database among the services of ${file} (${namesOf(all).join(', ')}). Add a ${describeManaged('disjunction')} service, set COMPOSE_PROFILES if it has a profile, or name the file that has it with --from.`
+      : `${file} has no replica of ${stores[0]!.service}, and a failover can be emulated only for ${describeManaged('conjunction')}. Add a replica, then run ./firedrill init again.`,
+  )
+}
+
+/** @throws EnvironmentError if the stack has nothing that could fail over, or `url` contains a secret */
+export function draftTopology(
+  outline: Outline,
+  { compose, environment, url }: DraftOptions,
+): Plan & { readonly text: string } {
+  const { path } = outline.files[0]!
+  const inherited = readVariables(path, environment)
+  const redact = redactor([...findSourceSecrets(outline, inherited), ...findSecrets(outline.project)])
+  if (url !== undefined && findSecrets(url).length > 0)
+    throw new EnvironmentError(
+      "--url contains a secret. Put it in .env and refer to it, as in --url 'http://app/?token=${TOKEN}'.",
+    )
+  const all = listCandidates(outline)
+  const variables = { ...inherited, ...serviceVariables(outline), ...environment }
+  const plan = choosePlan({ all, variables, redact }, displayPath(path), url)
+  const unset = entry('environment', {
+    value: flow(Object.fromEntries(outline.unset.map((name) => [name, '']))),
+    question: `What are the values of ${outline.unset.join(', ')}? Set them in .env and delete this key, or set them here unless they are secret.`,
+  })
+  const sections = [
+    '# A firedrill topology; see docs/reference/compose-stacks.md. Variables come from your shell, the services or .env.',
+    `compose: ${flow(compose.length === 1 ? compose[0] : compose)}`,
+    outline.unset.length === 0 ? '' : unset,
+    ...plan.warnings.map((warning) => `# Warning: ${warning}`),
+    ...plan.sections,
+    listEntry('jobs', ofKind(all, 'job'), 'Judging by their names or dependents, these run once and exit.'),
+  ]
+  return { ...plan, text: `${sections.filter(Boolean).join('\n\n')}\n` }
+}

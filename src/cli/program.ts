@@ -1,0 +1,89 @@
+import { Command, Help } from 'commander'
+import { EnvironmentError } from '#util/errors.ts'
+import { registeredStacks } from '#harness/registry.ts'
+import { helpExamples } from './examples.ts'
+import manifest from '../../package.json' with { type: 'json' }
+
+type Register = (program: Command) => void
+
+/** Commands by help heading, in display order. */
+const commandGroups: Readonly<Record<string, Readonly<Record<string, () => Promise<Register>>>>> = {
+  'Drills:': {
+    run: async () => (await import('./commands/run.ts')).registerRun,
+    watch: async () => (await import('./commands/watch.ts')).registerWatch,
+    cleanup: async () => (await import('./commands/cleanup.ts')).registerCleanup,
+    list: async () => (await import('./commands/list.ts')).registerList,
+    init: async () => (await import('./commands/init.ts')).registerInit,
+    validate: async () => (await import('./commands/validate.ts')).registerValidate,
+    compare: async () => (await import('./commands/compare.ts')).registerCompare,
+    fuzz: async () => (await import('./commands/fuzz.ts')).registerFuzz,
+    report: async () => (await import('./commands/report.ts')).registerReport,
+  },
+  'Worlds:': {
+    up: async () => (await import('./commands/up.ts')).registerUp,
+    down: async () => (await import('./commands/down.ts')).registerDown,
+    status: async () => (await import('./commands/status.ts')).registerStatus,
+    logs: async () => (await import('./commands/logs.ts')).registerLogs,
+    connect: async () => (await import('./commands/connect.ts')).registerConnect,
+    fault: async () => (await import('./commands/fault.ts')).registerFault,
+    'dashboard-server': async () => (await import('./commands/dashboard-server.ts')).registerDashboardServer,
+  },
+  'Setup:': {
+    doctor: async () => (await import('./commands/doctor.ts')).registerDoctor,
+    completion: async () => (await import('./commands/completion.ts')).registerCompletion,
+    help: async () => (await import('./commands/help.ts')).registerHelp,
+    test: async () => (await import('./commands/test.ts')).registerTest,
+  },
+}
+
+/**
+ * Builds the command-line parser.
+ * @param requested the first argument. If it names a built-in command, only that command is loaded, which halves the startup time.
+ */
+export async function createProgram(requested = ''): Promise<Command> {
+  const isBuiltIn = Object.values(commandGroups).some((group) => Object.hasOwn(group, requested))
+  const loadsAll = !isBuiltIn || requested === 'help' || requested === 'completion'
+  const program: Command = new Command('firedrill')
+    .description(
+      'Run disaster recovery drills on a local multi-region stack, and measure RTO and RPO from the client side.',
+    )
+    .version(manifest.version)
+    .helpCommand(false)
+    .showSuggestionAfterError()
+    .configureHelp({
+      showGlobalOptions: false,
+      subcommandTerm: (command) => command.name(),
+      optionDescription: (option) => new Help().optionDescription(option).replace(' (default: [])', ''),
+    })
+    .exitOverride()
+    .configureOutput({
+      // Commander's errors quote arguments, so they are printed like all others, without passwords.
+      outputError(text) {
+        const message = text
+          .replace(/^error: /, '')
+          .replaceAll('\n', ' ')
+          .trim()
+          .replace(/\.$/, '')
+        const isKnown = requested !== 'help' && program.commands.some((command) => command.name() === requested)
+        throw new EnvironmentError(`${message}; see: ./firedrill ${isKnown ? `${requested} ` : ''}--help`)
+      },
+    })
+  for (const [heading, group] of Object.entries(commandGroups)) {
+    program.commandsGroup(heading)
+    for (const [name, load] of Object.entries(group)) if (loadsAll || name === requested) (await load())(program)
+  }
+  if (loadsAll) await addStackCommands(program)
+  for (const command of [program, ...program.commands]) {
+    const lines = helpExamples[command.name()]?.map((example) => `  ./firedrill ${example}`)
+    if (lines !== undefined) command.addHelpText('after', `\nExamples:\n${lines.join('\n')}`)
+  }
+  return program
+}
+
+async function addStackCommands(program: Command): Promise<void> {
+  const { commandContext } = await import('./command-context.ts')
+  for (const stack of registeredStacks()) {
+    program.commandsGroup(`Commands of the ${stack.name} stack:`)
+    await stack.commands?.(program, commandContext)
+  }
+}

@@ -1,0 +1,35 @@
+import { parseArgs } from 'node:util'
+import { CommanderError } from 'commander'
+import { environmentExitCode } from '#util/errors.ts'
+import { formatError } from './format-error.ts'
+import { createProgram } from './program.ts'
+
+/** Runs one command line (without the program name). A failure prints one line and sets `process.exitCode`. */
+export async function runCommand(argv: readonly string[]): Promise<void> {
+  try {
+    // A watch registers only its own stack, which saves start-up time and memory.
+    if (argv[0] !== 'watch') await import('./stacks.ts')
+    const program = await createProgram(argv[0])
+    if (argv.length === 0) program.outputHelp()
+    else await program.parseAsync(argv, { from: 'user' })
+  } catch (error) {
+    // Commander has printed the help or the version.
+    if (error instanceof CommanderError) {
+      if (error.exitCode !== 0) process.exitCode = environmentExitCode
+      return
+    }
+    process.exitCode = environmentExitCode
+    const message = formatError(error, argv)
+    process.stderr.write(`firedrill: ${message}\n`)
+    if (!['run', 'watch', 'compare', 'report'].includes(argv[0] ?? '')) return
+    const { writeJunitError, writeOutput } = await import('./output-file.ts')
+    // Commander stops at the first invalid option, which may precede these.
+    const options = { junit: { type: 'string' }, markdown: { type: 'string' } } as const
+    const { junit, markdown } = parseArgs({ args: argv, strict: false, options }).values
+    const quoteLogs = argv.includes('--quote-logs') || undefined
+    if (typeof junit === 'string') await writeJunitError(junit, message, { quoteLogs }).catch(() => {})
+    // The --markdown of `report` names no file.
+    if (typeof markdown === 'string' && argv[0] !== 'report')
+      await writeOutput('--markdown', markdown, '### ERROR firedrill did not finish\n').catch(() => {})
+  }
+}

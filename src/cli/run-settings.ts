@@ -1,0 +1,48 @@
+// The options that change a runbook, and the command line that reproduces a drill.
+import { dirname, join } from 'node:path'
+import { projectRunbooks } from '#harness/runbook/project.ts'
+import { setsTopology } from '#harness/runbook/topology-overrides.ts'
+import { checkout } from '#world/host/checkout.ts'
+import { deploymentOf } from '#world/registry.ts'
+import type { LoadedRunbook } from '#harness/runbook/validate.ts'
+import { EnvironmentError } from '#util/errors.ts'
+import { steeringSettings } from './topology-options.ts'
+
+export interface RunSettings {
+  readonly topology?: string | undefined
+  readonly set: readonly string[]
+  readonly steering?: string
+  readonly rate?: number
+  readonly allowExec?: true | undefined
+}
+
+export const setsSites = ({ set }: RunSettings): boolean =>
+  set.some((each) => /^topology\.(stack|regions|areas|witness)=/.test(each))
+
+export function settingsOf({ steering, rate, set }: RunSettings): readonly string[] {
+  const rateSettings = rate === undefined ? [] : [`load.rate=${rate}/s`]
+  const conflict = set.find((each) => each.startsWith('load.rate='))
+  if (rate !== undefined && conflict !== undefined)
+    throw new EnvironmentError(`--rate conflicts with --set ${conflict}; remove one of them`)
+  // Without `topology.` a setting names a parameter.
+  return [...steeringSettings(steering, set.filter(setsTopology)), ...set, ...rateSettings]
+}
+
+/** Returns the command line that reproduces the drill. */
+export function commandOf(loaded: LoadedRunbook, options: RunSettings, seed: number): string[] {
+  const isShipped = dirname(loaded.file) === join(checkout, 'runbooks')
+  const { topology: used } = loaded.runbook
+  const shippedName = projectRunbooks(used.file).has(loaded.name) ? `runbooks/${loaded.name}.yaml` : loaded.name
+  const argv = ['./firedrill', 'run', isShipped ? shippedName : loaded.file]
+  // State an inherited topology, because a different world may be running when the command is repeated.
+  if (options.topology === undefined) argv.push(...deploymentOf(used).commandOptions(used))
+  else argv.push('--topology', options.topology)
+  argv.push('--seed', String(seed))
+  if (options.allowExec === true) argv.push('--allow-exec')
+  const listsOverrides = options.topology === undefined && used.overrides !== undefined
+  for (const setting of settingsOf(options)) {
+    const isListed = argv.includes(setting) || (listsOverrides && setsTopology(setting))
+    if (!isListed) argv.push('--set', setting)
+  }
+  return argv
+}

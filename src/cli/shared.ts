@@ -1,0 +1,96 @@
+// Output, option parsing and signal handling shared by the commands.
+import { Option } from 'commander'
+import { toLogEntry, toPrintable, worldNameOf } from '#schema/names.ts'
+import { load } from '#schema/runbook-load.ts'
+import { maxSeed, parseDuration } from '#schema/values.ts'
+import { type HostConfig, loadHostConfig } from '#util/config.ts'
+import { EnvironmentError } from '#util/errors.ts'
+import { hypothesis } from '#schema/runbook.ts'
+
+/** Prints a message on standard error, with control characters neutralized. Standard output is reserved for results. */
+export function printNotice(line: string): void {
+  process.stderr.write(`firedrill: ${toLogEntry(line)}\n`)
+}
+
+export function print(text: string): void {
+  process.stdout.write(toPrintable(text.endsWith('\n') ? text : `${text}\n`))
+}
+
+/** Prints one result that may quote untrusted text, and marks its continuation lines. */
+export function printEntry(text: string): void {
+  print(toLogEntry(text))
+}
+
+/** Returns ` --world NAME` for a suggested command line, or an empty string for the default world. */
+export function formatWorldFlag(world: string): string {
+  return world === 'default' ? '' : ` --world ${world}`
+}
+
+export function stillRunningHint(world: string): string {
+  return `world ${world} is still running; to remove it, run ./firedrill down${formatWorldFlag(world)}`
+}
+
+export function worldOption(): Option {
+  const parse = (typed: string): string => readInput('--world: ', () => worldNameOf(typed))
+  return new Option('--world <name>', 'world name').default('default').argParser(parse)
+}
+
+export function quoteLogsOption(): Option {
+  return new Option('--quote-logs', 'quote logs and other output in Markdown and JUnit; they may contain secrets')
+}
+
+/** Reports any error of `read` as invalid input. */
+export function readInput<Value>(prefix: string, read: () => Value): Value {
+  try {
+    return read()
+  } catch (error) {
+    throw new EnvironmentError(`${prefix}${(error as Error).message}`, { cause: error })
+  }
+}
+
+export function hostConfig(): HostConfig {
+  return readInput('', loadHostConfig)
+}
+
+/** Returns a signal that aborts on the first SIGINT, SIGTERM or SIGHUP. A second one exits immediately. */
+export function createInterruptSignal(cleanupMessage: string): AbortSignal {
+  const controller = new AbortController()
+  const onSignal = (name: NodeJS.Signals): void => {
+    if (controller.signal.aborted) process.exit(130)
+    printNotice(`${name}: ${cleanupMessage}; press Ctrl-C again to exit immediately`)
+    controller.abort(new EnvironmentError(`interrupted by ${name}`))
+  }
+  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(name, onSignal)
+  return controller.signal
+}
+
+/** Returns an option parser that throws EnvironmentError unless the value is an integer in the inclusive range. */
+export function integerParser(name: string, min: number, max: number): (text: string) => number {
+  return (text) => {
+    const value = Number(text)
+    if (text.trim() === '' || !Number.isInteger(value) || value < min || value > max)
+      throw new EnvironmentError(`${name} must be an integer from ${min} to ${max}, not ${JSON.stringify(text)}`)
+    return value
+  }
+}
+
+/** Returns a parser for `--rate`, which accepts `50` or `50/s`, from `min` to 1000 operations per second. */
+export function rateParser(min: number): (text: string) => number {
+  return (text) => integerParser('--rate', min, 1000)(String(load.shape.rate.safeParse(text).data ?? text))
+}
+
+export const parseSeed = integerParser('--seed', 0, maxSeed)
+
+/** Returns an option parser that converts a duration such as `1m30s` to milliseconds, or throws EnvironmentError. */
+export function durationParser(name: string): (text: string) => number {
+  return (text) => readInput(`${name}: `, () => parseDuration(text))
+}
+
+/** Parses a percentage into a ratio. Rejects 100%, which leaves no error budget. @throws EnvironmentError */
+export function parseSlo(text: string): number {
+  const { data: ratio = 1 } = hypothesis.shape['success-rate'].safeParse(`>=${text}`)
+  if (ratio < 1) return ratio
+  throw new EnvironmentError(
+    `--slo must be a percentage above 0% and below 100%, such as 99.9%, not ${JSON.stringify(text)}`,
+  )
+}

@@ -1,0 +1,177 @@
+// Starts a command's world on demand. The world is recreated only if this command created it, the user agreed, or an
+// earlier drill announced it.
+import type { Command } from 'commander'
+import { isDueForRecreation, leftoverReason } from '#harness/drill/reset/leftover-state.ts'
+import { prepareWorld } from '#harness/drill/reset/ready-world.ts'
+import type { Runbook } from '#schema/runbook.ts'
+import type { Topology } from '#schema/topology.ts'
+import { lockWorld, type WorldLock } from '#world/locks/world-lock.ts'
+import { connectEngine, type Engine } from '#world/docker/docker-engine.ts'
+import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
+import { EnvironmentError } from '#util/errors.ts'
+import { topologyDifferences } from '#schema/topology-difference.ts'
+import { recreateCommand } from '#world/topology-environment.ts'
+import { bringUp } from '#world/up.ts'
+import type { LockOwner } from '#schema/locks.ts'
+import type { DrillOptions, DrillResult } from '#harness/drill/run-drill.ts'
+import { ensureDashboard } from '#tools/dashboard/address.ts'
+import { canPrompt, promptYesNo } from './prompt.ts'
+import { drillProgress } from './drill-progress.ts'
+import { ensureWatchdog } from './watchdog.ts'
+import { hostConfig, printNotice } from './shared.ts'
+
+export interface RecreateOptions {
+  readonly recreate?: true
+  readonly yes?: true
+}
+
+export function addRecreateOption(command: Command): Command {
+  if (command.options.every((each) => each.long !== '--yes'))
+    command.option('--yes', 'confirm --recreate without prompting')
+  return command.option(
+    '--recreate',
+    'delete an existing world and its data, then create it again; needs confirmation or --yes',
+  )
+}
+
+export interface WorldManagerOptions extends RecreateOptions {
+  readonly world: string
+  /** The activity that the lock reports to other commands. */
+  readonly doing: string
+  readonly purpose?: LockOwner['purpose']
+  readonly interrupted: AbortSignal
+  /** Start the world's dashboard too. */
+  readonly dashboard?: boolean
+}
+
+export class WorldManager implements AsyncDisposable {
+  readonly engine: Engine
+  readonly lock: WorldLock
+  /** Aborted when the command is interrupted or loses the lock. */
+  readonly signal: AbortSignal
+  readonly #options: WorldManagerOptions
+  #world: DockerWorld | null = null
+  #mayDelete = false
+
+  private constructor(options: WorldManagerOptions, engine: Engine, lock: WorldLock) {
+    this.engine = engine
+    this.#options = options
+    this.lock = lock
+    this.signal = AbortSignal.any([options.interrupted, lock.lost])
+  }
+
+  /** Connects to Docker, and locks the world until the manager is disposed. */
+  static async open(options: WorldManagerOptions): Promise<WorldManager> {
+    const { world, doing, purpose } = options
+    const engine = await connectEngine(hostConfig(), printNotice)
+    const lock = await lockWorld({ docker: engine.docker, world, doing, purpose, say: printNotice })
+    return new WorldManager(options, engine, lock)
+  }
+
+  /** Starts or reuses the world. @throws EnvironmentError, in which case an existing world is left unchanged */
+  async start(topology: Topology): Promise<DockerWorld> {
+    if (this.#world !== null && topologyDifferences(topology, this.#world.topology).length === 0) return this.#world
+    const { world: name, interrupted: signal } = this.#options
+    await this.disconnect()
+    const startWatchdog = (): Promise<void> => ensureWatchdog(this.engine, name, { injects: this.lock })
+    const up = await bringUp({
+      engine: this.engine,
+      config: hostConfig(),
+      world: name,
+      topology,
+      say: printNotice,
+      signal,
+      lock: this.lock,
+      confirmDelete: this.#removalConfirmation(),
+      startWatchdog,
+    })
+    this.#mayDelete ||= up.created
+    this.#world = up.world
+    await Promise.all([startWatchdog(), announceDashboard(name, this.#options.dashboard === true)])
+    return up.world
+  }
+
+  /** Prepares the world for a drill: healthy, no faults, primary in the home region, enough free space for the load. */
+  async ready(topology: Topology, runbook?: Runbook): Promise<DockerWorld> {
+    // Check first, because a world that the last drill broke would not start.
+    const isDue = runbook !== undefined && (await this.isDueForRecreation())
+    const world = await (isDue ? this.recreate(leftoverReason, topology) : this.start(topology))
+    const recreate = (why: string): Promise<DockerWorld> => this.recreate(why, topology)
+    return prepareWorld(world, { recreate, progress: drillProgress, signal: this.signal, ...(runbook && { runbook }) })
+  }
+
+  /** Prepares the world and runs one drill in it. */
+  async drill(options: Omit<DrillOptions, 'world' | 'progress' | 'signal' | 'lost'>): Promise<DrillResult> {
+    const { runbook } = options.loaded
+    const world = await this.ready(runbook.topology, runbook)
+    // Dry runs and invalid runbooks do not need the database clients.
+    const { runDrill } = await import('#harness/drill/run-drill.ts')
+    return runDrill({ ...options, world, progress: drillProgress, signal: this.signal, lost: this.lock.lost })
+  }
+
+  /** False if the world does not exist or is unreachable. */
+  async isDueForRecreation(): Promise<boolean> {
+    try {
+      await using world = await openWorldOn(this.engine.docker, this.#options.world)
+      return await isDueForRecreation(world)
+    } catch {
+      return false
+    }
+  }
+
+  /** @throws EnvironmentError if the world may contain a user's data */
+  async recreate(why: string, topology: Topology): Promise<DockerWorld> {
+    const { world: name } = this.#options
+    this.#mayDelete ||= await this.isDueForRecreation()
+    if (!this.#mayDelete)
+      throw new EnvironmentError(
+        `the existing world ${name} cannot be used (${why}); try ./firedrill fault heal --world ${name}, or recreate it: ${recreateCommand(name, topology)}`,
+      )
+    printNotice(`recreating world ${name}: ${why}`)
+    await this.disconnect()
+    return this.start(topology)
+  }
+
+  /** Returns a callback that confirms removing the world, or null if removal is not allowed. */
+  #removalConfirmation(): ((consequence: string) => Promise<boolean>) | null {
+    const { recreate, yes, world: name, interrupted: signal } = this.#options
+    if (this.#mayDelete) return () => Promise.resolve(true)
+    if (recreate !== true) return null
+    if (yes === true) return () => Promise.resolve(true)
+    if (!canPrompt())
+      return (consequence) =>
+        Promise.reject(
+          new EnvironmentError(
+            `world ${name} was not recreated, because this ${consequence}; confirm on a terminal or pass --yes`,
+          ),
+        )
+    return (consequence) => promptYesNo(`Recreate world ${name}? This ${consequence}.`, signal)
+  }
+
+  async disconnect(): Promise<void> {
+    const world = this.#world
+    this.#world = null
+    await world?.[Symbol.asyncDispose]()
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await using _lock = this.lock
+    await this.disconnect()
+  }
+}
+
+/**
+ * Starts the dashboard; a failure is only a warning. The URL contains an access token, so it is printed only on a
+ * terminal and never into a log.
+ */
+export async function announceDashboard(world: string, wanted: boolean): Promise<void> {
+  if (!wanted) return
+  try {
+    const address = await ensureDashboard(world, hostConfig().environment)
+    printNotice(
+      `dashboard: ${process.stderr.isTTY ? address : `to get its URL, run ./firedrill status --dashboard --world ${world}`}`,
+    )
+  } catch (error) {
+    printNotice(`could not start the dashboard: ${(error as Error).message}`)
+  }
+}

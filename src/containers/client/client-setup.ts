@@ -1,0 +1,151 @@
+// Connects a load client to the driver in its settings, and serves the routes of src/schema/driver.ts.
+import { appendFileSync } from 'node:fs'
+import type { FastifyInstance } from 'fastify'
+import { listDatabases } from '#databases/registry.ts'
+import { type ClientSettings, finalReadRequest, trialRequest, verifyRequest, type WrittenKey } from '#schema/driver.ts'
+import { type Area, ports } from '#schema/sites.ts'
+import { addEventsRoute, EventLog } from '#util/event-log.ts'
+import { issuedSecretsFile, marksOf } from '#util/issued-secrets.ts'
+import type { Log } from '#util/log.ts'
+import { expectShape } from '#util/malformed.ts'
+import { messageOf } from '#util/errors.ts'
+import { redactor } from '#util/secrets.ts'
+import { quoteOutput } from '#util/quoted-output.ts'
+import { type Driver, finalReadTimeoutMs, type Observer, ServersDiverged } from './drivers/driver.ts'
+import { createDriver, createReplicaReader, readMember } from './create-driver.ts'
+import { addFailoverRoutes } from './failover-routes.ts'
+import { createRoleMonitor } from './roles.ts'
+import { addTestDataRoutes } from './external-data-routes.ts'
+import { runTrial } from './trial.ts'
+import { createVerifier } from './verify.ts'
+
+export interface ClientSetup {
+  readonly port: number
+  readonly dataSet?: string
+  /** Returns the driver for a new load plan, or for final reads. It is not yet steered. */
+  prepare(): Promise<Driver>
+  /** Called when a plan starts. The returned function is called when it ends. */
+  watch?(): () => void
+  addRoutes?(control: FastifyInstance): void
+}
+
+/** The exports of the module that a stack with its own driver names in FIREDRILL_MODULE. */
+export interface ClientModule {
+  /** Returns one client per data set. */
+  createClients(area: Area): readonly ClientSetup[]
+}
+
+const maxMessageLength = 500
+
+/** Names the member at `host[:port]`. An unusual port is kept, because it may distinguish the servers of a container. */
+export function memberAt(node: string, memberByHost: ClientSettings['memberByHost'] = {}): string | undefined {
+  const [, host = '', port = ''] = /^([^:]+)(:\d+)?$/.exec(node) ?? []
+  if (!Object.hasOwn(memberByHost, host)) return undefined
+  const isUsual = listDatabases().some(({ schemes }) => port === `:${schemes[0].port}`)
+  return `${memberByHost[host]}${isUsual ? '' : port}`
+}
+
+/** Limits the memory for an app that sets a new cookie in every response. The secrets of logins are always recorded. */
+const maxMarks = 200_000
+
+function createSecretRecorder(): Observer {
+  const recorded = new Set<string>()
+  return {
+    onSecret(secret, isOfLogin) {
+      const marks = marksOf(secret).filter((mark) => !recorded.has(mark))
+      if (marks.length === 0 || (recorded.size > maxMarks && !isOfLogin)) return
+      appendFileSync(issuedSecretsFile, `${marks.join('\n')}\n`)
+      for (const mark of marks) recorded.add(mark)
+    },
+  }
+}
+
+export async function configuredClient(
+  settings: ClientSettings,
+  area: Area,
+  clients: number,
+  log: Log,
+  observer = createSecretRecorder(),
+): Promise<ClientSetup> {
+  const removeSecrets = redactor(settings.secrets)
+  // Truncating first could leave part of a password.
+  const redact = (text: string): string => removeSecrets(text).slice(0, maxMessageLength)
+  const quote = (text: string): string => quoteOutput(redact(text))
+  const driver = await createDriver(settings.driver, clients, observer)
+  const events = new EventLog('client', area, undefined, log)
+  const roles = await createRoleMonitor(settings.members, quote)
+  let testKey: WrittenKey | undefined
+  const verify = createVerifier(driver, undefined, (key) => (testKey = key))
+  const reader = await createReplicaReader(settings.replicas)
+  const redacting =
+    (invoke: Driver['invoke']): Driver['invoke'] =>
+    async (...parameters) => {
+      const { reason = null, node = null, ...rest } = await invoke(...parameters)
+      return {
+        ...rest,
+        reason: reason && redact(reason),
+        node: node && (memberAt(node, settings.memberByHost) ?? redact(node)),
+      }
+    }
+  const replicas = async () => new Map(reader.connect().map(([name, invoke]) => [name, redacting(invoke)]))
+  return {
+    port: ports.control,
+    prepare: async () => ({
+      invoke: redacting(driver.invoke.bind(driver)),
+      isAvailabilityOnly: driver.isAvailabilityOnly,
+      // With another driver, the shared workloads' data is not in firedrill's own tables.
+      ...(settings.driver.kind === 'url' && settings.replicas.length > 0 && { replicas }),
+    }),
+    watch: () => roles.watch((kind, service, reason) => events.add(kind, undefined, reason, { region: area, service })),
+    addRoutes(control) {
+      addEventsRoute(control, events)
+      if (settings.database !== undefined) addFailoverRoutes(control, settings.database, quote)
+      control.addHook('onClose', async () => [driver, roles, reader].forEach((each) => each.close()))
+      control.get('/roles', async () => ({ members: await roles.read() }))
+      control.post('/verify', async ({ body }) => {
+        const problem = await verify(expectShape(verifyRequest, body))
+        return { problem: problem && { ...problem, message: redact(problem.message) }, written: testKey }
+      })
+      if (driver.testData !== undefined) addTestDataRoutes(control, driver.testData, removeSecrets)
+      control.post('/trial', ({ body }) => {
+        const request = expectShape(trialRequest, body)
+        return runTrial({ ...request, secrets: [...settings.secrets, ...request.secrets] }, clients, observer)
+      })
+      control.post('/deliveries', (_incoming, reply) =>
+        driver
+          .deliveries?.(finalReadTimeoutMs)
+          .catch((error: unknown) => reply.code(503).send({ error: 'unavailable', reason: quote(messageOf(error)) })),
+      )
+      control.post('/final-read', async (incoming, reply) => {
+        const { writes, member, prefix } = expectShape(finalReadRequest, incoming.body)
+        try {
+          const direct =
+            member === undefined
+              ? null
+              : await readMember(
+                  settings,
+                  member,
+                  writes.map(({ key }) => key),
+                )
+          const rows = direct?.rows ?? (writes.length === 0 ? [] : await driver.finalRead(writes, finalReadTimeoutMs))
+          const written = new Map(writes.map(({ key, value }) => [key, value?.toString()]))
+          const altered = rows.filter(([key, value]) => value !== undefined && value !== (written.get(key) ?? value))
+          const keys = rows.map(([key]) => key)
+          const listed = prefix === undefined ? undefined : keys.filter((key) => key.startsWith(prefix))
+          return {
+            present: keys.filter((key) => written.has(key)),
+            altered: altered.map(([key]) => key),
+            listed,
+            isStandby: direct?.isStandby,
+          }
+        } catch (error) {
+          if (error instanceof ServersDiverged) {
+            const present = [...new Set([...error.keysByServer.values()].flat())]
+            return { present, byServer: Object.fromEntries(error.keysByServer) }
+          }
+          return reply.code(503).send({ error: 'unavailable', reason: quote(messageOf(error)) })
+        }
+      })
+    },
+  }
+}

@@ -1,0 +1,149 @@
+// Selects a driver. Modules are loaded on demand, so a client holds only the database library that it uses.
+import type { OpenDatabase } from '#databases/database.ts'
+import { databaseOf, requireExternal } from '#databases/registry.ts'
+import { parseDatabaseUrl } from '#databases/url.ts'
+import type { DatabaseUrl } from '#schema/database-url.ts'
+import { type ClientSettings, driverCommandPort, type DriverSettings } from '#schema/driver.ts'
+import { Attempt, invokeWith } from './drivers/attempt.ts'
+import {
+  type Connector,
+  createDatabaseDriver,
+  type DatabaseConnection,
+  type DatabaseDriver,
+  type DatabaseOptions,
+  discoverHosts,
+  itemsOn,
+  queryOn,
+} from './drivers/database.ts'
+import { type ConfiguredDriver, type Driver, finalReadTimeoutMs, type Observer } from './drivers/driver.ts'
+import type { Connection, ServerStatus } from './drivers/endpoint.ts'
+import { externalPoolSize, guardConnections, protectSystem } from './drivers/external/protect.ts'
+import { invokeOnItems } from './drivers/items.ts'
+import { requestLimit } from './drivers/request-limit.ts'
+import { readTlsFiles } from './drivers/tls.ts'
+
+/** Shared by all load clients. The rest of Postgres's default 100 is left for status checks and the stack itself. */
+const maxConnections = 60
+/** A member is read from its own region, so a longer wait would only delay the report. */
+const memberConnectMs = 2000
+
+/** Parses a URL and reads its TLS files. */
+export function loadUrl(text: string): DatabaseUrl {
+  const url = parseDatabaseUrl(text)
+  return { ...url, tls: readTlsFiles(url.tls) }
+}
+
+async function openDatabase(url: DatabaseUrl, options: DatabaseOptions, clients: number): Promise<DatabaseDriver> {
+  const driver = await databaseOf(url.scheme).loadDriver()
+  const { run, isReadOnly = false } = options
+  const poolSize = run !== undefined || requestLimit.isSet ? externalPoolSize : Math.floor(maxConnections / clients)
+  function open(connect: Connector['connect']): DatabaseDriver {
+    const connector = { connect, poolSize: driver.connections ?? poolSize }
+    return createDatabaseDriver(driver.discover?.(url, connector) ?? discoverHosts(url, connector), options)
+  }
+  if (run === undefined) return open((address) => driver.connect(url, address, poolSize))
+  const external = await requireExternal(url).load()
+  return protectSystem(open(guardConnections(external.connector(url, { run, isReadOnly }, poolSize))))
+}
+
+async function createUrlDriver(options: DatabaseOptions & { url: string }, clients: number): Promise<ConfiguredDriver> {
+  const stated = loadUrl(options.url)
+  const driver = await databaseOf(stated.scheme).loadDriver()
+  const url = (await driver.prepareUrl?.(stated)) ?? stated
+  // For the load in a world, the default is `allow`, which saves a round trip.
+  if (options.run !== undefined || options.query !== undefined) url.tls.mode ??= 'prefer'
+  const open: OpenDatabase = (target, settings) => openDatabase(target, settings, clients)
+  return driver.extend?.(url, options, open) ?? open(url, options)
+}
+
+/** @param clients the number of load clients in the world */
+export async function createDriver(
+  settings: DriverSettings,
+  clients: number,
+  observer: Observer = {},
+): Promise<ConfiguredDriver> {
+  if (settings.kind === 'url') return createUrlDriver(settings, clients)
+  if (settings.kind === 'check') return (await import('./drivers/http.ts')).createCheckDriver(settings, observer)
+  const driver =
+    settings.kind === 'command'
+      ? (await import('./drivers/command.ts')).createCommandDriver(driverCommandPort, settings.workloads, observer)
+      : (await import('./drivers/http.ts')).createHttpDriver(settings, observer)
+  if (settings.verify === undefined) return driver
+  const database = await createUrlDriver(settings.verify, clients)
+  return {
+    ...driver,
+    finalRead: database.finalRead.bind(database),
+    close() {
+      driver.close()
+      database.close()
+    },
+  }
+}
+
+/** A final read that bypasses proxies, Sentinels and the app. @throws if the member has no URL or is unreadable */
+export async function readMember({ driver, replicas }: ClientSettings, member: string, keys: readonly string[]) {
+  const url = replicas.find(({ service }) => service === member)?.url
+  if (url === undefined) throw new Error('the workload has no database URL')
+  const query = 'verify' in driver ? driver.verify?.query : undefined
+  const link = (await loadMember(url))()
+  const attempt = new Attempt(finalReadTimeoutMs)
+  try {
+    await new Attempt(memberConnectMs).send(async () => link.open?.())
+    const { acceptsWrites } = await link.status(new Attempt(memberConnectMs))
+    const rows = await (query === undefined ? link.find(keys, attempt, !acceptsWrites) : queryOn(link, query, attempt))
+    return { rows, isStandby: !acceptsWrites || !(await link.status(attempt)).acceptsWrites }
+  } finally {
+    link.close()
+  }
+}
+
+/** Returns a function that connects to the member. */
+export async function loadRoleProbe(
+  member: ClientSettings['members'][number],
+): Promise<() => Connection<ServerStatus>> {
+  const { url, standbyUrl } = member
+  if (standbyUrl !== undefined) return (await import('./drivers/http.ts')).connectHttpProbe.bind(null, url, standbyUrl)
+  const connect = await loadMember(url)
+  return () => {
+    const connection = connect()
+    return {
+      ...connection,
+      status: async (attempt) => ({
+        ...(await connection.status(attempt)),
+        // The user may lack the privilege.
+        peers: await connection.peers?.(attempt).catch(() => undefined),
+      }),
+    }
+  }
+}
+
+async function loadMember(text: string): Promise<() => DatabaseConnection> {
+  const url = loadUrl(text)
+  const driver = await databaseOf(url.scheme).loadDriver()
+  return () => driver.connect(url, url.hosts[0]!, maxConnections)
+}
+
+/** Reads each server's own data. `connect` replaces the previous connections, which a fault may have broken. */
+export async function createReplicaReader(replicas: ClientSettings['replicas']) {
+  const members = await Promise.all(replicas.map(async ({ service, url }) => [service, await loadMember(url)] as const))
+  const links: DatabaseConnection[] = []
+  const close = (): void => links.splice(0).forEach((link) => link.close())
+  function readerOf(link: DatabaseConnection): Driver['invoke'] {
+    links.push(link)
+    const opened = Promise.resolve(link.open?.())
+    opened.catch(() => {})
+    return invokeWith({
+      async shared(invocation, attempt) {
+        await attempt.send(() => opened)
+        return invokeOnItems(itemsOn(link, invocation.key), invocation, attempt, true)
+      },
+    })
+  }
+  return {
+    close,
+    connect() {
+      close()
+      return members.map(([service, connect]) => [service, readerOf(connect())] as const)
+    },
+  }
+}

@@ -1,0 +1,147 @@
+// A driver makes one attempt at one operation on the system under test. It never retries.
+import type { Deliveries } from '#schema/delivery.ts'
+import type { VerifyProblem, WrittenKey } from '#schema/driver.ts'
+import type { Inspection, Leftovers, TeardownRequest } from '#schema/external-data.ts'
+import type { Operation } from '#schema/operation.ts'
+import type { SharedInvocation, WorkloadName } from '#schema/workload.ts'
+import type { AttemptOutcome, AttemptRequest } from '#util/attempt.ts'
+import { messageOf } from '#util/errors.ts'
+
+/** The value of an `add` is an integer below this limit, which has many divisors so that it splits into equal ranges. */
+export const valueLimit = 3600
+export const finalReadTimeoutMs = 10_000
+
+/** The read of `queue`. Its value is the `end` of the deliveries. */
+export const progressRead = { kind: 'read', type: 'progress', key: 'progress' } as const
+
+type SetInvocation = Readonly<
+  | { kind: 'write'; type: 'add'; key: string; value: number; seq: number }
+  | { kind: 'read'; type: 'contains'; key: string; id: string | null; expected?: number }
+  | typeof progressRead
+>
+
+export type Invocation = (SetInvocation | SharedInvocation) & {
+  /** One of the stack's consistency levels, if it has any. */
+  readonly consistency?: string | undefined
+  /** Marks a read after the drill, which must bypass caches. */
+  readonly final?: true
+  readonly probe?: true | undefined
+}
+
+/** The only operation of a driver that measures availability only. */
+export const availabilityCheck: Invocation = { kind: 'read', type: 'contains', key: 'check', id: null }
+
+export function isShared(invocation: Invocation): invocation is Extract<Invocation, SharedInvocation> {
+  return !['add', 'contains', 'progress'].includes(invocation.type)
+}
+
+/** `failed` guarantees that the operation had no effect. Reads have no effect, so they are never `unknown`. */
+export type Result = Pick<Operation, 'outcome'> &
+  Partial<Pick<Operation, 'status' | 'id' | 'node' | 'epoch' | 'value' | 'replaced' | 'stale' | 'reason' | 'shed'>> & {
+    /** Default: `unavailable`. */
+    readonly cause?: VerifyProblem['cause']
+  }
+
+export type Completion = Result &
+  Pick<Operation, 'region' | 'population' | 'group'> & { readonly sentNs: bigint | null }
+
+export type TimedRequest = AttemptRequest & { readonly timeoutMs: number }
+/** Makes one attempt at an HTTP request. Never rejects. */
+export type Transport = (request: TimedRequest) => Promise<AttemptOutcome>
+
+export interface Driver {
+  /** Never rejects. With traffic steering, HTTP requests use `transport` instead of the driver's own connections. */
+  invoke(invocation: Invocation, timeoutMs: number, transport?: Transport): Promise<Completion>
+  /** Whether the history names a read by the server's ID instead of the key. */
+  readonly readsById?: boolean
+  /** True if the driver cannot write, and answers every read with the same request. */
+  readonly isAvailabilityOnly?: boolean | undefined
+  /** For final reads: by replica name, an `invoke` that reads that replica directly. Includes unreachable replicas. */
+  replicas?(): Promise<ReadonlyMap<string, Driver['invoke']>>
+}
+
+/** A stored key, with its value as text if the driver reads values. */
+export type Row = readonly [key: string, value?: string]
+
+/** Several servers accept writes, and a final read found different keys on them. */
+export class ServersDiverged extends Error {
+  readonly keysByServer: ReadonlyMap<string, readonly string[]>
+
+  constructor(keysByServer: ReadonlyMap<string, readonly string[]>) {
+    super(`${[...keysByServer.keys()].join(' and ')} accept writes but have different keys`)
+    this.keysByServer = keysByServer
+  }
+}
+
+/** A driver that a topology file selects. It also serves POST /verify and POST /final-read. */
+export interface ConfiguredDriver extends Driver {
+  /** The workloads that a user's code claims to implement, which POST /verify tests. */
+  readonly declaredWorkloads?: readonly WorkloadName[]
+  /** Idempotent, and safe to run in several clients at once. @throws if the system is not ready */
+  setup?(timeoutMs: number): Promise<void>
+  /** Present for the database URL of an external system. */
+  readonly testData?: TestData
+  /** Returns the rows of these keys, or all rows of a `verify.query`. @throws ServersDiverged, or Error if any key cannot be read */
+  finalRead(writes: readonly WrittenKey[], timeoutMs: number): Promise<readonly Row[]>
+  /** For the `queue` workload. */
+  deliveries?(timeoutMs: number): Promise<Deliveries>
+  close(): void
+}
+
+/** Serves the routes of src/schema/external-data.ts. None of them needs an earlier setup. */
+export interface TestData {
+  /** Only reads, and never rejects. */
+  inspect(): Promise<Inspection>
+  /** Only reads. @throws unless the system has exactly one primary */
+  list(): Promise<Leftovers>
+  /** Idempotent. Returns a sentence for each object that remains by design. @throws if a run's data may remain */
+  teardown(request: TeardownRequest): Promise<readonly string[]>
+}
+
+export interface Observer {
+  /** Receives each token and cookie that the app issues, possibly many times. */
+  readonly onSecret?: (secret: string, isOfLogin: boolean) => void
+  /** Receives each request with its response or error. They contain secrets. */
+  readonly onExchange?: (name: string, sent: string, received: string) => void
+}
+
+/** An error about which the driver knows more than its message, for example that the write had no effect. */
+export class DriverError extends Error {
+  readonly details: Partial<Result>
+
+  constructor(message: string, details: Partial<Result>) {
+    super(message)
+    this.details = details
+  }
+}
+
+/** A statement had no effect, because firedrill's table does not exist. */
+export class MissingTable extends DriverError {
+  constructor(message: string) {
+    super(message, { outcome: 'failed' })
+  }
+}
+
+/** Reports any error that is not a DriverError as `unavailable`. */
+export function problemOf(error: unknown): VerifyProblem {
+  return { cause: (error instanceof DriverError && error.details.cause) || 'unavailable', message: messageOf(error) }
+}
+
+export function readResult(isFound: boolean): Result {
+  return isFound ? { outcome: 'ok' } : { outcome: 'ok', stale: true }
+}
+
+/** Maps with limited concurrency, and stops after the first batch with an error, when no call is pending. */
+export async function inBatches<In, Out>(
+  inputs: readonly In[],
+  read: (input: In) => Promise<Out>,
+  concurrency = 32,
+): Promise<Out[]> {
+  const results: Out[] = []
+  for (let from = 0; from < inputs.length; from += concurrency) {
+    const batch = inputs.slice(from, from + concurrency).map(read)
+    await Promise.allSettled(batch)
+    results.push(...(await Promise.all(batch)))
+  }
+  return results
+}

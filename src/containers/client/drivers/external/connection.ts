@@ -1,0 +1,99 @@
+// The duties of a driver on a database that firedrill does not own. Each database implements them in its external.ts.
+import type { DatabaseHost } from '#schema/database-url.ts'
+import { type Leftovers, runName, runPrefix, type ServerReport, type WritePlan } from '#schema/external-data.ts'
+import { ownershipMarks } from '#schema/tables.ts'
+import type { Attempt } from '../attempt.ts'
+import type { DatabaseConnection } from '../database.ts'
+import { DriverError } from '../driver.ts'
+import type { ServerStatus } from '../endpoint.ts'
+
+export interface RunSettings {
+  /** The name of the run. Each of its keys starts with `RUN:`. */
+  readonly run: string
+  readonly isReadOnly: boolean
+}
+
+export interface ExternalStatus extends ServerStatus {
+  /** Equal for all addresses of one server. */
+  readonly serverId: string
+  /** The `node` of this connection's operations, if their replies do not identify the server. */
+  readonly node?: string | undefined
+}
+
+export interface Replication extends Pick<ServerReport, 'replicas' | 'consumers'> {
+  /** The servers from which this one replicates. */
+  readonly source?: string | undefined
+}
+
+export interface DropOptions {
+  /** The user accepts that a drop can cancel a backup. */
+  readonly forcesDrop: boolean
+  /** Another of the URL's servers is a replica, which the primary may not know. */
+  readonly hasReplica: boolean
+}
+
+/** `status` precedes every other call. Only `status` and `describe` are ever called on a replica. */
+export interface ExternalConnection extends DatabaseConnection {
+  status(attempt: Attempt): Promise<ExternalStatus>
+  /** Only reads. */
+  describe(attempt: Attempt): Promise<Replication>
+  /** Only reads. @throws Unsafe if writes could do harm; DriverError if a privilege is missing */
+  plan(attempt: Attempt): Promise<WritePlan>
+  /** Creates what the first plan of this run has announced, if it is missing. Directly follows a successful `plan`. */
+  setup(attempt: Attempt): Promise<void>
+  /** Surrounds each write of the load. @throws Unsafe */
+  guardWrite?<Reply>(key: string, send: () => Promise<Reply>): Promise<Reply>
+  /** Only reads. */
+  list(attempt: Attempt): Promise<Leftovers>
+  /** Deletes the keys of a run without examining those of the user. Skips foreign tables. */
+  deleteRun(attempt: Attempt, run: string): Promise<void>
+  /** Drops the temporary objects that no run uses. Returns a sentence about each one that remains. */
+  release?(attempt: Attempt, options: DropOptions): Promise<readonly string[]>
+}
+
+export type Connect = (address: DatabaseHost) => ExternalConnection
+
+/** A write was withheld because it could do harm. That is no evidence of an outage, so the operation counts as shed. */
+export class Unsafe extends DriverError {
+  constructor(message: string) {
+    super(message, { outcome: 'failed', cause: 'contract', shed: true })
+  }
+}
+
+export const printSetup = 'the statements of ./firedrill watch URL --print-setup'
+export const notVisible = 'not visible to this account'
+
+export function isOwned(mark: unknown): boolean {
+  return mark === ownershipMarks.temporary || mark === ownershipMarks.permanent
+}
+
+/** @param name such as `table firedrill_set` @throws Unsafe unless `mark` is one of `ownershipMarks` */
+export function requireOwnership(name: string, mark: unknown): void {
+  if (!isOwned(mark))
+    throw new Unsafe(`the ${name} exists but does not belong to firedrill; rename it, or use another database`)
+}
+
+/** Returns a function that names a server after the first address at which it answered, so that it has one name. */
+export function createServerNames(): (address: string, identity: string) => string {
+  const names = new Map<string, string>()
+  return (address, identity) => {
+    if (!names.has(identity)) names.set(identity, `${identity} at ${address}`)
+    return names.get(identity)!
+  }
+}
+
+export function runsAmong(names: readonly unknown[]): string[] {
+  return [...new Set(names.flatMap((name) => runName.safeParse(name).data ?? []))]
+}
+
+/** Lists the runs in an ordered store, with one lookup for each. @param firstKeyFrom returns the least key >= `start` */
+export async function listOrderedRuns(firstKeyFrom: (start: string) => Promise<string | undefined>): Promise<string[]> {
+  const names: string[] = []
+  for (let start = runPrefix; ;) {
+    const [name = ''] = (await firstKeyFrom(start))?.split(':', 1) ?? []
+    if (!name.startsWith(runPrefix)) return runsAmong(names)
+    names.push(name)
+    // `;` follows `:` in ASCII.
+    start = `${name};`
+  }
+}

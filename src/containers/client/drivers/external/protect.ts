@@ -1,0 +1,244 @@
+// The precautions that apply to every external database: inspect first, require one primary, and never write elsewhere.
+import { type Inspection, type ServerReport, teardownTimeoutMs } from '#schema/external-data.ts'
+import { monotonicMs } from '#util/clock.ts'
+import { messageOf } from '#util/errors.ts'
+import { Attempt, connectTimeoutMs } from '../attempt.ts'
+import { type DatabaseDriver, itemsOn, refusalOf } from '../database.ts'
+import { DriverError, MissingTable, problemOf } from '../driver.ts'
+import { open } from '../endpoint.ts'
+import type { Items } from '../items.ts'
+import { explainTlsError } from '../tls.ts'
+import { type Connect, type ExternalConnection, type ExternalStatus, Unsafe } from './connection.ts'
+
+/** The largest pool for one server. */
+export const externalPoolSize = 4
+/** After an unsafe write, the next ones are withheld without asking the server again. */
+const withholdMs = 1000
+/** A plan and its setup take about 20 requests, each of which may cross an ocean and wait for the rate limit. */
+const setupTimeoutMs = 30_000
+
+/** The state that all connections of a run share. */
+interface Guard {
+  /** By server ID. Each server is set up once, so a table that an administrator drops is not created again. */
+  readonly setups: Map<string, Promise<void>>
+  withheld: { readonly error: Unsafe; readonly untilMs: number } | null
+}
+
+/** Checks the role of the server behind each connection, because one address can lead to several. */
+function guardConnection(link: ExternalConnection, guard: Guard): ExternalConnection {
+  let latest: ExternalStatus | undefined
+  const status = async (attempt: Attempt) => (latest = await link.status(attempt))
+  /** Has its own attempt, so that the operation does not count as sent. */
+  const checkRole = (attempt: Attempt) => status(new Attempt(attempt.remainingMs))
+
+  async function setup(attempt: Attempt): Promise<void> {
+    const current = await checkRole(attempt)
+    if (!current.acceptsWrites) throw refusalOf(current)
+    const { serverId } = current
+    if (!guard.setups.has(serverId)) {
+      const own = new Attempt(setupTimeoutMs)
+      const done = link.plan(own).then(() => link.setup(own))
+      guard.setups.set(serverId, done)
+      done.catch(() => guard.setups.delete(serverId))
+    }
+    await guard.setups.get(serverId)
+  }
+
+  /** A new primary lacks the table if it lagged behind, or was restored from a backup. */
+  async function writeToTable<Reply>(attempt: Attempt, send: () => Promise<Reply>): Promise<Reply> {
+    try {
+      return await send()
+    } catch (error) {
+      if (!(error instanceof MissingTable)) throw error
+    }
+    try {
+      await setup(attempt)
+      return await send()
+    } catch (error) {
+      const isRefused = error instanceof DriverError && error.details.cause === 'credentials'
+      throw isRefused || error instanceof MissingTable ? new Unsafe(messageOf(error)) : error
+    }
+  }
+
+  const withNode = <Reply>(reply: Reply): Reply => (latest?.node ? { ...reply, node: latest.node } : reply)
+
+  async function read<Reply>(attempt: Attempt, send: () => Promise<Reply>): Promise<Reply> {
+    if (latest === undefined) await checkRole(attempt)
+    return withNode(await send())
+  }
+
+  async function write<Reply>(key: string, attempt: Attempt, send: () => Promise<Reply>): Promise<Reply> {
+    if (guard.withheld !== null && monotonicMs() < guard.withheld.untilMs) throw guard.withheld.error
+    const current = latest?.acceptsWrites ? latest : await checkRole(attempt)
+    if (!current.acceptsWrites) {
+      link.close()
+      throw refusalOf(current)
+    }
+    try {
+      return withNode(await writeToTable(attempt, () => link.guardWrite?.(key, send) ?? send()))
+    } catch (error) {
+      if (error instanceof Unsafe) guard.withheld = { error, untilMs: monotonicMs() + withholdMs }
+      throw error
+    }
+  }
+
+  const items = (key: string): Items => ({
+    read: (attempt, isLocal) => read(attempt, () => itemsOn(link, key).read(attempt, isLocal)),
+    put: (attempt, item) => write(key, attempt, () => itemsOn(link, key).put(attempt, item)),
+    delete: (attempt, id) => write(key, attempt, () => itemsOn(link, key).delete(attempt, id)),
+    increase: (attempt, amounts) => write(key, attempt, () => itemsOn(link, key).increase(attempt, amounts)),
+  })
+  return {
+    ...link,
+    status,
+    setup,
+    items,
+    ping: (attempt) => read(attempt, () => link.ping(attempt)),
+    add: (key, value, attempt) => write(key, attempt, () => link.add(key, value, attempt)),
+  }
+}
+
+/** Guards the connections of one run, whose driver `protectSystem` then takes. */
+export function guardConnections(connect: Connect): Connect {
+  const guard: Guard = { setups: new Map(), withheld: null }
+  return (address) => guardConnection(connect(address), guard)
+}
+
+/** A new connection to one address. It has a status or an error. */
+interface Contact {
+  readonly address: string
+  readonly link: ExternalConnection
+  status?: ExternalStatus | undefined
+  error?: Error
+}
+
+async function updateStatus(contact: Contact): Promise<void> {
+  if (contact.error !== undefined) return
+  try {
+    if (contact.status === undefined) await open(contact.link)
+    contact.status = await contact.link.status(new Attempt(connectTimeoutMs))
+  } catch (error) {
+    contact.status = undefined
+    contact.error = explainTlsError(error as Error)
+  }
+}
+
+/** Whether a server is a primary can depend on the others, so each is asked again once all have answered. */
+async function survey({ discovery, refresh }: DatabaseDriver) {
+  if (discovery.monitors !== undefined) await refresh(new Attempt(connectTimeoutMs))
+  const contacts = discovery.servers().map(({ name, connect, error, isSilent }): Contact => {
+    const contact = { address: name, link: connect() as ExternalConnection }
+    // Such a server has already let a check time out.
+    return error !== null && isSilent ? { ...contact, error } : contact
+  })
+  await Promise.all(contacts.map(updateStatus))
+  if (contacts.length > 1) await Promise.all(contacts.map(updateStatus))
+  const others = (discovery.monitors ?? []).filter(({ name }) => contacts.every(({ address }) => address !== name))
+  return {
+    contacts,
+    /** Sentinels and bootstrap servers. */
+    monitors: others.map(({ name, error }) => ({
+      address: name,
+      role: error ? `unreachable: ${error.message}` : 'up',
+    })),
+    [Symbol.dispose]: () => contacts.forEach(({ link }) => link.close()),
+  }
+}
+type Survey = Awaited<ReturnType<typeof survey>>
+
+/** @throws unless exactly one server accepts writes, or all that do form one synchronous cluster */
+function onlyPrimary({ contacts, monitors }: Survey): Contact {
+  const writable = contacts.filter(({ status }) => status?.acceptsWrites)
+  const [first] = writable
+  if (first === undefined) {
+    const states = [
+      ...monitors.map(({ address, role }) => `${address}: ${role}`),
+      ...contacts.map(({ address, status, error }) => `${address}: ${(error ?? refusalOf(status!)).message}`),
+    ]
+    throw new Error(`no server is a primary (${states.join('; ')})`)
+  }
+  const servers = new Set(writable.map(({ status }) => status!.serverId))
+  const { cluster } = first.status!
+  const isOneCluster = cluster !== undefined && writable.every(({ status }) => status!.cluster?.name === cluster.name)
+  if (servers.size === 1 || (isOneCluster && servers.size <= (cluster.size ?? Infinity))) return first
+  throw new Unsafe(
+    `${writable.map(({ address }) => address).join(' and ')} accept writes but are not one synchronous cluster; leave only one primary in the URL`,
+  )
+}
+
+async function report(contact: Contact, contacts: readonly Contact[]): Promise<ServerReport> {
+  const { address, link, status, error } = contact
+  if (status === undefined) return { address, role: `unavailable: ${error!.message}` }
+  const first = contacts.find((other) => other.status?.serverId === status.serverId)!
+  if (first !== contact) return { address, role: `the same server as ${first.address}` }
+  const { source, ...details } = await link.describe(new Attempt(connectTimeoutMs))
+  let role = source === undefined ? 'replica' : `replica of ${source}`
+  if (status.withheld !== undefined) role += ', writable'
+  if (status.acceptsWrites) role = status.cluster === undefined ? 'primary' : `member of ${status.cluster.name}`
+  if (status.acceptsWrites && source !== undefined) role += `, also replicates from ${source}`
+  return { address, role, ...details }
+}
+
+function describeUnseenMembers(contacts: readonly Contact[]): readonly string[] {
+  const members = contacts.flatMap(({ status }) => (status?.acceptsWrites ? status : []))
+  const inspected = new Set(members.map(({ serverId }) => serverId)).size
+  const { size = inspected } = members[0]?.cluster ?? {}
+  if (size <= inspected) return []
+  return [
+    `Only ${inspected} of the cluster's ${size} members were inspected. If another one replicates from elsewhere, the cluster is a replica, and these writes become ERRANT TRANSACTIONS. List every member in the URL to have that checked.`,
+  ]
+}
+
+async function inspect(driver: DatabaseDriver): Promise<Inspection> {
+  using found = await survey(driver)
+  const { contacts, monitors } = found
+  const servers: ServerReport[] = [...monitors]
+  try {
+    servers.push(...(await Promise.all(contacts.map((contact) => report(contact, contacts)))))
+    // A standby that rejects the client would turn a failover into an endless outage.
+    for (const { address, error } of contacts)
+      if (error instanceof DriverError && error.details.cause !== undefined)
+        throw new DriverError(`${address}: ${error.message}`, error.details)
+    if (driver.isAvailabilityOnly) return { servers, plan: null, problem: null }
+    const { address, link } = onlyPrimary(found)
+    driver.discovery.checkReady?.()
+    const plan = await link.plan(new Attempt(setupTimeoutMs))
+    const effects = [...plan.effects, ...describeUnseenMembers(contacts)]
+    return { servers, plan: { ...plan, effects, server: address }, problem: null }
+  } catch (error) {
+    return { servers, plan: null, problem: problemOf(error) }
+  }
+}
+
+/** Adds `testData` to a driver of `guardDatabase`, and makes its setup require one primary. */
+export function protectSystem(driver: DatabaseDriver): DatabaseDriver {
+  let isInspected = false
+  async function onPrimary<Reply>(work: (link: ExternalConnection, hasReplica: boolean) => Promise<Reply>) {
+    using found = await survey(driver)
+    const hasReplica = found.contacts.some(({ status }) => status?.acceptsWrites === false)
+    return await work(onlyPrimary(found).link, hasReplica)
+  }
+  return {
+    ...driver,
+    async setup(timeoutMs) {
+      // The system may have changed while the user read the confirmation.
+      const problem = isInspected ? null : (await inspect(driver)).problem
+      if (problem?.cause === 'unavailable') throw new Error(problem.message)
+      if (problem !== null) throw new DriverError(problem.message, { cause: problem.cause })
+      isInspected = true
+      await driver.setup(timeoutMs)
+    },
+    testData: {
+      inspect: () => inspect(driver),
+      list: () => onPrimary((link) => link.list(new Attempt(teardownTimeoutMs))),
+      async teardown({ runs, forcesDrop }) {
+        if (driver.isAvailabilityOnly) return []
+        const attempt = new Attempt(teardownTimeoutMs)
+        return onPrimary(async (link, hasReplica) => {
+          for (const run of runs) await link.deleteRun(attempt, run)
+          return (await link.release?.(attempt, { forcesDrop, hasReplica })) ?? []
+        })
+      },
+    },
+  }
+}

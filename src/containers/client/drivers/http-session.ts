@@ -1,0 +1,225 @@
+// Sends sequences of HTTP requests on behalf of one login. Errors never quote a response, which may contain credentials.
+import type { Agent } from 'undici'
+import { type HttpAccess, type HttpTemplate, splitUrl } from '#schema/http-template.ts'
+import { createConnectionPool } from '#util/attempt.ts'
+import { messageOf } from '#util/errors.ts'
+import { parseJson } from '#util/parse-json.ts'
+import { withTimeout } from '#util/wait.ts'
+import { type Attempt, connectTimeoutMs, type HttpResponse } from './attempt.ts'
+import { Cookies } from './cookies.ts'
+import { DriverError, type Observer, type Result } from './driver.ts'
+import {
+  extract,
+  formatMessage,
+  locationOf,
+  matches,
+  renderRequest,
+  reportsError,
+  type Scope,
+} from './http-messages.ts'
+
+type SequenceName = 'login' | 'write' | 'read' | 'check'
+
+/** One pass through a sequence of requests. */
+interface Pass {
+  readonly name: SequenceName
+  readonly steps: readonly HttpTemplate[]
+  readonly attempt: Attempt
+  readonly scope: Scope
+  /** The current request. */
+  index: number
+  mayHaveWritten: boolean
+}
+
+/** The last response of a pass. */
+type Ending = Readonly<{ response: HttpResponse; scope: Scope; isAbsent: boolean }>
+
+/** The app demands a login, and has therefore not applied the request (RFC 9110, section 15.5.2). */
+class LoginRequired extends DriverError {}
+
+const loginPath = /\b(log|sign)[-_]?in\b/i
+const secretName = /token|secret|session|auth|jwt|[cx]srf/i
+
+function startPass(name: SequenceName, steps: Pass['steps'], attempt: Attempt, values: Record<string, string>): Pass {
+  const scope = { values: new Map(Object.entries(values)), cookies: new Cookies() }
+  return { name, steps, attempt, scope, index: 0, mayHaveWritten: false }
+}
+
+/** The current request's key in the topology file. */
+const stepName = ({ name, steps, index }: Pass): string => (steps.length > 1 ? `${name}[${index}]` : name)
+
+function failureOf(pass: Pass, error: unknown): DriverError {
+  const details = error instanceof DriverError ? error.details : {}
+  const prefix = pass.name === 'login' || pass.index > 0 ? `${stepName(pass)}: ` : ''
+  const outcome = pass.mayHaveWritten && pass.attempt.sentNs !== null ? 'unknown' : 'failed'
+  return new DriverError(prefix + messageOf(error), { ...details, outcome })
+}
+
+/** A 404 may pass with time, because a proxy can return it until its backend has started. */
+function statusError(status: number): DriverError {
+  let cause: Result['cause'] = 'unavailable'
+  if (status === 401 || status === 403) cause = 'credentials'
+  if ([400, 405, 415, 422].includes(status)) cause = 'contract'
+  return new DriverError(`status ${status}`, { status, cause })
+}
+
+/** The path and query to which a response redirects, if any. */
+const targetOf = (response: HttpResponse) =>
+  response.status >= 300 && response.status < 400 ? locationOf(response) : undefined
+
+function redirectsAsExpected({ redirect }: HttpTemplate, response: HttpResponse): boolean {
+  // Other redirects ask the client to repeat the request elsewhere.
+  if (redirect === undefined || ![302, 303].includes(response.status)) return false
+  return new RegExp(`^(?:${redirect})$`).test(locationOf(response) ?? '')
+}
+
+export class HttpSession {
+  #pool: Agent
+  readonly #createPool: () => Agent
+  readonly #loginSteps: readonly HttpTemplate[]
+  readonly #observer: Observer
+  /** The requests that have been answered with JSON. */
+  readonly #jsonSteps = new Set<HttpTemplate>()
+  /** Shared by concurrent operations. Null until the first one, and after it has failed or expired. */
+  #login: Promise<Scope> | null = null
+
+  constructor({ login = [], tls }: HttpAccess, observer: Observer) {
+    this.#createPool = () => createConnectionPool(connectTimeoutMs, undefined, tls)
+    this.#pool = this.#createPool()
+    this.#loginSteps = login
+    this.#observer = observer
+  }
+
+  /** @throws DriverError whose outcome is `failed` only if no request can have had an effect */
+  async run(
+    name: SequenceName,
+    steps: Pass['steps'],
+    values: Record<string, string>,
+    attempt: Attempt,
+  ): Promise<Ending> {
+    const pass = startPass(name, steps, attempt, values)
+    try {
+      return await (this.#loginSteps.length === 0 ? this.#sendRemaining(pass) : this.#sendLoggedIn(pass))
+    } catch (error) {
+      throw failureOf(pass, error)
+    }
+  }
+
+  /** Lets the requests in flight complete. */
+  reconnect(): void {
+    this.#pool.close().catch(() => {})
+    this.#pool = this.#createPool()
+  }
+
+  close(): void {
+    void this.#pool.destroy()
+  }
+
+  /** An operation has its own copy of the cookies, so that concurrent ones share no CSRF token or flash message. */
+  async #sendLoggedIn(pass: Pass, mayRenew = true): Promise<Ending> {
+    const login = (this.#login ??= this.#logIn(pass.attempt))
+    const granted = await withTimeout(login, Math.ceil(pass.attempt.remainingMs), 'no login')
+    for (const [name, value] of granted.values) pass.scope.values.set(name, value)
+    await pass.scope.cookies.inherit(granted.cookies)
+    try {
+      return await this.#sendRemaining(pass)
+    } catch (error) {
+      if (!(error instanceof LoginRequired && mayRenew)) throw error
+      if (this.#login === login) this.#login = null
+      // Captured values may belong to the old session, but a request that may have written is never repeated.
+      if (!pass.mayHaveWritten) pass.index = 0
+      return this.#sendLoggedIn(pass, false)
+    }
+  }
+
+  async #logIn(attempt: Attempt): Promise<Scope> {
+    const pass = startPass('login', this.#loginSteps, attempt, {})
+    try {
+      return (await this.#sendRemaining(pass)).scope
+    } catch (error) {
+      this.#login = null
+      throw failureOf(pass, error)
+    }
+  }
+
+  async #sendRemaining(pass: Pass): Promise<Ending> {
+    for (const { name, steps, scope } = pass; ; pass.index += 1) {
+      const step = steps[pass.index]!
+      const isLast = pass.index === steps.length - 1
+      const hadWritten = pass.mayHaveWritten
+      pass.mayHaveWritten ||= name === 'write' && (step.method !== 'GET' || JSON.stringify(step).includes('{key}'))
+      const response = await this.#exchange(pass, step)
+      const { status } = response
+      const needsLogin = this.#demandsLogin(pass, step, response)
+      const isRejected = step.failed?.some((pattern) => matches(pattern, response, scope))
+      if (isRejected || (needsLogin && this.#loginSteps.length > 0)) pass.mayHaveWritten = hadWritten
+      if (needsLogin)
+        throw new LoginRequired(status === 401 ? 'status 401' : 'redirected to the login page', {
+          status,
+          cause: 'credentials',
+        })
+      if (isRejected) throw statusError(status)
+      if (step.absent?.some((pattern) => matches(pattern, response, scope))) return { response, scope, isAbsent: true }
+      this.#requireSuccess(pass, step, response)
+      this.#capture(pass, step, response)
+      if (isLast) return { response, scope, isAbsent: false }
+    }
+  }
+
+  async #exchange(pass: Pass, step: HttpTemplate): Promise<HttpResponse> {
+    const { onExchange, onSecret } = this.#observer
+    const request = renderRequest(step, pass.scope)
+    const describe = (): string => formatMessage(`${request.method} ${request.origin}${request.path}`, request)
+    const response = await pass.attempt.http(this.#pool, request).catch((error: unknown) => {
+      const code = messageOf(error)
+      onExchange?.(stepName(pass), describe(), code)
+      if (!/CERT|LEAF_SIGNATURE/.test(code)) throw error
+      const remedy = 'set workload.ca, and a Host header if the certificate has another name'
+      throw new DriverError(`${code}; ${remedy}`, { cause: 'contract' })
+    })
+    onExchange?.(stepName(pass), describe(), formatMessage(String(response.status), response))
+    for (const value of pass.scope.cookies.receive(response)) onSecret?.(value, pass.name === 'login')
+    return response
+  }
+
+  #demandsLogin({ name }: Pass, step: HttpTemplate, response: HttpResponse): boolean {
+    const path = targetOf(response)?.split('?')[0]
+    if (path === undefined) return response.status === 401
+    // A broad `redirect` pattern must not acknowledge the login page.
+    if (redirectsAsExpected(step, response)) return name !== 'login' && loginPath.test(path)
+    return loginPath.test(path) || (name !== 'login' && this.#loginSteps.some(({ url }) => splitUrl(url)[1] === path))
+  }
+
+  #requireSuccess(pass: Pass, step: HttpTemplate, response: HttpResponse): void {
+    const { status, body } = response
+    if (status >= 400) throw statusError(status)
+    if (redirectsAsExpected(step, response)) return
+    if (status >= 300 || step.redirect !== undefined)
+      throw new DriverError(`status ${status}, which is not an expected redirect (see ${stepName(pass)}.redirect)`, {
+        status,
+        cause: 'contract',
+      })
+    const json = parseJson(body)
+    if (json !== null) this.#jsonSteps.add(step)
+    // Markup from a JSON API is a maintenance or login page.
+    const isError =
+      json === null ? this.#jsonSteps.has(step) && /^\s*</.test(body) : reportsError(Object(json) as object)
+    if (step.ok === undefined ? isError : !matches(step.ok, response, pass.scope))
+      throw new DriverError(`status ${status}, but the body does not report success (see ${stepName(pass)}.ok)`, {
+        status,
+      })
+  }
+
+  #capture(pass: Pass, { capture, id }: HttpTemplate, response: HttpResponse): void {
+    for (const [name, source] of Object.entries({ ...capture, id })) {
+      if (source === undefined) continue
+      const value = extract(source, response, pass.scope)
+      if (!value)
+        throw new DriverError(`the response has no ${name} at ${JSON.stringify(source)}; correct ${stepName(pass)}`, {
+          cause: 'contract',
+        })
+      pass.scope.values.set(name, value)
+      if (pass.name === 'login' || secretName.test(name)) this.#observer.onSecret?.(value, pass.name === 'login')
+    }
+  }
+}

@@ -1,0 +1,84 @@
+// The driver for HTTP templates, and the HTTP role probe.
+import type { DriverSettings } from '#schema/driver.ts'
+import { createConnectionPool } from '#util/attempt.ts'
+import { parseJson } from '#util/parse-json.ts'
+import { type Attempt, invokeWith } from './attempt.ts'
+import { type ConfiguredDriver, type Observer, readResult } from './driver.ts'
+import type { Connection, ServerStatus } from './endpoint.ts'
+import { Cookies } from './cookies.ts'
+import { matches, renderRequest, valueAt } from './http-messages.ts'
+import { HttpSession } from './http-session.ts'
+import { readEach } from './read-each.ts'
+import { requestLimit } from './request-limit.ts'
+
+export function createHttpDriver(
+  settings: DriverSettings & { kind: 'http' },
+  observer: Observer = {},
+): ConfiguredDriver {
+  const session = new HttpSession(settings, observer)
+  const last = settings.read.at(-1)!
+  const read = [...settings.read.slice(0, -1), { ...last, absent: last.absent ?? [404] }]
+  const needsId = JSON.stringify(read).includes('{id}')
+  const invoke = invokeWith({
+    async add({ key, value }, attempt) {
+      const { response, scope } = await session.run('write', settings.write, { key, value: String(value) }, attempt)
+      return { outcome: 'ok', status: response.status, id: scope.values.get('id') ?? null }
+    },
+    async contains({ key, id, final, expected }, attempt) {
+      // The write was not acknowledged, so the app offers no way to look it up.
+      if (needsId && id === null) return readResult(false)
+      const { response, scope, isAbsent } = await session.run('read', read, { key, id: id ?? '' }, attempt)
+      const { status, body } = response
+      // After a failover, the ID of a lost write may belong to another key.
+      const isFound = !isAbsent && (last.found ? matches(last.found, response, scope) : body.includes(key))
+      const result = { ...readResult(isFound), status }
+      if (last.value === undefined || !isFound) return result
+      const value = String(valueAt(last.value, parseJson(body)))
+      if (expected !== undefined && value !== String(expected))
+        return { outcome: 'failed', status, reason: 'the response has a value that was not written' }
+      return final ? { ...result, value } : result
+    },
+  })
+  const readAll = readEach(invoke)
+  return {
+    invoke,
+    finalRead(writes, timeoutMs) {
+      // An external app's name may have moved, while its old server still answers on the open connections.
+      if (requestLimit.isSet) session.reconnect()
+      return readAll(writes, timeoutMs)
+    },
+    close: () => session.close(),
+  }
+}
+
+export function createCheckDriver(settings: DriverSettings & { kind: 'check' }, observer: Observer): ConfiguredDriver {
+  const session = new HttpSession(settings, observer)
+  return {
+    isAvailabilityOnly: true,
+    invoke: invokeWith({
+      async contains(_invocation, attempt) {
+        const { response } = await session.run('check', settings.check, {}, attempt)
+        return { outcome: 'ok', status: response.status }
+      },
+    }),
+    finalRead: () => Promise.reject(new Error('the workload has no read request')),
+    close: () => session.close(),
+  }
+}
+
+export function connectHttpProbe(primaryUrl: string, standbyUrl: string): Connection<ServerStatus> {
+  const pool = createConnectionPool()
+  const statusOf = async (url: string, attempt: Attempt): Promise<number> => {
+    const request = renderRequest({ method: 'GET', url, headers: {} }, { values: new Map(), cookies: new Cookies() })
+    return (await attempt.http(pool, request)).status
+  }
+  return {
+    async status(attempt) {
+      if ((await statusOf(primaryUrl, attempt)) === 200) return { role: 'primary', problem: null, acceptsWrites: true }
+      const status = await statusOf(standbyUrl, attempt)
+      const problem = status === 200 ? null : `the standby probe returned ${status}`
+      return { role: 'standby', problem, acceptsWrites: false }
+    },
+    close: () => void pool.destroy(),
+  }
+}

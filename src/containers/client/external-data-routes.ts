@@ -1,0 +1,29 @@
+// Serves the routes of src/schema/external-data.ts.
+import type { FastifyInstance } from 'fastify'
+import { teardownRequest } from '#schema/external-data.ts'
+import { messageOf } from '#util/errors.ts'
+import { mapStrings } from '#util/json-strings.ts'
+import { expectShape } from '#util/malformed.ts'
+import type { Redact } from '#util/secrets.ts'
+import type { TestData } from './drivers/driver.ts'
+
+/** Only the servers' messages are redacted: a password such as `postgres` must not hide part of a statement. */
+export function addTestDataRoutes(control: FastifyInstance, data: TestData, redact: Redact): void {
+  control.post('/inspect', async () => {
+    const { servers, plan, problem } = await data.inspect()
+    return {
+      servers: mapStrings(servers, (text) => redact(text)),
+      plan,
+      problem: problem && { ...problem, message: redact(problem.message) },
+    }
+  })
+  control.post('/leftovers', (_incoming, reply) =>
+    data.list().catch((error: unknown) => reply.code(503).send({ reason: redact(messageOf(error)) })),
+  )
+  control.post('/teardown', ({ body }) =>
+    data.teardown(expectShape(teardownRequest, body)).then(
+      (kept) => ({ problem: null, kept }),
+      (error: unknown) => ({ problem: redact(messageOf(error)), kept: [] }),
+    ),
+  )
+}

@@ -1,0 +1,81 @@
+// The routes of src/schema/database-failover.ts. The load client serves them because it has the database's password.
+import { lookup } from 'node:dns/promises'
+import type { FastifyInstance } from 'fastify'
+import type { FailoverSession } from '#databases/database.ts'
+import { databaseOf } from '#databases/registry.ts'
+import {
+  adminRequest,
+  failoverPorts,
+  type ProbedConnection,
+  type ProbeReply,
+  probeRequest,
+} from '#schema/database-failover.ts'
+import type { DatabaseHost, DatabaseUrl } from '#schema/database-url.ts'
+import { messageOf } from '#util/errors.ts'
+import { expectShape } from '#util/malformed.ts'
+import { Attempt, connectTimeoutMs } from './drivers/attempt.ts'
+import { loadUrl } from './create-driver.ts'
+
+/** A timer can fire this much before its deadline. */
+const timerSlackMs = 20
+
+/** @throws if the connection is not established before the deadline */
+export async function openSession(url: DatabaseUrl, address: DatabaseHost, attempt: Attempt): Promise<FailoverSession> {
+  const session = await databaseOf(url.scheme).failover!.connect(url, address)
+  try {
+    await attempt.send(async () => session.link.open?.())
+    return session
+  } catch (error) {
+    session.link.close()
+    throw error
+  }
+}
+
+export function addFailoverRoutes(control: FastifyInstance, text: string, quote: (text: string) => string): void {
+  const url = loadUrl(text)
+  const { host, port } = url.hosts[0]!
+  let canary: { readonly session: FailoverSession; readonly address: DatabaseHost } | undefined
+
+  async function withSession<Result>(
+    to: DatabaseHost,
+    attempt: Attempt,
+    work: (session: FailoverSession) => Promise<Result>,
+  ) {
+    const session = await openSession(url, to, attempt)
+    return work(session).finally(() => session.link.close())
+  }
+
+  async function canWrite(connection: ProbedConnection, attempt: Attempt): Promise<boolean> {
+    const test = (session: FailoverSession): Promise<boolean> => session.canWrite(attempt)
+    if (connection === 'new') return withSession({ host, port }, attempt, test)
+    if (connection === 'canary') {
+      canary?.session.link.close()
+      const address = { host: (await lookup(host, 4)).address, port }
+      canary = { session: await openSession(url, address, attempt), address }
+    }
+    if (canary === undefined) throw new Error('the load client has restarted')
+    return connection === 'old-address' ? withSession(canary.address, attempt, test) : test(canary.session)
+  }
+
+  control.post('/database/probe', async ({ body }): Promise<ProbeReply> => {
+    const { connection, timeoutMs } = expectShape(probeRequest, body)
+    const attempt = new Attempt(timeoutMs)
+    try {
+      return { state: (await canWrite(connection, attempt)) ? 'writable' : 'read-only' }
+    } catch (error) {
+      if (attempt.remainingMs < timerSlackMs) return { state: 'silent' }
+      return { state: 'closed', error: quote(messageOf(error)) }
+    }
+  })
+
+  control.post('/database/admin', async ({ body }) => {
+    const { action } = expectShape(adminRequest, body)
+    const attempt = new Attempt(connectTimeoutMs)
+    try {
+      await withSession({ host, port: failoverPorts.admin }, attempt, (session) => session[action](attempt))
+      return { problem: null }
+    } catch (error) {
+      return { problem: quote(messageOf(error)) }
+    }
+  })
+}

@@ -1,0 +1,157 @@
+// Open-loop load generator: sends each operation on schedule, without waiting for earlier ones, and records the outcome.
+import type { Layout } from '#schema/layout.ts'
+import { firstProbeSeq, type LoadPlan, type LoadStatus } from '#schema/operation.ts'
+import type { Area } from '#schema/sites.ts'
+import { monotonicNs } from '#util/clock.ts'
+import { arrivals, type Arrival } from '#util/arrivals.ts'
+import { availabilityCheck, type Completion, type Driver, isShared } from './drivers/driver.ts'
+import { requestLimit } from './drivers/request-limit.ts'
+import type { OperationLog } from './operation-log.ts'
+import type { Workload } from './workloads/workload.ts'
+import { workloads } from './workloads/workloads.ts'
+import { ProbeSchedule } from './probe-schedule.ts'
+
+export interface LoadOptions {
+  readonly layout: Layout
+  readonly area: Area
+  readonly plan: LoadPlan
+  readonly log: Pick<OperationLog, 'append'>
+  readonly driver: Driver
+}
+
+export interface Load {
+  status(): Pick<LoadStatus, 'running' | 'planned' | 'inFlight' | 'done'>
+  /** Skips all operations scheduled at or after `untilNs`. Pass 0 to stop immediately. */
+  endAt(untilNs: bigint): void
+  /** Starts a burst of probe writes, if the plan allows them. */
+  burst(): void
+  /** Resolves when the last operation has completed. */
+  readonly ended: Promise<void>
+}
+
+const unreported = { status: null, node: null, epoch: null, reason: null }
+
+/** Under a request limit, the load catches up with only this much of a pause. */
+const maxCatchUpMs = 1000
+/** Evenly spaced operations are sent in small batches, because waking up costs more CPU time than sending. */
+const minEvenWaitMs = 10
+
+const toMs = (ns: bigint): number => Number(ns) / 1e6
+
+export function startLoad({ layout, plan, area, log, driver }: LoadOptions): Load {
+  const startNs = BigInt(plan.startNs)
+  const workload: Workload = driver.isAvailabilityOnly
+    ? { generate: () => availabilityCheck }
+    : workloads[plan.workload](plan, area, layout)
+  const source = arrivals(layout, plan, area)
+  const probes = new ProbeSchedule()
+  let probeSeq = firstProbeSeq
+  let probeTimer: NodeJS.Timeout | undefined
+  let upcoming = source.next()
+  let untilNs: bigint | null = null
+  let planned = 0
+  let inFlight = 0
+  let done = 0
+  let timer: NodeJS.Timeout | null = null
+  const { promise: ended, resolve: end } = Promise.withResolvers<void>()
+
+  const isOver = (): boolean =>
+    upcoming.done === true || (untilNs !== null && startNs + upcoming.value.offsetNs >= untilNs)
+
+  const perform = async (arrival: Arrival, intendedNs: bigint, startedNs: bigint): Promise<void> => {
+    const probe = arrival.seq >= firstProbeSeq || undefined
+    const invocation = { ...workload.generate(arrival, intendedNs), consistency: plan.consistency, probe }
+    const id = invocation.type === 'contains' ? invocation.id : null
+    const record = (completion: Completion): void => {
+      const { sentNs, cause: _, ...result } = completion
+      const doneNs = monotonicNs()
+      if (!probe) workload.completed?.(invocation, completion, doneNs)
+      if (invocation.kind === 'write') probes.writeCompleted(toMs(startedNs), toMs(doneNs), result.outcome === 'ok')
+      done += 1
+      log.append({
+        area,
+        seq: arrival.seq,
+        probe,
+        kind: invocation.kind,
+        key: (driver.readsById && id) || invocation.key,
+        intendedNs: `${intendedNs}`,
+        startedNs: `${startedNs}`,
+        sentNs: sentNs === null ? null : `${sentNs}`,
+        doneNs: `${doneNs}`,
+        id,
+        shed: isClientExhausted(completion),
+        ...unreported,
+        ...result,
+        ...(isShared(invocation) && { type: invocation.type }),
+        ...(invocation.kind === 'write' && { value: invocation.value }),
+      })
+    }
+    if (inFlight >= plan.maxInFlight)
+      return record({ outcome: 'failed', sentNs: null, reason: `shed: ${inFlight} operations in flight`, shed: true })
+    if (requestLimit.isSet && toMs(startedNs - intendedNs) > maxCatchUpMs)
+      return record({ outcome: 'failed', sentNs: null, reason: 'shed: the client was paused', shed: true })
+    inFlight += 1
+    record(await driver.invoke(invocation, plan.timeoutMs))
+    inFlight -= 1
+    if (isOver() && inFlight === 0) end()
+    sendProbes()
+  }
+
+  const sendProbes = (): void => {
+    clearTimeout(probeTimer)
+    const nowNs = monotonicNs()
+    const dueMs = probes.nextMs(toMs(nowNs))
+    // Probes must not cause the load to be shed.
+    if (!plan.probes || dueMs === null || isOver() || inFlight >= plan.maxInFlight / 2) return
+    const waitMs = Math.max(dueMs, requestLimit.spareAtMs('probe')) - toMs(nowNs)
+    if (waitMs > 0) {
+      probeTimer = setTimeout(sendProbes, Math.ceil(waitMs))
+      return
+    }
+    probes.probeStarted(toMs(nowNs))
+    void perform({ seq: probeSeq, offsetNs: nowNs - startNs, kind: 'write', pick: 0 }, nowNs, nowNs)
+    probeSeq += 1
+    sendProbes()
+  }
+
+  const wake = (): void => {
+    timer = null
+    for (;;) {
+      if (upcoming.done === true || isOver()) break
+      const intendedNs = startNs + upcoming.value.offsetNs
+      const nowNs = monotonicNs()
+      const aheadNs = intendedNs - nowNs
+      if (aheadNs > 0n) {
+        // Round up so that no operation is sent early. Cap the wait because timers drift.
+        const waitMs = Math.min(1000, Math.ceil(toMs(aheadNs)))
+        timer = setTimeout(wake, plan.isEven ? Math.max(minEvenWaitMs, waitMs) : waitMs)
+        return
+      }
+      planned += 1
+      void perform(upcoming.value, intendedNs, nowNs)
+      upcoming = source.next()
+    }
+    if (inFlight === 0) end()
+  }
+  wake()
+
+  return {
+    ended,
+    status: () => ({ running: !isOver() || inFlight > 0, planned, inFlight, done }),
+    burst() {
+      probes.startBurst(toMs(monotonicNs()))
+      sendProbes()
+    },
+    endAt(atNs) {
+      untilNs = untilNs === null || atNs < untilNs ? atNs : untilNs
+      if (!isOver()) return
+      if (timer !== null) clearTimeout(timer)
+      if (inFlight === 0) end()
+    },
+  }
+}
+
+/** Whether the client ran out of sockets or memory. Such a failure says nothing about the service. */
+function isClientExhausted({ sentNs, reason }: Completion): boolean {
+  return sentNs === null && /\b(EMFILE|ENFILE|EADDRNOTAVAIL|ENOBUFS|ENOMEM)\b/.test(reason ?? '')
+}

@@ -1,0 +1,48 @@
+// Puts the topology's traffic steering in front of any HTTP driver.
+import type { Region } from '#schema/sites.ts'
+import { anycastAddress, type Origins } from '#schema/steering/agent.ts'
+import type { SteeringMode } from '#schema/steering/settings.ts'
+import type { SteeringConfig } from '#util/config.ts'
+import type { Driver } from '../drivers/driver.ts'
+import { loadDnsLocator } from './dns.ts'
+import { type Locator, proxyLocator } from './locator.ts'
+
+/** Starts the locator of one load plan, without caches or connections from earlier plans. */
+type StartLocator = (dataSet: Origins['dataSets'][number], ended: AbortSignal) => Locator
+
+function throughProxy(host: string): StartLocator {
+  return ({ port }, ended) => proxyLocator(`http://${host}:${port}`, ended)
+}
+
+const locators: Record<SteeringMode, (config: SteeringConfig, token: string) => Promise<StartLocator>> = {
+  glb: async ({ site }) => throughProxy(`glb.${site}`),
+  dns: loadDnsLocator,
+  anycast: async () => throughProxy(anycastAddress),
+  'anycast-glb': async () => throughProxy(anycastAddress),
+}
+
+/** Requests keep the Host header of the driver's own URL. Completions gain `region`, `population` and `group`. */
+export function steer(driver: Driver, locator: Locator): Driver {
+  return {
+    ...driver,
+    async invoke(invocation, timeoutMs) {
+      const client = locator.nextClient(invocation.probe ? 'probe' : invocation.kind)
+      const steered: { region?: Region } = {}
+      const completion = await driver.invoke(invocation, timeoutMs, async (request) => {
+        const headers = { host: new URL(request.origin).host, ...request.headers }
+        const outcome = await client.send({ ...request, headers })
+        if (outcome.region !== undefined) steered.region = outcome.region
+        return outcome
+      })
+      return { ...completion, ...client.labels, ...steered }
+    },
+  }
+}
+
+/** Returns a function that steers a driver until its plan has `ended`. A stack with one data set need not name it. */
+export async function loadSteering(config: SteeringConfig, token: string) {
+  const start = await locators[config.settings.mode](config, token)
+  const { dataSets } = config.origins
+  return (driver: Driver, ended: AbortSignal, dataSet?: string): Driver =>
+    steer(driver, start(dataSets.find(({ name }) => name === dataSet) ?? dataSets[0]!, ended))
+}

@@ -1,0 +1,122 @@
+// Tests a driver before its results are trusted: a written key must be found, and an unwritten key must not.
+import { randomUUID } from 'node:crypto'
+import { setTimeout } from 'node:timers/promises'
+import type { VerifyProblem, VerifyRequest, WrittenKey } from '#schema/driver.ts'
+import { isSharedWorkload, readTypes, type SharedWorkloadName } from '#schema/workload.ts'
+import { pollFor } from '#util/wait.ts'
+import { Attempt } from './drivers/attempt.ts'
+import {
+  availabilityCheck,
+  type Completion,
+  type ConfiguredDriver,
+  DriverError,
+  type Invocation,
+  isShared,
+  problemOf,
+  progressRead,
+} from './drivers/driver.ts'
+
+const testValue = 7
+/** Too large for 32 bits. */
+const amount = 2 ** 50 + 1
+/** A write of each workload, and the value that it gives a new key. */
+const samples = {
+  register: [{ type: 'put', value: amount }, [amount]],
+  counter: [{ type: 'increment', value: amount }, amount],
+  'or-set': [{ type: 'insert', value: amount }, [amount]],
+  bank: [{ type: 'transfer', value: { from: 0, to: 1, amount } }, [-amount, amount, 0, 0]],
+} as const
+
+async function verifyShared(
+  workload: SharedWorkloadName,
+  invoke: (invocation: Invocation) => Promise<Completion>,
+  visibleWithinMs: number,
+): Promise<void> {
+  const [write, expected] = samples[workload]
+  const key = `${workload}:verify-${randomUUID()}`
+  const read = { kind: 'read', type: readTypes[workload], key, final: true } as const
+  // The driver rejects a malformed value, which is most likely for an unwritten key.
+  await invoke(read)
+  await invoke({ kind: 'write', key, ...write })
+  for (const visibility = new Attempt(visibleWithinMs); ; await setTimeout(100)) {
+    const [found, wanted] = [(await invoke(read)).value, expected].map((each) => JSON.stringify(each))
+    if (found === wanted) return
+    const message = `${read.type} returned ${found} instead of ${wanted} after a test ${write.type}; fix the driver command, or remove ${workload} from its workloads`
+    if (visibility.remainingMs === 0) throw new DriverError(message, { cause: 'contract' })
+  }
+}
+
+/** Consumers may start late, so a missing delivery is not a permanent problem. */
+async function verifyQueue(
+  driver: ConfiguredDriver,
+  written: string,
+  invoke: (invocation: Invocation) => Promise<Completion>,
+  deadline: Attempt,
+): Promise<void> {
+  const find = async () => (await driver.deliveries!(deadline.remainingMs)).entries.find(([, key]) => key === written)
+  const [position] = (await pollFor(async () => (await find()) ?? null, deadline.remainingMs / 2, 250)) ?? []
+  if (position === undefined) throw new Error('no consumer has processed a test message')
+  if (Number((await invoke(progressRead)).value) <= position)
+    throw new DriverError('`progress` must return the number of keys that `delivered` returns', { cause: 'contract' })
+}
+
+/**
+ * @param visibleWithinMs how long a write may take to reach the replica that serves reads
+ * @param timeLimitMs for the whole test; the harness waits 15 s
+ */
+export function createVerifier(
+  driver: ConfiguredDriver,
+  { visibleWithinMs = 5000, timeLimitMs = 12_000 } = {},
+  onWritten?: (written: WrittenKey) => void,
+): (request?: VerifyRequest) => Promise<VerifyProblem | null> {
+  let hasPassed = false
+
+  async function verify(withSetup: boolean): Promise<void> {
+    let deadline = new Attempt(timeLimitMs)
+    const invoke = async (invocation: Invocation): Promise<Completion> => {
+      const result = await driver.invoke(invocation, deadline.remainingMs)
+      if (result.outcome === 'ok') return result
+      throw new DriverError(
+        `a test ${invocation[isShared(invocation) ? 'type' : 'kind']} failed: ${result.reason}`,
+        result,
+      )
+    }
+    if (withSetup) await driver.setup?.(deadline.remainingMs)
+    // The setup of an external system includes an inspection, which has its own time limits.
+    if (driver.testData !== undefined) deadline = new Attempt(timeLimitMs)
+    if (driver.isAvailabilityOnly) return void (await invoke(availabilityCheck))
+    // Once the workload has passed, a missing key indicates replication lag or a failover.
+    const missing = { cause: hasPassed ? 'unavailable' : 'contract' } as const
+    const [written, unwritten] = [`verify-${randomUUID()}`, `verify-${randomUUID()}`]
+    const { id = null } = await invoke({ kind: 'write', type: 'add', key: written, value: testValue, seq: 0 })
+    const has = async (key: string): Promise<boolean> =>
+      !(await invoke({ kind: 'read', type: 'contains', key, id })).stale
+    const visibility = new Attempt(visibleWithinMs)
+    while (!(await has(written))) {
+      if (visibility.remainingMs === 0)
+        throw new DriverError(
+          'the workload cannot find a key that it wrote; check that its read returns the key',
+          missing,
+        )
+      await setTimeout(100)
+    }
+    onWritten?.({ key: written, id })
+    if (hasPassed) return
+    if (await has(unwritten))
+      throw new DriverError('the workload found a key that it never wrote; make its read report missing keys', missing)
+    const row = (await driver.finalRead([{ key: written, id }], deadline.remainingMs)).find(([key]) => key === written)
+    if (row === undefined)
+      throw new DriverError(
+        'the final read cannot find a written key; check that verify.query returns the keys',
+        missing,
+      )
+    if (row[1] !== undefined && row[1] !== String(testValue))
+      throw new DriverError('the final read returns a `value` that was not written; correct or omit it', missing)
+    if (driver.declaredWorkloads?.includes('queue')) await verifyQueue(driver, written, invoke, deadline)
+    const shared = driver.declaredWorkloads?.filter(isSharedWorkload) ?? []
+    await Promise.all(shared.map((name) => verifyShared(name, invoke, visibleWithinMs)))
+    hasPassed = true
+  }
+
+  return ({ withSetup } = { withSetup: true }) => verify(withSetup).then(() => null, problemOf)
+}

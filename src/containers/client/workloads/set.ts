@@ -1,0 +1,47 @@
+// The `set` workload: a write adds a unique key and a read looks up an earlier one.
+// Every key that was acknowledged or found must still exist at the end.
+import type { LoadPlan } from '#schema/operation.ts'
+import type { Area } from '#schema/sites.ts'
+import { progressRead, valueLimit } from '../drivers/driver.ts'
+import type { Workload } from './workload.ts'
+
+/** Minimum age of a write before it is read, by which time a healthy standby has replicated it. */
+const readableAfterNs = 1_000_000_000n
+const rememberedWrites = 1000
+const unknownReadEvery = 5
+
+export function createSetWorkload({ drill }: Pick<LoadPlan, 'drill'>, area: Area): Workload {
+  let acked: { readonly key: string; readonly id: string | null; readonly value: number; readonly doneNs: bigint }[] =
+    []
+  const unknown: string[] = []
+  return {
+    generate({ kind, pick, seq }, intendedNs) {
+      if (kind === 'read') {
+        const readable = 1 + acked.findLastIndex(({ doneNs }) => intendedNs - doneNs >= readableAfterNs)
+        const chosen = readable === 0 ? undefined : acked[Math.floor(pick * readable)]
+        // A write with an unknown outcome has no ID, so it cannot be looked up if the server assigns IDs.
+        if (chosen?.id === null && seq % unknownReadEvery === 0 && unknown.length > 0)
+          return { kind, type: 'contains', key: unknown.pop()!, id: null }
+        if (chosen !== undefined)
+          return { kind, type: 'contains', key: chosen.key, id: chosen.id, expected: chosen.value }
+      }
+      // Reads become writes until there is a key to read.
+      const key = `${drill}-${area}-${String(seq).padStart(6, '0')}`
+      return { kind: 'write', type: 'add', key, seq, value: Math.floor(pick * valueLimit) }
+    },
+    completed(invocation, { outcome, id = null }, doneNs) {
+      if (invocation.type !== 'add') return
+      const { key, value } = invocation
+      if (outcome === 'ok') acked.push({ key, id, value, doneNs })
+      if (outcome === 'unknown') unknown.push(key)
+      if (unknown.length > rememberedWrites) unknown.shift()
+      if (acked.length > 2 * rememberedWrites) acked = acked.slice(-rememberedWrites)
+    },
+  }
+}
+
+/** Publishes the writes of `set`. Its reads time their delivery. */
+export function createQueueWorkload(plan: Pick<LoadPlan, 'drill'>, area: Area): Workload {
+  const set = createSetWorkload(plan, area)
+  return { generate: (arrival, atNs) => (arrival.kind === 'read' ? progressRead : set.generate(arrival, atNs)) }
+}

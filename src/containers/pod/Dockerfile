@@ -1,0 +1,10 @@
+# A pod owns a service's network namespace and routes its traffic through the WAN. The image also supplies the tools
+# that a service's own image may lack; bash, coreutils and tar come with Debian.
+ARG DEBIAN=firedrill-debian
+FROM ${DEBIAN}
+RUN unpack-packages iproute2 nftables busybox-static \
+ && mkdir -p /opt/firedrill && mv /usr/bin/busybox /opt/firedrill/busybox
+COPY src/containers/pod/firedrill-pod src/containers/pod/firedrill-database /usr/local/bin/
+RUN chmod 755 /usr/local/bin/firedrill-*
+STOPSIGNAL SIGKILL
+CMD ["firedrill-pod"]

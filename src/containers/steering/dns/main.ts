@@ -1,0 +1,62 @@
+// Entry point of a region's authoritative DNS server (contributing/world.md#steering).
+import { createSocket } from 'node:dgram'
+import { remoteAreasOf, siteKeys } from '#schema/layout.ts'
+import { ports } from '#schema/sites.ts'
+import { monotonicMs } from '#util/clock.ts'
+import { repeat } from '#util/repeat.ts'
+import { signDatagram, verifyDatagram } from '#util/signed-datagram.ts'
+import { loadAddressBook } from '../addresses.ts'
+import { createAgent } from '../agent.ts'
+import { HealthMonitor } from '../health.ts'
+import { answerMessage } from './answer.ts'
+import { LatencyFilter, timeHandshake } from './latency.ts'
+import { listenDns } from './listener.ts'
+import { DnsRouter, peerReport, reportIntervalMs } from './router.ts'
+
+const probeIntervalMs = 1000
+
+const agent = await createAgent('dns')
+const { config, token } = agent
+const { site, topology } = config
+const areas = remoteAreasOf(topology)
+const servers = topology.regions.map((region) => `dns.${region}`)
+const areaHosts = areas.flatMap((area) => [`resolver.${area}`, ...(config.addressPlan ? [] : [`client.${area}`])])
+const book = await loadAddressBook(config, [...servers, ...areaHosts])
+const health = new HealthMonitor(agent, siteKeys(config.origins.hosts))
+const router = new DnsRouter(agent, health, monotonicMs)
+
+const socket = createSocket('udp4', (datagram) => {
+  const report = peerReport.safeParse(verifyDatagram(datagram, token))
+  if (report.success) router.receive(report.data)
+}).bind(ports.steering)
+
+function sendReport(): void {
+  const datagram = signDatagram(router.update(), token)
+  for (const server of servers.filter((each) => each !== `dns.${site}`)) {
+    const address = book.hostAddress(server, site)
+    // A send error is equivalent to packet loss.
+    if (address !== null) socket.send(datagram, ports.steering, address, () => {})
+  }
+}
+repeat({ everyMs: reportIntervalMs }, sendReport)
+health.on('change', sendReport)
+agent.on('change', sendReport)
+
+for (const area of config.settings.policy === 'latency' ? areas : []) {
+  const filter = new LatencyFilter()
+  repeat({ everyMs: probeIntervalMs, immediate: true, fixedDelay: true }, async () => {
+    const address = book.hostAddress(`resolver.${area}`, site)
+    const ms = filter.add(address === null ? null : await timeHandshake(address, ports.dns))
+    if (ms === null || ms === router.latencies[area]) return
+    router.latencies[area] = ms
+    sendReport()
+  })
+}
+
+const zone = { config, book, isFailing: agent.isFailing.bind(agent) }
+await listenDns('0.0.0.0', ports.dns, (message, transport, source) => {
+  if (agent.isFailing('silent')) return 'silence'
+  const resolverSite = book.locate(source).site ?? site
+  return answerMessage(message, transport, { ...zone, state: router.state, resolverSite, point: Math.random() })
+})
+await agent.serve(() => router.status())

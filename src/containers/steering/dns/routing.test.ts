@@ -1,0 +1,81 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import * as fc from 'fast-check'
+import type { HealthLevel } from '#schema/steering/agent.ts'
+import { dnsConfig, stateOf, voteOf } from '#test/fixtures/dns-zone.ts'
+import { a, b, c, eu } from '#test/fixtures/layouts.ts'
+import { chooseRegions, countVotes } from './routing.ts'
+
+const { origins } = dnsConfig()
+const route = { dataSet: origins.dataSets[0]!, kind: 'writes', site: eu } as const
+const weighted = { policy: 'weighted', weights: { a: 50, b: 25, c: 25 } }
+
+/** The region of each of eu's groups, as one letter. */
+function groups(settings: object, state = stateOf()): string {
+  const config = dnsConfig(settings)
+  const choose = (_: unknown, group: number) => chooseRegions(config, state, route, { group, point: Math.random() })
+  return Array.from({ length: config.settings.groups }, choose).join('')
+}
+
+void it('lowers the health of a region only with a strict majority', () => {
+  const level = (...levels: HealthLevel[]) =>
+    countVotes(
+      origins,
+      levels.map((each) => ({ orders: { levels: { [a]: each }, writes: null } })),
+    )['orders']?.levels[a]
+  assert.equal(level('down'), 'down')
+  assert.equal(level('down', 'healthy'), 'healthy')
+  assert.equal(level('healthy', 'down', 'down'), 'down')
+  assert.equal(level('healthy', 'degraded', 'down'), 'degraded')
+})
+
+void it("takes a peer's write region only if its own choice is down", () => {
+  assert.deepEqual(countVotes(origins, [voteOf([a, b, c], a), voteOf([a], b)]), voteOf([a], b))
+  assert.deepEqual(countVotes(origins, [voteOf([], b), voteOf([], a), voteOf([], a)]), voteOf([], b))
+  assert.deepEqual(countVotes(origins, [voteOf([a], a), voteOf([a], a)]), voteOf([a], a))
+})
+
+void it('follows the policy among the healthy regions', () => {
+  const measured = { ...stateOf(), latencies: { [b]: { eu: 300 }, [c]: { eu: 90 } } }
+  assert.match(groups({}, measured), /^b+$/)
+  assert.match(groups({ geo: { eu: ['b', 'c'] } }, stateOf(voteOf([b]))), /^c+$/)
+  assert.match(groups({ policy: 'failover', order: ['c'] }), /^c+$/)
+  assert.match(groups({ policy: 'failover', order: ['c'] }, stateOf(voteOf([c]))), /^a+$/)
+  assert.match(groups({ policy: 'latency' }), /^b+$/)
+  assert.match(groups({ policy: 'latency' }, measured), /^c+$/)
+  assert.match(groups({ policy: 'latency' }, { ...measured, health: voteOf([c]) }), /^a+$/)
+})
+
+void it('sends writes to the write region regardless of policy and overrides', () => {
+  assert.match(groups(weighted, stateOf(voteOf([], c), { drained: [c] })), /^c+$/)
+})
+
+void it('moves only the groups of a failed region', () => {
+  assert.equal(groups(weighted), 'aaaaaaaaaabbbbbccccc')
+  assert.equal(groups(weighted, stateOf(voteOf([a]))), 'bbbbbcccccbbbbbccccc')
+})
+
+void it('shifts an exact percentage of the groups, and moves none back as the shift grows', () => {
+  for (const percent of [0, 10, 50, 100]) {
+    const state = stateOf(voteOf([]), { shifts: { [b]: { percent, to: c } } })
+    assert.equal(groups({}, state), 'c'.repeat(percent / 5).padStart(20, 'b'))
+  }
+})
+
+void it('matches any weights: to within one group, and exactly for the plain name', () => {
+  fc.assert(
+    fc.property(fc.nat(50), fc.nat(50), fc.integer({ min: 20, max: 40 }), (first, second, count) => {
+      const weights = { a: first, b: 100 - first - second, c: second }
+      const settings = { policy: 'weighted', weights, groups: count }
+      const [config, assigned] = [dnsConfig(settings), groups(settings)]
+      const plain = Array.from({ length: 100 }, (_, index) =>
+        chooseRegions(config, stateOf(), route, { group: null, point: (index + 0.5) / 100 }),
+      ).join('')
+      for (const [region, weight] of Object.entries(weights)) {
+        assert.ok(Math.abs(assigned.split(region).length - 1 - (weight * count) / 100) < 1)
+        assert.equal(plain.split(region).length - 1, weight)
+      }
+    }),
+    { numRuns: 30 },
+  )
+})

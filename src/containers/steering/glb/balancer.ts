@@ -1,0 +1,113 @@
+// Turns health, the policy and the operator's overrides into HAProxy's routes. No JavaScript runs per request.
+import { EventEmitter } from 'node:events'
+import { siteKeys } from '#schema/layout.ts'
+import type { Region } from '#schema/sites.ts'
+import type { AgentStatus, HealthLevel } from '#schema/steering/agent.ts'
+import { preferredRegions } from '#schema/steering/policy.ts'
+import { monotonicMs } from '#util/clock.ts'
+import type { ModeStatus, SteeringAgent } from '../agent.ts'
+import { HealthMonitor } from '../health.ts'
+import type { Backend } from './config.ts'
+import { Haproxy } from './haproxy.ts'
+import { chooseRoute, type Route, spareOf } from './route.ts'
+
+/** Envoy's default `base_ejection_time`. */
+const ejectionMs = 30_000
+const rampStepMs = 100
+
+/** Runs HAProxy on each data set's port until the process exits. Emits `change` when health or a route may have changed. */
+export class LoadBalancer extends EventEmitter<{ change: [] }> {
+  readonly health: HealthMonitor
+  readonly #agent: SteeringAgent
+  readonly #pinned: Region | undefined
+  readonly #backends: readonly Backend[]
+  readonly #haproxy: Haproxy
+  readonly #ejected = new Map<Region, string>()
+  /** A region is absent until it has been up once. */
+  readonly #isUp = new Map<Region, boolean>()
+  /** The start of a slow start, by `DATA_SET/REGION`: null while out of use, and absent before the first use. */
+  readonly #returnedMs = new Map<string, number | null>()
+  readonly #rampTimer = setTimeout(() => this.#update(), rampStepMs)
+
+  /** @param pinned receives every request that it can serve, regardless of its health, the policy and the overrides */
+  constructor(agent: SteeringAgent, pinned?: Region) {
+    super()
+    const { origins, topology, settings, site } = agent.config
+    const [all, hasFeed] = [siteKeys(origins.hosts), origins.healthUrl === null]
+    const checked = pinned ? [pinned] : all
+    const observers = new Map<Region, (failure: string | null) => void>()
+    this.#agent = agent.on('change', () => this.#update())
+    this.#pinned = pinned
+    this.health = new HealthMonitor(agent, checked, hasFeed ? undefined : (_, region, to) => observers.set(region, to))
+    this.health.on('change', () => this.#update())
+    this.#backends = origins.dataSets.map((dataSet) => {
+      const regions = preferredRegions(topology, settings, site, dataSet.regions).filter((each) => all.includes(each))
+      return { ...dataSet, regions, route: this.#route(dataSet.name, regions) }
+    })
+    this.#haproxy = new Haproxy(agent.config, this.#backends, hasFeed ? [] : checked)
+      .on('check', (region, failure) => observers.get(region)?.(failure))
+      .on('outlier', (region) => this.#eject(region))
+  }
+
+  /** Resolves once HAProxy uses the reported routes. */
+  async status(): Promise<Required<ModeStatus>> {
+    const routes = this.#backends.map(({ name, route: { split, writeRegion, isPanicking } }) => {
+      const detail = `backend ${Object.keys(split).join(', ') || 'none'}${isPanicking ? ' (panic: health ignored)' : ''}`
+      return [name, { reads: split, writes: writeRegion ? { [writeRegion]: 1 } : split, detail }] as const
+    })
+    const unhealthy = this.#unhealthy()
+    await this.#haproxy.settled
+    return { problems: [], unhealthy, routes: Object.fromEntries(routes) }
+  }
+
+  #unhealthy(): AgentStatus['unhealthy'] {
+    return { ...Object.fromEntries(this.#ejected), ...this.health.unhealthy() }
+  }
+
+  #eject(region: Region): void {
+    if (this.#ejected.has(region)) return
+    this.#ejected.set(region, `ejected after ${this.#agent.config.settings['eject-after']} consecutive failed requests`)
+    setTimeout(() => this.#ejected.delete(region) && this.#update(), ejectionMs)
+    this.#update()
+  }
+
+  #route(name: string, preferred: readonly Region[], previous?: Route): Route {
+    const { policy, weights, 'slow-start': slowStartMs, 'panic-threshold': threshold } = this.#agent.config.settings
+    const writeRegion = this.health.writeRegion(name)
+    if (this.#pinned && preferred.includes(this.#pinned))
+      return { split: { [this.#pinned]: 1 }, spare: [], writeRegion, isPanicking: false }
+    const levelOf = (region: Region): HealthLevel => {
+      const level = this.health.level(region, name)
+      return level === 'healthy' && this.#ejected.has(region) ? 'degraded' : level
+    }
+    const input = { preferred, levelOf, traffic: this.#agent.traffic, weights: policy === 'weighted' ? weights : {} }
+    const [usable, nowMs] = [spareOf(input), monotonicMs()]
+    const warming = preferred.flatMap((region) => {
+      const key = `${name}/${region}`
+      const known = this.#returnedMs.get(key)
+      const sinceMs = usable.includes(region) ? (known === undefined ? -Infinity : (known ?? nowMs)) : null
+      if (known !== undefined || sinceMs !== null) this.#returnedMs.set(key, sinceMs)
+      return sinceMs !== null && nowMs < sinceMs + slowStartMs
+        ? [[region, (nowMs - sinceMs) / slowStartMs] as const]
+        : []
+    })
+    if (warming.length > 0) this.#rampTimer.refresh()
+    // The first route is chosen before any check, so it ignores health.
+    return chooseRoute({ ...input, writeRegion, warming, panicPercent: previous ? threshold : 100 }, previous)
+  }
+
+  #update(): void {
+    for (const backend of this.#backends) {
+      backend.route = this.#route(backend.name, backend.regions, backend.route)
+      this.#haproxy.apply(backend)
+    }
+    const unhealthy = this.#unhealthy()
+    for (const region of this.#pinned ? [] : siteKeys(this.#agent.config.origins.hosts)) {
+      const [wasUp, problem] = [this.#isUp.get(region), unhealthy[region]]
+      if (wasUp === true && problem) this.#agent.record('region-down', `${region} is unhealthy: ${problem}`, { region })
+      if (wasUp === false && !problem) this.#agent.record('region-up', `${region} is healthy again`, { region })
+      if (wasUp === true || !problem) this.#isUp.set(region, !problem)
+    }
+    this.emit('change')
+  }
+}

@@ -1,0 +1,49 @@
+// Pure rules that add slow start, spill-over and the panic threshold to the steering policy.
+import type { Region } from '#schema/sites.ts'
+import type { TrafficSplit } from '#schema/steering/agent.ts'
+import { type SplitInput, splitTraffic } from '#schema/steering/policy.ts'
+
+export interface Route {
+  readonly split: TrafficSplit
+  /** Regions that may receive spill-over. */
+  readonly spare: readonly Region[]
+  /** If null, writes follow `split`. */
+  readonly writeRegion: Region | null
+  readonly isPanicking: boolean
+}
+
+export interface RouteInput extends SplitInput, Pick<Route, 'writeRegion'> {
+  /** Regions in slow start, with their progress from 0 to 1. */
+  readonly warming: readonly (readonly [Region, number])[]
+  readonly panicPercent: number
+}
+
+/** HAProxy's `slowstart` scales a weight, which has no effect on the only weighted server. This blends two splits instead. */
+function ramp({ warming: [first, ...warming], ...input }: RouteInput): TrafficSplit {
+  if (first === undefined) return splitTraffic(input)
+  const [region, progress] = first
+  const warm = ramp({ ...input, warming })
+  const isAlone = spareOf(input).every((each) => each === region)
+  const cold = isAlone
+    ? warm
+    : ramp({ ...input, warming, preferred: input.preferred.filter((each) => each !== region) })
+  const blend = (each: Region): number => (cold[each] ?? 0) + progress * ((warm[each] ?? 0) - (cold[each] ?? 0))
+  return Object.fromEntries(input.preferred.filter((each) => blend(each) > 0).map((each) => [each, blend(each)]))
+}
+
+/** The healthy regions that the operator has not evacuated. */
+export function spareOf({ preferred, levelOf, traffic: { drained, shifts } }: SplitInput): readonly Region[] {
+  return preferred.filter(
+    (each) => levelOf(each) === 'healthy' && !drained.includes(each) && shifts[each]?.percent !== 100,
+  )
+}
+
+/** As in Envoy, a panic ignores health. If a readiness feed reports no usable region, the previous split is kept. */
+export function chooseRoute(input: RouteInput, previous?: Route): Route {
+  const { preferred, levelOf, writeRegion, panicPercent } = input
+  const alive = preferred.filter((region) => levelOf(region) !== 'down').length
+  const isPanicking = alive * 100 < panicPercent * preferred.length
+  if (isPanicking && alive === 0 && writeRegion !== null && previous) return { ...previous, writeRegion, isPanicking }
+  const assumed: RouteInput = isPanicking ? { ...input, levelOf: () => 'healthy', warming: [] } : input
+  return { split: ramp(assumed), spare: spareOf(assumed), writeRegion, isPanicking }
+}

@@ -1,0 +1,152 @@
+// Everything that the core knows about a database. See "Adding a database" in HACKING.md.
+import type { AdminAction } from '#schema/database-failover.ts'
+import type { DatabaseHost, DatabaseUrl } from '#schema/database-url.ts'
+import type { WorkloadName } from '#schema/workload.ts'
+import type { Attempt } from '#containers/client/drivers/attempt.ts'
+import type {
+  Connector,
+  DatabaseConnection,
+  DatabaseDriver,
+  DatabaseOptions,
+  Discovery,
+} from '#containers/client/drivers/database.ts'
+import type { ConfiguredDriver } from '#containers/client/drivers/driver.ts'
+import type { Connect, RunSettings } from '#containers/client/drivers/external/connection.ts'
+
+/** The export `database` of a folder's database.ts. Every command loads it, so it imports client code only on demand. */
+export interface Database {
+  /** For messages, such as `MySQL`. */
+  readonly label: string
+  /** Relative to the source root. Its optional log-patterns.yaml explains outages (docs/reference/diagnosis.md). */
+  readonly folder: string
+  /** The first one addresses the servers directly, and its name identifies the database. */
+  readonly schemes: readonly [Scheme, ...Scheme[]]
+  /** The schemes and aliases that imply TLS. */
+  readonly tlsSchemes?: readonly string[]
+  /** Whether a connection can fall back to plain text, as `sslmode=prefer` needs. */
+  readonly negotiatesTls?: true
+  /** @throws RangeError whose message quotes no value of the URL */
+  checkUrl?(url: DatabaseUrl): void
+  /** Default: only `set`. The shared workloads need the connection's `items`. */
+  readonly workloads?: readonly WorkloadName[]
+  /** The values of `load.consistency`, starting with the default. A `serializable` read goes to the nearest server. */
+  readonly consistencyLevels?: readonly string[]
+  readonly service: ServicePatterns
+  readonly init?: DraftHints
+  loadDriver(): Promise<UrlDriver>
+  /** Enables the fault `database-failover`. */
+  readonly failover?: EmulatedFailover
+  /** Enables `watch` and drills on a real environment. */
+  readonly external?: ExternalSupport
+}
+
+export interface Scheme {
+  readonly name: string
+  readonly port: number
+  /** Other spellings, such as `postgresql`. */
+  readonly aliases?: RegExp
+  /** The URL's hosts store no data and only name the primary, like Redis Sentinels. */
+  readonly namesMonitors?: true
+  /** The driver also connects to servers that the hosts name, to which the user must consent. */
+  readonly discoversServers?: true
+}
+
+/** Recognizes the servers in a compose file. */
+export interface ServicePatterns {
+  /** Matches a service's name, program or image, in lower case. */
+  readonly image: RegExp
+  /** Matches the command and variables, and takes precedence over `image`. */
+  readonly command?: RegExp
+  /** Matches the health check, as a last resort. */
+  readonly healthCheck?: RegExp
+  /** Its usual job next to another store. `init` drills the store whose job comes first here. */
+  readonly purpose: 'database' | 'cache' | 'broker' | 'coordinator'
+  /** Its servers are the members of a topology that has neither `members` nor a database URL. */
+  readonly isPresumedMember?: true
+}
+
+/** How `init` derives a topology. Patterns match a server's command, `NAME=value` lines and configuration files. */
+export interface DraftHints {
+  /** The server's environment variables, in order of preference. */
+  readonly variables?: { readonly [Part in 'user' | 'password' | 'database']?: readonly string[] }
+  readonly defaultUser?: string
+  readonly defaultDatabase?: string
+  /** Captures the password. */
+  readonly passwordOption?: RegExp
+  /** If absent, the server needs no password by default. */
+  readonly noPassword?: RegExp
+  /** Captures the port. */
+  readonly port?: RegExp
+  /** The customary ports on which a proxy leads to the primary. */
+  readonly proxyPorts?: readonly number[]
+  /** A suggestion for the topology's `primary`. */
+  readonly primary?: string
+  /** Matches a cluster in which every member accepts writes. */
+  readonly multiPrimary?: RegExp
+  /** Matches a cluster that the driver does not support. */
+  readonly unsupported?: RegExp
+  /** An election needs a majority of the servers. */
+  readonly hasQuorum?: true
+  /** A server may store no data, although the compose file does not show it. */
+  readonly hasArbiters?: true
+}
+
+export interface UrlDriver {
+  /**
+   * Returns a connection to one server, which is not open yet. Its `status` is the role probe.
+   * @param poolSize the limit of sockets to that server, for a library that has its own pool
+   */
+  connect(url: DatabaseUrl, address: DatabaseHost, poolSize: number): DatabaseConnection
+  /** The most connections that `connect` should make to a server. Default: `poolSize`. */
+  readonly connections?: number
+  /** Runs once, before the first connection. @throws EnvironmentError */
+  prepareUrl?(url: DatabaseUrl): Promise<DatabaseUrl>
+  /** Finds the servers. Default: the URL's hosts. */
+  discover?(url: DatabaseUrl, connector: Connector): Discovery
+  /** Builds a driver with further operations from the standard ones that `open` returns. */
+  extend?(url: DatabaseUrl, options: DatabaseOptions, open: OpenDatabase): Promise<ConfiguredDriver>
+}
+
+export type OpenDatabase = (url: DatabaseUrl, options: DatabaseOptions) => Promise<DatabaseDriver>
+
+/** See contributing/fault-injection.md#emulated-database-failover. */
+export interface EmulatedFailover {
+  /** Returns a session that is not open yet. */
+  connect(url: DatabaseUrl, address: DatabaseHost): Promise<FailoverSession>
+  /** A program in `folder` through which all connections pass. Its argument is the server's port. */
+  readonly relay?: string
+  /** A client usually sends all requests over one connection, instead of a pool. */
+  readonly isMultiplexed?: true
+  /** Advice for an error of the session, unless the cause is a missing privilege. */
+  advise?(problem: string): string | undefined
+}
+
+export interface FailoverSession extends Record<AdminAction, (attempt: Attempt) => Promise<unknown>> {
+  readonly link: DatabaseConnection
+  /** Changes none of the app's data. */
+  canWrite(attempt: Attempt): Promise<boolean>
+}
+
+export interface ExternalSupport {
+  load(): Promise<ExternalDriver>
+  /** The environment variables of the product's own clients. */
+  readonly variables?: {
+    /** Replaces a password that the URL lacks. */
+    readonly password: string
+    /** Refused, unless the URL configures TLS. */
+    readonly tlsMode: string
+    /** The client library sends these to the server. */
+    readonly sent: readonly string[]
+  }
+}
+
+export interface ExternalDriver {
+  /** Like `UrlDriver.connect`, for all connections of one run. @throws EnvironmentError */
+  connector(url: DatabaseUrl, settings: RunSettings, poolSize: number): Connect
+  /**
+   * The lines of `watch --print-setup`. After an administrator has run them, the URL's account needs no right to create
+   * or drop anything. They need no connection, because that account may have no privileges yet.
+   * @throws RangeError if the URL lacks a name that they need
+   */
+  setupStatements(url: DatabaseUrl): readonly string[]
+}

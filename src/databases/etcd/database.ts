@@ -1,0 +1,15 @@
+import { databaseWorkloads } from '#schema/workload.ts'
+import type { Database } from '../database.ts'
+
+export const database: Database = {
+  label: 'etcd',
+  folder: 'src/databases/etcd',
+  schemes: [{ name: 'etcd', port: 2379 }],
+  workloads: databaseWorkloads,
+  // A member serves `serializable` reads from its own data, even without a leader.
+  consistencyLevels: ['linearizable', 'serializable'],
+  service: { image: /etcd/, purpose: 'coordinator' },
+  init: { hasQuorum: true },
+  loadDriver: async () => (await import('./driver.ts')).driver,
+  external: { load: async () => (await import('./external.ts')).external },
+}

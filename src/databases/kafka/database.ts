@@ -1,0 +1,23 @@
+import { tlsSettingOf } from '#schema/tls-settings.ts'
+import type { Database } from '../database.ts'
+
+const validParameter =
+  /^(acks=(1|all|-1)|(min\.insync\.replicas|replication\.factor)=[1-9]|(processed|sasl\.mechanism|user|password)=.+)$/
+
+export const database: Database = {
+  label: 'Kafka',
+  folder: 'src/databases/kafka',
+  schemes: [{ name: 'kafka', port: 9092, discoversServers: true }],
+  // A misspelled `acks` would test another configuration than the intended one.
+  checkUrl({ parameters }) {
+    if (Object.entries(parameters).every((pair) => tlsSettingOf(pair[0]) ?? validParameter.test(pair.join('=')))) return
+    throw new RangeError(
+      'the URL has an invalid parameter; Kafka accepts acks (1 or all), min.insync.replicas, replication.factor, processed, sasl.mechanism and the TLS parameters',
+    )
+  },
+  workloads: ['set', 'queue'],
+  service: { image: /kafka/, purpose: 'broker', isPresumedMember: true },
+  init: { port: /ADVERTISED_LISTENERS=.*?\/\/(?!localhost|127\.|host\.docker)[\w.-]+:(\d+)/ },
+  loadDriver: async () => (await import('./driver.ts')).driver,
+  external: { load: async () => (await import('./external.ts')).external },
+}

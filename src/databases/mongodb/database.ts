@@ -1,0 +1,25 @@
+import { databaseWorkloads } from '#schema/workload.ts'
+import type { Database } from '../database.ts'
+
+export const database: Database = {
+  label: 'MongoDB',
+  folder: 'src/databases/mongodb',
+  schemes: [
+    { name: 'mongodb', port: 27_017, discoversServers: true },
+    { name: 'mongodb+srv', port: 27_017, discoversServers: true },
+  ],
+  tlsSchemes: ['mongodb+srv'],
+  workloads: databaseWorkloads,
+  service: { image: /mongo/, purpose: 'database', isPresumedMember: true },
+  init: {
+    variables: {
+      user: ['MONGO_INITDB_ROOT_USERNAME', 'MONGODB_INITDB_ROOT_USERNAME', 'MONGODB_ROOT_USER'],
+      password: ['MONGO_INITDB_ROOT_PASSWORD', 'MONGODB_INITDB_ROOT_PASSWORD', 'MONGODB_ROOT_PASSWORD'],
+    },
+    primary: "{ exec: [mongosh, --quiet, --eval, 'quit(db.hello().isWritablePrimary ? 0 : 1)'] }",
+    hasQuorum: true,
+    hasArbiters: true,
+  },
+  loadDriver: async () => (await import('./driver.ts')).driver,
+  external: { load: async () => (await import('./external.ts')).external },
+}

@@ -1,0 +1,41 @@
+import { databaseWorkloads } from '#schema/workload.ts'
+import type { Database } from '../database.ts'
+
+/** Includes MariaDB. */
+export const database: Database = {
+  label: 'MySQL',
+  folder: 'src/databases/mysql',
+  // SQLAlchemy appends the name of the client library, as in `mysql+pymysql`.
+  schemes: [{ name: 'mysql', port: 3306, aliases: /^(mysql|mariadb)(\+\w+)?$/ }],
+  negotiatesTls: true,
+  workloads: databaseWorkloads,
+  service: {
+    // Percona also distributes other databases.
+    image: /maria|mysql|galera|percona(?!.*(mongo|valkey))/,
+    purpose: 'database',
+    isPresumedMember: true,
+  },
+  init: {
+    variables: {
+      user: ['MARIADB_ROOT_USER', 'MYSQL_ROOT_USER'],
+      password: ['MARIADB_ROOT_PASSWORD', 'MYSQL_ROOT_PASSWORD'],
+      database: ['MARIADB_DATABASE', 'MYSQL_DATABASE'],
+    },
+    defaultUser: 'root',
+    defaultDatabase: 'mysql',
+    noPassword: /ALLOW_EMPTY_(ROOT_)?PASSWORD=(yes|true|1)/,
+    port: /^(?:MYSQL_TCP_PORT|(?:MYSQL|MARIADB)_PORT_NUMBER)=(\d+)/m,
+    proxyPorts: [3306, 6033, 6446, 4006],
+    primary: `{ exec: [sh, -c, 'mysql -p"$MYSQL_ROOT_PASSWORD" -Ne "SELECT @@read_only" | grep -qx 0'] }`,
+    multiPrimary: /galera|wsrep|xtradb-cluster/i,
+  },
+  loadDriver: async () => (await import('./driver.ts')).driver,
+  failover: {
+    connect: async (url, address) => (await import('./failover.ts')).connectSession(url, address),
+    advise: (problem) =>
+      problem.includes('Lock wait timeout')
+        ? 'An open transaction blocks the mode read-only in MySQL; end it, or use another mode'
+        : undefined,
+  },
+  external: { load: async () => (await import('./external.ts')).external },
+}

@@ -1,0 +1,46 @@
+import { databaseWorkloads } from '#schema/workload.ts'
+import type { Database } from '../database.ts'
+
+/** Includes Valkey. */
+export const database: Database = {
+  label: 'Redis',
+  folder: 'src/databases/redis',
+  schemes: [
+    { name: 'redis', port: 6379, aliases: /^rediss$/ },
+    {
+      name: 'redis+sentinel',
+      port: 26_379,
+      aliases: /^rediss\+sentinel$/,
+      namesMonitors: true,
+      discoversServers: true,
+    },
+  ],
+  tlsSchemes: ['rediss', 'rediss+sentinel'],
+  checkUrl({ scheme, path }) {
+    if (scheme === 'redis+sentinel' && path === '')
+      throw new RangeError('the URL has no master name; write redis+sentinel://HOSTS/MASTER_NAME')
+    if (scheme === 'redis' && !/^\d*$/.test(path)) throw new RangeError('the path of a redis: URL must be a number')
+  },
+  workloads: databaseWorkloads,
+  service: {
+    image: /redis(?!h)|valkey|keydb/,
+    command: /\b(redis|valkey)-server /,
+    healthCheck: /\bredis-cli/,
+    purpose: 'cache',
+  },
+  init: {
+    variables: { password: ['REDIS_PASSWORD', 'VALKEY_PASSWORD'] },
+    passwordOption: /requirepass[ "']*([^\s"']*)/,
+    port: /^(?:REDIS|VALKEY)_PORT_NUMBER=(\d+)/m,
+    proxyPorts: [6379],
+    primary: "{ exec: [sh, -c, 'redis-cli role | grep -qx master'] }",
+    unsupported: /(redis|valkey)-cluster|cluster-enabled yes/,
+  },
+  loadDriver: async () => (await import('./driver.ts')).driver,
+  failover: {
+    connect: async (url, address) => (await import('./failover.ts')).connectSession(url, address),
+    relay: 'relay-main.ts',
+    isMultiplexed: true,
+  },
+  external: { load: async () => (await import('./external.ts')).external },
+}

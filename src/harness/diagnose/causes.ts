@@ -1,0 +1,203 @@
+// Observations that explain an outage or a loss, but have no duration.
+import type { AckedWrite } from '#harness/measure/history/operations.ts'
+import type { Diagnosis } from '#schema/diagnosis.ts'
+import { formatCount, formatMs } from '#schema/values.ts'
+import { evidenceOf, findMatches, type Line } from './logs.ts'
+import { linesFor, type Outage, pollLagMs, relevantLines, termsAt } from './outage.ts'
+import { restoreSteps } from '#harness/measure/incidents/causes.ts'
+import { exitsDuring } from '#harness/measure/history/exits.ts'
+import type { FaultRecord } from '#schema/journal.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+import { regionReturnLimitMs } from '#schema/runbook.ts'
+
+type Causes = Diagnosis['causes']
+
+/** Any failover may take this long to begin, and to reach the clients. */
+const settleMs = 3000
+const minRepeats = 3
+const errorWords = /error|exception|fatal|fail(?!-?over)|abort|refus|cannot|can't|unable|timed? ?out/i
+
+const isError = ({ isNew, raw }: Line): boolean => isNew && errorWords.test(raw) && !/^\s/.test(raw)
+const observed = (summary: string): Causes => [{ summary, evidence: null, setting: null }]
+
+function hasRestore({ context, incident, durationMs }: Outage): boolean {
+  const startsMs = restoreSteps(context.record).map(({ fromNs }) => sinceMs(incident.cause.t0Ns, fromNs))
+  return startsMs.some((atMs) => atMs > 0 && atMs < durationMs)
+}
+
+function patternCauses(outage: Outage, failures: readonly Line[]): Causes {
+  const lines = [...outage.lines, ...failures]
+  return outage.patterns.flatMap((pattern) => {
+    const { cause: summary, setting = null, when } = pattern
+    if (summary === undefined) return []
+    const line = findMatches(pattern, linesFor(pattern, outage, lines)).find(
+      ({ atMs, isRoutine }) => when !== 'primary-available' || (!isRoutine && atMs > settledMs(outage)),
+    )
+    return line === undefined ? [] : { summary, evidence: evidenceOf(line), setting }
+  })
+}
+
+/** An error explains the time with a primary only if it lasts into the second half of that time. */
+function settledMs({ availableMs, durationMs }: Outage): number {
+  return Math.max(availableMs + pollLagMs, (availableMs + durationMs) / 2)
+}
+
+/** The most frequent new error. Of a stack trace's equally frequent lines, the last one usually has the message. */
+function repeatedError(lines: readonly Line[], isRelevant: (alike: readonly Line[]) => boolean) {
+  const errors = lines.filter(isError)
+  const line = [...Map.groupBy(errors, ({ template }) => template).values()]
+    .filter((alike) => alike.length >= minRepeats && isRelevant(alike))
+    .toSorted((a, b) => a.length - b.length)
+    .at(-1)?.[0]
+  return line === undefined ? null : evidenceOf(line)
+}
+
+function missingFailover(outage: Outage): Causes {
+  const { stuckUntilMs, availableMs, terms } = outage
+  if (stuckUntilMs === null || stuckUntilMs < settleMs || availableMs === 0 || terms.length === 0) return []
+  const summary = `No other member became primary within ${formatMs(stuckUntilMs)}`
+  const errors = relevantLines(outage).filter((line) => line.atMs < stuckUntilMs && isError(line))
+  // Errors about the lost primary begin at once. The kind that appears last is closest to the decision.
+  const line = [...Map.groupBy(errors, ({ template }) => template).values()].at(-1)?.[0]
+  return [{ summary, evidence: line === undefined ? null : evidenceOf(line), setting: null }]
+}
+
+function failingClients(outage: Outage, failures: readonly Line[]): Causes {
+  const { availableMs, durationMs, terms, lines } = outage
+  const primary = termsAt(terms, durationMs).at(-1)
+  const late = failures.filter(({ atMs }) => atMs > settledMs(outage))
+  if (primary === undefined || durationMs - availableMs < settleMs || late.length < minRepeats) return []
+  // An error that outlasts the outage did not cause it. Without an end, only its text can link it to the outage.
+  const evidence = repeatedError(
+    (outage.hasEnded ? lines : relevantLines(outage)).filter(({ atMs }) => atMs > availableMs),
+    (alike) => alike.at(-1)!.atMs > settledMs(outage) && alike.at(-1)!.atMs < durationMs + settleMs,
+  )
+  if (evidence === null && availableMs > 0) return []
+  return [{ summary: `Requests kept failing while ${primary.service} was primary`, evidence, setting: null }]
+}
+
+/** Two claims alone are harmless, so this requires writes that were lost or diverged while they lasted. */
+function twoPrimaries({ terms, t0Ms }: Outage, writes: readonly AckedWrite[]) {
+  return terms.flatMap((later, index) =>
+    termsAt(terms.slice(0, index), later.fromMs).flatMap((earlier) => {
+      const toMs = Math.min(earlier.toMs, later.toMs)
+      const fromMs = later.isResumed ? later.fromMs - settleMs : 0
+      const own = writes.filter(({ sentMs }) => sentMs - t0Ms > fromMs && sentMs - t0Ms < toMs)
+      if (own.length === 0 || toMs - later.fromMs < pollLagMs) return []
+      const period = Number.isFinite(toMs) ? `for ${formatMs(toMs - later.fromMs)}` : 'until the end'
+      const reason = later.isResumed
+        ? `${later.service} returned as primary although ${earlier.service} had taken over`
+        : `${earlier.service} stayed primary after ${later.service} took over`
+      const summary = `Two primaries ${period}: ${reason}, and ${formatCount(own.length, 'acknowledged write')} reached only one of them`
+      return { summary, writes: own }
+    }),
+  )
+}
+
+/** Two primaries can affect several incidents, but are reported only in the last. */
+export function withoutRepeats(causes: Causes, later: Causes): Causes {
+  return causes.filter(
+    ({ summary }) => !summary.startsWith('Two primaries') || later.every((each) => each.summary !== summary),
+  )
+}
+
+function lostWrites(outage: Outage, lost: readonly AckedWrite[]): Causes {
+  if (lost.length === 0) return []
+  const { newPrimary, terms, patterns, lines, t0Ms } = outage
+  const former = termsAt(terms, 0).at(-1)?.service
+  const servers = [...new Set(lost.map(({ node }) => node ?? 'The service'))].join(' and ')
+  const acknowledged = `${servers} acknowledged ${formatCount(lost.length, 'write')}`
+  if (hasRestore(outage)) return observed(`${acknowledged} that the database lacked after the restore`)
+  const successor = newPrimary?.service ?? former
+  const isRestart = successor === former
+  const own = lines.filter(({ service }) => service === successor)
+  const pattern = patterns
+    .filter(({ when, cause }) => cause !== undefined && when === (isRestart ? 'lost-in-restart' : 'lost-in-failover'))
+    .find((candidate) => findMatches(candidate, own).length > 0)
+  // The role probe can miss a quick restart that the log shows.
+  const changedMs = newPrimary?.atMs ?? (pattern && findMatches(pattern, own)[0]?.atMs)
+  if (changedMs === undefined || lost.some(({ sentMs }) => sentMs - t0Ms > changedMs))
+    return observed(`${acknowledged} that the final read did not find`)
+  const loss = isRestart ? `were gone when ${successor} returned` : `${successor} lacked when it took over`
+  if (pattern === undefined) return observed(`${acknowledged} that ${loss}`)
+  return [
+    { summary: `${acknowledged} that ${loss}: ${pattern.cause}`, evidence: null, setting: pattern.setting ?? null },
+  ]
+}
+
+/** Explains the time that the areas which this incident isolated needed after the heal. */
+function slowReturns({ context, incident, lines, patterns, t0Ms }: Outage): Causes {
+  return [...incident.areas].flatMap(([area, { isolation }]): Causes => {
+    if (isolation === null || !incident.cause.isolatedAreas.includes(area)) return []
+    const { healMs, toMs, afterHeal } = isolation
+    if (afterHeal.ms === null || afterHeal.ms < settleMs) return []
+    const delay = `Clients in ${area} needed ${formatMs(afterHeal.ms)} after the heal`
+    // Any region logs errors while it starts, so only the second half of the time is evidence.
+    const late = lines.filter(({ atMs }) => t0Ms + atMs > (healMs + toMs) / 2 && t0Ms + atMs < toMs)
+    const known = patterns.flatMap((pattern) => {
+      const { when, cause, setting = null } = pattern
+      const [line] = when === 'returning' && cause !== undefined ? findMatches(pattern, late) : []
+      return line === undefined ? [] : { summary: `${delay}: ${cause}`, evidence: evidenceOf(line), setting }
+    })
+    if (known.length > 0 || afterHeal.ms <= regionReturnLimitMs(context.record.runbook.objectives)) return known
+    return [{ summary: delay, evidence: repeatedError(late, () => true), setting: null }]
+  })
+}
+
+function appExits({ context, incident }: Outage, failover: FaultRecord): Causes {
+  const [exit] = exitsDuring(context.record, failover)
+  if (exit === undefined) return []
+  const { container: service, exitCode, lastLines, atNs } = exit
+  const text = lastLines.findLast((line) => /(error|exception|panic)(:|$)/i.test(line)) ?? lastLines.at(-1)
+  const evidence = text === undefined ? null : { atMs: sinceMs(incident.cause.t0Ns, atNs), service, text }
+  return [{ summary: `The app exited with code ${exitCode ?? 'unknown'}`, evidence, setting: null }]
+}
+
+function hungConnections({ connections }: FaultRecord): Causes {
+  const { hung = 0, connecting = 0 } = connections ?? {}
+  if (connecting > 0) return observed("The app was still connecting to the database's old address")
+  if (hung === 0) return []
+  return observed(`${formatCount(hung, 'connection')} to the old server hung, and no timeout had expired`)
+}
+
+/** Quotes the app's own error after an emulated failover. */
+function failingApp(outage: Outage): Causes {
+  const { availableMs, durationMs, lines } = outage
+  if (durationMs - availableMs < settleMs) return []
+  const own = lines.filter(({ atMs, isMember }) => atMs > availableMs && !isMember)
+  const evidence = repeatedError(own, (alike) => alike.at(-1)!.atMs > settledMs(outage))
+  return [{ summary: 'Requests kept failing after the database was back', evidence, setting: null }]
+}
+
+/**
+ * Returns the most important cause first.
+ * @param failures the clients' errors during the outage
+ * @param split the drill's split-brain writes
+ */
+export function causesOf(outage: Outage, failures: readonly Line[], split: readonly AckedWrite[]): Causes {
+  const { context, incident, t0Ms } = outage
+  const lost = [...context.lostByCause].find(([cause]) => cause?.id === incident.cause.id)?.[1] ?? []
+  // Where nothing was lost, diverged writes need not cause an outage.
+  const untilMs = context.lost?.length ? t0Ms + outage.durationMs : incident.untilMs
+  const ownLost = new Set(lost)
+  const isOwn = (write: AckedWrite): boolean => ownLost.has(write) || (write.doneMs >= t0Ms && write.doneMs < untilMs)
+  const disputed = [...new Set([...split, ...(context.lost ?? [])])]
+  const rivalries = twoPrimaries(outage, disputed).filter(({ writes }) => writes.some(isOwn))
+  const explained = new Set(rivalries.flatMap(({ writes }) => writes))
+  const otherLost = lost.filter((write) => !explained.has(write))
+  const known = patternCauses(outage, failures)
+  if (outage.failover !== undefined) {
+    const exits = appExits(outage, outage.failover)
+    const specific = [...exits, ...hungConnections(outage.failover), ...known, ...lostWrites(outage, lost)]
+    return specific.length > 0 ? specific : failingApp(outage)
+  }
+  const generic =
+    known.length > 0 || hasRestore(outage) ? [] : [...missingFailover(outage), ...failingClients(outage, failures)]
+  return [
+    ...rivalries.flatMap(({ summary }) => observed(summary)),
+    ...known,
+    ...lostWrites(outage, otherLost),
+    ...generic,
+    ...slowReturns(outage),
+  ]
+}

@@ -1,0 +1,138 @@
+// Starts and ends one data set's part of a drill's load, and reads its operations from the clients.
+import type { AreaLoad, DrillRecord } from '#harness/measure/record.ts'
+import { describeStack } from '#harness/registry.ts'
+import { createLoadPlan } from '#harness/runbook/load-plan.ts'
+import type { DataSet } from '#schema/data-set.ts'
+import type { LoadPlan, Operation } from '#schema/operation.ts'
+import type { Runbook } from '#schema/runbook.ts'
+import type { Area } from '#schema/sites.ts'
+import { countArrivalsBefore } from '#util/arrivals.ts'
+import type { Redact } from '#util/secrets.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { clientOf, startLoad, writeMarkers } from './load.ts'
+import { OperationReader } from './operation-reader.ts'
+import type { WorldClock } from './world-clock.ts'
+
+/** How long `end` retries a client that does not respond. */
+const endTimeoutMs = 30_000
+
+export interface LoadPart {
+  readonly dataSet: DataSet
+  /** The runbook without passwords, and with only this data set's part of the load. */
+  readonly runbook: Runbook
+  readonly seed: number
+}
+
+interface Recorder {
+  readonly clock: WorldClock
+  readonly redact: Redact
+  keep(batch: readonly Operation[]): void
+  /** Never rejects. */
+  note(kind: string, reason: string): Promise<unknown>
+}
+
+export class DataSetLoad {
+  readonly dataSet: DataSet
+  readonly runbook: Runbook
+  readonly seed: number
+  readonly operations: Operation[] = []
+  readonly readers = new Map<Area, OperationReader>()
+  markers: readonly Operation[] | undefined
+  fromNs = 0n
+  /** Null until the load has started and ended. */
+  result: DrillRecord['load'] = null
+  readonly #world: RunningWorld
+  readonly #recorder: Recorder
+  #plan: LoadPlan | null = null
+
+  constructor(world: RunningWorld, { dataSet, runbook, seed }: LoadPart, recorder: Recorder) {
+    this.dataSet = dataSet
+    this.runbook = runbook
+    this.seed = seed
+    this.#world = world
+    this.#recorder = recorder
+    for (const area of runbook.load.from) this.readers.set(area, this.#readerOf(area))
+  }
+
+  async writeMarkers(drill: string): Promise<void> {
+    if (describeStack(this.dataSet.topology).isAvailabilityOnly) return
+    const plan = createLoadPlan(this.runbook, drill, this.seed, 0n)
+    this.markers = await writeMarkers(this.#world, this.runbook.load.from, plan, this.dataSet.controlPort)
+  }
+
+  /** @throws if a client fails to start. The others then still need `end`. */
+  async start(plan: LoadPlan): Promise<void> {
+    this.#plan = plan
+    this.fromNs = BigInt(plan.startNs)
+    for (const reader of this.readers.values()) reader.begin(plan)
+    await startLoad(this.#world, this.runbook.load.from, plan, this.dataSet.controlPort)
+  }
+
+  /** Stops the load at `untilNs` (exclusive) and reads the remaining operations. */
+  async end(untilNs: bigint): Promise<void> {
+    const giveUpAtMs = performance.now() + (this.#plan?.timeoutMs ?? 0) + endTimeoutMs
+    const areas = [...this.readers].map(async ([area, reader]) => {
+      const load = await reader.finish({ untilNs, planned: () => this.#plannedIn(area, untilNs), giveUpAtMs })
+      const repeated = `client.${area} reported ${reader.repeated} operations twice; the duplicates were ignored`
+      if (reader.repeated > 0) await this.#recorder.note('repeated', repeated)
+      return [area, load] as const
+    })
+    this.result = { fromNs: this.fromNs, toNs: untilNs, areas: Object.fromEntries(await Promise.all(areas)) }
+  }
+
+  /** Leaves the load running. Uncollected operations count as missing. */
+  abandon(toNs: bigint, reason: string): void {
+    const areas: Record<Area, AreaLoad> = {}
+    for (const area of this.readers.keys()) areas[area] = { planned: this.#plannedIn(area, toNs), sent: null, reason }
+    this.result = { fromNs: this.fromNs, toNs, areas }
+  }
+
+  get hasStarted(): boolean {
+    return this.#plan !== null
+  }
+
+  /** Returns the operations that completed at or after `ns`, ordered by area. */
+  endedSince(ns: bigint): readonly Operation[] {
+    return [...this.readers.values()].flatMap((reader) => reader.endedSince(ns))
+  }
+
+  /** Counts an area's hanging operations that were scheduled in the given interval. */
+  hangingIn(area: Area, fromNs: bigint, untilNs: bigint): number {
+    return this.readers.get(area)?.hangingIn(fromNs, untilNs) ?? 0
+  }
+
+  /** Time since the least recently read of `areas` was last up to date. */
+  readAgoMs(areas: readonly Area[]): number {
+    const nowMs = performance.now()
+    return Math.max(0, ...areas.map((area) => nowMs - (this.readers.get(area)?.readAtMs ?? nowMs)))
+  }
+
+  /** Returns the areas that were up to date within the last `agoMs`. */
+  areasRead(agoMs: number): readonly Area[] {
+    const sinceMs = performance.now() - agoMs
+    return [...this.readers].flatMap(([area, { readAtMs }]) => (readAtMs >= sinceMs ? [area] : []))
+  }
+
+  #plannedIn(area: Area, untilNs: bigint): number {
+    return this.#plan === null ? 0 : countArrivalsBefore(this.dataSet.topology, this.#plan, area, untilNs)
+  }
+
+  #readerOf(area: Area): OperationReader {
+    const { name, topology, controlPort } = this.dataSet
+    return new OperationReader({
+      layout: topology,
+      area,
+      client: clientOf(this.#world, area, controlPort),
+      gateway: () => this.#recorder.clock.query(),
+      keep: (batch) => {
+        for (const operation of batch) {
+          operation.dataSet = name
+          operation.reason &&= this.#recorder.redact(operation.reason)
+          this.operations.push(operation)
+        }
+        this.#recorder.keep(batch)
+      },
+      lost: (why) => void this.#recorder.note('client-lost', why),
+    })
+  }
+}

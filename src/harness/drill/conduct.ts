@@ -1,0 +1,143 @@
+// Runs the part of a drill that is under load: the method, the abort conditions, the rollback and the cleanup.
+import { lostRegionsOf } from '#chaos/affected-regions.ts'
+import type { Evidence, Failure } from '#schema/evidence.ts'
+import type { Runbook } from '#schema/runbook.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { noOverrides } from '#schema/steering/commands.ts'
+import { messageOf } from '#util/errors.ts'
+import { createLoadPlan } from '#harness/runbook/load-plan.ts'
+import { Interrupted } from '#util/wait.ts'
+import type { Collector } from './collect/collector.ts'
+import type { LiveDrillFile } from './live-drill.ts'
+import type { Progress } from './progress.ts'
+import { StepFailed, type StepRunner } from './steps/steps.ts'
+import type { AbortWatch } from './monitors/abort-watch.ts'
+
+/** Lead times that let every client receive the start and end times before they occur. */
+const beginsInNs = 300_000_000n
+const endsInNs = 500_000_000n
+
+export interface ExecutionContext {
+  readonly options: {
+    readonly world: RunningWorld
+    readonly loaded: { readonly runbook: Runbook }
+    readonly progress: Progress
+    /** Aborted when the world lock is lost. Any faults and load may then belong to the new owner. */
+    readonly lost?: AbortSignal | undefined
+  }
+  readonly drill: string
+  readonly collector: Collector
+  /** One per data set. */
+  readonly abortWatches: readonly AbortWatch[]
+  readonly steps: StepRunner
+  readonly live: LiveDrillFile
+}
+
+export interface ExecutionResult {
+  readonly evidence: Evidence
+  /** The reasons why the drill ended early. */
+  readonly interruptions: readonly string[]
+}
+
+/** Runs the method. Then rolls back, heals the faults and stops the load, even on failure, unless the lock was lost. */
+export async function executeDrill(run: ExecutionContext): Promise<ExecutionResult> {
+  const { options, collector, abortWatches, steps, live } = run
+  const evidence: Evidence = {}
+  const interruptions: string[] = []
+  try {
+    await steps.liveFaults.start()
+    await beginLoad(run)
+    for (const abortWatch of abortWatches) abortWatch.start()
+    await steps.method()
+  } catch (error) {
+    interruptions.push(describeInterruption(error))
+  } finally {
+    await Promise.all(abortWatches.map((abortWatch) => abortWatch.stop()))
+    live.rollingBack()
+    evidence.rollbackFailures = await rollBack(run)
+    await options.progress.step('Heal and end the load', async (note) => {
+      if (options.lost?.aborted === true) {
+        await leaveLoad(collector)
+        return note('skipped: another command has locked the world')
+      }
+      if (interruptions.length === 0) await steps.survivors.readNow()
+      // A heal step may have failed with the same error.
+      for (const error of await steps.liveFaults.healRest(note))
+        if (!interruptions.some((reason) => reason.endsWith(error))) interruptions.push(error)
+      await steps.waitForCommands()
+      try {
+        if (interruptions.length === 0) evidence.unmetAtEnd = await steps.waitForSample(note)
+      } catch (error) {
+        interruptions.push(describeInterruption(error))
+      }
+      await endLoad(run)
+      // Only now, so that the returning traffic is not measured.
+      await steps.syncTraffic(note, noOverrides)
+      for (const { reason } of collector.loads.flatMap(({ result }) => Object.values(result?.areas ?? {})))
+        if (reason !== null) note(reason)
+    })
+    if (!steps.faults.some(({ permanent }) => permanent)) evidence.unmonitoredMs = await steps.liveFaults.stop()
+    live.checking()
+  }
+  return { evidence, interruptions }
+}
+
+/** Heals the permanent faults, which stayed active and monitored during the final reads. Awaits no recovery. */
+export async function returnLostRegions({ options, steps }: ExecutionContext): Promise<Evidence> {
+  if (!steps.faults.some(({ permanent }) => permanent)) return {}
+  if (options.lost?.aborted === true) return { unmonitoredMs: await steps.liveFaults.stop() }
+  const permanentHealErrors = await options.progress.step('Heal the permanent faults', (note) =>
+    steps.liveFaults.healRest(note, true),
+  )
+  return { permanentHealErrors, unmonitoredMs: await steps.liveFaults.stop() }
+}
+
+async function beginLoad({ options, drill, collector }: ExecutionContext): Promise<void> {
+  const { loads } = collector
+  await Promise.all([collector.cpuWait.start(), ...loads.map((load) => load.writeMarkers(drill))])
+  const fromNs = (await collector.clock.query()) + beginsInNs
+  await Promise.all(loads.map((load) => load.start(createLoadPlan(load.runbook, drill, load.seed, fromNs))))
+  const { rate, ramp, from } = options.loaded.runbook.load
+  const scope = loads.length > 1 && loads[0].runbook.load.rate === rate ? ' per data set' : ''
+  const rates = ramp ? `${ramp.from} ramping to ${rate}` : rate
+  await collector.note('load', `${rates} operations per second${scope} from ${from.join(', ')}, seed ${loads[0].seed}`)
+}
+
+/** Ends the load at one instant, the same for every area and data set. */
+async function endLoad({ options, collector, steps }: ExecutionContext): Promise<void> {
+  if (!collector.loads[0].hasStarted) return collector.finish()
+  const { atNs, errorNs } = await collector.clock.now()
+  if (errorNs > 0n)
+    await collector.note(
+      'clock-lost',
+      "the gateway is unreachable, so the end of the load is timed by the harness's clock",
+    )
+  await Promise.all(collector.loads.map((load) => load.end(atNs + endsInNs)))
+  await collector.finish(lostRegionsOf(options.world.topology, steps.faults))
+}
+
+async function leaveLoad(collector: Collector): Promise<void> {
+  await collector.finish()
+  if (!collector.loads[0].hasStarted) return
+  const { atNs } = await collector.clock.now()
+  for (const load of collector.loads) load.abandon(atNs, 'another command has locked the world')
+}
+
+/** Returns the failures of the rollback's steps; undefined if it did not run. */
+async function rollBack({ options, collector, steps }: ExecutionContext): Promise<readonly Failure[] | undefined> {
+  const { rollback } = options.loaded.runbook
+  if (rollback.length === 0 || options.lost?.aborted === true) return undefined
+  // An unreachable clock must not prevent the rollback.
+  await collector.note('rollback', `${rollback.length} steps`).catch(() => {})
+  const failures = await steps.rollback(options.lost)
+  const reasons = failures.map(({ reason }) => reason).join('; ')
+  if (failures.length > 0) await collector.note('rollback-failed', reasons).catch(() => {})
+  return failures
+}
+
+export function describeInterruption(error: unknown): string {
+  const message = messageOf(error)
+  return error instanceof Interrupted || error instanceof StepFailed
+    ? message
+    : `the drill failed unexpectedly: ${message}`
+}

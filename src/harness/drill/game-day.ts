@@ -1,0 +1,109 @@
+// Runs several runbooks in sequence, one drill each. Runbooks with the same topology share a world.
+import { objectiveSourceFacts } from '#harness/report/objective-sources.ts'
+import { findingsOf } from '#harness/report/rules.ts'
+import { exitCodes } from '#schema/journal.ts'
+import { messageOf } from '#util/errors.ts'
+import { renderTable } from '#util/text-table.ts'
+import { formatMs } from '#schema/values.ts'
+import { errorSuite, renderSuites, suiteOf } from '#harness/report/junit.ts'
+import { formatLostWrites, formatMetric, formatRestored } from '#harness/report/format-metrics.ts'
+import type { LoadedRunbook } from '#harness/runbook/validate.ts'
+import type { SummaryOptions } from '#harness/report/summary-options.ts'
+import type { DrillResult } from './run-drill.ts'
+
+/** Outcome of one runbook. If `result` is null, `refused` explains why the drill did not run. */
+export interface GameDayOutcome {
+  readonly loaded: LoadedRunbook
+  readonly startedAt: string
+  readonly tookMs: number
+  readonly result: DrillResult | null
+  readonly refused: string | null
+}
+
+export interface GameDay {
+  /** In execution order. */
+  readonly runbooks: readonly LoadedRunbook[]
+  /** Runs one drill in a healthy world with the runbook's topology. @throws Error if the drill cannot start */
+  readonly drill: (loaded: LoadedRunbook) => Promise<DrillResult>
+  /** Once aborted, no further drill starts. The running drill handles the interruption itself. */
+  readonly signal: AbortSignal
+  readonly ended: (outcome: GameDayOutcome) => void
+}
+
+/** Groups runbooks by topology to minimize how often the world is recreated. Otherwise preserves their order. */
+export function groupByTopology(runbooks: readonly LoadedRunbook[]): readonly LoadedRunbook[] {
+  const keyOf = (each: LoadedRunbook): string => JSON.stringify(each.runbook.topology)
+  return [...Map.groupBy(runbooks, keyOf).values()].flat()
+}
+
+export async function runGameDay({ runbooks, drill, signal, ended }: GameDay): Promise<readonly GameDayOutcome[]> {
+  const outcomes: GameDayOutcome[] = []
+  for (const loaded of runbooks) {
+    const startedMs = performance.now()
+    const startedAt = new Date().toISOString()
+    let result: DrillResult | null = null
+    let refused = signal.aborted ? 'not started: the game day was interrupted' : null
+    try {
+      if (refused === null) result = await drill(loaded)
+    } catch (error) {
+      refused = messageOf(error)
+    }
+    const outcome = { loaded, startedAt, tookMs: performance.now() - startedMs, result, refused }
+    outcomes.push(outcome)
+    ended(outcome)
+  }
+  return outcomes
+}
+
+/** Exit codes from best to worst. A drill that could not run (3) is worst, because it tested nothing. */
+const bySeverity = [exitCodes.pass, exitCodes.unknown, exitCodes.fail, 3]
+
+export function worstExitCode(outcomes: readonly GameDayOutcome[]): number {
+  const codes = outcomes.map((each) => each.result?.journal.exitCode ?? 3)
+  return codes.reduce((worst, each) => (bySeverity.indexOf(each) > bySeverity.indexOf(worst) ? each : worst), 0)
+}
+
+export function renderSummary(outcomes: readonly GameDayOutcome[]): string {
+  const rows = outcomes.map(({ loaded, tookMs, result }) => {
+    const journal = result?.journal
+    return [
+      loaded.name,
+      journal?.verdict ?? 'refused',
+      ...(journal === undefined
+        ? ['not measured', 'not measured', 'not measured']
+        : [
+            formatMetric(journal, 'rto.firstWriteMs', journal.rto.firstWriteMs, formatMs).text,
+            formatRestored(journal, 'rto', journal.rto, true).text,
+            formatLostWrites(journal, 'rpo', journal.rpo).text,
+          ]),
+      formatMs(tookMs),
+    ]
+  })
+  const table = renderTable([['runbook', 'verdict', 'RTO first write', 'RTO restored', 'RPO', 'took'], ...rows])
+  const folders = outcomes.flatMap(({ loaded, result, refused }) => {
+    if (refused !== null) return [`  ${loaded.name}: ${refused}`]
+    const why = result?.journal.interruption ?? null
+    const findings = result ? findingsOf(result.journal).map(({ id, reason }) => `    ! ${id}: ${reason}`) : []
+    const sources = objectiveSourceFacts(loaded.runbook.objectiveSources).map(
+      ({ label, text, level }) => `    ${level === undefined ? '' : '! '}${label}: ${text}`,
+    )
+    return [
+      `  ${loaded.name}: ${result?.folder}${why === null ? '' : ` (ended early: ${why})`}`,
+      ...sources,
+      ...findings,
+    ]
+  })
+  const totalMs = outcomes.reduce((sum, each) => sum + each.tookMs, 0)
+  return [table, '', ...folders, '', `${outcomes.length} runbooks in ${formatMs(totalMs)}`].join('\n')
+}
+
+/** Renders one suite per runbook. A refused drill is an error, so that CI does not report success. */
+export function renderGameDayJunit(outcomes: readonly GameDayOutcome[], options: SummaryOptions = {}): string {
+  return renderSuites(
+    outcomes.map(({ loaded, result, refused, startedAt, tookMs }) =>
+      result === null
+        ? errorSuite(loaded.name, refused ?? '', options, startedAt, tookMs)
+        : suiteOf(result.journal, options),
+    ),
+  )
+}

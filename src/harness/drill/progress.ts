@@ -1,0 +1,37 @@
+// Interface through which a drill reports progress. The terminal implementation is in src/cli/.
+
+export interface StepStatus {
+  /** Time until a `hold` ends or another step times out; null without a time limit. */
+  readonly remainingMs: number | null
+  /** Every member that claimed to be primary in the latest sample. */
+  readonly primaries: readonly string[]
+  /** Time since the last acknowledged write; null without recent data, or if the load only reads. */
+  readonly sinceAckMs: number | null
+  /** Ratio from 0 to 1 over the latest three seconds of operations; null without recent data. */
+  readonly successRate: number | null
+  /** Latency of the successful operations in the same window; null if there are none. */
+  readonly p99Ms: number | null
+}
+
+export type Note = (text: string) => void
+
+export interface Progress {
+  /** Runs `work` as one visible step; a note replaces the step's second line. A terminal polls `readStatus`. */
+  step<Result>(title: string, work: (note: Note) => Promise<Result>, readStatus?: () => StepStatus): Promise<Result>
+  /** Runs branches in parallel, each with its own display. Branches never reject. If omitted, they share one display. */
+  branches?(branches: readonly Branch[]): Promise<void>
+}
+
+export type Branch = (progress: Progress) => Promise<void>
+
+export async function runBranches(progress: Progress, branches: readonly Branch[]): Promise<void> {
+  if (progress.branches !== undefined) await progress.branches(branches)
+  else await Promise.all(branches.map((branch) => branch(progress)))
+}
+
+/** Receives step progress. `at` is the step's path, e.g. `method[2]`. */
+export interface StepsWatcher {
+  began(at: string): void
+  noted(at: string, note: string): void
+  ended(at: string, failed: string | null, isSkipped: boolean): void
+}

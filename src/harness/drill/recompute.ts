@@ -1,0 +1,75 @@
+// Measures a stored drill again, and compares the result with its journal.
+import { existsSync } from 'node:fs'
+import { readFile } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import type { Environment, Journal } from '#schema/journal.ts'
+import { EnvironmentError, messageOf } from '#util/errors.ts'
+import { journalText } from '#harness/record/drill-folder.ts'
+import { checkManifest, type IntegrityResult } from '#harness/record/drill-manifest.ts'
+import { firedrillVersion } from '#harness/record/environment.ts'
+import { computeJournal } from '#harness/journal/journal.ts'
+import { diagnoseWithProducts } from '#harness/products/products.ts'
+import { parseRecord } from '#harness/record/record-files.ts'
+import { stackOf } from '#harness/registry.ts'
+import { type DrillRecord, splitByDataSet } from '#harness/measure/record.ts'
+import { diffJournalResults } from '#harness/report/differences.ts'
+import { findDrill, operationsOf, readObservations, requireRegularFiles } from '#harness/report/past-drill.ts'
+import { findSeedMismatches } from './seed-mismatches.ts'
+
+export interface RecomputedDrill {
+  readonly folder: string
+  readonly journal: Journal
+  readonly integrity: IntegrityResult
+  /** One message for each value that differs from journal.json, preceded by a note if the firedrill version differs. */
+  readonly different: readonly string[]
+  /** One message for each client area whose operations do not match the seed. */
+  readonly seedMismatches: readonly string[]
+}
+
+/**
+ * Recomputes a drill's journal from its raw files and compares it with the stored one.
+ * @throws EnvironmentError if there is no such drill, it was recorded without raw files, or they can't be read
+ */
+export async function recomputeDrill(drillsFolder: string, drill: string | undefined): Promise<RecomputedDrill> {
+  const folder = await findDrill(drillsFolder, drill)
+  const missing = ['record.json', 'final-reads.json'].filter((name) => !existsSync(join(folder, name)))
+  if (missing.length > 0)
+    throw new EnvironmentError(
+      `${basename(folder)} has no ${missing.join(' and no ')}, so it cannot be recomputed. Run the drill again`,
+    )
+  await requireRegularFiles(folder)
+  const integrity = await checkManifest(folder)
+  const record = await readRecord(folder)
+  const journal = computeJournal(record, stackOf(record.runbook.topology), diagnoseWithProducts)
+  // Messages may be reworded between versions. The manifest still detects any edit to the stored text.
+  const mismatches = diffJournalResults(await readFile(join(folder, 'journal.json'), 'utf8'), journalText(journal))
+  const different =
+    mismatches.length === 0
+      ? []
+      : [...otherVersion(record.environment?.firedrill, await firedrillVersion()), ...mismatches]
+  const dataSets = splitByDataSet(record)
+  const seedMismatches = dataSets.flatMap((own) =>
+    findSeedMismatches(own).map((text) => (dataSets.length === 1 ? text : `${own.dataSet}: ${text}`)),
+  )
+  return { folder, journal, integrity, different, seedMismatches }
+}
+
+type Version = Environment['firedrill']
+
+/** Notes a version mismatch, which can explain differences even if no file was modified. */
+function otherVersion(recorded: Version | undefined, here: Version): readonly string[] {
+  if (recorded === undefined || (recorded.version === here.version && recorded.commit === here.commit)) return []
+  const name = ({ version, commit }: Version): string => (commit === null ? version : `${version} (${commit})`)
+  return [`recorded by firedrill ${name(recorded)}, recomputed by ${name(here)}: versions may measure differently`]
+}
+
+async function readRecord(folder: string): Promise<DrillRecord> {
+  const lines = { ...(await readObservations(folder)), operations: await Array.fromAsync(operationsOf(folder)) }
+  const recordJson = await readFile(join(folder, 'record.json'), 'utf8')
+  const finalReadsJson = await readFile(join(folder, 'final-reads.json'), 'utf8')
+  try {
+    return parseRecord(recordJson, finalReadsJson, lines)
+  } catch (cause) {
+    throw new EnvironmentError(`${folder}: ${messageOf(cause)}. Restore the file or choose another drill`, { cause })
+  }
+}

@@ -1,0 +1,431 @@
+// Runs one drill from steady state to report: load, steps, heal, final reads and output files.
+import { basename, join, resolve } from 'node:path'
+import { hasContainers } from '#world/running-world.ts'
+import {
+  type DataSetRecord,
+  type DrillRecord,
+  emptyFinalReads,
+  recordOfDataSet,
+  type SharedRecord,
+  splitByDataSet,
+} from '#harness/measure/record.ts'
+import type { Evidence, Failure } from '#schema/evidence.ts'
+import { allDataSetRows } from '#harness/report/data-set-rows.ts'
+import type { FaultRecord, Journal, Stall } from '#schema/journal.ts'
+import type { Runbook } from '#schema/runbook.ts'
+import { expectedOperations } from '#schema/runbook-load.ts'
+import { lostRegionsOf, regionsAffectedBy } from '#chaos/affected-regions.ts'
+import { EnvironmentError, messageOf } from '#util/errors.ts'
+import type { Redact } from '#util/secrets.ts'
+import { userName } from '#world/host/checkout.ts'
+import type { Job, RunningWorld } from '#world/running-world.ts'
+import {
+  createDrillFolder,
+  type DrillFolder,
+  drillName,
+  restoreLineFiles,
+  writeLines,
+} from '#harness/record/drill-folder.ts'
+import { collectLogs } from '#harness/record/collect-logs.ts'
+import { describeEnvironment } from '#harness/record/environment.ts'
+import { auditOperations } from '#harness/measure/history/collection.ts'
+import { buildHistory } from '#harness/measure/history/history.ts'
+import { journalOfHistories } from '#harness/journal/journal.ts'
+import { diagnoseWithProducts } from '#harness/products/products.ts'
+import { sharedEvidence } from '#harness/workloads/workloads.ts'
+import { saveResults } from '#harness/report/write-report.ts'
+import type { LoadedRunbook } from '#harness/runbook/validate.ts'
+import { Interrupted, throwIfInterrupted } from '#util/wait.ts'
+import { belongsTo, type DataSet, loadFromAreas } from '#schema/data-set.ts'
+import { withStackFacts } from '#harness/record/stack-facts.ts'
+import { stackOf } from '#harness/registry.ts'
+import { mapSteps } from '#schema/runbook-steps.ts'
+import { parseOrDefault } from '#schema/fault-target.ts'
+import { durationOf } from '#harness/runbook/duration.ts'
+import { type InspectedState, inspectFinalState } from './final-state/final-state.ts'
+import { type DataSetBaseline, DrillRefused, readWanTraffic, runPreflight } from './reset/preflight.ts'
+import { Collector } from './collect/collector.ts'
+import {
+  describeInterruption,
+  executeDrill,
+  type ExecutionContext,
+  type ExecutionResult,
+  returnLostRegions,
+} from './conduct.ts'
+import { recordLeftoverState } from './reset/leftover-state.ts'
+import { type ConfirmPrompt, LiveDrillFile } from './live-drill.ts'
+import { AbortWatch, type AbortWatchOptions } from './monitors/abort-watch.ts'
+import type { DataSetLoad, LoadPart } from './collect/data-set-load.ts'
+import { type HostWatch, watchHosts } from './monitors/host-watch.ts'
+import type { CountedAreas } from './steps/isolation.ts'
+import { checkLinearizability } from './final-state/linearizability.ts'
+import { evaluateProbe } from './monitors/probes.ts'
+import { findRunbookSecrets, findStepSecrets, redactCommand, redactRunbook, runbookRedactor } from './redaction.ts'
+import type { Progress } from './progress.ts'
+import { EndpointWatch } from './monitors/endpoint-watch.ts'
+import { StallWatch } from './monitors/stall-watch.ts'
+import { hangThresholdMs } from './steps/steadiness.ts'
+import { StepRunner } from './steps/steps.ts'
+
+export interface DrillOptions {
+  readonly world: RunningWorld
+  readonly loaded: LoadedRunbook
+  /** Parent folder of `<time>-<runbook>/` and `latest`, usually `drills`. */
+  readonly drillsFolder: string
+  readonly seed: number
+  /** Selects the candidate of an ambiguous role such as `a standby`: from 0 to `countTargetChoices` - 1. */
+  readonly targetChoice?: number | undefined
+  /** Extra time under load before the first step, 0 to 2000, which varies the fault's timing between runs. */
+  readonly leadInMs?: number | undefined
+  /** Command line that reproduces the drill, shown in the report. */
+  readonly command?: readonly string[]
+  readonly progress: Progress
+  /** Terminal prompt for `manual` steps. The dashboard can also answer them. Null skips them. */
+  readonly approve: ConfirmPrompt | null
+  /** The credentials of an external system, which a `command` fault could print. */
+  readonly secrets?: readonly string[]
+  /** Marks the `command` faults for `fault heal --job`. */
+  readonly job?: string | undefined
+  /** For the test record. Default: the login name. */
+  readonly operator?: string | undefined
+  /** Ctrl-C: the drill heals, stops its load, writes what it has, and resolves with verdict `unknown`. */
+  readonly signal: AbortSignal
+  /** Aborted, together with `signal`, when the world lock is lost. The drill then leaves faults and load untouched. */
+  readonly lost?: AbortSignal | undefined
+}
+
+export interface DrillResult {
+  readonly journal: Journal
+  readonly folder: string
+}
+
+/** A client's operations count as up to date if they were fully read this recently. */
+const knownWithinMs = 3000
+/** A client counts as responsive if it was fully read this recently. Fetching can take long on a slow machine. */
+const responsiveWithinMs = 20_000
+/** Disk space for container logs, the report and samples. */
+const recordBaseBytes = 64 * 2 ** 20
+/** One line of ops.ndjson, plus the write's entry in the final reads. */
+const operationBytes = 600
+
+interface Run extends ExecutionContext {
+  readonly options: DrillOptions
+  readonly folder: DrillFolder
+  /** One per data set. */
+  readonly baselines: readonly DataSetBaseline[]
+  readonly hosts: HostWatch
+  /** Aborted on Ctrl-C, on the loss of a host, or when writing to the drill's folder fails. */
+  readonly signal: AbortSignal
+}
+
+/**
+ * @throws DrillRefused before anything was changed; later failures are in the journal
+ * @throws EnvironmentError if the drill's folder cannot be written; the message lists any unhealed faults
+ */
+export async function runDrill(options: DrillOptions): Promise<DrillResult> {
+  const { world, loaded, progress } = options
+  const before = await getReady(options).catch((error: unknown) => {
+    if (!(error instanceof Interrupted)) throw error
+    throw new DrillRefused(`${error.message} before the drill began: nothing was injected`, { cause: error })
+  })
+  const startedAt = new Date()
+  const redactSteps = runbookRedactor(loaded.runbook)
+  const redact: Redact = (text) => redactSteps(world.redact(text))
+  const runbook = redactRunbook(loaded.runbook, redact)
+  const parts = before.dataSets.map(({ dataSet }, index) => loadPartOf(dataSet, index, runbook, options.seed))
+  const count = parts.reduce((sum, part) => sum + expectedOperations(part.runbook.load, durationOf(runbook).minMs), 0)
+  const bytes = recordBaseBytes + Math.ceil(count) * operationBytes
+  const folder = await createDrillFolder(options.drillsFolder, drillName(loaded.name, startedAt), bytes)
+  const drill = basename(folder.path)
+  if (hasContainers(world)) await world.storeSecrets(findRunbookSecrets(loaded.runbook))
+  const hadLeftoverState = await recordLeftoverState(world, runbook)
+  const { atNs: originNs, wallMs: originWallMs } = await world.wan.readClocks()
+  const live = new LiveDrillFile({
+    world: world.name,
+    drill,
+    folder: resolve(folder.path),
+    runbookName: loaded.name,
+    runbook,
+    startedAt: startedAt.toISOString(),
+  })
+  await live.open()
+  const run = prepare({ options, drill, folder, live, parts, baselines: before.dataSets, redact })
+  const { collector } = run
+  collector.start(originNs, runbook['abort-when'] !== undefined)
+  const outcome = await performOnHosts(run).catch(async (error: unknown) => {
+    await live.close(null, describeInterruption(error))
+    throw error
+  })
+  const carried = await readWanTraffic(world).catch(() => null)
+  const environment = await describeEnvironment(world, options.operator).catch(() => null)
+  const hosts = collector.hostClocks.summarize(world)
+  if (environment && hosts) environment.hosts = hosts
+  const { atNs: endNs } = await collector.clock.now()
+  const changesNs = run.steps.faults.flatMap(({ firstNs, healBeganNs }) => [firstNs, healBeganNs ?? firstNs])
+  const shared: SharedRecord = {
+    drill,
+    runbookName: loaded.name,
+    command: options.command === undefined ? null : redactCommand(options.command, redact),
+    environment,
+    targetChoice: options.targetChoice,
+    world: world.name,
+    startedAt: startedAt.toISOString(),
+    originNs,
+    endNs,
+    stalls: outcome.stalls,
+    hadLeftoverState,
+    // A WAN that was restarted counts from 0.
+    wanBytes: carried?.sinceNs === before.carried.sinceNs ? carried.bytes - before.carried.bytes : null,
+    interruption: outcome.interruptions.length === 0 ? null : outcome.interruptions.join('; '),
+    operations: collector.loads.flatMap(({ operations }) => operations),
+    events: collector.events,
+    samples: collector.samples,
+    ...(await collectLogs({ world, redact, originNs, originWallMs, endNs, changesNs })),
+  }
+  const dataSets = dataSetRecordsOf(run, outcome, before.clocks)
+  const journal = await progress
+    .step('Write the report', (note) => writeResults(run, shared, dataSets, before.porcupine, note))
+    .catch(async (error: unknown) => {
+      const why = messageOf(error)
+      await live.close(null, why)
+      throw new EnvironmentError(
+        `the drill's folder ${folder.path} could not be written: ${why}. ${describeRemainingFaults(run)}. Free some disk space (see df -h and docker system df) and run the drill again`,
+        { cause: error },
+      )
+    })
+  await live.close(journal.verdict, journal.interruption, allDataSetRows(journal))
+  return { journal, folder: folder.path }
+}
+
+/** Compiles Porcupine first, so that the build disturbs no measurement and cannot fail after the drill. */
+async function getReady({ world, loaded, progress, signal }: DrillOptions) {
+  const needsPorcupine = loaded.runbook.load.workload === 'register' && hasContainers(world)
+  const building = needsPorcupine ? world.prepareJob('porcupine', signal) : undefined
+  const porcupine = await building?.finally(() => throwIfInterrupted(signal))
+  const title = `Check that the ${world.topology.external ? 'system' : 'world'} is healthy`
+  return { porcupine, ...(await progress.step(title, (note) => runPreflight(world, loaded, note, signal))) }
+}
+
+function describeRemainingFaults({ steps, options: { world } }: Run): string {
+  const left = steps.faults.filter(({ healedNs }) => healedNs === null)
+  if (left.length === 0) return 'All faults were healed and the load was stopped'
+  return `Not healed: ${left.map(({ kind, target }) => `${kind} of ${target}`).join(', ')}. First run ./firedrill fault heal --world ${world.name}`
+}
+
+interface PrepareOptions extends Pick<Run, 'options' | 'drill' | 'live' | 'folder' | 'baselines'> {
+  readonly parts: readonly LoadPart[]
+  readonly redact: Redact
+}
+
+/** Creates the drill's components without starting them. */
+function prepare({ options, drill, folder, live, parts, baselines, redact }: PrepareOptions): Run {
+  const { runbook } = options.loaded
+  const collector = new Collector(options.world, parts, folder.files, redact)
+  const epochsBefore = baselines.map(({ epoch }) => epoch?.epoch ?? 0)
+  const probes = (runbook['abort-when']?.probes ?? []).map((probe) => async (): Promise<Failure | null> => {
+    const failure = await evaluateProbe(steps.scopeOf('abort-when'), probe, collector.clock).catch(
+      (error: unknown) => ({ reason: `the probe could not be evaluated: ${messageOf(error)}`, isSystemAtFault: false }),
+    )
+    return failure && { ...failure, reason: redact(failure.reason) }
+  })
+  const counted: CountedAreas = (areas, sinceNs) => steps.countedAreas(areas, sinceNs)
+  const abortWatches = collector.loads.map((load, index) => {
+    const common = abortWatchOptions(collector, load, epochsBefore[index]!, counted)
+    return new AbortWatch(index === 0 ? { ...common, probes } : { ...common, of: ` of ${load.dataSet.name}` })
+  })
+  const hosts = watchHosts(options.world, collector, options.signal)
+  // A full disk interrupts the drill like Ctrl-C, because unrecorded data cannot be measured.
+  const signal = AbortSignal.any([options.signal, hosts.signal, folder.broken])
+  const steps: StepRunner = new StepRunner({
+    ...options,
+    runbook,
+    locations: options.loaded.locations,
+    redact,
+    secrets: [...(options.secrets ?? []), ...findStepSecrets(runbook)],
+    hosts,
+    collector,
+    epochsBefore,
+    // An abort condition stops only the method. Final reads and checks still run.
+    signal: AbortSignal.any([signal, ...abortWatches.map((abortWatch) => abortWatch.signal)]),
+    drill,
+    watcher: live,
+    approve: async (question, asking) => {
+      if (options.approve === null) return null
+      const { approved, from } = await live.confirmPrompt(question, options.approve, asking)
+      const place = from === 'dashboard' ? 'in the dashboard' : 'at the terminal'
+      return { approved, by: `${options.operator ?? userName()} ${place}` }
+    },
+  })
+  return { options, signal, drill, folder, baselines, collector, abortWatches, steps, live, hosts }
+}
+
+/** Adapts the runbook's load and topology to one data set. The `expect` of a hold step applies only to the first. */
+function loadPartOf(dataSet: DataSet, index: number, runbook: Runbook, seed: number): LoadPart {
+  const load = loadFromAreas(runbook.load, dataSet.areas)
+  if (index === 0) return { dataSet, seed, runbook: { ...runbook, load } }
+  const method = mapSteps(runbook.method, ({ expect: _expect, ...step }) => step)
+  const title = `${runbook.title}: data set ${dataSet.name}`
+  const own = { ...runbook, title, topology: dataSet.topology, load, method }
+  // Another seed gives other arrival times.
+  return { dataSet, seed: (seed + index) % 2 ** 31, runbook: own }
+}
+
+/** A background fault for the first data set is a foreground fault for one whose home region it affects. */
+function faultForDataSet({ topology }: DataSet, fault: FaultRecord): FaultRecord {
+  const isHome = parseOrDefault(() => regionsAffectedBy(topology, fault), []).some((region) => region === topology.home)
+  return fault.background && isHome ? { ...fault, background: false } : fault
+}
+
+function abortWatchOptions(
+  collector: Collector,
+  load: DataSetLoad,
+  epochBefore: number,
+  counted: CountedAreas,
+): AbortWatchOptions {
+  const { runbook, dataSet } = load
+  return {
+    conditions: runbook['abort-when'],
+    view: async () => {
+      const requestedNs = await collector.clock.query()
+      const areas = load.areasRead(knownWithinMs)
+      const nowNs = requestedNs - BigInt(Math.ceil(load.readAgoMs(areas) * 1e6))
+      return {
+        endedSince: (ns) => load.endedSince(ns),
+        events: collector.eventsOf(dataSet),
+        areas,
+        countedAreas: (sinceNs) => counted(runbook.load.from, sinceNs),
+        isComplete: areas.length === runbook.load.from.length,
+        fromNs: load.fromNs,
+        nowNs,
+        epochBefore,
+        endsWithinMs: hangThresholdMs(runbook),
+        hangingIn: (...span) => load.hangingIn(...span),
+      }
+    },
+    hasResponsiveClient: () => load.areasRead(responsiveWithinMs).length > 0,
+    reached: ({ condition, reason }) => collector.note('aborted', `${condition}: ${reason}`, { condition }),
+  }
+}
+
+interface Outcome extends ExecutionResult {
+  readonly stalls: readonly Stall[]
+  /** One entry per data set. */
+  readonly finalStates: readonly InspectedState[]
+}
+
+function dataSetRecordsOf(run: Run, outcome: Outcome, clocks: Evidence['clocks']): readonly DataSetRecord[] {
+  const { collector, steps, baselines, abortWatches } = run
+  return collector.loads.map(({ dataSet, runbook, seed, result, markers }, index) => {
+    const finalState = outcome.finalStates[index] ?? unread
+    return withStackFacts({
+      dataSet: dataSet.name,
+      runbook: { ...runbook, topology: finalState.topology ?? runbook.topology },
+      seed,
+      load: result,
+      epochBefore: baselines[index]!.epoch,
+      exports: finalState.exports ?? [],
+      faults: index === 0 ? steps.faults : steps.faults.map((fault) => faultForDataSet(dataSet, fault)),
+      steps: steps.takenFor(dataSet.name),
+      markers,
+      survivorReads: steps.survivors.resultsOf(dataSet.name),
+      finalReads: finalState.finalReads,
+      tables: finalState.tables,
+      stackEvidence: finalState.stackEvidence,
+      eventErrors: collector.eventErrors.filter(belongsTo(dataSet.name)).map(({ reason }) => reason),
+      evidence: {
+        ...outcome.evidence,
+        clocks,
+        abort: abortWatches[index]!.evidence,
+        world: finalState.world,
+        readFailures: finalState.readFailures,
+      },
+    })
+  })
+}
+
+async function writeResults(
+  { folder, options: { world } }: Run,
+  shared: SharedRecord,
+  dataSets: readonly DataSetRecord[],
+  porcupine: Job | undefined,
+  note: (text: string) => void,
+): Promise<Journal> {
+  const [first, ...otherDataSets] = await Array.fromAsync(dataSets, async (own, index) => {
+    if (porcupine === undefined) return own
+    note('checking linearizability')
+    const view = recordOfDataSet(shared, own)
+    const page = join(folder.path, index === 0 ? 'linearizability.html' : `linearizability-${own.dataSet}.html`)
+    const linearizability = await checkLinearizability(porcupine, sharedEvidence(view, auditOperations(view)), page)
+    return { ...own, linearizability }
+  })
+  const record: DrillRecord = { ...shared, ...first!, otherDataSets }
+  const histories = splitByDataSet(record).map(buildHistory)
+  const journal = journalOfHistories(histories, stackOf(world.topology), diagnoseWithProducts)
+  if (histories.some(({ anomalies }) => anomalies)) {
+    const lines = histories.flatMap(({ anomalies, record: { dataSet } }) =>
+      (anomalies ?? []).map((anomaly) => ({ ...anomaly, dataSet })),
+    )
+    await writeLines(join(folder.path, 'anomalies.ndjson'), lines)
+  }
+  const changed = await folder.close()
+  await restoreLineFiles(folder.path, changed, record)
+  for (const name of changed)
+    note(`${name} was modified during the drill and has been rewritten from the collected data`)
+  await saveResults(folder.path, record, journal, world)
+  return journal
+}
+
+/** Used when the final reads are skipped, e.g. after Ctrl-C. */
+const unread: InspectedState = { finalReads: emptyFinalReads }
+
+/** If a host was lost, discards the state of the world and any incomplete final reads, which would look like damage. */
+async function performOnHosts(run: Run): Promise<Outcome> {
+  const [outcome, ofHosts] = await run.hosts.during(() => perform(run))
+  const evidence = { ...outcome.evidence, ...ofHosts }
+  if (!run.hosts.signal.aborted) return { ...outcome, evidence }
+  const reasons = new Set([messageOf(run.hosts.signal.reason), ...outcome.interruptions])
+  const finalStates = outcome.finalStates.map(({ world: _world, ...state }) =>
+    state.readFailures?.length === 0 ? state : unread,
+  )
+  return { ...outcome, evidence, finalStates, interruptions: [...reasons] }
+}
+
+async function perform(run: Run): Promise<Outcome> {
+  const outcome = await inspectDataSets(run, await conductWatched(run))
+  return { ...outcome, evidence: { ...outcome.evidence, ...(await returnLostRegions(run)) } }
+}
+
+async function inspectDataSets(run: Run, conducted: Omit<Outcome, 'finalStates'>): Promise<Outcome> {
+  const { loads } = run.collector
+  const { world, progress } = run.options
+  const isInterrupted = conducted.interruptions.length > 0
+  let finalStates: readonly InspectedState[] = []
+  try {
+    throwIfInterrupted(run.signal)
+    finalStates = await Array.fromAsync(loads, (load, index) => {
+      const labelled: Progress = { step: (title, work) => progress.step(`${title}: ${load.dataSet.name}`, work) }
+      return inspectFinalState(load, {
+        ...run,
+        world,
+        readFinalState: run.baselines[index]!.readFinalState,
+        lostRegions: lostRegionsOf(world.topology, run.steps.faults),
+        progress: loads.length === 1 ? progress : labelled,
+      })
+    })
+    throwIfInterrupted(run.signal)
+  } catch (error) {
+    if (!isInterrupted) return { ...conducted, finalStates, interruptions: [describeInterruption(error)] }
+  }
+  return { ...conducted, finalStates }
+}
+
+async function conductWatched(run: Run): Promise<ExecutionResult & Pick<Outcome, 'stalls'>> {
+  const watch = new StallWatch(run.collector.clock)
+  watch.start()
+  using endpoints = new EndpointWatch(run.collector, run.options.world.topology.external?.hosts)
+  try {
+    return { ...(await executeDrill(run)), stalls: [...(await watch.stop()), ...endpoints.offline] }
+  } finally {
+    await watch.stop()
+  }
+}

@@ -1,0 +1,396 @@
+// Injects, monitors, renews and heals a drill's faults, and records them for the journal. Also records external faults
+// that occur during the drill.
+import { setTimeout as sleep } from 'node:timers/promises'
+import { isolatedAreas } from '#chaos/affected-regions.ts'
+import { faultName, type FaultSpec, isPermanent } from '#schema/faults.ts'
+import type { FaultRecord } from '#schema/journal.ts'
+import type { LedgerEntry } from '#schema/wan.ts'
+import { sanitizeLine } from '#schema/names.ts'
+import { listServices } from '#world/registry.ts'
+import { hasContainers, type RunningWorld } from '#world/running-world.ts'
+import { type FaultEffect, type FaultStep, InjectionFailed, isMomentary, NothingToBreak } from '#chaos/fault.ts'
+import { undoFaultWithRetry } from '#chaos/heal.ts'
+import { injectFault, proveFault, renewFault, undoFault } from '#chaos/inject.ts'
+import { recordFailedHeal } from '#chaos/unhealed.ts'
+import { renewIntervalMs } from '#schema/fault-lease.ts'
+import type { ContainerEvent } from '#schema/fault-status.ts'
+import { InterferenceDetector } from '#chaos/watchdog/interference.ts'
+import { FaultMonitor } from '#chaos/watchdog/fault-monitor.ts'
+import { messageOf, refuseExternal } from '#util/errors.ts'
+import type { Redact } from '#util/secrets.ts'
+import { withTimeout } from '#util/wait.ts'
+import { truncate } from '#harness/report/format.ts'
+import { formatMs } from '#schema/values.ts'
+import { targetName } from '#schema/service.ts'
+import { faultOfWorld } from '#chaos/library.ts'
+import type { HostWatch } from '../monitors/host-watch.ts'
+import type { IsolatingFault } from './isolation.ts'
+import type { Note } from '../progress.ts'
+import type { Collector } from '../collect/collector.ts'
+import { appsOf } from '#harness/registry.ts'
+
+interface LiveFault {
+  readonly entry: LedgerEntry
+  record: FaultRecord
+  /** The heal in progress, if any. It may overlap later steps, because it can depend on other faults being healed. */
+  healing: Promise<string> | null
+  readonly healsInBackground: boolean
+}
+
+type FaultIdentity = Pick<
+  FaultRecord,
+  'id' | 'kind' | 'target' | 'requestedTarget' | 'members' | 'isolatedAreas' | 'background'
+>
+
+const returnEveryMs = 1000
+/** An app that ignores SIGTERM, or waits for hung requests, would take Docker's default of 10 s at every restart. */
+const restartGraceSeconds = 2
+const exitLog = { searchedLines: 500, maxLines: 10, maxLineLength: 300, timeoutMs: 5000 }
+
+export interface LiveFaultsContext {
+  readonly world: RunningWorld
+  readonly drill: string
+  readonly hosts: HostWatch
+  /** Also knows the runbook's secrets, unlike the world. */
+  readonly redact: Redact
+  readonly collector: Pick<Collector, 'note'>
+}
+
+export class LiveFaults {
+  readonly #context: LiveFaultsContext
+  readonly #faults: LiveFault[] = []
+  /** Faults whose injection failed partway. Their partial effect may explain client errors. */
+  readonly #broken: FaultRecord[] = []
+  readonly #injecting = new Set<FaultIdentity>()
+  readonly #watch: FaultMonitor
+  readonly #outside: InterferenceDetector
+  readonly #exitRecordings: Promise<void>[] = []
+  readonly #healFailed = new AbortController()
+  #renewing: NodeJS.Timeout | undefined
+  #stopped = false
+
+  constructor(context: LiveFaultsContext) {
+    this.#context = context
+    this.#outside = new InterferenceDetector(context.world.topology, context.drill, {
+      onDied: (event) => void this.#exitRecordings.push(this.#recordExit(event)),
+      onFound: ({ id, kind, target, firstNs }) =>
+        this.#recordEvent('fault-outside', `${kind} of ${target}, not caused by this drill (${id})`, BigInt(firstNs)),
+    })
+    this.#watch = new FaultMonitor(context.world, {
+      nowMs: () => performance.now(),
+      onEnded: (id, { atNs, why }) => {
+        const fault = this.#faults.find((each) => each.entry.id === id)
+        const reason = `${fault?.record.kind} of ${fault?.record.target} ended before it was healed: ${why}`
+        this.#recordEvent('fault-ended', reason, atNs, { id: fault?.record.id })
+      },
+      onSnapshot: (snapshot) => {
+        this.#outside.observe(context.hosts.withoutLosses(snapshot))
+        for (const { healFailure } of snapshot.ledger?.entries ?? [])
+          if (healFailure !== undefined) this.#healFailed.abort(new Error(healFailure))
+      },
+    })
+  }
+
+  /** Aborted when a heal fails, whether in a step or in a watchdog. */
+  get healFailed(): AbortSignal {
+    return this.#healFailed.signal
+  }
+
+  /** The current records. A record is complete once its fault is healed. */
+  get records(): readonly FaultRecord[] {
+    const injected = this.#faults.map((fault) => this.#currentRecord(fault))
+    return [...injected, ...this.#broken, ...this.#context.hosts.faults, ...this.#outside.faults]
+  }
+
+  /** Includes the faults that are still being injected. */
+  get isolating(): readonly IsolatingFault[] {
+    const all: readonly (FaultIdentity & Partial<FaultRecord>)[] = [...this.#injecting, ...this.records]
+    return all.map(({ isolatedAreas: areas, background, recoveredNs, expired, endedNs, healedNs }) => ({
+      areas,
+      background,
+      endNs: recoveredNs ?? (expired === true ? endedNs : healedNs) ?? null,
+    }))
+  }
+
+  /** Starts monitoring the world, including for external faults. */
+  start(): Promise<void> {
+    return this.#watch.start()
+  }
+
+  /** Polls a last time and returns the longest gap in the monitoring, in ms. External faults are listed in `records`. */
+  async stop(): Promise<number> {
+    this.#stopped = true
+    clearTimeout(this.#renewing)
+    await this.#watch.poll()
+    this.#watch.stop()
+    this.#outside.finish()
+    await Promise.all(this.#exitRecordings)
+    return this.#outside.unmonitoredMs
+  }
+
+  /** Reads the log at once, because a restart would append to it. Never rejects. */
+  async #recordExit({ name, exitCode, atNs }: ContainerEvent): Promise<void> {
+    const { world } = this.#context
+    if (!hasContainers(world)) return
+    const { searchedLines, timeoutMs } = exitLog
+    const target = listServices(world.topology).find((each) => targetName(each) === name)
+    const reading = world.logs(target ?? { site: null, service: name }, searchedLines)
+    const log = await withTimeout(reading, timeoutMs, 'Docker did not respond').catch(
+      (error: unknown) => `(the log could not be read: ${messageOf(error)})`,
+    )
+    const lastLines = excerptOf(this.#context.redact(log))
+    const reason = `container ${name} exited unexpectedly with code ${exitCode ?? 'unknown'}`
+    this.#recordEvent('container-died', reason, atNs, { container: name, exitCode: exitCode ?? null, lastLines })
+  }
+
+  #recordEvent(kind: string, reason: string, atNs: bigint, detail: Readonly<Record<string, unknown>> = {}): void {
+    this.#context.collector.note(kind, reason, detail, atNs).catch(() => {})
+  }
+
+  /**
+   * @param requestedTarget the target as the runbook states it
+   * @returns when the fault took effect, or null if an optional fault was skipped
+   * @throws Error if the fault could not be injected or fully verified
+   */
+  async inject(
+    spec: FaultSpec,
+    note: Note,
+    requestedTarget = spec.target,
+    members: string[] = [],
+    step?: FaultStep,
+  ): Promise<FaultEffect | null> {
+    const { world, drill, collector } = this.#context
+    await this.#watch.start()
+    const isOptional = faultOfWorld(this.#context.world, spec.kind).isOptional?.(spec) ?? false
+    const { id, kind, target, background } = spec
+    const role = requestedTarget === target ? {} : { requestedTarget, members }
+    const identity = { id, kind, target, background, ...role, isolatedAreas: [...isolatedAreas(world.topology, spec)] }
+    this.#injecting.add(identity)
+    const injection = injectFault(world, drill, spec, step).finally(() => this.#injecting.delete(identity))
+    const injected = await injection.catch((error: unknown) => {
+      if (error instanceof NothingToBreak && isOptional) return error
+      if (error instanceof InjectionFailed) this.#keepBroken(identity, error)
+      throw error
+    })
+    if (injected instanceof NothingToBreak) {
+      note(`skipped: ${injected.message}`)
+      return null
+    }
+    const { entry, effect } = injected
+    this.#outside.registerOwnFault(entry)
+    const fault: LiveFault = {
+      entry,
+      record: newRecord(identity, effect),
+      healing: null,
+      healsInBackground: isOptional,
+    }
+    if (isPermanent(spec)) fault.record.permanent = true
+    this.#faults.push(fault)
+    this.#watch.begin(entry, effect)
+    this.#keepRenewing()
+    await collector.note('fault', faultName(spec), { id, ...role }, effect.firstNs)
+    note(await this.#prove(fault))
+    // Start this after verification, because a process that has not exited yet would appear to have restarted.
+    if (isMomentary(faultOfWorld(this.#context.world, spec.kind))) void this.#noteReturn(fault)
+    return effect
+  }
+
+  /** Records a failed injection. If it could not be undone, it is healed later like any other fault. */
+  #keepBroken(identity: FaultIdentity, error: InjectionFailed): void {
+    const record = brokenRecord(identity, error)
+    if (error.isUndone) this.#broken.push(record)
+    else {
+      this.#faults.push({ entry: error.entry, record, healing: null, healsInBackground: false })
+      this.#keepRenewing()
+    }
+  }
+
+  /** Records when a killed process has restarted. Later errors are not attributed to the fault. Never rejects. */
+  async #noteReturn(fault: LiveFault): Promise<void> {
+    const { world } = this.#context
+    const { entry } = fault
+    while (!this.#stopped && fault.healing === null && fault.record.healedNs === null) {
+      await sleep(returnEveryMs, undefined, { ref: false })
+      const isBack = await faultOfWorld(this.#context.world, entry.kind)
+        .isHealed(world, entry)
+        .then((proof) => proof !== null)
+        .catch(() => false)
+      const nowNs = isBack ? await world.wan.clockNs().catch(() => null) : null
+      // If a heal has started in the meantime, the heal determines the end time.
+      if (nowNs === null || fault.healing !== null) continue
+      fault.record = { ...fault.record, recoveredNs: nowNs.toString() }
+      return
+    }
+  }
+
+  /** Verifies that the fault is active. A fault that fails verification is recorded with a duration of zero. */
+  async #prove(fault: LiveFault): Promise<string> {
+    try {
+      const proof = await proveFault(this.#context.world, fault.entry)
+      fault.record = { ...fault.record, proof }
+      await this.#observe(fault, 'proven')
+      return proof
+    } catch (error) {
+      const { firstNs } = fault.record
+      const why = messageOf(error)
+      fault.record = {
+        ...fault.record,
+        proof: `none: ${why}`,
+        endedNs: firstNs,
+        endedBy: `it could not be fully verified: ${why}`,
+      }
+      throw error
+    }
+  }
+
+  async #observe(fault: LiveFault, stage: 'proven' | 'ending' | 'ended'): Promise<void> {
+    const { world } = this.#context
+    const evidence = await faultOfWorld(world, fault.entry.kind).observe?.(world, fault.entry, stage)
+    fault.record = { ...fault.record, ...evidence }
+  }
+
+  /** Does nothing if the fault was not injected or is already healed. */
+  async heal(id: string, note: Note): Promise<void> {
+    const fault = this.#faults.find((each) => each.record.id === id)
+    if (fault === undefined || fault.record.healedNs !== null) return this.#context.hosts.heal(id, note)
+    fault.healing ??= this.#heal(fault, note)
+    // `healRest` checks the result at the end of the method.
+    if (fault.healsInBackground) return void fault.healing.catch(() => {})
+    try {
+      note(await fault.healing)
+    } catch (error) {
+      this.#healFailed.abort(error)
+      await recordFailedHeal(this.#context.world, fault.entry, error)
+    }
+  }
+
+  /** Restarts the apps, including any that has crashed, without reporting that as an external fault. */
+  async restartApps(note: Note): Promise<void> {
+    const { world } = this.#context
+    if (!hasContainers(world)) refuseExternal('a restart step')
+    const apps = appsOf(world.topology)
+    note(`restarting ${apps.map(({ service }) => service).join(', ')}`)
+    const stopped = this.#outside.registerOwnStop(apps.map(targetName), await world.wan.clockNs())
+    try {
+      await world.stop(apps, restartGraceSeconds)
+      stopped(await world.wan.clockNs())
+    } finally {
+      await world.start(apps, 'normal')
+    }
+  }
+
+  isKnown(id: string): boolean {
+    return [...this.#faults.map(({ record }) => record), ...this.#context.hosts.faults].some((each) => each.id === id)
+  }
+
+  /** Heals all remaining faults, newest first but concurrently, as one may wait for another. @returns error messages */
+  async healRest(note: Note, includesPermanent = false): Promise<readonly string[]> {
+    await this.#context.hosts.poll()
+    for (const { id } of this.#context.hosts.faults) await this.#context.hosts.heal(id, note)
+    const left = this.#faults
+      .filter(({ record }) => record.healedNs === null && (includesPermanent || !record.permanent))
+      .toReversed()
+    const errors: string[] = []
+    await Promise.all(
+      left.map(async (fault) => {
+        note(`healing ${fault.record.id}`)
+        await (fault.healing ?? this.#heal(fault, note, true)).catch((error: unknown) => {
+          errors.push(messageOf(error))
+        })
+      }),
+    )
+    return errors
+  }
+
+  async #heal(fault: LiveFault, note: Note, retries = false): Promise<string> {
+    const { world, collector, hosts } = this.#context
+    await this.#watch.end(fault.entry.id)
+    const { endedNs, endedBy, firstNs, id } = this.#currentRecord(fault)
+    if (endedNs !== null)
+      note(
+        `the fault had already ended ${formatMs(Number(BigInt(endedNs) - BigInt(firstNs)) / 1e6)} after it began: ${endedBy}`,
+      )
+    const stage = endedNs === null ? 'ending' : 'ended'
+    if (fault.record.healBeganNs === null)
+      await this.#observe(fault, stage).catch((error: unknown) => note(`evidence is missing: ${messageOf(error)}`))
+    // If the heal is retried, keep the start time of the first attempt.
+    const beganNs = fault.record.healBeganNs ?? (await world.wan.clockNs().catch(() => null))?.toString() ?? null
+    fault.record = { ...fault.record, healBeganNs: beganNs }
+    try {
+      const { proof, atNs } = await (retries && !hosts.signal.aborted
+        ? undoFaultWithRetry(world, fault.entry)
+        : undoFault(world, fault.entry, undefined, hosts.signal))
+      fault.record = { ...fault.record, healedNs: atNs.toString(), healProof: proof }
+      await collector.note('healed', proof, { id }, atNs)
+      return proof
+    } catch (error) {
+      fault.healing = null
+      throw error
+    }
+  }
+
+  #currentRecord({ entry, record }: LiveFault): FaultRecord {
+    const { momentary, ended, unmonitoredMs } = this.#watch.observed(entry.id)
+    if (record.endedNs !== null || ended === null) return { ...record, momentary, unmonitoredMs }
+    return {
+      ...record,
+      momentary,
+      unmonitoredMs,
+      endedNs: ended.atNs.toString(),
+      endedBy: ended.why,
+      expired: ended.expired,
+    }
+  }
+
+  /** Renews the leases of open-ended faults until their heal completes, so that the watchdog does not intervene. */
+  #keepRenewing(): void {
+    this.#renewing ??= setTimeout(() => void this.#renew(), renewIntervalMs).unref()
+  }
+
+  async #renew(): Promise<void> {
+    const left = this.#faults.filter(({ entry, record }) => entry.leased === true && record.healedNs === null)
+    await Promise.allSettled(left.map(async ({ entry }) => renewFault(this.#context.world, entry)))
+    this.#renewing = undefined
+    if (left.length > 0 && !this.#stopped) this.#keepRenewing()
+  }
+}
+
+/** Shortens each indented block to its first line, so that a stack trace does not displace the error above it. */
+function excerptOf(log: string): readonly string[] {
+  const lines = log.split('\n').filter((line) => line.trim() !== '')
+  const isIndented = (index: number): boolean => /^\s/.test(lines[index] ?? '')
+  return lines
+    .filter((_, index) => index === lines.length - 1 || !isIndented(index) || !isIndented(index - 1))
+    .slice(-exitLog.maxLines)
+    .map((line) => sanitizeLine(truncate(line.trimEnd(), exitLog.maxLineLength)))
+}
+
+function newRecord(identity: FaultIdentity, { firstNs, lastNs }: FaultEffect): FaultRecord {
+  return {
+    ...identity,
+    outside: false,
+    firstNs: firstNs.toString(),
+    lastNs: lastNs.toString(),
+    proof: 'not yet proven',
+    healedNs: null,
+    healProof: null,
+    healBeganNs: null,
+    momentary: false,
+    recoveredNs: null,
+    endedNs: null,
+    endedBy: null,
+    unmonitoredMs: 0,
+  }
+}
+
+function brokenRecord(identity: FaultIdentity, { message, effect, isUndone }: InjectionFailed): FaultRecord {
+  return {
+    ...newRecord(identity, effect),
+    proof: `none: ${message}`,
+    healedNs: isUndone ? effect.lastNs.toString() : null,
+    healProof: isUndone ? 'the partial injection was undone' : null,
+    healBeganNs: isUndone ? effect.lastNs.toString() : null,
+    endedNs: effect.firstNs.toString(),
+    endedBy: `the injection failed partway: ${message}`,
+  }
+}

@@ -1,0 +1,122 @@
+// Whether the service meets the runbook's steady-state hypothesis now, in every client area. Pure.
+import type { Operation } from '#schema/operation.ts'
+import type { Runbook } from '#schema/runbook.ts'
+import type { Area } from '#schema/sites.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+import { toClientOperation } from '#harness/measure/history/operations.ts'
+import { type AreaService, observeService } from '#harness/measure/incidents/area-service.ts'
+import { minWindowOperations, percentile, stableRecoveryMs } from '#harness/measure/incidents/service.ts'
+import { takeSample } from '#harness/measure/metrics/error-rate.ts'
+import { lowestRate, sampleSize } from '#harness/runbook/load-sample.ts'
+import { describeStack } from '#harness/registry.ts'
+import { steadyWindow } from '#harness/runbook/duration.ts'
+import { maxConfirmationMs } from '#harness/measure/uncertainty/cut-off.ts'
+
+const { lengthMs: windowMs, inFlightMs } = steadyWindow
+
+/** Returns the operations that completed at or after `ns`, without scanning the whole history. */
+export type CompletedOperationsQuery = (ns: bigint) => readonly Operation[]
+
+/** Counts an area's operations that were scheduled in the interval and have not completed. */
+export type PendingOperationCounter = (area: Area, fromNs: bigint, untilNs: bigint) => number
+
+/** Time after which a pending operation counts as hanging. */
+export function hangThresholdMs({
+  'steady-state-hypothesis': { p99 },
+}: Pick<Runbook, 'steady-state-hypothesis'>): number {
+  return Math.max(inFlightMs, p99)
+}
+
+export interface SteadyStateInput {
+  readonly endedSince: CompletedOperationsQuery
+  readonly hangingIn: PendingOperationCounter
+  /** The loaded areas, except those that a fault isolates now. */
+  readonly areas: readonly Area[]
+  readonly runbook: Runbook
+  readonly nowNs: bigint
+  /** Time of the last fault or operator command. The evaluated window must start after it. */
+  readonly disturbedNs: bigint | null
+}
+
+/** Long enough to include the latest operation of every DNS client group. */
+const lookbackMs = 20_000
+
+const atNs = ({ nowNs }: SteadyStateInput, ms: number): bigint => nowNs + BigInt(Math.round(ms * 1e6))
+
+/** An area's service as the verdict will see it. Times are relative to now, and so negative. */
+function serviceSince(input: SteadyStateInput, area: Area, fromMs: number): AreaService {
+  const { endedSince, runbook, nowNs, disturbedNs } = input
+  const own = endedSince(atNs(input, fromMs)).filter((operation) => operation.area === area)
+  const operations = own.sort((left, right) => left.seq - right.seq).map((line) => toClientOperation(line, nowNs))
+  const t0Ms = disturbedNs === null ? -Infinity : sinceMs(nowNs, disturbedNs)
+  return observeService(operations, runbook, describeStack(runbook.topology).hasEpochs, [{ t0Ms, lastMs: t0Ms }])
+}
+
+/** @returns one message for each area whose latest window is not good */
+export function unmetSteadyStateConditions(input: SteadyStateInput): readonly string[] {
+  const { hangingIn, areas, runbook, disturbedNs } = input
+  const fromMs = -inFlightMs - windowMs
+  if (disturbedNs !== null && disturbedNs > atNs(input, fromMs))
+    return [`${windowMs / 1000} s of operations since the last fault or operator command`]
+  return areas.flatMap((area) => {
+    const { service, runs } = serviceSince(input, area, -lookbackMs)
+    if (runs.some(({ nextMs }) => nextMs === Infinity))
+      return [`${area}: the last request of a DNS client group failed`]
+    const end = service.operations.length
+    const first = Math.max(0, Math.min(service.indexAt(fromMs), end - minWindowOperations))
+    const succeeded = service.operations.slice(first).filter(({ outcome }) => outcome === 'ok')
+    const all = end - first + hangingIn(area, atNs(input, fromMs), atNs(input, -hangThresholdMs(runbook)))
+    if (service.meetsBetween(first, end) && succeeded.length >= service.thresholds.successRate * all) return []
+    const p99 = percentile(
+      succeeded.map((each) => each.doneMs - each.intendedMs),
+      0.99,
+    )
+    return [
+      `${area}: ${succeeded.length} of ${all} operations succeeded, p99 ${p99 === null ? 'none' : `${Math.round(p99)} ms`}`,
+    ]
+  })
+}
+
+/** Service is steady, and has been free of errors for so long that a heal cannot be credited with the recovery. */
+export function unmetRecoveryConditions(input: SteadyStateInput): readonly string[] {
+  const quietMs = Math.max(maxConfirmationMs, hangThresholdMs(input.runbook)) + inFlightMs
+  const failing = input.areas.flatMap((area) => {
+    const { service, sporadic } = serviceSince(input, area, -quietMs)
+    const count = service.bad().length + sporadic.length
+    return count === 0 ? [] : `${area}: ${count} failed or slow in the last ${quietMs / 1000} s`
+  })
+  return failing.length > 0 ? failing : unmetSteadyStateConditions(input)
+}
+
+/** The time that `areas` client areas need for the error-rate sample, on average. */
+export function sampleDurationMs(runbook: Runbook, areas: number): number {
+  return (1000 * sampleSize(runbook, areas)) / lowestRate(runbook, areas)
+}
+
+/**
+ * The load can end once service is steady and a full error-rate sample has followed the last outage. Single errors do not
+ * restart the sample, because waiting for a good one would bias it.
+ */
+export function unmetSampleConditions(input: SteadyStateInput): readonly string[] {
+  const { areas, runbook, nowNs, disturbedNs } = input
+  if (disturbedNs === null) return []
+  const oldestMs = Math.max(
+    sinceMs(nowNs, disturbedNs),
+    -2 * Math.max(stableRecoveryMs, sampleDurationMs(runbook, areas.length)),
+  )
+  const services = areas.map((area) => serviceSince(input, area, oldestMs))
+  const outageEnds = services.map(({ service }) => {
+    const times = service.operations.filter(({ outcome }) => outcome !== 'ok').map(({ intendedMs }) => intendedMs)
+    return times.findLast((atMs, index) => atMs - (times[index - 1] ?? -Infinity) < windowMs) ?? oldestMs
+  })
+  const size = sampleSize(runbook, areas.length)
+  const { length } = takeSample(services, { fromMs: Math.max(oldestMs, ...outageEnds), toMs: 0 }, size)
+  const unsteady = unmetSteadyStateConditions(input)
+  // A sample can fit between recurring outages.
+  const hasRelapsed = services.some(({ service }, index) => {
+    const backMs = service.analyze(oldestMs, 0).stretches[0]?.byMs ?? 0
+    return outageEnds[index]! > Math.max(backMs, -stableRecoveryMs)
+  })
+  if (hasRelapsed) return [...unsteady, `waiting for ${stableRecoveryMs / 1000} s without another outage`]
+  return length < size ? [...unsteady, `waiting for ${size} operations without an outage`] : unsteady
+}

@@ -1,0 +1,527 @@
+// Executes a runbook's method and rollback, and records the start and end time of each step.
+import { requireNoUnhealedFault } from '#chaos/unhealed.ts'
+import type { ExecutedStep } from '#harness/measure/record.ts'
+import { branchesOf, type LeafStep, methodLeaves, rollbackLeaves, trafficCommandOf } from '#schema/runbook-steps.ts'
+import { formatMs } from '#schema/values.ts'
+import {
+  describeMembers,
+  hasRole,
+  resolveAction,
+  resolveTarget,
+  resolveTraffic,
+  TargetUnresolved,
+} from '#harness/runbook/role-targets.ts'
+import { backupWaitMs } from '#harness/runbook/duration.ts'
+import { kindOf, titleOf } from '#harness/runbook/titles.ts'
+import { dataSetsOf, readRoles, stackOfWorld, waitLimitMs } from '#harness/registry.ts'
+import type { FaultSpec } from '#schema/faults.ts'
+import type { FaultRecord } from '#schema/journal.ts'
+import type { ActionSpec, AwaitedEvent, SingleStep } from '#schema/runbook.ts'
+import type { Overrides, TrafficCommand } from '#schema/steering/commands.ts'
+import { isRegion } from '#schema/layout.ts'
+import type { Evidence, Failure } from '#schema/evidence.ts'
+import { messageOf } from '#util/errors.ts'
+import { Interrupted, pause, throwIfInterrupted, waitUntil } from '#util/wait.ts'
+import { convergeOverrides } from '#world/steering/traffic.ts'
+import { commandKind, healAftermathMs } from '#harness/measure/incidents/causes.ts'
+import type { OperatorCommand } from '#harness/stack.ts'
+import { canChangeState } from '#schema/external.ts'
+import { belongsTo } from '#schema/data-set.ts'
+import { AwaitedEvents, type Baseline } from './awaited-events.ts'
+import {
+  createTargetScopes,
+  type CustomStep,
+  prepareExec,
+  prepareHttp,
+  prepareStart,
+  runCustomStep,
+  summarizeCustomStep,
+} from './custom-steps.ts'
+import { type CountedAreas, trackIsolation } from './isolation.ts'
+import { LiveFaults } from './live-faults.ts'
+import { confirmManualStep } from './manual-step.ts'
+import { moveTraffic } from './move-traffic.ts'
+import { type Note, type Progress, runBranches } from '../progress.ts'
+import { waitForResync } from '../final-state/recovery-wait.ts'
+import { redactStep } from '../redaction.ts'
+import { trackStepStatus } from './step-status.ts'
+import type { StepsContext } from './steps-context.ts'
+import { SurvivorReader } from './survivors.ts'
+import { startBurst } from '../collect/load.ts'
+import { explainRedundancy } from './primaries.ts'
+
+/** An operator command that the method did not wait for. `at` is the step's path in the runbook. */
+interface PendingCommand {
+  readonly at: string
+  readonly answered: Promise<{ readonly failed: string | null; readonly atNs: bigint }>
+}
+
+/** The times and the error of an operator command for one data set, as far as they are known. */
+type CommandProgress = Partial<Pick<ExecutedStep, 'fromNs' | 'toNs' | 'failed'>>
+
+/** Skips the remaining method steps. The drill still rolls back, heals and reports. */
+export class StepFailed extends Error {
+  override readonly name = 'StepFailed'
+}
+
+const steadyWithinMs = 30_000
+/** Events that require an earlier fault or operator command. */
+const requiresDisturbance: ReadonlySet<AwaitedEvent> = new Set(['failover-complete', 'suspected'])
+/** Events that show that the stack has finished reacting to a disturbance. */
+const settling: ReadonlySet<AwaitedEvent> = new Set(['failover-complete', 'steady', 'resynced', 'home-primary'])
+
+/** State of one sequence of steps. `wait-for` considers only events after the branch's latest disturbance. */
+interface Branch {
+  readonly progress: Progress
+  signal: AbortSignal
+  /** During a rollback, a command is skipped if its target region is already primary. */
+  readonly rollingBack: boolean
+  /**
+   * The state before the latest operator command or run of consecutive faults. The first fault of a run can trigger a
+   * failover before the last one is injected.
+   */
+  before: Baseline
+  /** Time of the latest fault, operator command or custom step. */
+  disturbedNs: bigint
+  /** True if the previous step was a fault. */
+  followsFault: boolean
+  /** True from a disturbance until a heal or an awaited recovery. A custom step in that period keeps `before`. */
+  isUnsettled: boolean
+}
+
+export class StepRunner {
+  readonly countedAreas: CountedAreas
+  readonly liveFaults: LiveFaults
+  readonly survivors: SurvivorReader
+  readonly scopeOf: ReturnType<typeof createTargetScopes>
+  readonly #context: StepsContext
+  readonly #events: AwaitedEvents
+  /** When each command or custom step was sent. The steady-state check before it takes seconds. */
+  readonly #startedNs = new Map<string, bigint>()
+  readonly #commands = new Map<string, Pick<ExecutedStep, 'command' | 'traffic' | 'confirmedBy'>>()
+  readonly #taken = new Map<string, ExecutedStep>()
+  readonly #pendingCommands: PendingCommand[] = []
+  /** Progress of each operator command, by step path and then by data set. */
+  readonly #commandProgress = new Map<string, ReadonlyMap<string, CommandProgress>>()
+  #firstDisturbedNs: bigint | null = null
+  /** The result of the traffic steps so far. They queue on it, because each modifies the overrides of the last. */
+  #overrides: Promise<Overrides | null> = Promise.resolve(null)
+  /** State of the method's main branch. The rollback inherits it, so that it can wait for effects of the method. */
+  #last: Pick<Branch, 'before' | 'disturbedNs' | 'isUnsettled'>
+
+  constructor(context: StepsContext) {
+    const { world, collector } = context
+    this.#context = context
+    this.scopeOf = createTargetScopes(context)
+    this.liveFaults = new LiveFaults(this.#context)
+    this.survivors = new SurvivorReader(world, collector, () => this.faults)
+    this.countedAreas = trackIsolation(context.runbook, collector.loads[0], () => this.liveFaults.isolating)
+    this.#events = new AwaitedEvents(world, collector, this.countedAreas)
+    const before = { epochs: context.epochsBefore, primaries: [], atNs: 0n }
+    this.#last = { before, disturbedNs: 0n, isUnsettled: false }
+  }
+
+  get faults(): readonly FaultRecord[] {
+    return this.liveFaults.records
+  }
+
+  /** The executed steps for one data set, by start time. A command that did not apply to it has `action: null`. */
+  takenFor(dataSet: string): readonly ExecutedStep[] {
+    return [...this.#taken.values()]
+      .map((each) => this.#takenBy(each, dataSet))
+      .toSorted((left, right) => (BigInt(left.fromNs) < BigInt(right.fromNs) ? -1 : 1))
+  }
+
+  #takenBy(step: ExecutedStep, dataSet: string): ExecutedStep {
+    const progress = this.#commandProgress.get(step.at)
+    if (progress === undefined || progress.size === 0 || this.#context.collector.loads.length === 1) return step
+    // Without an entry, the command and any failure concern other data sets.
+    return { ...step, failed: null, ...(progress.get(dataSet) ?? { action: null }) }
+  }
+
+  /** @throws StepFailed, Interrupted */
+  async method(): Promise<void> {
+    const { runbook, progress, leadInMs } = this.#context
+    const signal = AbortSignal.any([this.#context.signal, this.liveFaults.healFailed])
+    if (leadInMs !== undefined) await pause(leadInMs, signal)
+    const backupMs = backupWaitMs(runbook)
+    if (backupMs > 0)
+      await progress.step(`Wait ${formatMs(backupMs)} for a backup of the marker keys`, () => pause(backupMs, signal))
+    const main: Branch = { progress, signal, rollingBack: false, followsFault: false, ...this.#last }
+    this.#last = main
+    const leaves = methodLeaves(runbook)
+    for (const [index, step] of runbook.method.entries()) {
+      const branches = branchesOf(step, ['method', index])
+      const leaf = leaves.find((each) => each.at === `method[${index}]`)
+      if (branches.length > 0) await this.#runParallel(branches, main)
+      else if (leaf !== undefined) await this.#perform(leaf, main)
+    }
+    throwIfInterrupted(signal)
+  }
+
+  /**
+   * Attempts every rollback step, regardless of earlier failures and of Ctrl-C.
+   * @param lost aborted when the world lock is lost
+   */
+  async rollback(lost: AbortSignal = new AbortController().signal): Promise<readonly Failure[]> {
+    const { runbook, progress, collector, hosts } = this.#context
+    const branch: Branch = { ...this.#last, progress, signal: lost, rollingBack: true, followsFault: false }
+    const failures: Failure[] = []
+    for (const leaf of rollbackLeaves(runbook)) {
+      // After the loss of a host, skip the steps that would only wait for it.
+      const waits = (leaf.step.hold ?? leaf.step['wait-for'] ?? leaf.step.action) !== undefined
+      branch.signal = waits ? AbortSignal.any([lost, hosts.signal]) : lost
+      await this.#perform(leaf, branch).catch(async (error: unknown) => {
+        // Only the loss of the world lock or of a host interrupts a rollback.
+        if (error instanceof Interrupted) failures.push({ reason: error.message, isSystemAtFault: false })
+        else failures.push(await collector.clock.failureOf(error))
+      })
+    }
+    return failures
+  }
+
+  /**
+   * If a branch fails, the others continue, because they may repair what it broke. A denied approval, Ctrl-C, an
+   * abort condition or a failed heal stops all branches.
+   */
+  async #runParallel(branches: readonly (readonly LeafStep[])[], main: Branch): Promise<void> {
+    throwIfInterrupted(main.signal)
+    const failures: unknown[] = []
+    const stopping = new AbortController()
+    const signal = AbortSignal.any([main.signal, stopping.signal])
+    const copies = branches.map((): Branch => ({ ...main, signal }))
+    await runBranches(
+      main.progress,
+      branches.map((leaves, index) => async (progress) => {
+        const own = Object.assign(copies[index] ?? { ...main, signal }, { progress })
+        try {
+          for (const leaf of leaves) await this.#perform(leaf, own)
+        } catch (error) {
+          failures.push(error)
+          if (error instanceof Interrupted) stopping.abort(error)
+        }
+      }),
+    )
+    const disturbed = copies.filter((each) => each.disturbedNs > main.disturbedNs)
+    const [first] = disturbed.toSorted((left, right) => (left.before.atNs < right.before.atNs ? -1 : 1))
+    if (first !== undefined) main.before = first.before
+    for (const { disturbedNs } of disturbed) if (disturbedNs > main.disturbedNs) main.disturbedNs = disturbedNs
+    main.followsFault = copies.every((each) => each.followsFault)
+    main.isUnsettled = disturbed.some((each) => each.isUnsettled) || copies.every((each) => each.isUnsettled)
+    const interrupted = failures.find((each) => each instanceof Interrupted)
+    if (interrupted !== undefined) throw interrupted
+    if (failures.length > 0) throw new StepFailed(failures.map(messageOf).join('; '))
+  }
+
+  /** @throws StepFailed, Interrupted */
+  async #perform(leaf: LeafStep, branch: Branch): Promise<void> {
+    const { watcher, collector, redact } = this.#context
+    const { at } = leaf
+    const step = redactStep(leaf.step, redact)
+    const skipped = step.skipped ?? this.#skippedHeal(step)
+    throwIfInterrupted(branch.signal)
+    const title = branch.rollingBack ? `Rollback: ${titleOf(step)}` : titleOf(step)
+    const fromNs = (await collector.clock.now()).atNs
+    let failed: string | null = null
+    let action = skipped === undefined ? (step.action?.kind ?? null) : null
+    watcher.began(at)
+    const [load] = collector.loads
+    const latestSample = () => collector.samples.findLast(belongsTo(load.dataSet.name))
+    // A changing status line would overwrite the approval prompt.
+    const readStatus =
+      step.manual === undefined ? trackStepStatus(step, load, collector.clock, latestSample) : undefined
+    try {
+      await branch.progress.step(
+        skipped === undefined ? title : `${title} (skipped)`,
+        async (note) => {
+          const noteBoth: Note = (text) => {
+            note(text)
+            watcher.noted(at, text)
+          }
+          if (step.notes !== undefined) note(step.notes)
+          if (skipped !== undefined) noteBoth(`skipped: ${skipped}`)
+          else if (await this.#isRedundant(leaf, branch, noteBoth)) action = null
+          else await this.#do(leaf, branch, noteBoth)
+        },
+        readStatus,
+      )
+      if (skipped === undefined) branch.followsFault = step.fault !== undefined
+    } catch (error) {
+      const location = error instanceof TargetUnresolved ? this.#context.locations?.[at] : undefined
+      failed = location === undefined ? messageOf(error) : `${location}: ${messageOf(error)}`
+      throw error instanceof Interrupted ? error : new StepFailed(`${title}: ${failed}`)
+    } finally {
+      const toNs = (await collector.clock.now()).atNs
+      this.#taken.set(at, {
+        at,
+        title,
+        kind: step.exec?.['loses-host'] === undefined ? kindOf(step) : 'fault',
+        fromNs: (this.#startedNs.get(at) ?? fromNs).toString(),
+        toNs: toNs.toString(),
+        failed,
+        action,
+        ...this.#commands.get(at),
+        ...(skipped === undefined ? {} : { skipped }),
+      })
+      watcher.ended(at, failed, skipped !== undefined)
+    }
+  }
+
+  #skippedHeal({ heal }: SingleStep): string | undefined {
+    if (heal === undefined) return undefined
+    return methodLeaves(this.#context.runbook).find(({ step }) => step.fault?.id === heal)?.step.skipped
+  }
+
+  /** Whether to skip a command whose target is already primary. Applies to rollbacks and single-region failbacks. */
+  async #isRedundant({ at, step }: LeafStep, branch: Branch, note: Note): Promise<boolean> {
+    const { action } = step
+    if (action === undefined) return false
+    const hasOneRegion = this.#context.runbook.topology.regions.length === 1
+    if (!branch.rollingBack && !(action.kind === 'failback' && hasOneRegion)) return false
+    const reason = await explainRedundancy(this.#context.world, await this.#commandOf(at, action))
+    if (reason !== null) note(`skipped: ${reason}`)
+    return reason !== null
+  }
+
+  async #commandOf(at: string, action: ActionSpec): Promise<OperatorCommand> {
+    const { world } = this.#context
+    const dataSets = dataSetsOf(world.topology)
+    const dataSet = dataSets.find(({ name }) => name === action['data-set']) ?? dataSets[0]
+    const roles = action.to === 'standby' ? await readRoles(world, dataSet) : { members: [] }
+    const { to = null } = resolveAction(dataSet.topology, action, roles, this.scopeOf(at).choose)
+    this.#commands.set(at, { command: { kind: action.kind, to } })
+    const { kind, force, outcomes } = action
+    return { kind, to, force, outcomes, acceptDataLoss: action['accept-data-loss'], dataSet: action['data-set'] }
+  }
+
+  /** Waits for all commands with `wait: false`, and extends their steps so that new epochs are attributed to them. */
+  async waitForCommands(): Promise<void> {
+    for (const { at, answered } of this.#pendingCommands) {
+      const { failed, atNs } = await answered
+      const step = this.#taken.get(at)
+      if (step !== undefined) this.#taken.set(at, { ...step, failed, toNs: atNs.toString() })
+    }
+  }
+
+  /** Keeps the load running for the error-rate sample, unless nothing was disturbed. @throws Interrupted */
+  async waitForSample(note: Note): Promise<Evidence['unmetAtEnd']> {
+    const faults = this.liveFaults.isolating.filter(({ areas, background }) => !background || areas.length > 0)
+    const commands = [...this.#taken.values()].filter((step) => commandKind(step) ?? step.confirmedBy)
+    const ends = [...faults.map(({ endNs }) => endNs ?? this.#last.disturbedNs), ...commands.map(({ toNs }) => toNs)]
+    return ends.length === 0 ? undefined : this.#events.waitForSample(ends.map(BigInt), this.#context.signal, note)
+  }
+
+  /** Updates agents that were down during a traffic step, or replaces the overrides. Requires an earlier traffic step. */
+  async syncTraffic(note: Note, wanted?: Overrides): Promise<void> {
+    const current = await this.#overrides
+    if (current !== null)
+      (await convergeOverrides(this.#context.world, wanted ?? current)).left.forEach((line) => note(line))
+  }
+
+  async #moveTraffic(
+    { at, step }: LeafStep,
+    stated: TrafficCommand<string>,
+    branch: Branch,
+    note: Note,
+  ): Promise<void> {
+    const { world, collector } = this.#context
+    await this.#beforeDisturbance(branch, branch.isUnsettled, note)
+    const isNamed = [stated.from, stated.to ?? stated.from].every((name) => isRegion(world.topology, name))
+    const roles = isNamed ? { members: [] } : await readRoles(world)
+    const command = resolveTraffic({ ...this.scopeOf(at), topology: world.topology, roles }, stated)
+    const { kind, from: region, percent = kind === 'drain' ? 100 : 0 } = command
+    this.#commands.set(at, { traffic: { region, percent } })
+    const begin = async () => this.#startedNs.set(at, await collector.note(kind, titleOf(step), { ...command }))
+    const previous = this.#overrides
+    const moved = previous.then(() => moveTraffic(world, command, begin))
+    this.#overrides = moved.then(({ overrides }) => overrides).catch(() => previous)
+    const { summary } = await moved
+    branch.disturbedNs = await collector.note('answered', summary)
+    note(summary)
+  }
+
+  async #do(leaf: LeafStep, branch: Branch, note: Note): Promise<void> {
+    const { at, step } = leaf
+    const { exec, http, start } = step
+    const traffic = trafficCommandOf(step)
+    if (traffic !== undefined) await this.#moveTraffic(leaf, traffic, branch, note)
+    if (exec !== undefined) await this.#runCustom(leaf, () => prepareExec(this.scopeOf(at), exec), branch, note)
+    if (http !== undefined) await this.#runCustom(leaf, () => prepareHttp(this.scopeOf(at), http), branch, note)
+    if (start !== undefined) await this.#runCustom(leaf, () => prepareStart(this.scopeOf(at), start), branch, note)
+    await this.survivors.beforeStep(leaf, this.#context)
+    if (step.hold !== undefined) {
+      if (step.until === undefined) await pause(step.hold, branch.signal)
+      else await this.#events.holdUntilRecovered(step.hold, branch.signal, note)
+    }
+    if (step.restart !== undefined) await this.#restart(branch, note)
+    if (step.fault !== undefined) await this.#inject(at, step.fault, branch, note)
+    if (step['wait-for'] !== undefined)
+      await this.#waitFor(step['wait-for'].event, step['wait-for'].within, branch, note)
+    if (step.manual !== undefined) await this.#runManual(at, step.manual, branch, note)
+    if (step.action?.wait === true) await this.#runCommand(at, step.action, branch, note)
+    if (step.action?.wait === false) await this.#startCommand(at, step.action, branch, note)
+    if (step.heal !== undefined) {
+      await this.liveFaults.heal(step.heal, note)
+      await this.syncTraffic(note)
+      this.#events.expectEffect(null)
+      branch.isUnsettled = false
+      if (branch.rollingBack && !this.liveFaults.isKnown(step.heal)) note('skipped: the fault was not injected')
+    }
+  }
+
+  async #restart(branch: Branch, note: Note): Promise<void> {
+    const { world, collector } = this.#context
+    await this.liveFaults.restartApps(note)
+    branch.disturbedNs = await collector.note('restart', 'the apps were restarted')
+    await this.#waitFor('steady', waitLimitMs(world.topology, 'steady', steadyWithinMs), branch, note)
+  }
+
+  async #runManual(at: string, instruction: string, branch: Branch, note: Note): Promise<void> {
+    const { collector, world, redact } = this.#context
+    const { atNs } = await collector.clock.now()
+    // The person may cause a failover, unless they respond to a fault.
+    if (!branch.isUnsettled) branch.before = await this.#events.readBaseline(branch.before)
+    const confirmedBy = await confirmManualStep(this.#context, redact(instruction), branch.signal)
+    if (confirmedBy === undefined) return note('skipped by --skip-manual')
+    this.#commands.set(at, { confirmedBy })
+    branch.disturbedNs = (await collector.clock.now()).atNs
+    if (world.topology.external) this.#events.expectEffect(atNs, healAftermathMs)
+  }
+
+  /** Waits for steady state before the first disturbance, so that results reflect it alone. Records the baseline. */
+  async #beforeDisturbance(branch: Branch, keepsBaseline: boolean, note: Note): Promise<void> {
+    const { world, collector } = this.#context
+    if (this.#firstDisturbedNs === null && !branch.rollingBack) {
+      const withinMs = waitLimitMs(world.topology, 'steady', steadyWithinMs)
+      const missing = await waitUntil(() => this.#events.missingForSteadyState(null), withinMs, branch.signal, note)
+      if (missing.length > 0) throw new StepFailed(`no steady state before the first fault: ${missing.join('; ')}`)
+      this.#firstDisturbedNs ??= (await collector.clock.now()).atNs
+    }
+    if (!keepsBaseline) branch.before = await this.#events.readBaseline(branch.before)
+    branch.disturbedNs = (keepsBaseline ? await collector.clock.now() : branch.before).atNs
+    branch.isUnsettled = true
+  }
+
+  async #runCustom(
+    { at, step }: LeafStep,
+    prepare: () => Promise<CustomStep>,
+    branch: Branch,
+    note: Note,
+  ): Promise<void> {
+    const { world, collector, redact, hosts } = this.#context
+    const host = step.exec?.['loses-host']
+    await this.#beforeDisturbance(branch, host === undefined ? branch.isUnsettled : branch.followsFault, note)
+    // On an external system, a script can cause an outage just like a fault. A rollback repairs, so it always runs.
+    const isLikeFault = world.topology.external !== undefined && !branch.rollingBack
+    if (isLikeFault) await requireNoUnhealedFault(world, branch.signal)
+    const custom = await prepare()
+    await startBurst(world, collector.loads, branch.followsFault)
+    const [kind, title, detail] = [kindOf(step), titleOf(redactStep(step, redact)), { at, target: custom.target }]
+    this.#startedNs.set(at, await collector.note(kind, title, detail))
+    hosts.allowReturn()
+    const verifyLoss = host === undefined ? null : hosts.expectLoss(host, this.#startedNs.get(at)!)
+    const { output, failed } = await runCustomStep(custom, redact, branch.signal)
+    const summary = summarizeCustomStep(custom.target, output, failed)
+    // Writes acked while it ran do not show recovery.
+    branch.disturbedNs = await collector.note(`${kind}-ended`, summary, { ...detail, output })
+    throwIfInterrupted(branch.signal)
+    if (failed !== null) throw new StepFailed(summary)
+    // A cloud API returns before it acts. After an earlier effect, the script may only clean up.
+    if (isLikeFault && (step.http === undefined || canChangeState(step.http)))
+      this.#events.expectEffect(this.#firstDisturbedNs, healAftermathMs)
+    if (verifyLoss) branch.disturbedNs = await verifyLoss(branch.signal, note)
+    note(summary)
+  }
+
+  async #inject(at: string, requested: FaultSpec, branch: Branch, note: Note): Promise<void> {
+    await this.#beforeDisturbance(branch, branch.followsFault, note)
+    const { world, choose } = this.scopeOf(at)
+    const roles = hasRole(requested) ? await readRoles(world) : { members: [] }
+    const spec = resolveTarget(world.topology, requested, roles, choose)
+    if (spec.for !== undefined) this.survivors.readBefore(spec.for)
+    if (!spec.background) await startBurst(world, this.#context.collector.loads, branch.followsFault)
+    const members = describeMembers(world.topology, spec.target, roles)
+    const step = { secrets: this.#context.secrets ?? [], job: this.#context.job, signal: branch.signal }
+    const effect = await this.liveFaults.inject(spec, note, requested.target, members, step)
+    // Writes acked during the injection do not show recovery.
+    if (effect !== null) branch.disturbedNs = effect.lastNs
+    if (effect && spec.kind === 'command' && !spec.background) this.#events.expectEffect(effect.firstNs)
+  }
+
+  async #waitFor(event: AwaitedEvent, withinMs: number, branch: Branch, note: Note): Promise<void> {
+    const { collector, world } = this.#context
+    if (branch.rollingBack && branch.disturbedNs === 0n && requiresDisturbance.has(event))
+      return note('skipped: no fault or operator command could have caused this event')
+    const check = this.#events.checkFor(event, branch.before, branch.disturbedNs)
+    // Keep polling after an error, because the host may recover before the timeout.
+    const poll = async (): Promise<readonly string[]> =>
+      check().catch((error: unknown) => {
+        if (error instanceof Interrupted) throw error
+        return [messageOf(error)]
+      })
+    const wait = event === 'resynced' ? waitForResync.bind(null, world) : waitUntil
+    const missing = await wait(poll, withinMs, branch.signal, note)
+    if (missing.length > 0) throw new StepFailed(`timed out after ${formatMs(withinMs)}: ${missing.join('; ')}`)
+    if (settling.has(event)) branch.isUnsettled = false
+    note(`reached ${event}`)
+    await collector.note(event, `the harness observed ${event}`)
+  }
+
+  async #startCommand(at: string, action: ActionSpec, branch: Branch, note: Note): Promise<void> {
+    const { collector } = this.#context
+    await this.#beforeDisturbance(branch, false, note)
+    const commandSent = Promise.withResolvers<void>()
+    const answer = async (): Promise<{ readonly failed: string | null; readonly atNs: bigint }> => {
+      const failed = await this.#sendCommand(at, action, branch, note, commandSent.resolve)
+        .then(() => null)
+        .catch((error: unknown) => messageOf(error))
+      commandSent.resolve()
+      const atNs = await collector.note(
+        'answered',
+        failed ?? `the ${action.kind} ${action.outcomes === undefined ? 'completed' : 'ended'}`,
+      )
+      return { failed, atNs }
+    }
+    this.#pendingCommands.push({ at, answered: answer() })
+    await commandSent.promise
+  }
+
+  async #runCommand(at: string, action: ActionSpec, branch: Branch, note: Note): Promise<void> {
+    await this.#beforeDisturbance(branch, false, note)
+    await this.#sendCommand(at, action, branch, note)
+    branch.isUnsettled = false
+  }
+
+  /** @param onSent called when the command is sent */
+  async #sendCommand(
+    at: string,
+    action: ActionSpec,
+    branch: Branch,
+    note: Note,
+    onSent: () => void = () => {},
+  ): Promise<void> {
+    const { world, collector } = this.#context
+    const stack = stackOfWorld(world)
+    if (stack.operate === undefined)
+      throw new StepFailed(`this stack has no ${action.kind} command; use an exec or http step`)
+    if (action.kind === 'failover') await startBurst(world, collector.loads, branch.followsFault)
+    const progress = new Map<string, CommandProgress>()
+    this.#commandProgress.set(at, progress)
+    this.#startedNs.set(at, branch.disturbedNs)
+    await stack.operate(world, await this.#commandOf(at, action), {
+      signal: branch.signal,
+      report: note,
+      onSend: async (dataSet, to) => {
+        const of = collector.loads.length === 1 ? '' : ` of ${dataSet}`
+        branch.disturbedNs = await collector.note('command', `${action.kind}${of} to ${to ?? 'the best candidate'}`)
+        this.#startedNs.set(at, branch.disturbedNs)
+        progress.set(dataSet, { fromNs: branch.disturbedNs.toString() })
+        onSent()
+      },
+      ended: async (dataSet, failed) => {
+        const toNs = (await collector.clock.now()).atNs.toString()
+        progress.set(dataSet, { ...progress.get(dataSet), toNs, failed })
+      },
+    })
+  }
+}

@@ -1,0 +1,69 @@
+// Computes a drill's journal as a pure function of its record: measure, apply the rules, diagnose.
+import type { Analysis, AnalysisInput } from '#harness/measure/analysis.ts'
+import { buildHistory, type History } from '#harness/measure/history/history.ts'
+import { type Drill, measureHistory } from '#harness/measure/measure.ts'
+import { type DrillRecord, splitByDataSet } from '#harness/measure/record.ts'
+import { verdictOf } from '#harness/rules/apply.ts'
+import type { Rule } from '#harness/rules/rule.ts'
+import { applyRules } from '#harness/rules/table.ts'
+import type { Diagnosis } from '#schema/diagnosis.ts'
+import { exitCodes, type Journal } from '#schema/journal.ts'
+import { resultOf } from '#schema/rules.ts'
+import { withDataSets } from './data-sets.ts'
+import { internalMetrics, journalMetrics, reportDetails } from './metrics.ts'
+import { Reasons } from './reasons.ts'
+import { failoverTables, queueTables } from './tables.ts'
+
+/** The members of `Stack` that contribute to a journal. */
+interface StackJudgment {
+  readonly rules?: readonly Rule<AnalysisInput>[]
+  analyze?(input: AnalysisInput): Analysis
+}
+
+/** Returns an entry for each incident. It runs after the verdict is reached, and so cannot change it. */
+export type Diagnose = (drill: Drill) => readonly (Diagnosis | null)[]
+
+export function computeJournal(record: DrillRecord, stack: StackJudgment, diagnose: Diagnose): Journal {
+  return journalOfHistories(splitByDataSet(record).map(buildHistory), stack, diagnose)
+}
+
+/** @param histories one per data set */
+export function journalOfHistories(histories: readonly History[], stack: StackJudgment, diagnose: Diagnose): Journal {
+  const [first, ...others] = histories.map((history) => {
+    const drill = measureHistory(history, (input) => stack.analyze?.(input) ?? {})
+    const journal = journalOf(drill, stack)
+    for (const [index, diagnosis] of diagnose(drill).entries()) journal.incidents[index]!.diagnosis = diagnosis
+    return journal
+  })
+  return withDataSets(first!, others)
+}
+
+function journalOf(drill: Drill, stack: StackJudgment): Journal {
+  const { context, analysis } = drill
+  const { record } = context
+  const rules = applyRules(drill, stack.rules ?? [])
+  const verdict = verdictOf(rules)
+  const reasons = new Reasons()
+  return {
+    schemaVersion: 1,
+    verdict,
+    exitCode: exitCodes[verdict],
+    runbook: record.runbookName,
+    seed: record.seed,
+    world: record.world,
+    dataSet: record.dataSet,
+    rules,
+    ...journalMetrics(drill, reasons),
+    tables: [
+      ...failoverTables(record.runbook, resultOf({ rules }, 'app-recovery')),
+      ...queueTables(context),
+      ...(record.tables ?? []),
+      ...(analysis.tables ?? []),
+    ],
+    ...internalMetrics(analysis.metrics, reasons),
+    unknown: reasons.unknown,
+    unverified: reasons.unverified,
+    atLeast: reasons.atLeast,
+    ...reportDetails(drill, reasons),
+  }
+}

@@ -1,0 +1,39 @@
+// Evidence about an app's reads during and after an emulated database failover.
+import type { FaultRecord } from '#schema/journal.ts'
+import { type Span, spanSince } from '#schema/nanoseconds.ts'
+import type { DrillRecord } from '../record.ts'
+import type { ClientOperation } from './operations.ts'
+import { isWithin } from './restarts.ts'
+
+type History = Readonly<{ record: DrillRecord; operations: readonly ClientOperation[] }>
+
+/** An app may apply its writes asynchronously. */
+const visibleWithinMs = 3000
+
+/** The time during which the database was certainly down. */
+export function downtimeOf({ record }: History, { lastNs, databaseDownUntilNs = lastNs }: FaultRecord): Span {
+  return spanSince(record.originNs, { fromNs: lastNs, toNs: databaseDownUntilNs })
+}
+
+/** Whether a read found its key while the database was unreadable. */
+export function hasCachedReads(history: History, fault: FaultRecord): boolean {
+  if (history.record.stack.isAvailabilityOnly || fault.mode === undefined || fault.mode === 'read-only') return false
+  const { fromMs, toMs } = downtimeOf(history, fault)
+  return history.operations.some(
+    ({ kind, outcome, stale, intendedMs, doneMs }) =>
+      kind === 'read' && outcome === 'ok' && !stale && intendedMs > fromMs && doneMs < toMs,
+  )
+}
+
+/** Counts the reads in the span that missed a key. One server has no replication lag, so the app has hidden an error. */
+export function countMisses({ operations }: History, span: Span): number {
+  const acks = operations.filter(({ kind, outcome }) => kind === 'write' && outcome === 'ok')
+  const ackedMs = new Map(acks.map(({ key, doneMs }) => [key, doneMs]))
+  return operations.filter(
+    ({ stale, key, intendedMs, doneMs }) =>
+      stale &&
+      isWithin(intendedMs, span) &&
+      doneMs < span.toMs &&
+      intendedMs - (ackedMs.get(key) ?? Infinity) > visibleWithinMs,
+  ).length
+}

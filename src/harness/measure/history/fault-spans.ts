@@ -1,0 +1,51 @@
+// The periods in which a drill's faults were active.
+import { allLeaves } from '#schema/runbook-steps.ts'
+import { type FaultRecord, isUnproven } from '#schema/journal.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+import type { DrillRecord } from '../record.ts'
+
+export interface FaultEnd {
+  readonly fault: FaultRecord
+  /** Time at which the heal started or the fault expired. */
+  readonly fromMs: number
+  /** Time at which the end of the fault was verified. */
+  readonly toMs: number
+}
+
+export interface FaultSpan {
+  readonly fault: FaultRecord
+  /** Time at which the fault first took effect. */
+  readonly fromMs: number
+  /** Time at which the heal started or the fault expired; the end of the drill if neither was observed. */
+  readonly toMs: number
+}
+
+/** Active periods of faults, sorted by start time. @param background whether to include background faults */
+export function faultSpans(record: DrillRecord, background = false): readonly FaultSpan[] {
+  const ends = new Map(faultEnds(record).map(({ fault, fromMs }) => [fault, fromMs]))
+  return record.faults
+    .filter((fault) => background || !fault.background)
+    .map((fault) => ({
+      fault,
+      fromMs: sinceMs(record.originNs, fault.firstNs),
+      toMs: ends.get(fault) ?? sinceMs(record.originNs, record.endNs),
+    }))
+    .toSorted((left, right) => left.fromMs - right.fromMs)
+}
+
+/** Returns the end times of all faults that ended during the drill. */
+export function faultEnds(record: DrillRecord): readonly FaultEnd[] {
+  const leafOfHeal = new Map(
+    allLeaves(record.runbook).flatMap(({ at, step }) => (step.heal === undefined ? [] : [[step.heal, at] as const])),
+  )
+  const at = (ns: string): number => sinceMs(record.originNs, ns)
+  return record.faults.flatMap((fault) => {
+    if (fault.recoveredNs !== null) return [{ fault, fromMs: at(fault.recoveredNs), toMs: at(fault.recoveredNs) }]
+    const step = record.steps.find((each) => each.at === leafOfHeal.get(fault.id))
+    const began = fault.healBeganNs ?? step?.fromNs ?? fault.healedNs
+    const ends = [began, isUnproven(fault) ? null : fault.endedNs].filter((ns) => ns !== null)
+    if (ends.length === 0) return []
+    const fromMs = Math.min(...ends.map(at))
+    return [{ fault, fromMs, toMs: Math.max(fromMs, fault.healedNs === null ? fromMs : at(fault.healedNs)) }]
+  })
+}

@@ -1,0 +1,97 @@
+// Client operations with times in milliseconds since the drill's origin, small enough to keep nanosecond precision.
+import type { Operation } from '#schema/operation.ts'
+import type { Area } from '#schema/sites.ts'
+import type { FinalReads } from '#schema/final-reads.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+
+/** One client operation. Times in ms since the drill's origin. */
+export interface ClientOperation extends Readonly<
+  Pick<Operation, 'id' | 'node' | 'epoch' | 'type' | 'value' | 'replaced' | 'stale' | 'region' | 'population' | 'group'>
+> {
+  readonly area: Area
+  readonly kind: 'write' | 'read'
+  readonly key: string
+  readonly intendedMs: number
+  /** Time at which the client started the operation. Defaults to `intendedMs`. */
+  readonly startedMs?: number
+  /** Equals `intendedMs` if the operation was never sent. */
+  readonly sentMs: number
+  readonly doneMs: number
+  readonly outcome: 'ok' | 'failed' | 'unknown'
+  /** The client dropped the operation because too many were in flight. */
+  readonly shed?: boolean
+}
+
+/** A write for which the client received a success response. */
+export interface AckedWrite extends ClientOperation {
+  readonly outcome: 'ok'
+}
+
+export function toClientOperation(operation: Operation, originNs: bigint): ClientOperation {
+  const intendedMs = sinceMs(originNs, operation.intendedNs)
+  const startedMs = operation.startedNs === null ? intendedMs : sinceMs(originNs, operation.startedNs)
+  return {
+    area: operation.area,
+    kind: operation.kind,
+    key: operation.key,
+    intendedMs,
+    startedMs,
+    sentMs: operation.sentNs === null ? intendedMs : sinceMs(originNs, operation.sentNs),
+    doneMs: sinceMs(originNs, operation.doneNs),
+    outcome: operation.outcome,
+    id: operation.id,
+    node: operation.node,
+    epoch: operation.epoch,
+    type: operation.type,
+    value: operation.value,
+    replaced: operation.replaced,
+    stale: operation.stale,
+    region: operation.region,
+    population: operation.population,
+    group: operation.group,
+    shed: operation.shed,
+  }
+}
+
+/**
+ * Returns the time at which an operation completed or exceeded the latency limit, whichever came first. A failure is
+ * attributed to the incident in progress at that time, so a request that was already hanging is not blamed on a later fault.
+ */
+export function outcomeTimeMs({ intendedMs, doneMs }: ClientOperation, p99Ms: number): number {
+  return Math.min(doneMs, intendedMs + p99Ms)
+}
+
+/** Failed operations scheduled before `untilMs` whose outcome time is in [fromMs, nextMs). Excludes shed operations. */
+export function failuresIn(
+  operations: readonly ClientOperation[],
+  { fromMs, untilMs, nextMs }: { readonly fromMs: number; readonly untilMs: number; readonly nextMs: number },
+  p99Ms: number,
+): readonly ClientOperation[] {
+  return operations.filter((each) => {
+    const atMs = outcomeTimeMs(each, p99Ms)
+    return each.outcome !== 'ok' && !each.shed && each.intendedMs < untilMs && atMs >= fromMs && atMs < nextMs
+  })
+}
+
+export function isBadOperation({ outcome, intendedMs, doneMs }: ClientOperation, p99Ms: number): boolean {
+  return outcome !== 'ok' || doneMs - intendedMs > p99Ms
+}
+
+export function isAcked(operation: ClientOperation): operation is AckedWrite {
+  return operation.kind === 'write' && operation.outcome === 'ok'
+}
+
+/** Returns the acknowledged writes, sorted by completion time. */
+export function ackedWrites(operations: readonly ClientOperation[]): readonly AckedWrite[] {
+  return operations.filter(isAcked).toSorted((left, right) => left.doneMs - right.doneMs)
+}
+
+/** A write's key, followed by its type and value if other writes share the key. */
+export function nameOfWrite({ key, type, value }: Pick<Operation, 'key' | 'type' | 'value'>): string {
+  return type === undefined ? key : `${key} ${type} ${JSON.stringify(value)}`
+}
+
+/** The name under which a write is looked up in the source of truth. */
+export function identityOf(write: ClientOperation, { primary }: FinalReads): string {
+  return (primary?.ids === undefined ? null : write.id) ?? nameOfWrite(write)
+}

@@ -1,0 +1,176 @@
+// Indexes a history for the measurement of its incidents.
+import type { Area } from '#schema/sites.ts'
+import { sinceMs, spanSince } from '#schema/nanoseconds.ts'
+import type { History } from '../history/history.ts'
+import { type AckedWrite, ackedWrites, type ClientOperation } from '../history/operations.ts'
+import { increasing } from '../sorted.ts'
+import { type AreaService, observeService } from './area-service.ts'
+import { type Cause, causesOf, specOf } from './causes.ts'
+import { faultEnds, faultSpans } from '../history/fault-spans.ts'
+import { isExcluded, type Isolation, isolationsOf } from './isolation.ts'
+import { attributeLoss, type LossByCause, voidWrites, writesBeforeRestore } from './lost-writes.ts'
+import { type Thresholds, thresholdsOf } from './service.ts'
+import { isWithin, type Restart, restartsOf } from '../history/restarts.ts'
+
+/** The writes of one or all client areas. Void writes have the outcome `unknown`. */
+export interface Writes {
+  /** Sorted by completion time. */
+  readonly acks: readonly AckedWrite[]
+  /** Sorted by send time. */
+  readonly sent: readonly ClientOperation[]
+  /** Times of acks, ascending. */
+  readonly ackMs: readonly number[]
+  /** Intended times, ascending. */
+  readonly intendedMs: readonly number[]
+}
+
+export function writesOf(operations: readonly ClientOperation[]): Writes {
+  const writes = operations.filter(({ kind }) => kind === 'write')
+  const acks = ackedWrites(writes)
+  return {
+    acks,
+    sent: writes.filter(({ shed }) => shed !== true).toSorted((left, right) => left.sentMs - right.sentMs),
+    ackMs: acks.map(({ doneMs }) => doneMs),
+    intendedMs: writes.map(({ intendedMs }) => intendedMs).toSorted((left, right) => left - right),
+  }
+}
+
+export interface MeasurementContext extends History {
+  readonly thresholds: Thresholds
+  /** In chronological order. */
+  readonly causes: readonly Cause[]
+  readonly lostByCause: LossByCause
+  /** End times of non-background faults. */
+  readonly endsMs: readonly number[]
+  /** Operations by client area. Void writes are bad. Excludes shed operations, and successes that the client sent late. */
+  readonly services: ReadonlyMap<Area, AreaService>
+  /** Sorted by scheduled time. Void writes are bad. Excludes shed ones. */
+  readonly probes: readonly ClientOperation[]
+  readonly isolations: readonly Isolation[]
+  readonly restarts: readonly Restart[]
+  /** False for the operations of an isolated area, and for those during a restart. */
+  readonly isCounted: (operation: ClientOperation) => boolean
+  /** All writes of one area, or the counted writes of all areas. */
+  readonly writes: (area?: Area) => Writes
+  /** Strictly increasing epochs with their start times. */
+  readonly epochs: readonly { readonly epoch: number; readonly fromMs: number }[]
+}
+
+function epochStarts({ record, acks }: History): MeasurementContext['epochs'] {
+  const aborted = new Set(record.events.filter(({ kind }) => kind === 'switchover-aborted').map(({ epoch }) => epoch))
+  const taken = record.events.filter(({ kind, epoch }) => kind === 'epoch-taken' && !aborted.has(epoch))
+  const observed = [
+    { epoch: record.epochBefore?.epoch ?? 0, fromMs: Number.NEGATIVE_INFINITY },
+    ...acks.map(({ epoch, doneMs }) => ({ epoch: epoch ?? 0, fromMs: doneMs })),
+    // The latest possible time, so that a remote clock cannot move a claim before its cause.
+    ...taken.map(({ epoch = 0, atNs, clockErrorMs: ms = 0 }) => ({
+      epoch,
+      fromMs: sinceMs(record.originNs, atNs) + ms,
+    })),
+  ].toSorted((left, right) => left.fromMs - right.fromMs)
+  return increasing(observed, ({ epoch }) => epoch)
+}
+
+/** This many stale reads in a row are an outage if they include a key found before the fault, which lag cannot hide. */
+const minBlindReads = 10
+
+/** @param reads the served reads of one area, in scheduled order */
+function blindReads(reads: readonly ClientOperation[], causes: readonly Cause[]): readonly ClientOperation[] {
+  const firstFoundMs = new Map<string, number>()
+  const isOld = ({ key, intendedMs }: ClientOperation): boolean =>
+    (firstFoundMs.get(key) ?? Infinity) < (causes.findLast(({ t0Ms }) => t0Ms <= intendedMs)?.t0Ms ?? intendedMs)
+  const outages: ClientOperation[][] = []
+  let run: ClientOperation[] = []
+  for (const read of [...reads, null]) {
+    if (read?.stale) {
+      run.push(read)
+      continue
+    }
+    if (run.length >= minBlindReads && run.some(isOld)) outages.push(run)
+    run = []
+    if (read !== null && !firstFoundMs.has(read.key)) firstFoundMs.set(read.key, read.intendedMs)
+  }
+  return outages.flat()
+}
+
+/** Returns a function that gives an operation the outcome that counts for availability. */
+function serviceOutcomes(
+  { record, operations }: History,
+  causes: readonly Cause[],
+  voided: ReadonlySet<ClientOperation>,
+) {
+  const reads = operations.filter(({ kind, outcome }) => kind === 'read' && outcome === 'ok')
+  const blind = new Set([...Map.groupBy(reads, ({ area }) => area).values()].flatMap((own) => blindReads(own, causes)))
+  const deletions = record.faults
+    .filter(({ deletesData }) => deletesData)
+    .map(({ firstNs, healedNs }) => spanSince(record.originNs, { fromNs: firstNs, toNs: healedNs ?? record.endNs }))
+  return (operation: ClientOperation): ClientOperation => {
+    if (voided.has(operation)) return { ...operation, outcome: 'unknown' }
+    if (!operation.stale) return operation
+    // Deleted data is unavailable until it has been restored.
+    const isDeleted = deletions.some(({ fromMs, toMs }) => operation.doneMs >= fromMs && operation.intendedMs < toMs)
+    return { ...operation, outcome: isDeleted || blind.has(operation) ? 'failed' : 'ok' }
+  }
+}
+
+export function createMeasurementContext(history: History): MeasurementContext {
+  const { record, account, operations } = history
+  const causes = causesOf(history)
+  const lostByCause = attributeLoss(history, causes, history.lost ?? [])
+  const voided = new Set([...voidWrites(lostByCause, causes), ...writesBeforeRestore(history, causes)])
+  const asServed = serviceOutcomes(history, causes, voided)
+  const restarts = restartsOf(record, [...account.operations, ...account.probes])
+  const isMeasured = ({ intendedMs }: ClientOperation): boolean => !restarts.some((span) => isWithin(intendedMs, span))
+  const served = operations.filter(isMeasured).map(asServed)
+  const probes = account.probes.filter((probe) => probe.shed !== true && isMeasured(probe)).map(asServed)
+  probes.sort((left, right) => left.intendedMs - right.intendedMs)
+  const areas = [...account.areas.keys()]
+  const tried = (area: Area, all = served) => all.filter((each) => each.area === area && each.shed !== true)
+  // After a database failover, scattered errors come from a broken connection in the pool.
+  const waitedOut = faultSpans(record, true).filter(
+    ({ fault }) => fault.kind === 'database-failover' || specOf(record, fault)?.['wait-out'],
+  )
+  const services = new Map(
+    areas.map((area) => [area, observeService(tried(area), record.runbook, record.stack.hasEpochs, causes, waitedOut)]),
+  )
+  const isolations = isolationsOf(history, services, causes, restarts)
+  const isCounted = (operation: ClientOperation): boolean =>
+    isMeasured(operation) && !isExcluded(isolations, areas, operation)
+  const withProbes = [...served, ...probes]
+  const allWrites = writesOf(withProbes.filter(isCounted))
+  const writesByArea = new Map(areas.map((area) => [area, writesOf(tried(area, withProbes))]))
+  return {
+    ...history,
+    thresholds: thresholdsOf(record.runbook),
+    causes,
+    lostByCause,
+    endsMs: faultEnds(record).flatMap(({ fault, fromMs }) => (fault.background ? [] : fromMs)),
+    services,
+    probes,
+    isolations,
+    restarts,
+    isCounted,
+    writes: (area) => (area === undefined ? allWrites : (writesByArea.get(area) ?? writesOf([]))),
+    epochs: epochStarts(history),
+  }
+}
+
+/** Limits the load to the round between two restarts that contains `atMs`, so that a restart never counts as a recovery. */
+export function roundAt(context: MeasurementContext, atMs: number): MeasurementContext {
+  const { restarts, load, writes } = context
+  if (restarts.length === 0) return context
+  const previous = restarts.findLast(({ toMs }) => toMs <= atMs)
+  const next = restarts.find(({ toMs }) => toMs > atMs)
+  const round = { fromMs: previous?.toMs ?? load.fromMs, toMs: Math.max(atMs, next?.fromMs ?? load.toMs) }
+  return {
+    ...context,
+    load: round,
+    writes: (area) => writesOf(writes(area).sent.filter(({ intendedMs }) => isWithin(intendedMs, round))),
+  }
+}
+
+/** The rounds that contain a fault or a command; without one, the last round. */
+export function roundsOf(context: MeasurementContext): readonly MeasurementContext[] {
+  const times = context.causes.length > 0 ? context.causes.map(({ t0Ms }) => t0Ms) : [context.load.toMs]
+  return [...new Set(times.map((atMs) => roundAt(context, atMs)))]
+}

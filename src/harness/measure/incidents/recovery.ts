@@ -1,0 +1,201 @@
+// Follows an incident until service has recovered in each client area.
+import type { Area } from '#schema/sites.ts'
+import type { Span } from '#schema/nanoseconds.ts'
+import { laterOf, type Timing, unknownTiming, unrecoveredTiming } from '../timing.ts'
+import { missingIn } from '../history/collection.ts'
+import { type AckedWrite, isAcked, isBadOperation, outcomeTimeMs } from '../history/operations.ts'
+import { firstAfter } from '../sorted.ts'
+import type { Cause } from './causes.ts'
+import { type MeasurementContext, roundAt } from './context.ts'
+import { firstWrite, type FirstWrite, incidentScope, type IncidentScope } from './first-write.ts'
+import { type Isolation, isolationIn } from './isolation.ts'
+import { type HealthyPeriod, restoredTiming, type ServiceHistory, stableRecoveryMs, windowMs } from './service.ts'
+import { awaitEveryGroup } from './stuck-clients.ts'
+
+/** Candidate ends of the observation period (horizons), ascending. Service must recover and stay good until one of them. */
+function observationEnds(context: MeasurementContext, scope: IncidentScope): readonly number[] {
+  const { causes, endsMs, load } = context
+  // Observe at least one window after the last fault of a group, or its effect could be missed.
+  const ends = endsMs.filter((at) => at >= scope.lastMs + windowMs)
+  const ackedMs = firstWriteOf(context, scope, load.toMs)?.ack.doneMs ?? scope.t0Ms
+  const isMoving = (at: number): boolean => at < ackedMs && scope.changedMs <= at
+  const later = [...ends, ...causes.map((each) => each.t0Ms)].filter(
+    (at) => at > scope.t0Ms && at < load.toMs && !isMoving(at),
+  )
+  return [...new Set([...later, load.toMs])].toSorted((left, right) => left - right)
+}
+
+/** Extends the last observation period to include operations still in flight when the load ended. */
+const reaches = ({ load }: MeasurementContext, horizonMs: number): number =>
+  horizonMs >= load.toMs ? Number.POSITIVE_INFINITY : horizonMs
+
+export function firstWriteOf(
+  context: MeasurementContext,
+  scope: IncidentScope,
+  horizonMs: number,
+  area?: Area,
+): FirstWrite | null {
+  return firstWrite(context.writes(area), scope, reaches(context, horizonMs))
+}
+
+/** Whether an area sent a write after `since` was acked. Only then does its recovery require an ack of its own. */
+function hasTried(context: MeasurementContext, area: Area, since: AckedWrite, horizonMs: number): boolean {
+  const { sent } = context.writes(area)
+  const later = sent.slice(firstAfter(sent, since.doneMs, ({ sentMs }) => sentMs))
+  return later.some(({ intendedMs }) => intendedMs <= horizonMs)
+}
+
+interface Recovery {
+  readonly timing: Timing
+  readonly horizonMs: number
+}
+
+/** Inputs for evaluating one client area's recovery within one observation period. */
+interface RecoveryQuery {
+  readonly context: MeasurementContext
+  readonly area: Area
+  readonly scope: IncidentScope
+  readonly horizonMs: number
+}
+
+/** Probe writes in the first window of a healthy period show more precisely when it began. */
+function refineWithProbes({ context, area, horizonMs }: RecoveryQuery, stretch: HealthyPeriod): HealthyPeriod {
+  const { p99Ms } = context.thresholds
+  const probes = context.probes
+    .filter(({ intendedMs }) => intendedMs > stretch.fromMs && intendedMs < stretch.fromMs + windowMs)
+    .filter((probe) => probe.area === area && outcomeTimeMs(probe, p99Ms) < horizonMs)
+  const badMs = probes.filter((probe) => isBadOperation(probe, p99Ms)).map(({ intendedMs }) => intendedMs)
+  const fromMs = Math.max(stretch.fromMs, ...badMs)
+  // Probes that never failed do not show when reads recovered.
+  const previous = context.probes.findLast((probe) => probe.area === area && probe.intendedMs <= fromMs)
+  if (previous === undefined || !isBadOperation(previous, p99Ms)) return stretch
+  const { service } = context.services.get(area)!
+  const nextMs = service.operations[service.indexAt(fromMs, true)]?.startedMs ?? horizonMs
+  const byMs = Math.min(nextMs, ...probes.map(({ intendedMs }) => intendedMs).filter((atMs) => atMs > fromMs))
+  return { ...stretch, fromMs, byMs, undisturbed: stretch.undisturbed && badMs.length === 0 }
+}
+
+/** Returns null if another area had a first write, but none of this area's later attempts was acknowledged. */
+function recoveryBy(query: RecoveryQuery, stretch: HealthyPeriod): Recovery | null {
+  const { context, area, scope, horizonMs } = query
+  const restored = restoredTiming(refineWithProbes(query, stretch), scope.t0Ms)
+  const anywhere = firstWriteOf(context, scope, horizonMs)
+  if (anywhere === null) return { timing: restored, horizonMs }
+  const own = firstWriteOf(context, scope, horizonMs, area)
+  if (own !== null) return { timing: laterOf(restored, own.timing), horizonMs }
+  return hasTried(context, area, anywhere.ack, horizonMs) ? null : { timing: restored, horizonMs }
+}
+
+/** Whether the area's writes were served in a span: one of them was acked by `doneByMs`, or none was sent. */
+function areWritesServed({ writes }: MeasurementContext, area: Area, { fromMs, toMs }: Span, doneByMs = toMs): boolean {
+  const all = writes(area).sent
+  const at = (ms: number): number => firstAfter(all, ms, ({ sentMs }) => sentMs)
+  const inside = all.slice(at(fromMs), at(toMs))
+  return inside.length === 0 || inside.some((each) => isAcked(each) && each.doneMs <= doneByMs)
+}
+
+/** Returns the recovery if service stayed good for `stableRecoveryMs` within the observation period; otherwise null. */
+function settledBy(query: RecoveryQuery, stretch: HealthyPeriod): Recovery | null {
+  const { context, area, scope } = query
+  const endMs = Math.min(query.horizonMs, stretch.brokenByMs ?? Number.POSITIVE_INFINITY)
+  if (stretch.byMs + stableRecoveryMs >= endMs) return null
+  const own = firstWriteOf(context, scope, stretch.byMs + stableRecoveryMs, area)
+  const recoveredMs = Math.max(stretch.byMs, own?.ack.doneMs ?? stretch.byMs)
+  const horizonMs = recoveredMs + stableRecoveryMs
+  if (horizonMs >= endMs || !areWritesServed(context, area, { fromMs: recoveredMs, toMs: horizonMs })) return null
+  return recoveryBy({ ...query, horizonMs }, stretch)
+}
+
+/** Returns the recovery time at the earliest observation cutoff by which service had recovered and stayed healthy. */
+function restoredIn(context: MeasurementContext, area: Area, service: ServiceHistory, scope: IncidentScope): Recovery {
+  const { t0Ms } = scope
+  let hasFullWindow = false
+  let isWriteless = false
+  for (const horizonMs of observationEnds(context, scope)) {
+    // Exclude operations that were in flight when the next incident started.
+    const isCause = context.causes.some((each) => each.t0Ms === horizonMs)
+    const untilMs = isCause ? service.decidedUntil(t0Ms, horizonMs) : horizonMs
+    const { stretches, isShort } = service.analyze(t0Ms, untilMs)
+    hasFullWindow ||= !isShort
+    const query = { context, area, scope, horizonMs }
+    for (const stretch of stretches) {
+      const settled = settledBy(query, stretch)
+      if (settled !== null) return settled
+      if (stretch.brokenByMs !== null) continue
+      // Where writes are rare, windows of reads alone may be good though no write is served.
+      const span = { fromMs: stretch.fromMs, toMs: untilMs }
+      isWriteless = !areWritesServed(context, area, span, reaches(context, horizonMs))
+      const back = isWriteless ? null : recoveryBy(query, stretch)
+      if (back !== null) return back
+    }
+  }
+  return {
+    timing: ongoingOutageTiming(context, service, t0Ms, { hasFullWindow, isWriteless }),
+    horizonMs: context.load.toMs,
+  }
+}
+
+/** Reports an ongoing outage if errors continued into the last window or writes never resumed; otherwise unknown. */
+function ongoingOutageTiming(
+  { load }: MeasurementContext,
+  service: ServiceHistory,
+  t0Ms: number,
+  { hasFullWindow, isWriteless }: { readonly hasFullWindow: boolean; readonly isWriteless: boolean },
+): Timing {
+  const lastBadMs = service.lastBadMs(t0Ms, load.toMs)
+  if (!hasFullWindow || lastBadMs === null || (load.toMs - lastBadMs > windowMs && !isWriteless))
+    return unknownTiming(
+      'too few operations before the load ended (a 3 s window with at least 5 operations is required)',
+    )
+  return unrecoveredTiming(lastBadMs - t0Ms)
+}
+
+export interface ObservedArea {
+  readonly restored: Timing
+  /** End of the observation period. If operations in it are `missing`, it lasts until the load ends. */
+  readonly horizonMs: number
+  readonly missing: string | null
+  /** Not null if the area is excluded from the incident's own metrics. */
+  readonly isolation: Isolation | null
+}
+
+export interface ObservedIncident {
+  readonly cause: Cause
+  readonly scope: IncidentScope
+  /** Start of the next cause or restart, or the end of the load. */
+  readonly untilMs: number
+  /** The latest horizon of the areas that are not isolated. */
+  readonly horizonMs: number
+  readonly areas: ReadonlyMap<Area, ObservedArea>
+}
+
+export function countedAreas<Each extends ObservedArea>(areas: ReadonlyMap<Area, Each>): readonly Each[] {
+  return [...areas.values()].filter(({ isolation }) => isolation === null)
+}
+
+export function observeIncident(whole: MeasurementContext, cause: Cause): ObservedIncident {
+  const { t0Ms } = cause
+  const context = roundAt(whole, t0Ms)
+  const { load, account, isolations, causes } = context
+  const scope = incidentScope(context, cause)
+  const observed = mapAreas(context.services, ({ service, runs }, area) => {
+    const recovery = restoredIn(context, area, service, scope)
+    const restored = awaitEveryGroup(recovery.timing, runs, t0Ms)
+    const horizonMs = restored.ms === null ? load.toMs : recovery.horizonMs
+    const span = { fromMs: t0Ms, toMs: horizonMs }
+    const [missing, isolation] = [missingIn(account, span, area), isolationIn(isolations, area, span)]
+    return { restored, horizonMs: missing === null ? horizonMs : load.toMs, missing, isolation }
+  })
+  const areas: ObservedIncident['areas'] =
+    countedAreas(observed).length > 0 ? observed : mapAreas(observed, (each) => ({ ...each, isolation: null }))
+  const untilMs = Math.min(causes.find((each) => each.t0Ms > t0Ms)?.t0Ms ?? Infinity, load.toMs)
+  const horizonMs = Math.max(t0Ms, ...countedAreas(areas).map((each) => each.horizonMs))
+  return { cause, scope, untilMs, horizonMs, areas }
+}
+
+export function mapAreas<From, To>(
+  areas: ReadonlyMap<Area, From>,
+  convert: (value: From, area: Area) => To,
+): ReadonlyMap<Area, To> {
+  return new Map([...areas].map(([area, value]) => [area, convert(value, area)]))
+}

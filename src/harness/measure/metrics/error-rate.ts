@@ -1,0 +1,71 @@
+// The error rate after recovery, over a number of operations that is fixed beforehand. A sample that grew until it
+// looked good would pass any service.
+import type { Journal } from '#schema/journal.ts'
+import type { Area } from '#schema/sites.ts'
+import { sampleSize } from '#harness/runbook/load-sample.ts'
+import type { Span } from '#schema/nanoseconds.ts'
+import type { ClientOperation } from '../history/operations.ts'
+import type { AreaService } from '../incidents/area-service.ts'
+import { type MeasurementContext, roundsOf } from '../incidents/context.ts'
+
+/** The last `size` operations of the span, counting each area from its first return to service in it. */
+export function takeSample(areas: readonly AreaService[], span: Span, size: number): readonly ClientOperation[] {
+  const served = areas.flatMap(({ service, sporadic }) => {
+    const backMs = service.analyze(span.fromMs, span.toMs).stretches[0]?.fromMs ?? Infinity
+    return [...service.operations, ...sporadic].filter(
+      ({ intendedMs }) => intendedMs > backMs && intendedMs < span.toMs,
+    )
+  })
+  return served.sort((left, right) => left.intendedMs - right.intendedMs).slice(-size)
+}
+
+/** The sample after the last fault, command or heal, from the areas that are not isolated at the end. */
+function sampleOfRound(context: MeasurementContext): readonly ClientOperation[] {
+  const { record, load, causes, endsMs, isolations, services, isCounted } = context
+  const changes = [...causes.map(({ lastMs }) => lastMs), ...endsMs, ...isolations.map(({ healMs }) => healMs)]
+  const fromMs = Math.max(load.fromMs, ...changes.filter((atMs) => atMs < load.toMs))
+  const isolated = new Set(isolations.filter(({ toMs }) => toMs >= load.toMs).map(({ area }) => area))
+  const areas = [...services].flatMap(([area, service]) => (isolated.has(area) ? [] : service))
+  const sample = takeSample(areas, { fromMs, toMs: load.toMs }, sampleSize(record.runbook, areas.length))
+  // The errors of an area that has not yet returned count towards the time of its return.
+  return sample.filter((operation) => operation.outcome === 'ok' || isCounted(operation))
+}
+
+/** The first sample with the highest error rate among the rounds between restarts. */
+export function finalSample(context: MeasurementContext): readonly ClientOperation[] {
+  const ratioOf = (sample: readonly ClientOperation[]): number => errorRateOf(sample)!.failed / sample.length
+  const samples = roundsOf(context)
+    .map(sampleOfRound)
+    .filter(({ length }) => length > 0)
+  return samples.toSorted((left, right) => ratioOf(right) - ratioOf(left))[0] ?? []
+}
+
+/** The bounds are the 95 % Wilson score interval (Wilson 1927). Null for an empty sample. */
+export function errorRateOf(sample: readonly ClientOperation[]): Journal['errorRate'] {
+  const operations = sample.length
+  if (operations === 0) return null
+  const failed = sample.filter(({ outcome }) => outcome !== 'ok').length
+  const z = 1.96
+  const margin = z * Math.sqrt(failed * (1 - failed / operations) + z ** 2 / 4)
+  const bound = (offset: number): number => Math.max(0, (failed + z ** 2 / 2 + offset) / (operations + z ** 2))
+  return { failed, operations, low: bound(-margin), high: bound(margin) }
+}
+
+interface AreaErrorRate {
+  readonly area: Area
+  readonly operations: readonly ClientOperation[]
+  readonly rate: NonNullable<Journal['errorRate']>
+}
+
+/** The areas whose own observed rate exceeds `limit` (0 to 1). A single error is not a rate. */
+export function areasAbove(sample: readonly ClientOperation[], limit: number): readonly AreaErrorRate[] {
+  return [...Map.groupBy(sample, ({ area }) => area)]
+    .map(([area, operations]) => ({ area, operations, rate: errorRateOf(operations)! }))
+    .filter(({ rate }) => rate.failed > Math.max(1, limit * rate.operations))
+}
+
+/** Example: `3 of 700 operations failed after recovery (95 % interval: 0.15-1.25 %)`. */
+export function formatErrorRate({ failed, operations, low, high }: NonNullable<Journal['errorRate']>): string {
+  const interval = [low, high].map((ratio) => (100 * ratio).toFixed(2)).join('-')
+  return `${failed} of ${operations} operations failed after recovery (95 % interval: ${interval} %)`
+}

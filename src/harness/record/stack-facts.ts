@@ -1,0 +1,52 @@
+// Adds to a record everything that measuring would otherwise have to ask the stack and the faults for.
+import { regionsAffectedBy } from '#chaos/affected-regions.ts'
+import { describeStack } from '#harness/registry.ts'
+import type { FaultRecord } from '#schema/journal.ts'
+import type { Region } from '#schema/sites.ts'
+import type { StackFacts } from '#schema/stack-facts.ts'
+import type { Topology } from '#schema/topology.ts'
+import { listServices } from '#world/registry.ts'
+import { faultOf, supportsFault } from '#chaos/library.ts'
+import type { DataSetRecord } from '#harness/measure/record.ts'
+import type { Service } from '#schema/service.ts'
+import { capacityBySite } from '#schema/capacity.ts'
+import { parseOrDefault } from '#schema/fault-target.ts'
+
+/** A sentence for each part of the stack that no drill tests. */
+function describeNotCovered(services: readonly Service[]): readonly string[] {
+  const bypassed = services.flatMap(({ service, isBypassed }) => (isBypassed ? service : [])).join(', ')
+  const outside = services.flatMap(({ service, kind, site }) => (kind === 'stack' && !site ? service : [])).join(', ')
+  const messages: string[] = []
+  if (bypassed !== '') messages.push(`The workload bypasses ${bypassed}, whose recovery was not tested.`)
+  if (outside !== '') messages.push(`Traffic through ${outside}, outside the regions, bypasses the WAN and its faults.`)
+  return messages
+}
+
+export function stackFactsOf(topology: Topology): StackFacts {
+  const { label, summary, stores, hasPrimary, hasEpochs, isAvailabilityOnly } = describeStack(topology)
+  // A pod repeats the facts of its owner.
+  const services = listServices(topology).filter(({ kind }) => kind !== 'pod' && kind !== 'disks')
+  const notCovered = describeNotCovered(services)
+  const capacity = capacityBySite(topology, services)
+  const facts: StackFacts = { label, summary, stores, hasPrimary, hasEpochs, notCovered }
+  if (isAvailabilityOnly) facts.isAvailabilityOnly = true
+  if (services.some(({ readsKeys }) => readsKeys === 'singly')) facts.isReadIndirectly = true
+  return capacity === undefined ? facts : { ...facts, capacity }
+}
+
+function affectedRegionsOf(topology: Topology, fault: FaultRecord): readonly Region[] {
+  // An external fault can have an unknown kind or target. It then explains no failover.
+  return [...new Set(parseOrDefault(() => regionsAffectedBy(topology, fault), []))]
+}
+
+function withFaultFacts(topology: Topology, fault: FaultRecord): FaultRecord {
+  const described = { ...fault, affectedRegions: affectedRegionsOf(topology, fault) }
+  if (supportsFault(topology, fault.kind) && faultOf(topology, fault.kind).deletesData) described.deletesData = true
+  return described
+}
+
+export function withStackFacts<Own extends Omit<DataSetRecord, 'stack'>>(record: Own): Own & DataSetRecord {
+  const { topology } = record.runbook
+  const faults = record.faults.map((fault) => withFaultFacts(topology, fault))
+  return { ...record, faults, stack: stackFactsOf(topology) }
+}

@@ -1,0 +1,93 @@
+import { parseJson } from '#util/parse-json.ts'
+// Compares a stored journal with a recomputed one and lists the differences by path.
+
+const maxDifferences = 20
+const maxValueLength = 120
+
+type Parts = ReadonlyMap<string, unknown>
+
+/** Fields that can identify a list entry regardless of its position. */
+const identityKeys = ['id', 'name', 'epoch', 'at'] as const
+
+function isUniqueKey(list: readonly unknown[], name: (typeof identityKeys)[number]): boolean {
+  const values = list.map((each) => (isObject(each) ? each[name] : undefined))
+  return (
+    values.every((each) => typeof each === 'string' || typeof each === 'number') &&
+    new Set(values).size === values.length
+  )
+}
+
+/** Returns null if the entries must be matched by index. */
+function findIdentityKey(before: unknown, after: unknown): (typeof identityKeys)[number] | null {
+  if (!Array.isArray(before) || !Array.isArray(after)) return null
+  return identityKeys.find((name) => isUniqueKey(before, name) && isUniqueKey(after, name)) ?? null
+}
+
+function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null
+}
+
+/** Returns the children of an object or array by path segment; null for a scalar. */
+function partsOf(value: unknown, name: (typeof identityKeys)[number] | null): Parts | null {
+  if (!isObject(value)) return null
+  if (!Array.isArray(value)) return new Map(Object.entries(value).map(([key, each]) => [keyed(key), each]))
+  return new Map(
+    value.map((each: unknown, index) => [`[${name !== null && isObject(each) ? String(each[name]) : index}]`, each]),
+  )
+}
+
+/** Uses brackets for keys that are themselves paths, such as the keys of `unknown`. */
+function keyed(key: string): string {
+  return /^[\w-]+$/.test(key) ? `.${key}` : `[${key}]`
+}
+
+function formatValue(value: unknown): string {
+  const text = JSON.stringify(value) ?? 'nothing'
+  return text.length > maxValueLength ? `${text.slice(0, maxValueLength)}…` : text
+}
+
+function collect(path: string, before: unknown, after: unknown, into: string[]): void {
+  const name = findIdentityKey(before, after)
+  const left = partsOf(before, name)
+  const right = partsOf(after, name)
+  if (left === null || right === null || Array.isArray(before) !== Array.isArray(after)) {
+    if (JSON.stringify(before) !== JSON.stringify(after))
+      into.push(
+        `${path.replace(/^\./, '')}: the journal says ${formatValue(before)}, the raw files say ${formatValue(after)}`,
+      )
+    return
+  }
+  for (const key of new Set([...left.keys(), ...right.keys()]))
+    collect(`${path}${key}`, left.get(key), right.get(key), into)
+}
+
+/** @returns a sentence for each of the first 20 differences, and how many more there are */
+export function diffJournals(stored: unknown, recomputed: unknown): readonly string[] {
+  const found: string[] = []
+  collect('', stored, recomputed, found)
+  const rest = found.length - maxDifferences
+  return rest > 0 ? [...found.slice(0, maxDifferences), `and ${rest} more`] : found
+}
+
+/** Paths of the journal's free-text fields, including those of each data set. */
+const prosePath =
+  /\.(rules\..*\.(reason|target)|incidents\.\d+\.(title|diagnosis\..+)|collection\.[^.]+\.reason|tables\.\d+\.(title|note)|(consistency|steering)\..*\.(reason|summary|text|title)|(unknown|unverified)\..+)$/
+
+/** Replaces free text in `stored` with the text at the same position in `recomputed`. */
+function adoptWording(stored: unknown, recomputed: unknown, path: string): unknown {
+  if (typeof stored === 'string' && typeof recomputed === 'string') return prosePath.test(path) ? recomputed : stored
+  if (!isObject(stored) || !isObject(recomputed)) return stored
+  const adopt = (value: unknown, key: string | number): unknown =>
+    adoptWording(value, recomputed[key], `${path}.${key}`)
+  // Positions do not correspond if an entry was added or removed.
+  if (Array.isArray(stored)) return stored.length === recomputed['length'] ? stored.map(adopt) : stored
+  return Object.fromEntries(Object.entries(stored).map(([key, value]) => [key, adopt(value, key)]))
+}
+
+/** Compares numbers, statuses, IDs and structure, but not the wording of messages. Returns no messages if they match. */
+export function diffJournalResults(journalJson: string, recomputedJson: string): readonly string[] {
+  const stored = parseJson(journalJson)
+  if (stored === null) return ['journal.json is not valid JSON']
+  const recomputed: unknown = JSON.parse(recomputedJson)
+  return diffJournals(adoptWording(stored, recomputed, ''), recomputed)
+}

@@ -1,0 +1,91 @@
+// Renders report.html: the results, the diagnosis and the timeline on the first screen, and the other sections folded.
+import type { ComponentChild } from 'preact'
+import type { Journal } from '#schema/journal.ts'
+import { type Headline, rpoHeadline, rtoHeadline } from './headlines.ts'
+import { lossTables } from './losses.ts'
+import type { ReportInput } from './report-input.ts'
+import { describeFaults } from './results.ts'
+import { sectionsOf } from './sections.ts'
+import { testRecord } from './test-record.ts'
+import { timelineData } from './timeline-data.ts'
+import { foldView, sectionContent, statusView } from './ui/blocks.tsx'
+import { renderDocument } from './ui/document.tsx'
+import { steeringViews } from './ui/recovery-curves.tsx'
+import { timelineView } from './ui/timeline.tsx'
+
+const maxIncidents = 200
+const firstScreen = ['diagnosis', 'results', 'data-sets']
+
+function headerView(journal: Journal): ComponentChild {
+  const { verdict, title, stack, startedAt } = journal
+  const date = new Date(startedAt).toISOString().slice(0, 16).replace('T', ' ')
+  return (
+    <header>
+      {statusView(verdict, verdict.toUpperCase())}
+      <div>
+        <h1>{title}</h1>
+        <div class="soft">{`Faults: ${describeFaults(journal)} · ${stack.label} · ${date} UTC`}</div>
+      </div>
+    </header>
+  )
+}
+
+function headlinesView(journal: Journal): ComponentChild {
+  const scope = journal.dataSets === undefined ? '' : ` (${journal.dataSet})`
+  const item = (name: string, { value, detail }: Headline): ComponentChild => (
+    <div>
+      <dt>{name + scope}</dt>
+      <dd>
+        <b>{value}</b>
+        {detail}
+      </dd>
+    </div>
+  )
+  return (
+    <dl class="card headlines">
+      {item('RTO: time until service was restored', rtoHeadline(journal))}
+      {item('RPO: acknowledged writes', rpoHeadline(journal))}
+    </dl>
+  )
+}
+
+export function renderHtml(input: ReportInput): string {
+  const { journal, integrity } = input
+  // Additions to the sections that need graphics or the raw files.
+  const additions: Record<string, readonly ComponentChild[]> = {
+    loss: sectionContent({ id: 'loss', title: 'Data loss', tables: lossTables(input) }),
+    steering: steeringViews(journal),
+  }
+  const sections = [...sectionsOf(journal, integrity.changed, maxIncidents), testRecord(journal, integrity)]
+    .map((section) => ({ ...section, content: [...sectionContent(section), ...(additions[section.id] ?? [])] }))
+    .filter(({ content }) => content.length > 0)
+  const unfolded = [...firstScreen, ...sections.filter(({ isInSummary }) => isInSummary).map(({ id }) => id)]
+  const [diagnosis, ...results] = unfolded.map((id) => {
+    const section = sections.find((candidate) => candidate.id === id)
+    const heading = !firstScreen.includes(id) && <h2>{section?.title}</h2>
+    return (
+      section && (
+        <section id={id} class="card" aria-label={section.title}>
+          {heading}
+          {section.content}
+        </section>
+      )
+    )
+  })
+  const details = sections.filter(({ id }) => !unfolded.includes(id))
+  const links = details.map(({ id, title }) => <a href={`#${id}`}>{title}</a>)
+  const source = `Drill ${journal.drill}, runbook ${journal.runbook}, seed ${journal.seed}, world ${journal.world}.`
+  return renderDocument(
+    `${journal.verdict}: ${journal.title}`,
+    headerView(journal),
+    <div class="overview">
+      {headlinesView(journal)}
+      {diagnosis}
+    </div>,
+    results,
+    timelineView(timelineData(input)),
+    <nav aria-label="Details">{links}</nav>,
+    details.map(({ id, title, content }) => foldView(id, title, content)),
+    <footer class="soft">{source}</footer>,
+  )
+}

@@ -1,0 +1,125 @@
+// Renders junit.xml: one suite per drill, with a test case for each rule that applies (also per incident) and each skipped step.
+import type { Journal } from '#schema/journal.ts'
+import type { RuleResult } from '#schema/rules.ts'
+import { resultLines } from './consistency.ts'
+import { describeContainerExits } from './measurement-warnings.ts'
+import { checksOf, findingsOf, objectivesOf, separatePartsOf } from './rules.ts'
+import { forSummary, journalForSummary, type SummaryOptions } from './summary-options.ts'
+
+interface Case {
+  readonly name: string
+  readonly outcome: 'passed' | 'failed' | 'unknown' | 'skipped'
+  readonly message: string
+}
+
+/** Test cases of one drill, which may have been rejected before it ran. */
+export interface Suite {
+  readonly name: string
+  readonly className: string
+  readonly startedAt: string
+  readonly durationMs: number
+  readonly cases: readonly Case[]
+  readonly output?: readonly string[]
+}
+
+/** @param changed warnings about files that were modified after the drill */
+export function renderJunit(journal: Journal, changed: readonly string[] = [], options: SummaryOptions = {}): string {
+  const suite = suiteOf(journal, options)
+  const cases = changed.map((message): Case => ({ name: 'file integrity', outcome: 'unknown', message }))
+  return renderSuites([{ ...suite, cases: [...suite.cases, ...cases] }])
+}
+
+// JUnit has no warnings. CI systems show a skipped case without failing the build.
+const outcomes = {
+  pass: 'passed',
+  fail: 'failed',
+  unknown: 'unknown',
+  warning: 'skipped',
+  'not-applicable': 'skipped',
+} as const
+
+function casesOf(result: RuleResult): readonly Case[] {
+  const { id, kind, target } = result
+  const caseOf = (name: string, { status, reason }: Pick<RuleResult, 'status' | 'reason'>): Case => ({
+    name,
+    outcome: outcomes[status],
+    message: target === undefined ? reason : `${target}; ${reason}`,
+  })
+  const name = `${kind} ${id}`
+  return [caseOf(name, result), ...separatePartsOf(result).map((part) => caseOf(`${name}: ${part.subject}`, part))]
+}
+
+export function suiteOf(whole: Journal, options: SummaryOptions): Suite {
+  const journal = journalForSummary(whole, options)
+  const cases: readonly Case[] = [
+    ...[...objectivesOf(journal), ...checksOf(journal), ...findingsOf(journal)].flatMap(casesOf),
+    ...journal.steps.flatMap(({ at, title, skipped }): Case[] =>
+      skipped === undefined ? [] : [{ name: `${at}: ${title}`, outcome: 'skipped', message: skipped }],
+    ),
+  ]
+  const { drill, runbook, startedAt, durationMs } = journal
+  const exits = describeContainerExits(journal).flatMap(({ text, lines }) => [
+    text,
+    ...lines.map((line) => `| ${line}`),
+  ])
+  return { name: drill, className: runbook, startedAt, durationMs, cases, output: [...exits, ...resultLines(journal)] }
+}
+
+/** The suite of a drill that produced no journal. */
+export function errorSuite(
+  name: string,
+  error: string,
+  options: SummaryOptions,
+  startedAt = new Date().toISOString(),
+  durationMs = 0,
+): Suite {
+  const message = forSummary(error, options, "see firedrill's output")
+  return {
+    name,
+    className: name,
+    startedAt,
+    durationMs,
+    cases: [{ name: 'the drill ran', outcome: 'unknown', message }],
+  }
+}
+
+/** Characters that XML forbids become U+FFFD. */
+function escapeXml(text: string): string {
+  return text
+    .replaceAll('&', '&amp;')
+    .replaceAll('<', '&lt;')
+    .replaceAll('>', '&gt;')
+    .replaceAll('"', '&quot;')
+    .replace(/[^\t\n\r\u{20}-\u{D7FF}\u{E000}-\u{FFFD}\u{10000}-\u{10FFFF}]/gu, '\u{FFFD}')
+}
+
+function countsOf(suites: readonly Suite[]): string {
+  const cases = suites.flatMap((each) => each.cases)
+  const failed = cases.filter((each) => each.outcome === 'failed').length
+  const unknown = cases.filter((each) => each.outcome === 'unknown').length
+  const seconds = suites.reduce((sum, each) => sum + each.durationMs, 0) / 1000
+  return `tests="${cases.length}" failures="${failed}" errors="${unknown}" time="${seconds.toFixed(3)}"`
+}
+
+function suiteLines(suite: Suite): readonly string[] {
+  const lines = suite.cases.map((each) => {
+    const open = `    <testcase classname="${escapeXml(suite.className)}" name="${escapeXml(each.name)}"`
+    if (each.outcome === 'passed') return `${open}/>`
+    // Report an unknown result as a JUnit error, to distinguish it from a failure.
+    const element = { failed: 'failure', unknown: 'error', skipped: 'skipped' }[each.outcome]
+    return `${open}><${element} message="${escapeXml(each.message)}"/></testcase>`
+  })
+  if (suite.output?.length) lines.push(`    <system-out>${suite.output.map(escapeXml).join('\n')}</system-out>`)
+  const attributes = `name="${escapeXml(suite.name)}" ${countsOf([suite])} timestamp="${escapeXml(suite.startedAt)}"`
+  return [`  <testsuite ${attributes}>`, ...lines, '  </testsuite>']
+}
+
+export function renderSuites(suites: readonly Suite[]): string {
+  return [
+    '<?xml version="1.0" encoding="UTF-8"?>',
+    `<testsuites ${countsOf(suites)}>`,
+    ...suites.flatMap(suiteLines),
+    '</testsuites>',
+    '',
+  ].join('\n')
+}

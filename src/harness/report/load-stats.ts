@@ -1,0 +1,197 @@
+// Aggregates operations for the report in one streaming pass. An operation counts at its scheduled time, and times
+// are in seconds from the report's time origin.
+import type { Journal } from '#schema/journal.ts'
+import { templateOf } from '#schema/log-template.ts'
+import type { Operation } from '#schema/operation.ts'
+import type { Area, Region } from '#schema/sites.ts'
+import { sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
+import { percentile } from '#harness/measure/incidents/service.ts'
+import { clockOf } from './clock.ts'
+import { truncate } from './format.ts'
+import type { Range } from './ui/plot.tsx'
+import type { ErrorSeries } from './ui/timeline.tsx'
+
+/** Lanes and errors have a finer resolution than rates and percentiles, which need several operations. */
+const ticksPerSlice = 4
+const maxReasons = 30
+
+interface TimeSlice {
+  /** Middle of the slice. */
+  readonly atS: number
+  /** Null if no operation was scheduled in the slice. */
+  readonly successPercent: number | null
+  readonly p50Ms: number | null
+  readonly p99Ms: number | null
+}
+
+/** `slow` is a success above the steady-state latency limit, and `mixed` has both successes and failures. */
+type RequestState = 'ok' | 'slow' | 'mixed' | 'failed'
+
+/** The reads or the writes of one area. */
+interface RequestSeries {
+  readonly area: Area
+  readonly kind: Operation['kind']
+  readonly slices: readonly TimeSlice[]
+  /** One for each tick that has operations, in chronological order. */
+  readonly states: readonly { readonly range: Range; readonly state: RequestState }[]
+}
+
+/** Throughput of all client areas in one time slice. */
+interface Throughput {
+  readonly atS: number
+  /** Each region's fraction of the requests with a known region. Null if there are none, or some are missing. */
+  readonly byRegion: Readonly<Record<Region, number>> | null
+}
+
+export interface LoadStats {
+  /** Writes first. Omits series without collected operations. */
+  readonly series: readonly RequestSeries[]
+  readonly errors: readonly ErrorSeries[]
+  readonly throughput: readonly Throughput[]
+}
+
+interface Bucket {
+  all: number
+  readonly latenciesMs: number[]
+  readonly regions: Region[]
+}
+
+interface Tally {
+  readonly area: Area
+  readonly kind: Operation['kind']
+  readonly taken: BitSet
+  /** A sparse array, indexed by tick. */
+  readonly buckets: Bucket[]
+  /** Counts by reason and tick. */
+  readonly errors: Map<string, Map<number, number>>
+}
+
+const bucketsIn = ({ buckets }: Tally, slice: number): Bucket[] =>
+  buckets.slice(slice * ticksPerSlice, (slice + 1) * ticksPerSlice).filter(Boolean)
+
+/** Compact set of sequence numbers. */
+class BitSet {
+  readonly #words = new Map<number, number>()
+
+  /** @returns false if the number was already in the set */
+  add(number: number): boolean {
+    const word = Math.floor(number / 32)
+    const bit = 1 << (number - word * 32)
+    const before = this.#words.get(word) ?? 0
+    this.#words.set(word, before | bit)
+    return (before & bit) === 0
+  }
+}
+
+export class LoadTally {
+  readonly #fromNs: bigint
+  readonly #lengthMs: number
+  readonly #sliceMs: number
+  readonly #missing: readonly Span[]
+  readonly #slowMs: number
+  readonly #secondsAt: (tick: number) => number
+  readonly #tallies = new Map<string, Tally>()
+  /** The first reason with each template. */
+  readonly #reasons = new Map<string, string>()
+
+  /** About 240 slices, none shorter than a second. */
+  constructor(journal: Journal) {
+    const { loadNs, collection, thresholds } = journal
+    const { secondsOf } = clockOf(journal)
+    this.#fromNs = BigInt(loadNs?.from ?? '0')
+    this.#lengthMs = loadNs === null ? 0 : sinceMs(this.#fromNs, loadNs.to)
+    this.#sliceMs = Math.max(1000, Math.ceil(this.#lengthMs / 240 / 500) * 500)
+    this.#slowMs = thresholds.p99Ms
+    this.#secondsAt = (tick) => secondsOf(String(this.#fromNs), (tick * this.#sliceMs) / ticksPerSlice)
+    this.#missing = Object.values(collection)
+      .flatMap(({ spans }) => spans.filter(({ kind }) => kind === 'missing'))
+      .map((span) => spanSince(this.#fromNs, span))
+  }
+
+  /** Ignores duplicates and operations scheduled outside the load period. */
+  add(operation: Operation): void {
+    const { area, kind } = operation
+    const intendedMs = sinceMs(this.#fromNs, operation.intendedNs)
+    if (intendedMs < 0 || intendedMs >= this.#lengthMs) return
+    const key = `${area} ${kind}`
+    const tally: Tally = this.#tallies.get(key) ?? { area, kind, taken: new BitSet(), buckets: [], errors: new Map() }
+    this.#tallies.set(key, tally)
+    if (!tally.taken.add(operation.seq)) return
+    const tick = Math.floor((intendedMs / this.#sliceMs) * ticksPerSlice)
+    const bucket = (tally.buckets[tick] ??= { all: 0, latenciesMs: [], regions: [] })
+    bucket.all += 1
+    if (operation.region !== undefined) bucket.regions.push(operation.region)
+    if (operation.outcome !== 'ok') {
+      this.#countError(tally, tick, operation)
+      return
+    }
+    bucket.latenciesMs.push(Math.round(10 * sinceMs(BigInt(operation.intendedNs), operation.doneNs)) / 10)
+  }
+
+  #countError({ errors }: Tally, tick: number, operation: Operation): void {
+    const text = operation.reason ?? operation.outcome
+    const template = `${operation.status} ${templateOf(text)}`
+    if (!this.#reasons.has(template) && this.#reasons.size < maxReasons)
+      this.#reasons.set(template, truncate(text, 300))
+    const reason = this.#reasons.get(template) ?? 'other reasons; see ops.ndjson'
+    const counts = errors.get(reason) ?? new Map<number, number>()
+    errors.set(reason, counts.set(tick, (counts.get(tick) ?? 0) + 1))
+  }
+
+  result(): LoadStats {
+    const tallies = [...this.#tallies.values()].sort(
+      (a, b) => b.kind.localeCompare(a.kind) || a.area.localeCompare(b.area),
+    )
+    return {
+      series: tallies.map((tally) => this.#series(tally)),
+      errors: tallies.flatMap(({ area, kind, errors }) =>
+        [...errors].map(([reason, byTick]) => {
+          const counts = [...byTick].map(([tick, count]) => [this.#secondsAt(tick + 0.5), count] as const)
+          return { area, kind, reason, counts }
+        }),
+      ),
+      throughput: this.#throughput(),
+    }
+  }
+
+  /** Omits a final slice of less than half the normal length, because its rate would be too noisy. */
+  #throughput(): readonly Throughput[] {
+    return Array.from({ length: Math.round(this.#lengthMs / this.#sliceMs) }, (_, index) => {
+      const fromMs = index * this.#sliceMs
+      const toMs = Math.min(fromMs + this.#sliceMs, this.#lengthMs)
+      const buckets = [...this.#tallies.values()].flatMap((tally) => bucketsIn(tally, index))
+      const isMissing = this.#missing.some((span) => span.fromMs < toMs && span.toMs >= fromMs)
+      const regions = isMissing ? [] : buckets.flatMap((bucket) => bucket.regions)
+      const split = [...Map.groupBy(regions, String)].map(
+        ([region, { length }]) => [region, length / regions.length] as const,
+      )
+      const byRegion = split.length === 0 ? null : Object.fromEntries(split)
+      return { atS: this.#secondsAt((index + 0.5) * ticksPerSlice), byRegion }
+    })
+  }
+
+  #stateOf({ all, latenciesMs }: Bucket): RequestState {
+    if (latenciesMs.length === 0) return 'failed'
+    if (latenciesMs.length < all) return 'mixed'
+    return latenciesMs.some((ms) => ms > this.#slowMs) ? 'slow' : 'ok'
+  }
+
+  #series(tally: Tally): RequestSeries {
+    const slices = Array.from({ length: Math.ceil(this.#lengthMs / this.#sliceMs) }, (_, index) => {
+      const buckets = bucketsIn(tally, index)
+      const all = buckets.reduce((sum, bucket) => sum + bucket.all, 0)
+      const latenciesMs = buckets.flatMap((bucket) => bucket.latenciesMs)
+      return {
+        atS: this.#secondsAt((index + 0.5) * ticksPerSlice),
+        successPercent: all === 0 ? null : Math.floor((1000 * latenciesMs.length) / all) / 10,
+        p50Ms: percentile(latenciesMs, 0.5),
+        p99Ms: percentile(latenciesMs, 0.99),
+      }
+    })
+    const states = tally.buckets.flatMap((bucket, tick) => ({
+      range: [this.#secondsAt(tick), this.#secondsAt(tick + 1)] as const,
+      state: this.#stateOf(bucket),
+    }))
+    return { area: tally.area, kind: tally.kind, slices, states }
+  }
+}

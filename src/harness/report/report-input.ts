@@ -1,0 +1,50 @@
+// Inputs of a report: the journal, aggregated operations, timeline events and samples.
+import type { LogLine } from '#schema/diagnosis.ts'
+import type { Journal } from '#schema/journal.ts'
+import type { Operation } from '#schema/operation.ts'
+import type { Sample } from '#schema/sample.ts'
+import type { TimelineEvent } from '#schema/timeline.ts'
+import { nameOfWrite } from '#harness/measure/history/operations.ts'
+import type { IntegrityResult } from '#harness/record/drill-manifest.ts'
+import { belongsTo } from '#schema/data-set.ts'
+import { lostIds } from './format-metrics.ts'
+import { type LoadStats, LoadTally } from './load-stats.ts'
+
+export interface ReportData {
+  readonly journal: Journal
+  /** In chronological order. */
+  readonly events: readonly TimelineEvent[]
+  readonly samples: readonly Sample[]
+  readonly logs: readonly LogLine[]
+  readonly integrity: IntegrityResult
+}
+
+/** Report data before aggregation. `operations` is iterated once and not retained. */
+export interface RawReport extends ReportData {
+  readonly operations: Iterable<Operation> | AsyncIterable<Operation>
+}
+
+export interface ReportInput extends ReportData {
+  readonly load: LoadStats
+  /** The lost writes that the journal lists, by ID or by key. */
+  readonly lostWrites: ReadonlyMap<string, Operation>
+}
+
+/** @throws EnvironmentError if the operations file cannot be read */
+export async function reportInput({ operations, ...data }: RawReport): Promise<ReportInput> {
+  const { journal, logs, integrity } = data
+  const isOwn = belongsTo(journal.dataSet)
+  const events = data.events.filter(isOwn)
+  const samples = data.samples.filter(isOwn)
+  const tally = new LoadTally(journal)
+  const lostKeys = new Set(lostIds(journal))
+  const lostWrites = new Map<string, Operation>()
+  for await (const operation of operations) {
+    if (!isOwn(operation)) continue
+    if (!operation.probe) tally.add(operation)
+    if (operation.kind !== 'write' || operation.outcome !== 'ok') continue
+    for (const name of [operation.id, nameOfWrite(operation)])
+      if (name !== null && lostKeys.has(name)) lostWrites.set(name, operation)
+  }
+  return { journal, events, samples, logs, integrity, load: tally.result(), lostWrites }
+}

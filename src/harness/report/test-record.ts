@@ -1,0 +1,65 @@
+// The test record: who tested what and when, and with which result. It stands alone, so that it can be printed and filed.
+import type { IntegrityResult } from '#harness/record/drill-manifest.ts'
+import type { Journal, StepRecord } from '#schema/journal.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+import { formatMs } from '#schema/values.ts'
+import type { Fact, ReportTable, Section } from './content.ts'
+import { type Headline, rpoHeadline, rtoHeadline } from './headlines.ts'
+import { findingFacts, passedChecksFacts, resultFacts } from './rules.ts'
+
+/** Formats an offset on the drill's monotonic clock as `2026-12-30 12:00:00`, in UTC. That clock stops during a suspend. */
+function wallTime({ startedAt, originNs = '0', stalls }: Journal, offsetMs: number): string {
+  const sleptMs = stalls
+    .filter(({ kind, toNs }) => kind === 'suspend' && sinceMs(BigInt(originNs), toNs) <= offsetMs)
+    .reduce((sum, { ms }) => sum + ms, 0)
+  return new Date(Date.parse(startedAt) + offsetMs + sleptMs).toISOString().slice(0, 19).replace('T', ' ')
+}
+
+function stepResult({ kind, failed, skipped, confirmedBy }: StepRecord): string {
+  if (skipped !== undefined) return `skipped: ${skipped}`
+  if (failed !== null) return `failed: ${failed}`
+  if (kind !== 'manual') return 'completed'
+  return confirmedBy === undefined ? 'skipped by --skip-manual; nobody confirmed it' : `confirmed by ${confirmedBy}`
+}
+
+function stepsTable(journal: Journal): ReportTable {
+  const timeOf = (ns: string): string => wallTime(journal, sinceMs(BigInt(journal.originNs ?? 0), ns)).slice(11)
+  const rows = journal.steps.map((step) => {
+    const took = { text: formatMs(sinceMs(BigInt(step.fromNs), step.toNs)), why: null }
+    return [step.title, timeOf(step.fromNs), timeOf(step.toNs), took, stepResult(step)]
+  })
+  return { title: 'Steps', note: 'Times in UTC', columns: ['step', 'start', 'end', 'took', 'result'], rows }
+}
+
+function checksumFact({ manifestSha256, changed }: IntegrityResult): Fact {
+  const label = 'checksum'
+  if (manifestSha256 === null) return { label, text: 'none: the manifest is missing', level: 'error' }
+  const text = `${manifestSha256} (SHA-256 of manifest.json, which pins every raw file)`
+  return changed.length === 0 ? { label, text } : { label, text: `${text}; raw files were changed`, level: 'error' }
+}
+
+function headlineText({ value, detail }: Headline): string {
+  if (detail.startsWith(value)) return detail
+  return detail === '' ? value : `${value} (${detail})`
+}
+
+export function testRecord(journal: Journal, integrity: IntegrityResult): Section {
+  const { verdict, environment, stack } = journal
+  const scope = journal.dataSets === undefined ? '' : ` (${journal.dataSet})`
+  const findings = findingFacts(journal)
+  const facts: Fact[] = [
+    { label: 'test', text: `${journal.title} (${journal.drill})` },
+    { label: 'environment', text: environment?.name ?? 'not named' },
+    { label: 'system', text: journal.topology.external ? stack.summary : `${stack.label}; ${stack.summary}` },
+    { label: 'operator', text: environment?.operator ?? 'not recorded' },
+    { label: 'period', text: `${wallTime(journal, 0)} to ${wallTime(journal, journal.durationMs)} UTC` },
+    { label: 'verdict', text: verdict.toUpperCase(), level: verdict },
+    { label: `recovery time${scope}`, text: headlineText(rtoHeadline(journal)) },
+    { label: `data loss${scope}`, text: headlineText(rpoHeadline(journal)) },
+    ...resultFacts(journal),
+    ...passedChecksFacts(journal),
+    ...(findings.length > 0 ? findings : [{ label: 'findings', text: 'none' }]),
+    checksumFact(integrity),
+  ]
+  return { id: 'record', title: 'Test record', facts, tables: [stepsTable(journal)] }
+}

@@ -1,0 +1,79 @@
+// Causes other than the system under test that can explain a failure. They never change a metric.
+import { describeExternalFault } from '#harness/measure/format.ts'
+import { faultSpans } from '#harness/measure/history/fault-spans.ts'
+import { isOutageCausedByStarvation } from '#harness/measure/incidents/breakdowns.ts'
+import { healAftermathMs } from '#harness/measure/incidents/causes.ts'
+import type { Drill } from '#harness/measure/measure.ts'
+import { reduceLoadHint } from '#harness/measure/uncertainty/starvation.ts'
+import { sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
+import { formatMs } from '#schema/values.ts'
+import type { Excuse, Miss } from './rule.ts'
+
+interface ExcuseDefinition {
+  readonly summary: string
+  /** Describes the evidence if this cause can explain the miss; otherwise returns null. */
+  explain(miss: Miss, drill: Drill): string | null
+}
+
+export const excuses: Readonly<Record<Excuse, ExcuseDefinition>> = {
+  'outside-fault': {
+    summary: 'A fault that the drill did not inject, such as `docker pause`, was active or had just ended.',
+    explain(miss, { context: { record } }) {
+      const certainMs = (miss.kind === 'delay' ? miss.certainMs : undefined) ?? Infinity
+      const details = faultSpans(record)
+        .filter(({ fault, fromMs }) => fault.outside && (fault.kind !== 'host-loss' || fromMs <= certainMs))
+        .filter(({ fromMs, toMs }) => fromMs <= miss.toMs && toMs + healAftermathMs >= miss.fromMs)
+        .map(({ fault }) => describeExternalFault(record, fault))
+      return details.length === 0 ? null : `with external interference: ${details.join('; ')}`
+    },
+  },
+
+  stall: {
+    summary:
+      'The machine or the WAN, which carries all client traffic, stalled. For a time limit, the stall must cover the excess.',
+    explain(miss, { context: { record } }) {
+      const lengthsMs = record.stalls
+        .filter(({ part, kind }) => part !== 'harness' && kind !== 'clock-step')
+        .map((stall) => spanSince(record.originNs, stall))
+        .filter(({ fromMs, toMs }) => fromMs <= miss.toMs && toMs >= miss.fromMs)
+        .map(({ fromMs, toMs }) => toMs - fromMs)
+      const totalMs = lengthsMs.reduce((sum, ms) => sum + ms, 0)
+      if (lengthsMs.length === 0 || (miss.kind === 'delay' && totalMs < miss.excessMs)) return null
+      return `the WAN stalled for ${formatMs(totalMs)} during this period`
+    },
+  },
+
+  cpu: {
+    summary:
+      'Other programs made a container wait for a CPU long enough to explain the excess. This never excuses a loss or a crash.',
+    explain(miss, { context, starvation }) {
+      const explainOutage = (span: Span): string | null =>
+        isOutageCausedByStarvation(context, starvation, span) ? starvation.excuse(span, 0) : null
+      if (miss.kind === 'delay') {
+        // Short waits can keep requests slow for much longer than their sum.
+        const overdue = { fromMs: miss.toMs - miss.excessMs, toMs: miss.toMs }
+        return starvation.excuse(miss, miss.excessMs) ?? (miss.isOutage ? explainOutage(overdue) : null)
+      }
+      if (miss.kind === 'outage') return explainOutage(miss)
+      if (miss.kind === 'event') return null
+      const remaining = miss.operations.filter((operation) => !starvation.explains(operation))
+      if (!miss.isTolerable(remaining)) return null
+      return `CPU starvation can explain ${miss.operations.length - remaining.length} of them: ${reduceLoadHint}`
+    },
+  },
+
+  'host-loss': {
+    summary: 'A Docker host had been lost unexpectedly before the failure.',
+    explain(miss, { context: { record } }) {
+      const loss = record.faults.find(({ kind, outside }) => kind === 'host-loss' && outside)
+      const certainMs = (miss.kind === 'delay' ? miss.certainMs : undefined) ?? miss.fromMs
+      if (loss === undefined || sinceMs(record.originNs, loss.firstNs) > certainMs) return null
+      return `host ${loss.target} had been lost`
+    },
+  },
+}
+
+/** The evidence of the first of these excuses that explains the miss; null if none does. */
+export function findExcuse(accepted: readonly Excuse[], miss: Miss, drill: Drill): string | null {
+  return accepted.map((name) => excuses[name].explain(miss, drill)).find((evidence) => evidence !== null) ?? null
+}

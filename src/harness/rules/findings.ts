@@ -1,0 +1,290 @@
+// Findings: facts that do not affect the verdict, but that a reader needs in order to interpret it. The most important
+// come first.
+import { formatTiming } from '#harness/measure/format.ts'
+import { countsTowardsRto, failoverOf, restoreSteps } from '#harness/measure/incidents/causes.ts'
+import { stableRecoveryMs } from '#harness/measure/incidents/service.ts'
+import type { Drill } from '#harness/measure/measure.ts'
+import { areasAbove, errorRateOf, formatErrorRate } from '#harness/measure/metrics/error-rate.ts'
+import { compareSurvivorReads } from '#harness/measure/metrics/loss.ts'
+import { describeRivalPrimaries } from '#harness/measure/metrics/roles.ts'
+import { sendsProbes } from '#harness/runbook/load-sample.ts'
+import { methodLeaves } from '#schema/runbook-steps.ts'
+import { applyRule } from './apply.ts'
+import { appRecovery } from './objectives/app-recovery.ts'
+import { rpo } from './objectives/loss.ts'
+import { alwaysApplies, passUnless, type Rule } from './rule.ts'
+
+interface Finding extends Pick<Rule, 'id' | 'summary' | 'remedy'> {
+  readonly notApplicable?: Rule['notApplicable']
+  /** Returns whole sentences, or null if there is nothing to report. */
+  readonly find: (drill: Drill) => string | readonly string[] | null
+}
+
+function finding({ find, notApplicable = alwaysApplies, ...texts }: Finding): Rule {
+  const judge = (drill: Drill) => {
+    const warnings = [find(drill) ?? []].flat().map((reason) => ({ status: 'warning', reason }) as const)
+    return passUnless(warnings, 'nothing to report')
+  }
+  return { ...texts, kind: 'finding', excusedBy: [], notApplicable, judge }
+}
+
+const needsWrites = ({ context }: Drill) => (context.stack.isAvailabilityOnly ? 'the workload does not write' : null)
+
+function needsEmulation({ context }: Drill): string | null {
+  return context.record.faults.some(({ kind }) => kind === 'database-failover') ? null : 'no failover was emulated'
+}
+
+/** Clients had to find out when the outages began, because firedrill did not cause them itself. */
+function needsObservedOutage({ context }: Drill): string | null {
+  const isObserved = context.causes.some(({ kind, requestedNs }) => kind === 'outage' || requestedNs)
+  return isObserved ? null : 'no outage of an external system was observed'
+}
+
+const lossFindings = [
+  finding({
+    id: 'tolerated-loss',
+    summary: 'No acknowledged write is lost without an objective that forbids it.',
+    remedy: 'To forbid a loss, set the objective `rpo: 0s`.',
+    notApplicable: needsWrites,
+    find(drill) {
+      const lost = Object.entries(drill.stores).flatMap(([name, { atLeast }]) => (atLeast ? `${name} ${atLeast}` : []))
+      const isForbidden = () => [rpo, appRecovery].some((rule) => applyRule(rule, drill, drill).status === 'fail')
+      if (lost.length === 0 || isForbidden()) return null
+      return `Acknowledged writes were lost (${lost.join(', ')}). To forbid that, set the objective rpo: 0s.`
+    },
+  }),
+  finding({
+    id: 'rpo-lower-bound',
+    summary: 'Every window of lost writes has a known start and end.',
+    remedy: 'Hold for longer before the fault, and after the recovery.',
+    notApplicable: needsWrites,
+    find: ({ stores }) =>
+      Object.values(stores).some(({ windowRange }) => windowRange?.highMs === null)
+        ? 'The RPO is only a lower bound: the loss reaches back to the first write, or lasts until the last.'
+        : null,
+  }),
+  finding({
+    id: 'conflict-loss',
+    summary: 'No acknowledged update is lost in a conflict without an objective that forbids it.',
+    remedy: 'To forbid that, set the objective `anomalies.lost-updates: 0`.',
+    notApplicable: ({ context }) => (context.consistency ? null : 'the workload has no conflicting writes'),
+    find({ context: { consistency, record }, stores }) {
+      const { count } = consistency!.lostUpdates
+      const conflicts = count - (Object.values(stores)[0]?.atLeast ?? 0)
+      const limit = record.runbook.objectives.anomalies?.['lost-updates']
+      if (conflicts <= 0 || (typeof limit === 'number' && count > limit)) return null
+      return `Acknowledged updates were lost in conflicts (${conflicts}), which the RPO does not include.`
+    },
+  }),
+  finding({
+    id: 'changed-by-heal',
+    summary: 'The heal neither brings back nor removes writes that the surviving regions were checked for.',
+    remedy: 'To measure the loss without the return of the region, give the fault `permanent: true`.',
+    notApplicable: ({ context }) => (context.record.survivorReads?.length ? null : 'the survivors were not read'),
+    find: ({ context }) =>
+      compareSurvivorReads(context).flatMap(({ faults, checked, missing, missingAtEnd }) => {
+        if (checked === 0 || missing === missingAtEnd) return []
+        const after =
+          missingAtEnd === null ? 'the final read failed' : `after it, ${missingAtEnd} of those were missing`
+        return `Before the heal of ${faults.join(', ')}, the survivors lacked ${missing} of ${checked} checked writes; ${after}.`
+      }),
+  }),
+  finding({
+    id: 'two-primaries',
+    summary: 'Members in different regions never claim to be primary at the same time.',
+    remedy: 'Make a primary step down when it loses its majority, and start as a standby.',
+    notApplicable({ context: { stack } }) {
+      if (stack.hasEpochs) return 'epochs decide which primary may write'
+      return stack.hasPrimary ? null : 'the stack has no primary'
+    },
+    find: ({ context }) => describeRivalPrimaries(context),
+  }),
+]
+
+const availabilityFindings = [
+  finding({
+    id: 'rto-lower-bound',
+    summary: 'Service recovers before the drill ends the fault.',
+    remedy: 'Make the fault last longer, or give it `wait-out: true` if no failover is expected.',
+    find({ context, incidents }) {
+      const messages = incidents
+        .filter(({ cutOff, restored }) => cutOff.restored !== null && restored.ms !== null)
+        .filter(({ cause }) => !cause.hasNoEffect && countsTowardsRto(cause.kind) && !failoverOf(context.record, cause))
+        .map(({ cause, cutOff }) => `The RTO of ${cause.id} is a lower bound: ${cutOff.restored}.`)
+      if (messages.length === 0) return null
+      return [...messages, 'Make the fault last longer, or give it wait-out: true if no failover is expected.']
+    },
+  }),
+  finding({
+    id: 'outage-on-heal',
+    summary: 'No heal causes an outage.',
+    remedy: 'Keep a returning member from forcing an election, or from receiving requests before it is ready.',
+    find: ({ incidents }) =>
+      incidents.flatMap(({ cause, restored }) =>
+        cause.kind === 'heal' ? `The ${cause.title}: ${formatTiming(restored)}.` : [],
+      ),
+  }),
+  finding({
+    id: 'standby-behind',
+    summary: 'After the drill, every standby catches up.',
+    remedy: 'Check which primary the standby follows.',
+    notApplicable: ({ context }) =>
+      Object.keys(context.record.finalReads.standbyLacks ?? {}).length === 0 ? 'no standby was read' : null,
+    find: ({ context }) =>
+      Object.entries(context.record.finalReads.standbyLacks!).flatMap(([standby, { length }]) =>
+        length === 0
+          ? []
+          : `The standby ${standby} lacks ${length} writes and was not catching up. Check which primary it follows.`,
+      ),
+  }),
+  finding({
+    id: 'stale-reads',
+    summary: 'No stale read is served without an objective that limits them.',
+    remedy: 'Set the objective `anomalies.stale-reads`.',
+    find: ({ context, staleReads }) =>
+      staleReads > 0 && context.record.runbook.objectives.anomalies?.['stale-reads'] === undefined
+        ? `Stale reads were served (${staleReads}). To limit them, set the objective anomalies.stale-reads.`
+        : null,
+  }),
+  finding({
+    id: 'same-primary',
+    summary: 'After an outage of an external system, another server acknowledges writes.',
+    remedy: 'Check that the primary really changed.',
+    notApplicable: needsObservedOutage,
+    find({ context: { acks } }) {
+      const [server, ...others] = new Set(acks.map(({ node }) => node))
+      if (!server || others.length > 0) return null
+      return `Only ${server} acknowledged writes, so no change of the primary was observed.`
+    },
+  }),
+  finding({
+    id: 'close-outages',
+    summary: 'The outages of an external system are at least 30 s apart.',
+    remedy: 'Leave 30 s between failovers.',
+    notApplicable: needsObservedOutage,
+    find: ({ context: { causes } }) =>
+      causes.some(({ t0Ms }, index) => t0Ms - (causes[index - 1]?.endMs ?? -Infinity) < stableRecoveryMs)
+        ? 'Some outages were less than 30 s apart. If one failover caused them, its RTO spans them all.'
+        : null,
+  }),
+]
+
+const coverageFindings = [
+  finding({
+    id: 'reused-world',
+    summary: 'No earlier drill has changed the world.',
+    remedy: 'Repeat the drill with `--recreate`.',
+    find: ({ context }) =>
+      context.record.hadLeftoverState === true
+        ? 'An earlier drill changed this world, which may have affected the verdict. Repeat with --recreate.'
+        : null,
+  }),
+  finding({
+    id: 'writes-untested',
+    summary: 'A drill of an app tests its writes.',
+    remedy: 'Add a `write` request to the workload.',
+    notApplicable: needsEmulation,
+    find: ({ context }) =>
+      context.stack.isAvailabilityOnly
+        ? 'Writes were not tested, and may not have recovered: the workload has only a check.'
+        : null,
+  }),
+  finding({
+    id: 'emulated',
+    summary: 'Every failover of the database is real.',
+    remedy: 'Drill the cluster itself, or measure a real failover with `watch`.',
+    find: (drill) =>
+      needsEmulation(drill) === null
+        ? "The database's own failover was emulated, so its real duration and data loss were not tested."
+        : null,
+  }),
+  finding({
+    id: 'skipped-steps',
+    summary: 'No optional step that would have tested something is skipped.',
+    remedy: 'The list of steps in the report gives the reason.',
+    find({ context: { record } }) {
+      // Waits, heals, restarts and the failback only follow up on other steps.
+      const failbacks = methodLeaves(record.runbook).flatMap(({ at, step }) =>
+        step.action?.kind === 'failback' ? at : [],
+      )
+      return record.steps
+        .filter(({ at }) => at.startsWith('method') && !failbacks.includes(at))
+        .filter(({ kind }) => !['wait-for', 'hold', 'heal', 'restart'].includes(kind))
+        .flatMap(({ title, skipped }) => (skipped === undefined ? [] : `The step "${title}" was skipped.`))
+    },
+  }),
+  finding({
+    id: 'not-covered',
+    summary: 'No service of the stack is beyond the reach of the faults.',
+    remedy: 'Place the named services in regions.',
+    find: ({ context }) => context.stack.notCovered,
+  }),
+  finding({
+    id: 'one-standby',
+    summary: 'A fault on `a standby` is tried on each of them.',
+    remedy: 'Use `--vary target=each`.',
+    find({ context: { record, stack } }) {
+      const targets = new Set(
+        record.faults.flatMap((own) => (own.requestedTarget?.endsWith('a standby') ? own.target : [])),
+      )
+      const hasSeveralStandbys = stack.hasPrimary && record.runbook.topology.regions.length >= 3
+      if (record.targetChoice !== undefined || targets.size !== 1 || !hasSeveralStandbys) return null
+      return `Only one standby was tried (${[...targets].join()}). Others may behave differently; use --vary target=each.`
+    },
+  }),
+  finding({
+    id: 'kept-dns-names',
+    summary: 'The DNS names of dead services disappear, as they do under Compose.',
+    remedy: 'Give the fault `remove-names: true`.',
+    find: ({ context }) =>
+      context.record.faults.some(({ keptNames }) => keptNames)
+        ? 'Dead services kept their DNS names, unlike under Compose. Give the fault remove-names: true to test that.'
+        : null,
+  }),
+]
+
+const sampleFindings = [
+  finding({
+    id: 'small-sample',
+    summary: 'The 95 % interval of the error rate lies on one side of its limit, overall and in each area.',
+    remedy: 'Raise `load.sample`, or watch for longer after the recovery.',
+    find({ context: { record, thresholds, restarts }, sample }) {
+      const limit = 1 - thresholds.successRate
+      const messages = areasAbove(sample, limit)
+        .filter(({ rate }) => rate.low <= limit)
+        .map(({ area, rate }) => `In ${area}, ${formatErrorRate(rate)}, which may exceed the limit.`)
+      const overall = errorRateOf(sample)
+      const remedy = record.runbook.isWatch ? 'watch for longer after the recovery' : 'raise load.sample'
+      // A restart ends the sample, whatever its size.
+      if (overall !== null && restarts.length === 0 && overall.low < limit && limit < overall.high)
+        messages.unshift(`The error rate's interval includes its limit. To narrow it, ${remedy}.`)
+      return messages
+    },
+  }),
+  finding({
+    id: 'no-probes',
+    summary: 'If no loss is allowed, probe writes just before each fault reveal even a short replication lag.',
+    remedy: 'Use the `set` workload, with probes.',
+    notApplicable: needsWrites,
+    find: ({ context: { record, causes } }) =>
+      record.runbook.objectives.rpo === 0 && causes.length > 0 && !sendsProbes(record.runbook)
+        ? 'No probe writes were sent, so a short replication lag may have lost nothing by chance.'
+        : null,
+  }),
+  finding({
+    id: 'backup-age',
+    summary: 'The RPO does not depend on the age that a backup happened to have.',
+    remedy: 'Compare the objective with the interval between backups.',
+    find: ({ context }) =>
+      restoreSteps(context.record).length > 0
+        ? "The RPO depends on the backup's age at this fault. At worst, that is a whole backup interval."
+        : null,
+  }),
+]
+
+export const findingRules: readonly Rule[] = [
+  ...lossFindings,
+  ...availabilityFindings,
+  ...coverageFindings,
+  ...sampleFindings,
+]

@@ -1,0 +1,158 @@
+// How an app recovered from each emulated database failover.
+import { formatTiming } from '#harness/measure/format.ts'
+import { countMisses, downtimeOf, hasCachedReads } from '#harness/measure/history/downtime.ts'
+import { exitsDuring } from '#harness/measure/history/exits.ts'
+import { isWithin } from '#harness/measure/history/restarts.ts'
+import { failoverOf } from '#harness/measure/incidents/causes.ts'
+import type { Drill } from '#harness/measure/measure.ts'
+import { compareWithLimit, type Timing, widenLowerBound, worstFirst } from '#harness/measure/timing.ts'
+import type { MeasuredIncident } from '#harness/measure/uncertainty/uncertainty.ts'
+import type { FaultRecord } from '#schema/journal.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+import { appRecoveryLimitMs } from '#schema/runbook.ts'
+import { emulatedFailovers } from '#schema/runbook-steps.ts'
+import { formatCount, formatMs } from '#schema/values.ts'
+import { fail, type Miss, type Outcome, pass, type Rule, unknown } from '../rule.ts'
+import { atMostMs } from './objective.ts'
+
+/** Unlike the other objectives, it has a limit even if the runbook sets none. */
+export const appRecovery = {
+  id: 'app-recovery',
+  kind: 'objective',
+  summary:
+    'Once the database is back from a `database-failover`, the app recovers within the limit, with no crash, second outage, missing data or hung connection.',
+  remedy: 'Give the connection pool timeouts, handle errors of idle connections, and discard broken ones.',
+  excusedBy: ['outside-fault', 'cpu'],
+  target({ context: { record } }) {
+    const { runbook } = record
+    if (emulatedFailovers(runbook).length === 0 && runbook.objectives['app-recovery'] === undefined) return undefined
+    return `${atMostMs(appRecoveryLimitMs(runbook.objectives))}, with no crash, second outage, missing data or hung connection`
+  },
+  notApplicable: ({ context: { record } }) =>
+    emulatedFailovers(record.runbook).length === 0 ? 'the runbook has no database-failover' : null,
+  judge(drill) {
+    const { record } = drill.context
+    const verified: Failover[] = []
+    const outcomes: Outcome[] = []
+    for (const incident of drill.incidents) {
+      const fault = failoverOf(record, incident.cause)
+      if (fault?.databaseBackNs !== undefined) {
+        const backMs = sinceMs(record.originNs, fault.databaseBackNs)
+        verified.push({ incident, fault, backMs, healMs: sinceMs(record.originNs, fault.healBeganNs ?? fault.firstNs) })
+      } else if (fault !== undefined)
+        outcomes.push({ ...unknown('unknown: the failover could not be verified'), subject: fault.id })
+    }
+    for (const failover of worstFirst(verified, timeAfterReturn))
+      outcomes.push({ ...judgeFailover(drill, failover), subject: failover.fault.id })
+    return outcomes.length > 0 ? outcomes : unknown('not measured: there was no failover')
+  },
+} as const satisfies Rule
+
+interface Failover {
+  readonly incident: MeasuredIncident
+  readonly fault: FaultRecord
+  /** The time from which the database was back, since the drill's origin. */
+  readonly backMs: number
+  readonly healMs: number
+}
+
+function judgeFailover(drill: Drill, failover: Failover): Outcome {
+  const { incident, backMs, healMs } = failover
+  const limitMs = appRecoveryLimitMs(drill.context.record.runbook.objectives)
+  const timing = timeAfterReturn(failover)
+  const time = timing.ongoingOutageMs === null ? formatTiming(timing) : `still down after ${formatMs(timing.lowMs)}`
+
+  const defect = findDefect(drill, failover)
+  if (defect !== null)
+    return fail(`${time}; ${defect}`, [{ kind: 'event', fromMs: incident.cause.t0Ms, toMs: incident.untilMs }])
+  const comparison = compareWithLimit(timing, limitMs)
+  const relapses = findRelapses(drill, failover)
+  const hung = healMs >= backMs + limitMs ? countHung(failover.fault) : 0
+  const details = [time]
+  const misses = [...relapses]
+  if (relapses.length > 0) details.push('went down again')
+  if (hung > 0) {
+    details.push(`${formatCount(hung, 'connection')} hung`)
+    misses.push({ kind: 'delay', fromMs: backMs, toMs: healMs, excessMs: healMs - backMs - limitMs })
+  }
+  if (comparison === 'above') {
+    const excessMs = timing.lowMs - limitMs
+    misses.push({ kind: 'delay', fromMs: backMs, toMs: backMs + timing.lowMs, excessMs, isOutage: true })
+  }
+  if (misses.length > 0) return fail(details.join('; '), misses)
+  if (timing.unknown !== null) return unknown(time)
+  if (timing.highMs === Infinity) return unknown(`${time}; hold longer before the heal, without "until"`)
+  const doubt = findDoubt(drill, failover, timing.highMs)
+  if (doubt !== null) return unknown(doubt)
+  return comparison === 'within' ? pass(time) : unknown(time)
+}
+
+function timeAfterReturn({ incident: { restored, cutOff, cause }, backMs }: Failover): Timing {
+  const downtimeMs = backMs - cause.t0Ms
+  const timing = { ...restored, ...widenLowerBound(restored, downtimeMs) }
+  if (timing.ms === null) return timing
+  const highMs = cutOff.restored === null ? Math.max(0, timing.highMs - downtimeMs) : Infinity
+  return { ...timing, ms: Math.max(0, timing.ms - downtimeMs), highMs }
+}
+
+/** Describes a crash or missing data, which counts even if requests succeeded in time; null if there is none. */
+function findDefect({ context }: Drill, { incident, fault, backMs, healMs }: Failover): string | null {
+  const { record, lostByCause } = context
+  const [exit] = exitsDuring(record, fault)
+  if (exit !== undefined) return `${exit.container} exited`
+  const lost = [...lostByCause].find(([cause]) => cause?.id === incident.cause.id)?.[1]
+  if (lost !== undefined) return `${formatCount(lost.length, 'acknowledged write')} lost`
+  const dueMs = backMs + appRecoveryLimitMs(record.runbook.objectives)
+  const misses = countMisses(context, { fromMs: dueMs, toMs: healMs })
+  return misses > 0 ? `${formatCount(misses, 'read')} missed existing keys` : null
+}
+
+/** The outages that began after the app had recovered. */
+function findRelapses({ incidents }: Drill, { incident, backMs }: Failover): readonly Miss[] {
+  const span = { fromMs: backMs, toMs: incident.untilMs }
+  return incidents
+    .filter(({ cause }) => cause.kind === 'during' && isWithin(cause.t0Ms, span))
+    .map(({ cause, restored, untilMs }) => ({
+      kind: 'outage',
+      fromMs: cause.t0Ms,
+      toMs: Math.min(cause.t0Ms + restored.highMs, untilMs),
+    }))
+}
+
+function countHung({ connections }: FaultRecord): number {
+  return connections === undefined ? 0 : connections.hung + connections.connecting
+}
+
+/** Describes why successful requests do not show that the app recovered; null if they do. */
+function findDoubt({ context }: Drill, { fault, backMs, healMs }: Failover, recoveredInMs: number): string | null {
+  const { record, operations } = context
+  const { connections } = fault
+  const down = downtimeOf(context, fault)
+  // A health check may be cached briefly, and an app that writes may serve its reads from a cache.
+  const secondHalf = { ...down, fromMs: (down.fromMs + down.toMs) / 2 }
+  const relevantKind = record.runbook.load.reads === 1 ? 'read' : 'write'
+  const sent = operations.filter(({ kind, sentMs }) => kind === relevantKind && isWithin(sentMs, secondHalf))
+  if (sent.length === 0) return 'too few requests while the database was down; raise load.rate'
+  if (sent.some(({ outcome, doneMs }) => outcome === 'ok' && doneMs < down.toMs))
+    return relevantKind === 'write'
+      ? 'requests succeeded while the database was down; the app acknowledges writes that it has not stored, or does not use this database over TCP'
+      : 'requests succeeded while the database was down; use a URL that needs it, over TCP'
+  if (hasCachedReads(context, fault))
+    return 'reads succeeded while the database was down; use a read that bypasses the cache'
+  if (countMisses(context, { fromMs: backMs + recoveredInMs, toMs: healMs }) > 0)
+    return 'reads still missed existing keys after requests succeeded again; the app may hide database errors'
+  if (connections === undefined) return "the app's connections could not be counted"
+  const { open, used, spare, hung, connecting, active, idle } = connections
+  if (open === 0 && relevantKind === 'read')
+    return 'the app had no open connection, so these requests may bypass its pool; add a write request'
+  if (spare === 0) return 'every connection was busy, so the reset of an idle one was not tested; lower load.rate'
+  if (open > 0 && used === 0)
+    return `the workload used none of the app's ${formatCount(open, 'open connection')}; use requests that go through its pool`
+  // A last-in, first-out pool reaches its spare connections only when requests queue, as they do in the silent mode.
+  const isPoolCovered = record.faults.some((other) => other.mode === 'silent' && other.connections?.idle === 0)
+  const areIdleSpare = fault.mode === 'read-only' && idle < open && isPoolCovered
+  const held = hung + connecting + active + (areIdleSpare ? 0 : idle)
+  return held === 0
+    ? null
+    : `the app kept ${formatCount(held, 'broken connection')}; use requests that go through its pool`
+}

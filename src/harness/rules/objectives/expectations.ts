@@ -1,0 +1,130 @@
+// The `expect` clauses of `hold` steps, which limit failed requests or acknowledged writes during the step.
+import { missingIn } from '#harness/measure/history/collection.ts'
+import { type ClientOperation, failuresIn, isAcked } from '#harness/measure/history/operations.ts'
+import { commandKind } from '#harness/measure/incidents/causes.ts'
+import type { MeasurementContext } from '#harness/measure/incidents/context.ts'
+import type { Drill } from '#harness/measure/measure.ts'
+import type { DrillRecord } from '#harness/measure/record.ts'
+import { countOrLowerBound, formatMeasuredCount } from '#schema/counts.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+import { type LeafStep, methodLeaves, trafficCommandOf } from '#schema/runbook-steps.ts'
+import { atMost, type Outcome, type Rule, tooMany, unknown } from '../rule.ts'
+
+export const expectations: Rule = {
+  id: 'expect',
+  kind: 'objective',
+  summary: 'During each `hold` step, failed operations and acknowledged writes stay within the limits of its `expect`.',
+  remedy:
+    'Find the step in the timeline of the report. Nothing excuses a write that should not have been acknowledged.',
+  excusedBy: ['outside-fault', 'stall', 'cpu'],
+  notApplicable: (drill) => (expectationsOf(drill).length === 0 ? 'no step has a limit' : null),
+  judge: (drill) =>
+    expectationsOf(drill).map((expectation) => {
+      const { leaf, metric, limit } = expectation
+      const from = leaf.step.expect?.from
+      const target = `at most ${limit} ${from === undefined ? '' : `from ${from.join(', ')} `}in this hold`
+      return { ...judgeExpectation(drill.context, expectation), subject: `${stepName(leaf)}: ${metric}`, target }
+    }),
+}
+
+interface Expectation {
+  readonly leaf: LeafStep
+  readonly metric: 'failed' | 'acked'
+  readonly limit: number
+}
+
+function expectationsOf({ context }: Drill): readonly Expectation[] {
+  return methodLeaves(context.record.runbook).flatMap((leaf) =>
+    (['failed', 'acked'] as const).flatMap((metric) => {
+      const limit = leaf.step.expect?.[metric]
+      return limit === undefined ? [] : { leaf, metric, limit }
+    }),
+  )
+}
+
+function judgeExpectation(context: MeasurementContext, { leaf, metric, limit }: Expectation): Outcome {
+  const { record, account, stalled, thresholds } = context
+  const skipped = leaf.step.skipped ?? (leaf.before !== null && isChange(leaf.before) ? leaf.before.skipped : undefined)
+  if (skipped !== undefined) return { status: 'not-applicable', reason: skipped }
+  const span = holdSpan(record, methodLeaves(record.runbook), leaf)
+  if (span === null) return unknown('unknown: the hold step did not finish')
+
+  const from = leaf.step.expect?.from
+  const operations = context.operations.filter(from ? ({ area }) => from.includes(area) : context.isCounted)
+  const audit = { ...account, areas: new Map([...account.areas].filter(([area]) => from?.includes(area) ?? true)) }
+  const missing = missingIn(audit, { fromMs: span.sinceFaultMs - thresholds.p99Ms, toMs: span.toMs })
+  const isMeasurable = ({ intendedMs, kind, outcome, shed }: ClientOperation): boolean =>
+    intendedMs >= span.fromMs &&
+    intendedMs < span.toMs &&
+    shed !== true &&
+    (metric === 'failed' || kind === 'write') &&
+    (outcome === 'ok' || !stalled.some(({ fromMs, toMs }) => intendedMs >= fromMs && intendedMs < toMs))
+  if (!operations.some(isMeasurable)) {
+    const noun = metric === 'failed' ? 'operation' : 'write'
+    return unknown(`unknown: ${missing ?? `no measurable ${noun} was attempted during the step`}`)
+  }
+
+  const found = metric === 'failed' ? failedIn(operations, span, thresholds.p99Ms) : ackedIn(operations, span)
+  const counted = countOrLowerBound(missing, found.length)
+  const misses = metric === 'failed' ? [tooMany(found, limit, { fromMs: span.sinceFaultMs, toMs: span.toMs })] : []
+  return atMost(limit, counted, formatMeasuredCount(counted), misses)
+}
+
+interface HoldSpan {
+  readonly fromMs: number
+  readonly toMs: number
+  /** First effect of the faults and traffic steps directly before this step; `fromMs` if there are none. */
+  readonly sinceFaultMs: number
+  /** Start of the first fault or operator command after this step; Infinity if there is none. */
+  readonly nextMs: number
+}
+
+const isChange = (step: LeafStep['step']): boolean =>
+  (step.fault ?? step.exec?.['loses-host'] ?? trafficCommandOf(step)) !== undefined
+
+/** The sequential or parallel faults and traffic steps that directly precede a step. */
+function changesRightBefore(leaves: readonly LeafStep[], { before }: LeafStep): readonly LeafStep[] {
+  const last = before?.parallel?.map((branch) => (Array.isArray(branch) ? branch.at(-1) : branch)) ?? [before]
+  return leaves
+    .filter(({ step }) => isChange(step) && last.includes(step))
+    .flatMap((each) => [each, ...changesRightBefore(leaves, each)])
+}
+
+function holdSpan(record: DrillRecord, leaves: readonly LeafStep[], leaf: LeafStep): HoldSpan | null {
+  const taken = record.steps.find((each) => each.at === leaf.at)
+  if (taken === undefined || taken.failed !== null) return null
+  const fromMs = sinceMs(record.originNs, taken.fromNs)
+  const toMs = sinceMs(record.originNs, taken.toNs)
+  const changedNs = changesRightBefore(leaves, leaf).flatMap(({ at, step: { fault } }) =>
+    fault === undefined
+      ? record.steps.filter((each) => each.at === at).map(({ fromNs }) => fromNs)
+      : record.faults.filter(({ id }) => id === fault.id).map(({ firstNs }) => firstNs),
+  )
+  const startTimesMs = [
+    ...record.faults.map(({ firstNs }) => sinceMs(record.originNs, firstNs)),
+    ...record.steps.filter((step) => commandKind(step) !== null).map((step) => sinceMs(record.originNs, step.fromNs)),
+  ]
+  return {
+    fromMs,
+    toMs,
+    sinceFaultMs: Math.min(fromMs, ...changedNs.map((ns) => sinceMs(record.originNs, ns))),
+    nextMs: Math.min(Number.POSITIVE_INFINITY, ...startTimesMs.filter((at) => at >= toMs)),
+  }
+}
+
+/** Includes requests that fail after the step ends, unless the next fault started while they could still succeed in time. */
+function failedIn(operations: readonly ClientOperation[], span: HoldSpan, p99Ms: number): readonly ClientOperation[] {
+  return failuresIn(operations, { fromMs: span.sinceFaultMs, untilMs: span.toMs, nextMs: span.nextMs }, p99Ms)
+}
+
+/** Excludes writes sent before the step, whose acknowledgement may have been in flight when the fault took effect. */
+function ackedIn(operations: readonly ClientOperation[], span: HoldSpan): readonly ClientOperation[] {
+  const inside = operations.filter((each) => each.sentMs >= span.fromMs && each.doneMs <= span.toMs)
+  return inside.filter(isAcked)
+}
+
+/** One-based: `step 3`, and `step 4.1.2` for the second step of the first branch of step 4. */
+function stepName({ path }: LeafStep): string {
+  const numbers = path.filter((each) => typeof each === 'number')
+  return `step ${numbers.map((each) => each + 1).join('.')}`
+}

@@ -1,0 +1,55 @@
+// The table of rules. Each of them, and each of the stack's own, has a result in every journal.
+import type { AnalysisInput } from '#harness/measure/analysis.ts'
+import type { Drill } from '#harness/measure/measure.ts'
+import type { RuleResult } from '#schema/rules.ts'
+import type { Objectives } from '#schema/runbook.ts'
+import { applyRule } from './apply.ts'
+import { findingRules } from './findings.ts'
+import { livenessRules, unexplainedIncidents } from './liveness.ts'
+import { appRecovery } from './objectives/app-recovery.ts'
+import { anomalies, convergence, deliveryDelay, drainTime, linearizable } from './objectives/consistency.ts'
+import { expectations } from './objectives/expectations.ts'
+import { lostWrites, rpo } from './objectives/loss.ts'
+import { failbackFailed, failbackGap, longestGap, rto, rtoFirstWrite } from './objectives/recovery.ts'
+import { regionReturn } from './objectives/region-return.ts'
+import type { Rule } from './rule.ts'
+import { safetyRules } from './safety.ts'
+import { validityRules } from './validity.ts'
+import { watchRules } from './watch.ts'
+
+/** An objective that is added to the runbook's schema does not compile until it has a rule with its name. */
+const objectiveRules: { readonly [Name in keyof Objectives]-?: Rule & { readonly id: Name } } = {
+  'app-recovery': appRecovery,
+  rto,
+  'rto-first-write': rtoFirstWrite,
+  rpo,
+  'lost-writes': lostWrites,
+  'longest-gap': longestGap,
+  'failback-gap': failbackGap,
+  'failback-failed': failbackFailed,
+  'region-return': regionReturn,
+  anomalies,
+  linearizable,
+  convergence,
+  'delivery-delay': deliveryDelay,
+  'drain-time': drainTime,
+  'unexplained-incidents': unexplainedIncidents,
+}
+
+export const coreRules: readonly Rule[] = [
+  ...Object.values(objectiveRules),
+  expectations,
+  ...safetyRules,
+  ...livenessRules,
+  ...validityRules,
+  ...watchRules,
+  ...findingRules,
+]
+
+/** Returns one result for each core rule, and then one for each of `stackRules`. */
+export function applyRules(drill: Drill, stackRules: readonly Rule<AnalysisInput>[]): RuleResult[] {
+  return [
+    ...coreRules.map((rule) => applyRule(rule, drill, drill)),
+    ...stackRules.map((rule) => applyRule(rule, drill.analysisInput, drill)),
+  ]
+}

@@ -1,0 +1,120 @@
+// The validity of a measurement from the user's machine, which controls neither the system nor its own network.
+import type { ClientOperation } from '#harness/measure/history/operations.ts'
+import type { Cause } from '#harness/measure/incidents/causes.ts'
+import type { MeasurementContext } from '#harness/measure/incidents/context.ts'
+import { minOutageMs } from '#harness/measure/incidents/effects.ts'
+import { stableRecoveryMs } from '#harness/measure/incidents/service.ts'
+import type { Drill } from '#harness/measure/measure.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+import { formatMs } from '#schema/values.ts'
+import { pass, type Rule, unknown } from './rule.ts'
+
+const onlyWatch = ({ context }: Drill) => (context.record.runbook.isWatch ? null : 'this is not a watch')
+
+const outageObserved: Rule = {
+  id: 'outage-observed',
+  kind: 'validity',
+  summary: 'A watch sees a failover: a new primary, or an outage in which connections break.',
+  remedy: 'Start the watch first, and fail over while it runs.',
+  excusedBy: [],
+  notApplicable: onlyWatch,
+  judge({ context }) {
+    const problem = whyNoFailoverWasSeen(context)
+    if (problem === null) return pass('clients noticed a failover')
+    return unknown(`${problem}, so the recovery cannot be judged; fail over while the watch runs`)
+  },
+}
+
+function serversOf(operations: readonly ClientOperation[]): ReadonlySet<string> {
+  return new Set(operations.flatMap(({ outcome, node }) => (outcome === 'ok' && node ? node : [])))
+}
+
+function whyNoFailoverWasSeen({ record, causes, operations }: MeasurementContext): string | null {
+  if (causes.length === 0) return 'clients noticed no outage and no change of server'
+  if (causes[0]?.t0Ms === operations[0]?.intendedMs) return 'the first outage began before the load'
+  const servers = serversOf(operations)
+  // The first operation may have waited for a connection, so a refused one counts at any time of an outage.
+  const refusalsMs = record.operations.flatMap(({ reason, intendedNs }) =>
+    reason?.includes('ECONNREFUSED') ? sinceMs(record.originNs, intendedNs) : [],
+  )
+  const hasRefusal = ({ t0Ms, endMs }: Cause): boolean => refusalsMs.some((atMs) => t0Ms <= atMs && atMs <= endMs)
+  if (serversOf(operations.filter(({ kind }) => kind === 'write')).size > 1) return null
+  // Reads can move to another replica for no reason.
+  if (servers.size > 1 && causes.some(hasRefusal)) return null
+  const long = causes.filter(({ t0Ms, endMs }) => endMs - t0Ms >= minOutageMs)
+  if (long.length === 0) return 'clients noticed neither a second of errors nor a new primary'
+  // A server that restarts, or whose successor takes its identity, breaks its connections. One that stalls does not.
+  const starts = new Set(long.map(({ t0Ms }) => t0Ms))
+  const isBroken = operations.some(
+    ({ intendedMs, doneMs, outcome }) =>
+      starts.has(intendedMs) && outcome !== 'ok' && doneMs - intendedMs < minOutageMs,
+  )
+  if (isBroken || long.some(hasRefusal) || servers.size === 0) return null
+  return 'a server stalled, but no connection broke and no other primary answered, which shows no failover'
+}
+
+const stableRecovery: Rule = {
+  id: 'stable-recovery',
+  kind: 'validity',
+  summary:
+    'In a watch, no series of outages exceeds the RTO. A watch cannot tell two failovers from one that relapsed.',
+  remedy: 'Leave 30 s between failovers.',
+  excusedBy: [],
+  notApplicable: onlyWatch,
+  judge({ context: { record, causes } }) {
+    let fromMs = 0
+    for (const [index, { t0Ms, endMs }] of causes.entries()) {
+      if (t0Ms - (causes[index - 1]?.endMs ?? -Infinity) >= stableRecoveryMs) fromMs = t0Ms
+      else if (endMs - fromMs > (record.runbook.objectives.rto ?? Infinity))
+        return unknown(
+          `a series of outages lasted at least ${formatMs(endMs - fromMs)}, which misses the RTO if one failover caused it; leave 30 s between failovers`,
+        )
+    }
+    return pass('no series of outages exceeded the RTO')
+  },
+}
+
+const effectObserved: Rule = {
+  id: 'effect-observed',
+  kind: 'validity',
+  summary: "Clients notice each `command` fault or manual step. An exit code, or a person's word, proves nothing.",
+  remedy: 'Check that it acts on this system, and follow it with a `wait-for` step.',
+  excusedBy: [],
+  notApplicable({ context: { record, causes } }) {
+    const isRequested = causes.some(({ hasNoEffect, requestedNs }) => hasNoEffect || requestedNs)
+    return isRequested || record.runbook.topology.external ? null : 'firedrill proves its own faults'
+  },
+  judge({ context: { record, causes } }) {
+    const unproven = causes.filter(({ hasNoEffect }) => hasNoEffect).map(({ title }) => title)
+    if (causes.length === 0 && record.steps.some(({ kind }) => kind === 'manual')) unproven.push('a manual step')
+    if (unproven.length === 0) return pass('no command or manual step went unnoticed')
+    return unknown(
+      `clients noticed no outage and no new server after ${unproven.join(', ')}; check that it acts on this system, and follow it with a wait-for step`,
+    )
+  },
+}
+
+/** A shorter pause of the load client only widens the bounds of a time. */
+const maxPauseMs = 1000
+
+const observedThroughout: Rule = {
+  id: 'observed-throughout',
+  kind: 'validity',
+  summary: 'The load on an external system never pauses for more than a second, in which an outage could go unnoticed.',
+  remedy: 'Keep this machine awake and online, preferably close to the system.',
+  excusedBy: [],
+  notApplicable: ({ context }) => (context.record.runbook.topology.external ? null : 'the system runs on this machine'),
+  judge({ context: { record, stalled, account, load } }) {
+    const pauses = [...account.areas.values()].flatMap(({ holes }) => holes)
+    const blind = [...stalled, ...pauses].find(({ fromMs, toMs }) => toMs - fromMs > maxPauseMs)
+    if (blind === undefined) return pass('the load did not pause')
+    const period = `for ${formatMs(blind.toMs - blind.fromMs)}, from ${formatMs(blind.fromMs - load.fromMs)} into the load`
+    const withheld = record.operations.find(
+      ({ shed, probe, intendedNs }) => shed && !probe && sinceMs(record.originNs, intendedNs) === blind.fromMs,
+    )
+    if (withheld !== undefined) return unknown(`firedrill sent no writes ${period}: ${withheld.reason}`)
+    return unknown(`this machine was asleep, stalled or offline ${period}`)
+  },
+}
+
+export const watchRules: readonly Rule[] = [outageObserved, stableRecovery, effectObserved, observedThroughout]

@@ -1,0 +1,84 @@
+// Bundles the code that runs on the host and in the browser into a package's dist/ folder.
+import { hash } from 'node:crypto'
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
+import { isBuiltin } from 'node:module'
+import { basename, dirname, join } from 'node:path'
+import { build, type BuildOptions, type Plugin, transform } from 'esbuild'
+import { browserEntries, browserOptions, bundledFile } from '#harness/report/bundle.ts'
+import { checkout, entryPoints } from '#world/host/checkout.ts'
+
+/** It has a binary for each platform, so npm installs it. */
+export const nativeModule = 'fs-native-extensions'
+
+/** Dockerode's libraries for BuildKit and SSH (firedrill uses the classic builder and OpenSSH), and zod's translations. */
+const unused = /^(@grpc\/.*|protobufjs|ssh2|\.\.\/locales\/index\.js)$/
+
+/** Empties the unused modules, and loads each of Node's modules only when the code that imports it first runs. */
+const replaceModules: Plugin = {
+  name: 'replace-modules',
+  setup(plugin) {
+    plugin.onResolve({ filter: unused }, ({ path }) => ({ path, namespace: 'replaced' }))
+    plugin.onResolve({ filter: /^[a-z]/ }, ({ path, kind }) =>
+      isBuiltin(path) && kind !== 'require-call' ? { path, namespace: 'replaced' } : null,
+    )
+    plugin.onLoad({ filter: /./, namespace: 'replaced' }, ({ path }) => ({
+      contents: isBuiltin(path) ? `module.exports = process.getBuiltinModule('${path}')` : '',
+    }))
+  },
+}
+
+async function bundle(options: BuildOptions): Promise<{ readonly text: string; readonly inputs: readonly string[] }> {
+  const { outputFiles, metafile } = await build({ ...options, absWorkingDir: checkout, metafile: true, write: false })
+  // Hints name the installed command instead of a clone's launcher.
+  const text = outputFiles[0]!.text.replaceAll(/(?<!\.)\.\/firedrill(?![\w-]|\.\w)/g, 'firedrill')
+  return { text, inputs: Object.keys(Object.values(metafile.outputs)[0]!.inputs) }
+}
+
+function write(file: string, text: string): void {
+  mkdirSync(dirname(file), { recursive: true })
+  writeFileSync(file, text)
+}
+
+/**
+ * Writes one function for load.cjs to call. A module in it runs only when it is imported, as in a clone.
+ * @returns the bundled files
+ */
+export async function bundleHostCode(root: string): Promise<readonly string[]> {
+  const programs = entryPoints.map((source) => ({ source, name: basename(source, '.ts') }))
+  const imports = programs.map(({ source, name }) => `if (programName === '${name}') await import('./${source}')`)
+  const { text, inputs } = await bundle({
+    stdin: { contents: imports.join('\n'), resolveDir: checkout },
+    bundle: true,
+    // CommonJS has no top-level await.
+    format: 'esm',
+    define: { 'import.meta': 'importMeta' },
+    platform: 'node',
+    // Libraries name their errors after their classes.
+    keepNames: true,
+    external: [nativeModule, '#test/*'],
+    plugins: [replaceModules],
+  })
+  // Every process reads the whole file. Names and short lines are kept for stack traces.
+  const { code } = await transform(text, { minifyWhitespace: true, lineLimit: 200, legalComments: 'none' })
+  // esbuild leaves non-ASCII characters in regular expressions, which would double the text's size in memory.
+  const ascii = code.replaceAll(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`)
+  const script = `(async (require, importMeta, programName) => { 'use strict';\n${ascii}})`
+  // src/world/host/checkout.ts expects the bundle two levels below the root.
+  const folder = join(root, 'dist/host')
+  const file = `bundle-${hash('sha256', script).slice(0, 16)}.js`
+  write(join(folder, file), script)
+  cpSync(join(checkout, 'src/packaging/load.cjs'), join(folder, 'load.cjs'))
+  for (const { name } of programs) write(join(folder, `${name}.cjs`), `require('./load.cjs')('${file}', __filename)\n`)
+  writeFileSync(join(root, 'firedrill'), "#!/usr/bin/env node\nrequire('./dist/host/main.cjs')\n", { mode: 0o755 })
+  return inputs
+}
+
+/** @returns the bundled files */
+export async function bundleBrowserCode(root: string): Promise<readonly string[]> {
+  const bundles = browserEntries.map(async (entry) => {
+    const { text, inputs } = await bundle({ ...browserOptions, entryPoints: [entry] })
+    write(join(root, bundledFile(entry)), text)
+    return inputs
+  })
+  return (await Promise.all(bundles)).flat()
+}

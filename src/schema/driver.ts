@@ -1,0 +1,141 @@
+// The settings of a load client's driver, and the client's routes that use the driver outside a load plan.
+import { z } from 'zod'
+import { httpAccess, httpTemplate } from './http-template.ts'
+import { workloadNames } from './workload.ts'
+
+/** Final reads bypass the app and its caches. `query` returns the stored keys in its first column. */
+export const verifySettings = z.strictObject({ url: z.string(), query: z.string() })
+const requests = z.array(httpTemplate).min(1)
+
+export const driverSettings = z.discriminatedUnion('kind', [
+  z.object({
+    kind: z.literal('url'),
+    /** See `parseDatabaseUrl`. */
+    url: z.string(),
+    /**
+     * Set on an external system, and unique to the run. Every stored key starts with `RUN:`, and the driver
+     * takes the precautions of src/containers/client/drivers/external/.
+     */
+    run: z
+      .string()
+      .regex(/^[A-Za-z\d-]+$/)
+      .optional(),
+    /** Measures availability only, with a read that needs no table. */
+    isReadOnly: z.boolean().optional(),
+  }),
+  httpAccess.extend({ kind: z.literal('http'), write: requests, read: requests, verify: verifySettings.optional() }),
+  /** Measures availability only: every operation sends these requests, and counts as a read. */
+  httpAccess.extend({ kind: z.literal('check'), check: requests }),
+  /** A program in the client's network namespace that speaks JSON lines; see `driverCommandPort`. */
+  z.object({
+    kind: z.literal('command'),
+    workloads: z.array(z.enum(workloadNames)),
+    verify: verifySettings.optional(),
+  }),
+])
+export type DriverSettings = z.infer<typeof driverSettings>
+
+export function databaseUrlOf(driver: DriverSettings): string | undefined {
+  if (driver.kind === 'url') return driver.url
+  return 'verify' in driver ? driver.verify?.url : undefined
+}
+
+/** Each connection to this loopback port starts the driver command, with the socket as its standard input and output. */
+export const driverCommandPort = 9100
+
+const server = z.object({ service: z.string(), url: z.string() })
+
+/** A load client reads these as JSON from FIREDRILL_CLIENT. They contain passwords. */
+export const clientSettings = z.object({
+  driver: driverSettings,
+  /**
+   * The database servers in the client's own region, whose roles it polls. `url` has one host. With a database scheme,
+   * the server is queried; with `http:`, status 200 means primary and any other status means standby. A standby is
+   * healthy only if `standbyUrl` returns 200.
+   */
+  members: z.array(server.extend({ standbyUrl: z.string().optional() })),
+  /** With a database URL as the driver or in `verify`, the servers of all regions. Their URLs bypass proxies. */
+  replicas: z.array(server),
+  /** The URL of the managed database. */
+  database: z.string().optional(),
+  /** The member at each IP address and host name that has only one. */
+  memberByHost: z.record(z.string(), z.string()).optional(),
+  /** The folders of the databases that are not built in, relative to the source root. */
+  databasePlugins: z.array(z.string()).optional(),
+  /** Strings to remove from every message that the client emits. */
+  secrets: z.array(z.string()),
+})
+export type ClientSettings = z.infer<typeof clientSettings>
+
+export const memberRoles = ['primary', 'standby', 'down'] as const
+export type MemberRole = (typeof memberRoles)[number]
+
+const replication = z.enum(['synchronous', 'asynchronous'])
+export type Replication = z.infer<typeof replication>
+/** A server's own IP address, and the standbys that stream from it, by IP address. */
+const peers = z.object({ address: z.string().nullable(), standbys: z.record(z.string(), replication).nullable() })
+export type Peers = z.infer<typeof peers>
+
+/**
+ * GET /roles. `problem` explains why a member is down, or why a standby is not replicating. While a load plan runs,
+ * GET /events reports each change as `promoted`, `demoted`, `member-down` or `member-up` (a standby is back), with
+ * `detail.region` and `detail.service`.
+ */
+export const rolesReply = z.object({
+  members: z.array(
+    z.object({
+      service: z.string(),
+      role: z.enum(memberRoles),
+      problem: z.string().nullable(),
+      peers: peers.optional(),
+    }),
+  ),
+})
+
+const writtenKey = z.object({ key: z.string(), id: z.string().nullable() })
+export type WrittenKey = z.infer<typeof writtenKey>
+
+/** Health checks omit the setup, because its DDL can abort concurrent writes, for example in Galera. */
+export const verifyRequest = z.object({ withSetup: z.boolean() })
+export type VerifyRequest = z.infer<typeof verifyRequest>
+
+/** `unavailable` may pass with time, `credentials` means that a login was rejected, and `contract` means a faulty workload. */
+export const verifyProblem = z.object({
+  cause: z.enum(['unavailable', 'credentials', 'contract']),
+  message: z.string(),
+})
+export type VerifyProblem = z.infer<typeof verifyProblem>
+
+/** POST /verify sets up the driver, writes a key, reads it back, and checks that an unwritten key is absent. */
+export const verifyReply = z.object({
+  problem: verifyProblem.nullable(),
+  /** The key of the latest successful test, which the other clients must be able to read. */
+  written: writtenKey.optional(),
+})
+
+/** POST /trial runs the test of POST /verify with other settings. Each exchange is a request and its response. */
+export const trialRequest = clientSettings.pick({ driver: true, secrets: true })
+export type TrialRequest = z.infer<typeof trialRequest>
+export const trialReply = z.object({ exchanges: z.array(z.array(z.string())), problem: z.string().nullable() })
+export type TrialReply = z.infer<typeof trialReply>
+
+/** POST /final-read returns the keys that the primary has, or 503 if the presence of any key cannot be determined. */
+export const finalReadRequest = z.object({
+  writes: z.array(writtenKey.extend({ value: z.number().optional() })).max(1000),
+  /** One of `replicas`, to read directly. */
+  member: z.string().optional(),
+  /** Requests `listed`. */
+  prefix: z.string().optional(),
+})
+export const finalReadReply = z.object({
+  present: z.array(z.string()),
+  /** If several servers accept writes and disagree, the keys of each. `present` then has the keys of any. */
+  byServer: z.record(z.string(), z.array(z.string())).optional(),
+  /** True if the requested `member` does not accept writes. */
+  isStandby: z.boolean().optional(),
+  /** The keys whose stored value differs from the written one, if the driver reads values. */
+  altered: z.array(z.string()).optional(),
+  /** The key of each row that starts with `prefix`. A `verify.query` also finds repeated and unrequested keys. */
+  listed: z.array(z.string()).optional(),
+})
+export type FinalReadReply = z.infer<typeof finalReadReply>

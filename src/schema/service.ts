@@ -1,0 +1,146 @@
+// The containers of a world: their names, their definitions and their observed state.
+import type { LinkClass, Region, Site } from './sites.ts'
+import type { Topology } from './topology.ts'
+import { hostOfSite } from './hosts.ts'
+
+/** One container of a world. `site` is null for the WAN and for containers outside all sites. */
+export interface Target {
+  readonly site: Site | null
+  readonly service: string
+}
+
+export const wanTarget: Target = { site: null, service: 'wan' }
+
+/** `client.na`, or `wan`. */
+export function targetName(target: Target): string {
+  return target.site === null ? target.service : `${target.service}.${target.site}`
+}
+
+/** The name in reports: `redis1`, or `postgres.a` if several sites have that service. */
+export function shortName(all: readonly Target[], target: Target): string {
+  const isAmbiguous = all.some(({ service, site }) => service === target.service && site !== target.site)
+  return isAmbiguous ? targetName(target) : target.service
+}
+
+export function includesTarget(targets: readonly Target[], { site, service }: Target): boolean {
+  return targets.some((target) => target.site === site && target.service === service)
+}
+
+/** Describes a container that preloads the library of `clock-skew`. */
+interface SkewableClock {
+  /** Set if the program must not be starved of CPU when its clock jumps (contributing/fault-injection.md#clock-skew). */
+  readonly isSensitive?: true
+}
+
+export interface MetricsEndpoint {
+  readonly dataSet: string
+  readonly port: number
+  /** Default: /metrics. */
+  readonly path?: string
+}
+
+export interface Resources {
+  readonly cpus: number
+  readonly memoryBytes: number
+}
+
+/** The definition of a container. */
+export interface Service extends Target {
+  /**
+   * `stack`: part of the system under test, and a possible fault target. `client`: generates load. `pod`: owns the
+   * network namespace of other containers. `job`: runs once at creation and is never restarted. `wan`: an uplink.
+   * `disks`: the disk keeper.
+   */
+  readonly kind: 'stack' | 'client' | 'pod' | 'job' | 'wan' | 'disks'
+  readonly linkClass: LinkClass
+  /** The `failover_role` label. */
+  readonly role: string
+  /** A TCP port that opens when the service has started; null if none is known. */
+  readonly port: number | null
+  /** The name by which other containers reach it. */
+  readonly hostname: string
+  /** Set if steering sends clients to it. If no service sets it, every region can receive clients. */
+  readonly isEntryPoint?: boolean
+  /** The pod, in the same site, whose network namespace it uses. Assume that its own image has no shell or tools. */
+  readonly pod?: string
+  /** A container in the same site, other than a pod, whose network namespace it uses. */
+  readonly sharesNetworkWith?: string
+  /** Set if its control listener serves GET /events. Missing `required` events make some results unknown. */
+  readonly events?: 'required' | 'optional' | undefined
+  /** The listeners that serve Prometheus metrics. */
+  readonly metrics?: readonly MetricsEndpoint[]
+  /** True if it has no control listener for data sets other than the first. */
+  readonly hasSingleListener?: boolean
+  /** True if a drill checks its clock through its control listener, as it does for the load clients. */
+  readonly isTimed?: boolean
+  /** Set if it answers POST /final-read for its region. `singly` means one request to the stack for each key. */
+  readonly readsKeys?: 'batched' | 'singly' | undefined
+  /** True if it records the tokens and cookies that it receives in `issuedSecretsFile`. */
+  readonly receivesSecrets?: boolean
+  /** What the stack does to it while its region is at standby size: stop it, or limit it. A new world begins at full size. */
+  readonly atStandby?: readonly ('dead' | 'cpu' | 'memory')[]
+  /** True if it is created with the world, but runs only after a `start` step. */
+  readonly isDormant?: boolean | undefined
+  /** Its resources in normal operation (docs/learn/patterns.md). Null if they count, but are not declared. */
+  readonly reserved?: Resources | null | undefined
+  /** True for a proxy or app that the workload does not pass through. */
+  readonly isBypassed?: boolean
+  /** True if it may use the managed database, so that `restart: apps` restarts it. */
+  readonly isApp?: boolean
+  /** A job that prepares a region's files runs on that region's host. */
+  readonly runsWith?: Region
+  /** The interactive program that `connect` runs. Default: a shell. */
+  readonly connectCommand?: readonly string[] | undefined
+  /** Its `cpu_shares`. Only a container that states them is started at a lower priority. */
+  readonly cpuShares?: number
+  /** One of firedrill's images, such as `node`. Such a container gets the testbed's defaults and is never restarted. */
+  readonly image?: string
+  /** A user's local image that replaces `image`. Rebuilding it makes the world out of date. */
+  readonly userImage?: string
+  /** Its part of the memory that Docker must have beyond the testbed's 1 GiB. This is an estimate, not a limit. */
+  readonly memoryGiB?: number
+  /** Whether it has a volume for its data. Absent if that depends on a user's image. */
+  readonly hasVolume?: boolean
+  /** Set if its region can be the primary, and elect one, without it. */
+  readonly isAuxiliary?: true
+  /** Set if a restarted region waits longest for it. It must have a low priority, which it keeps while it starts. */
+  readonly isSlowToStart?: true
+  /** Set if it answers GET /clock on the control port, which verifies a pause independently of Docker. */
+  readonly hasControlApi?: true
+  readonly clock?: SkewableClock | undefined
+}
+
+/** The container that connects a remote host to the WAN (src/containers/wan/uplink.ts). */
+export function uplinkOf(host: string): Service {
+  const service = `uplink-${host.replaceAll(/[.+]/g, '_')}`
+  return { site: null, service, kind: 'wan', linkClass: 'app', role: 'wan', port: null, hostname: service }
+}
+
+export interface ContainerFacts extends Target {
+  readonly id: string
+  readonly name: string
+  readonly image: string
+  /** Its remote host; absent on the hub. */
+  readonly host?: string
+  /** `unreachable`: Docker on its host does not respond, so `id`, `name`, `image` and `networks` are empty. */
+  readonly state: 'unreachable' | 'created' | 'running' | 'paused' | 'restarting' | 'removing' | 'exited' | 'dead'
+  /** Present if it is running and has a health check. */
+  readonly health?: 'starting' | 'healthy' | 'unhealthy'
+  /** Present if it has exited or is restarting. */
+  readonly exitCode?: number
+  readonly failoverRole: string | null
+  /** Names of the networks that it is attached to. */
+  readonly networks: readonly string[]
+}
+
+/** The remote host of a stack's container, or undefined for the hub, which runs all load clients. */
+export function hostOfService(topology: Topology, { role, runsWith, site }: Service): string | undefined {
+  return role === 'client' ? undefined : hostOfSite(topology, runsWith ?? site)
+}
+
+export interface RecreatedContainer {
+  /** `client.na` */
+  readonly container: string
+  /** True if its volume had to be recreated too. */
+  readonly isEmpty: boolean
+}

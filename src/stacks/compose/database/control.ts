@@ -1,0 +1,86 @@
+// Acts on a managed database through the pods (src/containers/pod/firedrill-database) and the load client of its region.
+import { FaultUnproven, runningContainerNames } from '#harness/plugin.ts'
+import {
+  type AdminAction,
+  adminReply,
+  type ProbedConnection,
+  type ProbeReply,
+  probeReply,
+} from '#schema/database-failover.ts'
+import { type Service, type Target, targetName } from '#schema/service.ts'
+import { EnvironmentError } from '#util/errors.ts'
+import type { ComposeWorld } from '../health.ts'
+import { composeServices, failoverOf, membersOf, podOf } from '../topology.ts'
+import { type AppSocket, parseSockets } from './sockets.ts'
+
+const post = { method: 'POST', timeoutMs: 15_000 } as const
+const probeMs = { silence: 500, reply: 5000 }
+const connectionNames: Record<ProbedConnection, string> = {
+  canary: 'a connection before the fault',
+  old: 'an old connection',
+  'old-address': 'the old address',
+  new: 'a new connection',
+}
+
+export function databasePod({ topology }: ComposeWorld): Target {
+  const { site, networkOwner } = membersOf(topology)[0]!
+  return { site, service: podOf(networkOwner) }
+}
+
+/** The running pods other than the database's. */
+export async function otherPods(world: ComposeWorld): Promise<readonly Service[]> {
+  const running = await runningContainerNames(world)
+  const pods = composeServices(world.topology).filter((pod) => pod.kind === 'pod' && running.has(targetName(pod)))
+  return pods.filter(({ service }) => service !== databasePod(world).service)
+}
+
+/** Returns the concatenated outputs. @throws EnvironmentError */
+export async function runInPods(world: ComposeWorld, pods: readonly Target[], ...argv: string[]): Promise<string> {
+  const outputs = pods.map(async (pod) => {
+    const { exitCode, stdout, stderr } = await world.exec(pod, ['firedrill-database', ...argv], post.timeoutMs)
+    if (exitCode === 0) return stdout
+    throw new EnvironmentError(`firedrill-database ${argv[0]} failed in ${targetName(pod)}: ${stderr.trim()}`)
+  })
+  return (await Promise.all(outputs)).join('')
+}
+
+/** A driver command shares its pod with the load client, whose connections do not count. */
+async function readDriverSockets(world: ComposeWorld, pod: Target): Promise<readonly AppSocket[]> {
+  const sockets = parseSockets(await runInPods(world, [pod], 'sockets'))
+  const argv = ['/opt/firedrill/busybox', 'sh', '-c', '/opt/firedrill/busybox ls -l /proc/[0-9]*/fd 2>&1']
+  const { stdout } = await world.exec({ site: pod.site, service: 'driver' }, argv)
+  if (!stdout.includes('socket:') || stdout.includes('Permission denied'))
+    throw new EnvironmentError(`cannot list the sockets of driver.${pod.site}. Run its command as the image's user`)
+  return sockets.filter(({ inode }) => stdout.includes(`socket:[${inode}]`))
+}
+
+export async function readAppSockets(world: ComposeWorld): Promise<readonly AppSocket[]> {
+  const readings = (await otherPods(world)).map(async (pod) => {
+    if (pod.role === 'service') return parseSockets(await runInPods(world, [pod], 'sockets'))
+    return pod.role === 'client' && world.topology.driver === 'command' ? readDriverSockets(world, pod) : []
+  })
+  return (await Promise.all(readings)).flat()
+}
+
+/** @throws EnvironmentError */
+export async function administer(world: ComposeWorld, action: AdminAction): Promise<void> {
+  const call = { ...post, path: '/database/admin', body: { action }, reply: adminReply }
+  const { problem } = await world.gateway.control(`client.${databasePod(world).site}`, call)
+  if (problem === null) return
+  const advice =
+    failoverOf(world.topology.database!).advise?.(problem) ??
+    `Name a superuser in the topology's "database"; the app can keep its own user`
+  throw new EnvironmentError(
+    `the database did not execute a statement of the emulated failover (${problem}). ${advice}`,
+  )
+}
+
+/** Returns a description of the evidence. @throws FaultUnproven if the connection is in another state */
+export async function expectState(world: ComposeWorld, connection: ProbedConnection, expected: ProbeReply['state']) {
+  const body = { connection, timeoutMs: expected === 'silent' ? probeMs.silence : probeMs.reply }
+  const call = { ...post, path: '/database/probe', body, reply: probeReply }
+  const { state, error } = await world.gateway.control(`client.${databasePod(world).site}`, call)
+  const evidence = `${connectionNames[connection]} was ${state}`
+  if (state === expected) return evidence
+  throw new FaultUnproven(`${evidence} instead of ${expected}${error === undefined ? '' : ` (${error})`}`)
+}

@@ -1,0 +1,57 @@
+// Determines the fate of an app's database connections from the kernel's view of its sockets.
+import type { AppConnections, FailoverMode } from '#schema/database-failover.ts'
+
+/** Less than the wait after a restart, so that the queries of an app's startup do not count. */
+const recentUseMs = 2000
+
+export interface AppSocket {
+  readonly inode: string
+  readonly isEstablished: boolean
+  /** True if it has unacknowledged data, or has received nothing since its last request. */
+  readonly isWaiting: boolean
+  readonly sentMsAgo: number
+  readonly receivedMsAgo: number
+  readonly localPort: number
+  readonly peerPort: number
+}
+
+/** Parses the output of `ss -HOtnie`, which omits times of zero. */
+export function parseSockets(output: string): readonly AppSocket[] {
+  const lines = [...output.matchAll(/^(\S+) +\d+ +(\d+) +\S+:(\d+) +\S+:(\d+).* ino:(\d+).*/gm)]
+  return lines.map(([line, state, queued, local, peer, inode]) => {
+    const sentMsAgo = Number(/ lastsnd:(\d+)/.exec(line)?.[1] ?? 0)
+    const receivedMsAgo = Number(/ lastrcv:(\d+)/.exec(line)?.[1] ?? 0)
+    const isWaiting = Number(queued) > 0 || sentMsAgo < receivedMsAgo
+    const ports = { localPort: Number(local), peerPort: Number(peer) }
+    return { inode: inode!, isEstablished: state === 'ESTAB', isWaiting, sentMsAgo, receivedMsAgo, ...ports }
+  })
+}
+
+/** Finds the connections that are in both of two successive readings. */
+export function findPooled(first: readonly AppSocket[], second: readonly AppSocket[]) {
+  const pooled = first.filter(({ inode }) => second.some((socket) => socket.inode === inode))
+  const used = pooled.filter(({ sentMsAgo }) => sentMsAgo < recentUseMs).length
+  return { ports: pooled.map(({ localPort }) => localPort), used }
+}
+
+/** Counts the server's connections from the given ports on which it has answered the last request. */
+export function countSpare(atServer: readonly AppSocket[], ports: readonly number[]): number {
+  return atServer.filter((socket) => ports.includes(socket.peerPort) && socket.sentMsAgo <= socket.receivedMsAgo).length
+}
+
+/** @param old the sockets that were established during the downtime */
+export function countHeld(
+  mode: FailoverMode,
+  old: readonly AppSocket[],
+  current: readonly AppSocket[],
+  backMsAgo: number,
+): Omit<AppConnections, 'open' | 'used'> {
+  const counts = { hung: 0, active: 0, idle: 0, connecting: 0 }
+  for (const socket of current) {
+    if (mode === 'new-address' && !socket.isEstablished) counts.connecting += 1
+    if (!old.some(({ inode }) => inode === socket.inode)) continue
+    if (mode === 'read-only') counts[socket.sentMsAgo < backMsAgo ? 'active' : 'idle'] += 1
+    else counts[socket.isWaiting ? 'hung' : 'idle'] += 1
+  }
+  return counts
+}

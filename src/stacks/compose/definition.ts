@@ -1,0 +1,210 @@
+// Loads and validates a topology file together with the compose files that it names. Needs no Docker daemon.
+import { existsSync } from 'node:fs'
+import { basename, dirname, parse, resolve } from 'node:path'
+import type { z } from 'zod'
+import type { ClientSettings } from '#schema/driver.ts'
+import { genericDefaults, mergeRunbookDefaults } from '#schema/generic-defaults.ts'
+import { hostSettings } from '#schema/hosts.ts'
+import { type Layout, regionAt, siteEntries, siteKeys } from '#schema/layout.ts'
+import type { Area } from '#schema/sites.ts'
+import { loadHostConfig } from '#util/config.ts'
+import { parseBytes } from '#schema/capacity.ts'
+import { didYouMean } from '#util/did-you-mean.ts'
+import { findSecrets } from '#util/secrets.ts'
+import { mapStrings, stringsIn } from '#util/json-strings.ts'
+import { checkLayout, type Problem, readSourceFile, RunbookInvalid, type SourceFile } from '#harness/plugin.ts'
+import { bindGrantedFiles, type Mounts, planMounts } from './bind-mounts.ts'
+import { resolveClocks } from './clocks.ts'
+import { ExpansionBudget } from './expansion.ts'
+import { checkAllowed } from './external-hosts.ts'
+import { addMountedSecrets } from './mounted-secrets.ts'
+import { type Outline, readOutline, refuseUnsetVariables, serviceVariables } from './outline.ts'
+import { findUnsafeSettings } from './permissions.ts'
+import { placeInstances } from './placement.ts'
+import { findStackSecrets } from './secrets.ts'
+import { displayPath, interpolate, reject, type Variables } from './source-file.ts'
+import { readVariables } from './sources.ts'
+import { steeringObstacles } from './steering.ts'
+import { topologySchema, type TopologySettings } from './topology-schema.ts'
+import type { ComposeTopology, Instance } from './topology.ts'
+import { resolveWorkload } from './workload.ts'
+import { findApps } from './database/apps.ts'
+
+/** Everything except `topology` may contain passwords. */
+export interface Definition {
+  readonly topology: ComposeTopology
+  readonly file: SourceFile
+  /** With variables replaced and absolute compose paths. */
+  readonly settings: TopologySettings
+  readonly outline: Outline
+  readonly mounts: Mounts
+  readonly clients: Readonly<Record<Area, Omit<ClientSettings, 'secrets'>>>
+  /** The variables from `.env` and the shell that the stack or the topology refers to. */
+  readonly external: Variables
+  readonly secrets: readonly string[]
+}
+
+/** @throws RunbookInvalid with the file and line of each problem */
+export async function loadDefinition(
+  path: string,
+  environment: Variables = loadHostConfig().environment,
+  overrides: readonly string[] = [],
+): Promise<Definition> {
+  const file = await readSourceFile(displayPath(resolve(path)), overrides)
+  refuseOpenValues(file)
+  const stated = parseSettings(file, topologySchema((file.data as { readonly workload?: unknown } | null)?.workload))
+  const compose = stated.compose.map((each) => resolve(dirname(file.path), each))
+  for (const each of compose)
+    if (!existsSync(each))
+      reject(file, ['compose'], `${displayPath(each)} does not exist. Paths are relative to the topology file.`)
+
+  const usedInEnvironment: Record<string, string> = {}
+  const used: Record<string, string> = {}
+  const inherited = readVariables(compose[0] ?? '', environment)
+  const own = expandVariables(file, { environment: stated.environment }, inherited, usedInEnvironment)
+  const explicit = { ...environment, ...own.environment }
+  const { workload, primary, database } = stated
+  const outline = await readOutline(compose, explicit)
+  refuseUnsetVariables(outline)
+  // The services' values precede .env, because Compose itself has parsed them.
+  const variables = { ...inherited, ...serviceVariables(outline), ...explicit, PWD: inherited['PWD'] }
+  const expanded = expandVariables(file, { workload, primary, database }, variables, used)
+  const settings = { ...stated, compose, ...own, ...expanded }
+  const referenced = [...outline.variables, ...Object.keys(used)]
+  const externalNames = [...referenced.filter((name) => !(name in own.environment)), ...Object.keys(usedInEnvironment)]
+  const external = Object.fromEntries(externalNames.map((name) => [name, inherited[name]]))
+  const byOrigin = findStackSecrets({ file, settings, outline, external })
+  const statedSecrets = [...new Set([...byOrigin, ...findSecrets([usedInEnvironment, used])])]
+  checkOverrides(file, referenced, statedSecrets)
+
+  bindGrantedFiles(outline.project)
+  checkAllowed(file, settings, outline)
+  const unsafe = findUnsafeSettings(outline, settings.allow)
+  if (unsafe.length > 0) throw new RunbookInvalid(unsafe)
+  const mounts = planMounts(file, settings, outline)
+  const secrets = addMountedSecrets(statedSecrets, { settings, outline }, mounts)
+  const layout = layoutOf(file, settings)
+  const { clients, ...resolved } = resolveWorkload({
+    file,
+    settings,
+    outline,
+    layout,
+    instances: placeInstances(file, settings, outline),
+  })
+  const topology = {
+    stack: 'compose',
+    ...layout,
+    home: regionAt(layout.regions, 0),
+    file: file.path,
+    label: settings.name ?? defaultLabel(file.path),
+    ...resolved,
+    instances: resolved.instances.map((instance) => withResources(instance, outline)),
+    defaults: mergeRunbookDefaults(genericDefaults, settings),
+    ...(typeof settings.workload === 'object' && 'verify' in settings.workload && { hasVerify: true }),
+    ...(resolved.database && { apps: findApps(outline, resolved.instances, settings.workload) }),
+    ...(settings.clocks.length > 0 && { clocks: resolveClocks(file, settings.clocks, resolved.instances) }),
+    allow: settings.allow,
+    ...(settings.steering && { steering: settings.steering }),
+    ...(settings.diagnosis && { diagnosis: settings.diagnosis }),
+    ...(settings.disks && { disks: settings.disks }),
+    ...hostSettings.parse(settings),
+    ...(overrides.length > 0 && { overrides: file.effectiveOverrides }),
+  }
+  const problems = steeringObstacles(topology)
+  if (problems.length > 0) throw new RunbookInvalid(problems.map((problem) => file.describe(problem)))
+  return { topology, file, settings, outline, mounts, clients, external, secrets }
+}
+
+/** A service in a region must declare both CPU and memory. In Compose, 0 means no declaration. */
+function withResources(instance: Instance, outline: Outline): Instance {
+  if (instance.site === null) return instance
+  const service = outline.services.get(instance.source)!
+  const { reservations, limits } = service.deploy.resources ?? {}
+  const cpus = [reservations?.['cpus'], limits?.['cpus'], service['cpus']].map(Number).find((cores) => cores > 0)
+  const sizes = [reservations?.['memory'], service['mem_reservation'], limits?.['memory'], service['mem_limit']]
+  const memoryBytes = sizes.map(parseBytes).find((bytes) => bytes > 0)
+  return { ...instance, reserved: cpus === undefined || memoryBytes === undefined ? null : { cpus, memoryBytes } }
+}
+
+export function checkOverrides(file: SourceFile, variables: readonly string[], secrets: readonly string[]): void {
+  for (const { path, text, settings } of file.overrides) {
+    const [key, name = ''] = path
+    if (findSecrets(settings).length > 0 || secrets.some((secret) => text.includes(secret)))
+      reject(
+        file,
+        path,
+        'the value contains a password or a value from an env file, which would be stored in the journal. Export it as a variable, or put it in the topology file.',
+      )
+    if (key === 'environment' && !variables.includes(name))
+      reject(
+        file,
+        path,
+        `neither the compose files nor the topology use this variable${didYouMean(name, variables)}. Correct the name, or refer to it as \${${name}}.`,
+      )
+  }
+}
+
+/** `patroni/sync` for patroni/sync.yaml, and `etcd` for etcd/topology.yaml. */
+function defaultLabel(path: string): string {
+  const { dir, name } = parse(path)
+  return ['topology', 'firedrill', 'default'].includes(name) ? basename(dir) : `${basename(dir)}/${name}`
+}
+
+/** Stands for a value that `init` could not establish. The comment above it has the question. */
+export const openValue = 'TODO'
+
+function refuseOpenValues(file: SourceFile): void {
+  // Deeper values are request bodies, in which the word may be meant literally.
+  const open = stringsIn(file.data).filter(({ text, path }) => text === openValue && path.length <= 3)
+  const problems = open.map(({ path }) =>
+    file.describe({ path, message: `replace ${openValue}. ${file.commentAbove(path)}` }),
+  )
+  if (problems.length > 0) throw new RunbookInvalid(problems)
+}
+
+export function parseSettings<Settings>(file: SourceFile, schema: z.ZodType<Settings>): Settings {
+  const parsed = schema.safeParse(file.data)
+  if (parsed.success) return parsed.data
+  const problems = file.schemaProblems(schema).map((problem): Problem => {
+    const mayQuotePassword =
+      problem.atKey !== true &&
+      ['external', 'workload', 'primary', 'database', 'environment'].includes(String(problem.path[0]))
+    return mayQuotePassword ? { path: problem.path, message: problem.expected } : problem
+  })
+  throw new RunbookInvalid(problems.map((problem) => file.describe(problem)))
+}
+
+/** @param used receives each variable that was replaced */
+export function expandVariables<Value>(
+  file: SourceFile,
+  settings: Value,
+  variables: Variables,
+  used: Record<string, string>,
+  remedy = `Export it, or set it under "environment" or in the compose file's .env file.`,
+): Value {
+  const budget = new ExpansionBudget()
+  return mapStrings(settings, (text, path) =>
+    interpolate(text, variables, (value, name, offset) => {
+      if (value === undefined) reject(file, path, `the variable ${name} is not set. ${remedy}`)
+      budget.add(file.path, value.length)
+      used[name] = value
+      const isInUserInfo = /^[a-z+]+:\/\/[^/]*$/.test(text.slice(0, offset)) && text.includes('@', offset)
+      return isInUserInfo ? encodeURIComponent(value) : value
+    }),
+  )
+}
+
+function layoutOf(file: SourceFile, settings: TopologySettings): Layout {
+  const regions = siteKeys(settings.regions)
+  for (const [area, region] of siteEntries(settings.areas)) {
+    if (Object.hasOwn(settings.regions, area))
+      reject(file, ['areas', area], `${area} is a region and already has a client. Choose another name.`)
+    if (!regions.includes(region))
+      reject(file, ['areas', area], `there is no region ${region}. Use one of ${regions.join(', ')}.`)
+  }
+  const areas = { ...Object.fromEntries(regions.map((region) => [region, region])), ...settings.areas }
+  const sites = { regions, areas, witness: null }
+  const { links, problems } = checkLayout(sites, settings)
+  if (problems.length > 0) throw new RunbookInvalid(problems.map((problem) => file.describe(problem)))
+  return { ...sites, links }
+}

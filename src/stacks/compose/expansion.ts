@@ -1,0 +1,66 @@
+// Bounds the text that variables expand to, before firedrill or Docker Compose expands them.
+import { readFileSync, statSync } from 'node:fs'
+import { RunbookInvalid } from '#harness/plugin.ts'
+import { expansionLimit, maxExpandedLength } from '#schema/values.ts'
+import { displayPath, type Variables } from './source-file.ts'
+
+/**
+ * Returns an empty text for anything but a readable file. Compose reports the files that it misses.
+ * @returns null if the file is too large
+ */
+export function readOptionalFile(path: string): string | null {
+  try {
+    const stats = statSync(path)
+    if (stats.size > maxExpandedLength) return null
+    return stats.isFile() ? readFileSync(path, 'utf8') : ''
+  } catch {
+    return ''
+  }
+}
+
+/** Every method throws RunbookInvalid once the total exceeds the limit. */
+export class ExpansionBudget {
+  /** An upper bound on the expanded length of each variable. */
+  readonly #lengths: Map<string, number>
+  #total = 0
+  /** The variables that the texts refer to. */
+  readonly references = new Set<string>()
+  /** The texts of the env files that were read. */
+  readonly envFiles = new Set<string>()
+
+  constructor(variables: Variables = {}) {
+    this.#lengths = new Map(Object.entries(variables).map(([name, value = '']) => [name, value.length]))
+  }
+
+  add(path: string, length: number): void {
+    this.#total += length
+    if (this.#total > maxExpandedLength)
+      throw new RunbookInvalid([
+        `${displayPath(path)}: the variables expand to more than ${expansionLimit}. Shorten them or use them less often.`,
+      ])
+  }
+
+  /** @returns an upper bound on the expanded length */
+  addText(path: string, text: string, lengths = this.#lengths): number {
+    let { length } = text
+    for (const [, name = ''] of text.matchAll(/\$\$|\$\{?(\w+)/g)) {
+      this.references.add(name)
+      length += Math.max(lengths.get(name) ?? 0, this.#lengths.get(name) ?? 0)
+    }
+    this.add(path, length)
+    return length
+  }
+
+  /** A value in an env file can refer to earlier ones. @param lengths the file's own scope, unless it is a `.env` */
+  readEnvFile(path: string, lengths = this.#lengths): string {
+    const text = readOptionalFile(path)
+    if (text === null) this.add(path, Number.POSITIVE_INFINITY)
+    let name = ''
+    for (const [index, line] of (text ?? '').split('\n').entries()) {
+      name = /^\s*(?:export\s+)?(\w+)\s*[=:]/.exec(line)?.[1] ?? name
+      lengths.set(name, this.addText(`${path}:${index + 1}`, `${line}\n`, lengths) + (lengths.get(name) ?? 0))
+    }
+    this.envFiles.add(text ?? '')
+    return text ?? ''
+  }
+}

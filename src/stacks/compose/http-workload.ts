@@ -1,0 +1,134 @@
+// The schema of a topology's HTTP workload, and its translation into driver settings.
+import { z } from 'zod'
+import type { SourceFile } from '#harness/plugin.ts'
+import { type DriverSettings, verifySettings } from '#schema/driver.ts'
+import {
+  type HttpTemplate,
+  placeholder,
+  readShape,
+  requestShape,
+  splitUrl,
+  texts,
+  writeShape,
+} from '#schema/http-template.ts'
+import { type Path, reject } from './source-file.ts'
+import { readPem } from './tls-files.ts'
+
+const methods = { get: 'GET', post: 'POST', put: 'PUT', patch: 'PATCH' } as const
+const methodKeys = Object.keys(methods) as (keyof typeof methods)[]
+const optionalUrl = z.string().optional()
+const urls = { get: optionalUrl, post: optionalUrl, put: optionalUrl, patch: optionalUrl }
+
+export function exactlyOne(keys: readonly string[]): [(value: object) => boolean, string] {
+  return [(value) => keys.filter((key) => key in value).length === 1, `expected exactly one of ${keys.join(', ')}`]
+}
+
+const request = z
+  .strictObject({ ...urls, ...requestShape })
+  .refine(...exactlyOne(methodKeys))
+  .refine(
+    (stated) => ['json', 'form', 'body'].filter((key) => key in stated).length <= 1,
+    'expected at most one of json, form, body',
+  )
+type Request = z.infer<typeof request> & Pick<HttpTemplate, 'id'>
+
+/** The forms are chosen beforehand, because a union would report errors for the wrong form. */
+export function httpWorkloadSchema(stated: Readonly<Record<string, unknown>>) {
+  const oneOrMore = <Schema extends z.ZodType>(name: string, schema: Schema) =>
+    Array.isArray(stated[name]) ? z.array(schema).min(1, 'expected at least one request') : schema
+  const common = z.strictObject({
+    login: oneOrMore('login', request).optional(),
+    headers: texts.optional(),
+    ca: z.string().optional(),
+    cert: z.string().optional(),
+    key: z.string().optional(),
+    insecure: z.boolean().optional(),
+  })
+  if ('check' in stated && !('write' in stated)) return common.extend({ check: oneOrMore('check', request) })
+  return common.extend({
+    write: oneOrMore('write', request.safeExtend(writeShape)),
+    read: oneOrMore('read', request.safeExtend(readShape)),
+    verify: verifySettings.optional(),
+  })
+}
+
+interface Context {
+  readonly file: SourceFile
+  readonly workload: z.infer<ReturnType<typeof httpWorkloadSchema>>
+  readonly requireHost: (host: string, path: Path) => unknown
+}
+
+/** @param given the placeholders that the first request may use */
+function toTemplates(context: Context, name: string, stated: Request | Request[], given: string[]): HttpTemplate[] {
+  const { file, workload, requireHost } = context
+  const known = new Set(given)
+  return [stated].flat().map((step, index) => {
+    const path = Array.isArray(stated) ? ['workload', name, index] : ['workload', name]
+    const key = methodKeys.find((method) => method in step) ?? 'get'
+    const { get, post, put, patch, ...rest } = step
+    const url = get ?? post ?? put ?? patch ?? ''
+    const [origin] = splitUrl(url)
+    if (!URL.canParse(origin)) reject(file, [...path, key], 'expected a URL such as http://app:8080/notes')
+    requireHost(origin.replaceAll(/^.*[/@]|:\d*$/g, ''), [...path, key])
+    const headers = name === 'login' ? step.headers : { ...workload.headers, ...step.headers }
+    // Other braces in a body or a query may belong to GraphQL.
+    for (const [text, used = ''] of JSON.stringify([url.split('?')[0], headers]).matchAll(placeholder))
+      if (!known.has(used))
+        reject(
+          file,
+          path,
+          `${text} is not defined here. Capture it in the login or an earlier request, as in "capture: { ${used}: /${used} }".`,
+        )
+    for (const captured of Object.keys(step.capture ?? {})) {
+      if (/^(key|value|id|region)$|\W/.test(captured))
+        reject(
+          file,
+          [...path, 'capture', captured],
+          'use a name of letters, digits and underscores other than key, value, id and region. For {id}, set "id" in the write.',
+        )
+      known.add(captured)
+    }
+    if (step.id !== undefined) known.add('id')
+    return { ...rest, method: methods[key], url, headers }
+  })
+}
+
+/** @throws RunbookInvalid */
+export function httpDriverOf(context: Context): DriverSettings {
+  const { file, workload } = context
+  const login = toTemplates(context, 'login', workload.login ?? [], [])
+  const session = login.flatMap(({ capture = {} }) => Object.keys(capture))
+  const pem = (kind: 'ca' | 'cert' | 'key') => workload[kind] && readPem(file, ['workload', kind], kind, workload[kind])
+  const tls = {
+    ca: pem('ca'),
+    cert: pem('cert'),
+    key: pem('key') ?? pem('cert'),
+    rejectUnauthorized: !workload.insecure,
+  }
+  if ('check' in workload)
+    return { kind: 'check', login, tls, check: toTemplates(context, 'check', workload.check, session) }
+
+  const write = toTemplates(context, 'write', workload.write, [...session, 'key', 'value'])
+  const read = toTemplates(context, 'read', workload.read, [...session, 'key', 'id'])
+  if (!JSON.stringify(write).includes('{key}'))
+    reject(file, ['workload', 'write'], 'expected a request that contains {key}')
+  if (read.slice(0, -1).some(({ found, value }) => (found ?? value) !== undefined))
+    reject(
+      file,
+      ['workload', 'read'],
+      'only the last response is searched for the key. Move "found" and "value" there.',
+    )
+  if (read.at(-1)?.value !== undefined && workload.verify !== undefined)
+    reject(
+      file,
+      ['workload', 'read', 'value'],
+      'this would not be checked, because the final read uses verify. Remove one of them; a Postgres verify.query can return a column named value.',
+    )
+  if (write.every(({ id }) => id === undefined) && JSON.stringify(read).includes('{id}'))
+    reject(
+      file,
+      ['workload', 'write'],
+      'the read uses {id}. Add "id" with its place in the response to a write, such as "id: /id".',
+    )
+  return { kind: 'http', login, tls, write, read, verify: workload.verify }
+}

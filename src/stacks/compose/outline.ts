@@ -1,0 +1,97 @@
+// Has Docker Compose resolve the user's files: overrides, `include`, `extends`, `env_file` and variables.
+import { basename, dirname } from 'node:path'
+import { parseDocument, visit } from 'yaml'
+import { composeCli } from '#harness/plugin.ts'
+import { lastLines, type ProcessResult } from '#util/child-process.ts'
+import { mapStrings, stringsIn } from '#util/json-strings.ts'
+import { redactor } from '#util/secrets.ts'
+import { type ComposeProject, composeProject, type ComposeService, replicaCount } from './compose-model.ts'
+import { readOptionalFile } from './expansion.ts'
+import { findSourceSecrets } from './secrets.ts'
+import { reject, type Variables } from './source-file.ts'
+import { readSources, readVariables, type Sources } from './sources.ts'
+
+export interface Outline extends Sources {
+  /** With absolute paths, and only the services that `docker compose up` would start. */
+  readonly project: ComposeProject
+  /** The project's services. */
+  readonly services: ReadonlyMap<string, ComposeService>
+  /** The variables for which Compose substituted an empty text. */
+  readonly unset: readonly string[]
+}
+
+/** By their inputs. One command loads a topology many times, and Compose 1.29 takes a second to start. */
+const results = new Map<string, Promise<ProcessResult>>()
+const unsetVariable = /The \W*(\w+)\W* variable is not set|(?:required variable |mandatory value.*?\$\{)(\w+)/g
+
+/**
+ * Needs Docker Compose, but no daemon.
+ * @param paths absolute; later files override earlier ones
+ * @param environment the shell's and the topology's variables
+ * @throws UserError
+ */
+export async function readOutline(paths: readonly string[], environment: Variables): Promise<Outline> {
+  const variables = readVariables(paths[0]!, environment)
+  const sources = await readSources(paths, variables)
+  const key = JSON.stringify([paths, sources, environment])
+  if (!results.has(key)) results.set(key, composeCli.config(paths, environment))
+  const { exitCode, stdout, stderr } = await results.get(key)!
+  const unset = [...new Set(stderr.matchAll(unsetVariable).map(([, warned, required]) => (warned ?? required)!))]
+  if (exitCode !== 0) {
+    results.delete(key)
+    refuseUnsetVariables({ ...sources, unset })
+    const reason = lastLines(redactor(findSourceSecrets(sources, variables))(stderr), 4)
+    reject(sources.files[0]!, [], `Docker Compose rejects the file: ${reason}`)
+  }
+  const project = parseProject(stdout)
+  // Compose 1.29 also prints the services of inactive profiles.
+  const active = (variables['COMPOSE_PROFILES'] ?? '').split(',')
+  const services = Object.entries(project.services)
+    .filter(([, { profiles }]) => profiles.length === 0 || profiles.some((profile) => active.includes(profile)))
+    .filter(([, service]) => replicaCount(service) !== 0)
+    .toSorted(([left], [right]) => sources.serviceNames.indexOf(left) - sources.serviceNames.indexOf(right))
+  const name = basename(dirname(paths[0]!)).toLowerCase()
+  return {
+    ...sources,
+    unset,
+    services: new Map(services),
+    project: { name, ...project, services: Object.fromEntries(services) },
+  }
+}
+
+function parseProject(output: string): ComposeProject {
+  const document = parseDocument(output)
+  // Compose 1.29 writes YAML 1.1, in which text such as 089 and 12e3 needs no quotes.
+  visit(document, {
+    Scalar(_key, node) {
+      if (/^(0\d+|\d+e\d+|0o\d+)$/i.test(node.source ?? '')) node.value = node.source
+    },
+  })
+  return composeProject.parse(mapStrings(document.toJS({ maxAliasCount: -1 }), (text) => text.split('$$').join('$')))
+}
+
+/** @throws RunbookInvalid at the first use of an unset variable */
+export function refuseUnsetVariables({ files, unset }: Pick<Outline, 'files' | 'unset'>): void {
+  for (const name of unset)
+    for (const file of files) {
+      const use = stringsIn(file.data).find(({ text }) => new RegExp(`(?<!\\$)\\$\\{?${name}\\b`).test(text))
+      const fix = 'Export it, or set it in .env or under "environment" in the topology (it may be empty).'
+      if (use !== undefined) reject(file, use.path, `the variable ${name} is not set. ${fix}`)
+    }
+}
+
+/** The variables on whose values all services agree. As in official images, `NAME_FILE` may name a secret for `NAME`. */
+export function serviceVariables({ services, project }: Outline): Variables {
+  const entries = [...services.values()].flatMap(({ environment }) => Object.entries(environment))
+  const fromFiles = entries.flatMap(([name, value]) => {
+    const file = project.secrets[value?.split('/run/secrets/')[1] ?? '']?.file
+    if (file === undefined || !name.endsWith('_FILE')) return []
+    return [[name.replace(/_FILE$/, ''), readOptionalFile(file)?.trim()] as const]
+  })
+  const byName = Map.groupBy(
+    [...entries, ...fromFiles].filter(([, value]) => value),
+    ([name]) => name,
+  )
+  const agreed = byName.values().filter((group) => new Set(group.map(([, value]) => value)).size === 1)
+  return Object.fromEntries(agreed.map((group) => group[0]!)) as Variables
+}

@@ -1,0 +1,64 @@
+// Turns a compose stack's definition into the compose file and the startup procedure of a world.
+import { statSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { remoteHostsOf } from '#schema/hosts.ts'
+import type { PrepareContext, PreparedStack } from '#harness/plugin.ts'
+import { copiesOn, foldersOnDisks, mountedFileVersions, supportsSubpath } from './bind-mounts.ts'
+import type { Definition } from './definition.ts'
+import { refuseSharing } from './hosts.ts'
+import { obtainImages } from './project.ts'
+import { startStack } from './startup.ts'
+import type { ComposeTopology } from './topology.ts'
+import { buildWorldFile } from './world-file.ts'
+
+/** The modification times of the files that a driver command names. A reused world would keep running the old ones. */
+function driverVersions({ file, settings: { workload } }: Definition): readonly (number | undefined)[] {
+  if (typeof workload === 'string' || !('command' in workload)) return []
+  const names = workload.command.join(' ').match(/(?<=\/workload\/)[\w./-]+/g) ?? []
+  return names.map((name) => statSync(join(dirname(file.path), name), { throwIfNoEntry: false })?.mtimeMs)
+}
+
+/** @throws UserError for invalid files and missing images */
+export async function prepareStack(
+  definition: Definition,
+  context: PrepareContext,
+): Promise<PreparedStack<ComposeTopology>> {
+  const { dockerAt, isHubRemote } = context
+  const { secrets, mounts } = definition
+  const { project } = definition.outline
+  context.addSecrets(secrets)
+  refuseSharing(definition)
+  const hosts = [undefined, ...remoteHostsOf(definition.topology).map(({ name }) => name)]
+  const copies = await Array.fromAsync(hosts, async (host) => {
+    const engine = (await dockerAt(host).info()) as Readonly<{ DockerRootDir: string; ServerVersion: string }>
+    const root = supportsSubpath(engine.ServerVersion, context.composeVersion) ? null : engine.DockerRootDir
+    return { host, root, mounts: copiesOn(host, definition.topology, mounts, isHubRemote) }
+  })
+  await context.buildBundledImages(Object.values(project.services).flatMap(({ image }) => image ?? []))
+  const images = await obtainImages(definition, project, context)
+  const versions = mountedFileVersions(
+    copies.flatMap((own) => own.mounts),
+    mounts.emptied,
+  )
+  const { workload, database, members, primary } = definition.settings
+  // A reused world would not know a new secret.
+  context.addInputs([
+    workload,
+    definition.clients,
+    database,
+    members,
+    primary,
+    mounts,
+    project,
+    images,
+    versions,
+    driverVersions(definition),
+    secrets.toSorted(),
+  ])
+  const diskFolders = foldersOnDisks(definition.topology, mounts)
+  return {
+    composeFile: (allocation) =>
+      buildWorldFile({ definition, project, images, copies, diskFolders, secrets }, allocation),
+    start: (start) => startStack(start, definition, copies, context),
+  }
+}

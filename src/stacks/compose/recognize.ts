@@ -1,0 +1,73 @@
+// Guesses what a service is. Images alone mislead: all services of Patroni's demo file use the same one.
+import { listDatabases, nameOf } from '#databases/registry.ts'
+import { stringsIn } from '#util/json-strings.ts'
+import type { ComposeService } from './compose-model.ts'
+
+/** A database's name, or one of the other kinds in `listKinds`. */
+export type ServiceKind = string
+type Rule = readonly [RegExp, ServiceKind]
+
+function rulesOf(pattern: 'image' | 'command' | 'healthCheck', ...purposes: readonly string[]): readonly Rule[] {
+  return listDatabases().flatMap((database): Rule[] => {
+    const { purpose, [pattern]: found } = database.service
+    return found !== undefined && (purposes.length === 0 || purposes.includes(purpose))
+      ? [[found, nameOf(database)]]
+      : []
+  })
+}
+
+/** The first match wins, so `redis-sentinel` is a Sentinel, `postgres-exporter` is a tool and `patroni-etcd` is etcd. */
+function listKinds(): readonly Rule[] {
+  return [
+    [
+      /exporter|(pg|my|redis).?admin|adminer|pgweb|commander|insight|mongo.express|grafana|prometheus|monitor|backup|\b(ui|cli|client)\b/,
+      'tool',
+    ],
+    [
+      /haproxy|nginx|traefik|caddy|envoy|pgbouncer|pgpool|pgcat|proxysql|maxscale|router|mongos(?![a-z])|\blb\b/,
+      'balancer',
+    ],
+    [/sentinel/, 'sentinel'],
+    ...rulesOf('image', 'coordinator'),
+    [/consul|(zoo|clickhouse.)keeper|arbiter|garbd|witness|config.?(svr|server)/, 'coordinator'],
+    ...rulesOf('image', 'database', 'cache'),
+    [/cassandra|scylla|cockroach|yugabyte|clickhouse|couchdb|mssql/, 'database'],
+    ...rulesOf('image', 'broker'),
+    [/rabbit|\bnats/, 'broker'],
+  ]
+}
+
+function firstMatch(rules: readonly Rule[], text: string): ServiceKind | undefined {
+  return rules.find(([pattern]) => pattern.test(text))?.[1]
+}
+
+/** Options and variables that give a database's image another role. */
+const modes: readonly Rule[] = [
+  [/--sentinel|(redis|valkey)-sentinel /, 'sentinel'],
+  [/pg_autoctl create monitor|--configsvr|\bgarbd |_MODE=(arbiter|configsvr)|_ROLES=controller( |$)/, 'coordinator'],
+  [/\bmongos -|_MODE=mongos/, 'balancer'],
+]
+
+/** Joins a command, which may be text or a list. */
+export function commandLine(...parts: readonly unknown[]): string {
+  return stringsIn(parts)
+    .map(({ text }) => text)
+    .join(' ')
+}
+
+/** Tries the options, the name, the program, the image and the health check. Returns undefined if nothing matches. */
+export function recognize(name: string, service: ComposeService): ServiceKind | undefined {
+  const { image = '', environment } = service
+  const command = commandLine(service['entrypoint'], service['command'])
+  const options = [command, ...Object.entries(environment).map((pair) => pair.join('='))].join(' ')
+  const mode = firstMatch([...modes, ...rulesOf('command')], options)
+  if (mode !== undefined) return mode
+  const kinds = listKinds()
+  // An app's tag may name its database, as in umami:postgresql-latest.
+  const [byName, ...others] = [name, command.split(/\s/)[0]!, image.replace(/[:@][^/]*$/, '')].map((text) =>
+    firstMatch(kinds, text.toLowerCase()),
+  )
+  others.push(firstMatch(rulesOf('healthCheck'), commandLine(service['healthcheck'])))
+  // A proxy or coordinator may be named after its database.
+  return others.find((kind) => kind === 'balancer' || kind === 'coordinator') ?? byName ?? others.find(Boolean)
+}

@@ -1,0 +1,89 @@
+// The compose stack: whatever a user's compose file runs, spread over regions by a topology file.
+import { type Stack, steeringProblems } from '#harness/plugin.ts'
+import { modeOf } from '#schema/steering/settings.ts'
+import { singleDataSet } from '#schema/data-set.ts'
+import { formatSettingValue, topologyDifferences } from '#schema/topology-difference.ts'
+import { describeMounts } from './bind-mounts.ts'
+import { composeClockSkew } from './clocks.ts'
+import { databaseFailover } from './database/failover.ts'
+import { type Definition, loadDefinition } from './definition.ts'
+import { describeInternetAccess } from './external-hosts.ts'
+import { type ComposeWorld, findHealthProblems, readMembers } from './health.ts'
+import { checkHosts } from './hosts.ts'
+import { displayPath, reject } from './source-file.ts'
+import { isStarting, verifyWorkload, waitUntilReady } from './startup.ts'
+import { dataSetName, servingRegions } from './steering.ts'
+import { composeServices, type ComposeTopology, membersOf } from './topology.ts'
+import { addCommands } from './try-workload.ts'
+
+async function findProblems(world: ComposeWorld): Promise<readonly string[]> {
+  const { topology } = world
+  const problems = await findHealthProblems(world)
+  // Without a built-in role probe, only a write shows that a member has rejoined.
+  const needsWrite = problems.length === 0 && topology.roleProbe !== 'client'
+  if (needsWrite && (await isStarting(world))) return ['the stack has not finished starting']
+  const own = needsWrite ? await verifyWorkload(world, { withSetup: false }) : problems
+  return own.length > 0 ? own.map(({ message }) => message) : steeringProblems(world, servingRegions(topology))
+}
+
+function summarize(topology: ComposeTopology): string {
+  const members = membersOf(topology).map(({ service }) => service)
+  const steering = topology.steering ? `; steering ${modeOf(topology.steering)}` : ''
+  const hosts = formatSettingValue(topology.hosts ?? {})
+  const placement = hosts && `; hosts ${hosts}${topology.encrypted ? '; encrypted' : ''}`
+  const allowed = Object.entries(topology.allow ?? {}).map(
+    ([service, own]) => `; ${service} is allowed ${own.join(', ')}`,
+  )
+  return `${topology.label}, ${topology.driver} driver, members ${members.join(', ')}${steering}${placement}${allowed.join('')}`
+}
+
+function reload({ file, overrides = [] }: ComposeTopology): Promise<Definition> {
+  return loadDefinition(file, undefined, overrides)
+}
+
+async function definitionOf(topology: ComposeTopology): Promise<Definition> {
+  const definition = await reload(topology)
+  // The topology may have been inherited from a running world.
+  const changed = topologyDifferences(definition.topology, topology)
+  const message = `the file has changed since the world was created. Add --topology ${displayPath(topology.file)} --recreate.`
+  return changed.length > 0 ? reject(definition.file, [], message) : { ...definition, topology }
+}
+
+export const composeStack: Stack<ComposeTopology> = {
+  async load(file, overrides) {
+    const { topology, secrets, outline, settings, mounts } = await loadDefinition(file, undefined, overrides)
+    const describeAccess = () => [
+      ...describeMounts(topology, outline, mounts),
+      ...describeInternetAccess(outline, settings.allow),
+    ]
+    return { topology, secrets, describeAccess }
+  },
+  name: 'compose',
+  services: composeServices,
+  async prepare(topology, connect) {
+    // The watchdog and most commands do not need the build tools.
+    const { prepareStack } = await import('./prepare.ts')
+    return prepareStack(await definitionOf(topology), await connect())
+  },
+  precheck: async (topology, dockerAt) => topology.swarm && checkHosts(await definitionOf(topology), dockerAt),
+  waitUntilReady: async (world, options) => waitUntilReady(world, await reload(world.topology), options),
+  commandOptions: ({ file, overrides = [] }) => [
+    '--topology',
+    displayPath(file),
+    ...overrides.flatMap((override) => ['--set', `topology.${override}`]),
+  ],
+  describe: (topology) => ({
+    label: topology.label,
+    summary: summarize(topology),
+    stores: [{ name: 'database', label: 'Database' }],
+    workloads: topology.driver === 'check' ? [] : topology.workloads,
+    consistencyLevels: topology.consistencyLevels,
+    hasPrimary: topology.roleProbe !== 'none',
+    defaults: topology.defaults,
+  }),
+  dataSets: (topology) => singleDataSet(dataSetName, topology),
+  faults: [databaseFailover, composeClockSkew],
+  commands: addCommands,
+  problems: findProblems,
+  roles: async (world) => ({ members: await readMembers(world) }),
+}

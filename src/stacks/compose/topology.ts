@@ -1,0 +1,139 @@
+// The topology of a compose stack, and the containers that follow from it.
+import type { EmulatedFailover } from '#databases/database.ts'
+import { databaseOf } from '#databases/registry.ts'
+import { failoverPorts } from '#schema/database-failover.ts'
+import { areasOf } from '#schema/layout.ts'
+import type { RunbookDefaults } from '#schema/runbook.ts'
+import { ports, type Region } from '#schema/sites.ts'
+import type { Topology } from '#schema/topology.ts'
+import type { WorkloadName } from '#schema/workload.ts'
+import type { Service } from '#schema/service.ts'
+import { steeringContainers } from '#schema/steering/modes.ts'
+import type { Allowed } from './permissions.ts'
+
+/** One container of the user's compose file. */
+export interface Instance extends Pick<Service, 'isDormant' | 'reserved'> {
+  /** The service in the compose file. */
+  readonly source: string
+  /** Counts from 1. */
+  readonly replica: number
+  /** The name in fault targets: the service's name, followed by the replica number if it has several replicas. */
+  readonly service: string
+  /** Null for jobs and for services listed under `outside`. */
+  readonly site: Region | null
+  readonly runsWith?: Region
+  /** A `replica` is a database member. */
+  readonly role: 'replica' | 'service' | 'job'
+  /** The instance whose network namespace it uses; usually itself. */
+  readonly networkOwner: string
+}
+
+/** `unobserved` lists the services whose connections a failover cannot break or count. */
+export type ManagedDatabase = Readonly<{ product: string; port: number; unobserved: readonly string[] }>
+
+export const failoverOf = ({ product }: ManagedDatabase): EmulatedFailover => databaseOf(product).failover!
+
+export type ComposeTopology = Topology &
+  Readonly<{
+    /** The absolute path of the topology file. Settings that may contain passwords are read from it when needed. */
+    file: string
+    label: string
+    instances: readonly Instance[]
+    /** A database URL's scheme, `http`, `check` or `command`. */
+    driver: string
+    /** The managed database, which is the only member. */
+    database?: ManagedDatabase
+    /** The proxies and apps that the workload does not pass through. */
+    bypassed?: readonly string[]
+    /** The services that may use the managed database. */
+    apps?: readonly string[]
+    /** Set if the workload names a database for the final read. */
+    hasVerify?: boolean
+    workloads: readonly WorkloadName[]
+    consistencyLevels: readonly string[]
+    /** How a member's role is determined: by the load client in its region, by a command, or not at all. */
+    roleProbe: 'client' | 'exec' | 'none'
+    defaults: RunbookDefaults
+    allow?: Allowed
+    /** The instances that preload the library of `clock-skew`. */
+    clocks?: readonly string[]
+    /** The host of an HTTP workload in each region that has one, if steering can stand in front of them. */
+    entryPoints?: Readonly<{ hosts: Record<Region, string>; port: number }>
+  }>
+
+export const podOf = (service: string): string => `pod-${service}`
+
+export function membersOf({ instances }: ComposeTopology): readonly (Instance & { readonly site: Region })[] {
+  return instances.flatMap(({ site, ...rest }) => (rest.role === 'replica' && site !== null ? [{ ...rest, site }] : []))
+}
+
+export function serviceOf({ service, site, role, networkOwner, runsWith }: Instance): Service {
+  return {
+    service,
+    site,
+    role,
+    kind: role === 'job' ? 'job' : 'stack',
+    linkClass: role === 'replica' ? 'replication' : 'app',
+    port: null,
+    hostname: networkOwner,
+    ...(runsWith && { runsWith }),
+    ...(site === null ? {} : { pod: podOf(networkOwner) }),
+  }
+}
+
+/** The load client in a region also probes the members there, and reads the keys back. */
+function withClientFeatures(topology: ComposeTopology, service: Service): Service {
+  if (service.service !== 'client' || !topology.regions.some((region) => region === service.site)) return service
+  return {
+    ...service,
+    events: topology.roleProbe === 'client' ? 'optional' : undefined,
+    readsKeys: ['http', 'command'].includes(topology.driver) && !topology.hasVerify ? 'singly' : 'batched',
+  }
+}
+
+/** The relay in the pod of the managed database, if it needs one. */
+export function relaysOf(topology: ComposeTopology): readonly Service[] {
+  if (topology.database === undefined || failoverOf(topology.database).relay === undefined) return []
+  const relay = { service: 'firedrill-relay', role: 'relay', image: 'node', port: failoverPorts.relay }
+  return membersOf(topology).map((member) => ({ ...serviceOf(member), ...relay }))
+}
+
+/** Pods come first, because the other containers join their network namespaces. */
+export function composeServices(topology: ComposeTopology): readonly Service[] {
+  const clients = areasOf(topology).flatMap((site): readonly Service[] => {
+    const common = {
+      site,
+      kind: 'client',
+      linkClass: 'app',
+      role: 'client',
+      hostname: `firedrill-client-${site}`,
+      pod: podOf('client'),
+    } as const
+    const receivesSecrets = ['http', 'check'].includes(topology.driver)
+    const client = { ...common, service: 'client', image: 'node', port: ports.control, receivesSecrets }
+    return topology.driver === 'command' ? [{ ...common, service: 'driver', port: null }, client] : [client]
+  })
+  const steering = steeringContainers(topology).map(({ sharesNetworkWith: owner, ...own }) => ({
+    ...own,
+    pod: podOf(owner ?? own.service),
+    hostname: clients.find(({ service, site }) => service === owner && site === own.site)?.hostname ?? own.hostname,
+  }))
+  const entryHosts = Object.values(topology.entryPoints?.hosts ?? {})
+  const instances = topology.instances.map((instance) => ({
+    ...serviceOf(instance),
+    reserved: instance.reserved,
+    isDormant: instance.isDormant,
+    isBypassed: topology.bypassed?.includes(instance.service) === true,
+    isApp: topology.apps?.includes(instance.service) === true && !instance.isDormant,
+    isEntryPoint: entryHosts.includes(instance.networkOwner),
+    clock: topology.clocks?.includes(instance.service) ? {} : undefined,
+  }))
+  const services: readonly Service[] = [...instances, ...relaysOf(topology), ...clients, ...steering]
+  const pods = services.flatMap(({ pod, ...owner }): readonly Service[] => {
+    const image = owner.clock === undefined ? 'pod' : 'clock-pod'
+    return pod === podOf(owner.service)
+      ? [{ ...owner, service: pod, kind: 'pod', image, port: null, isDormant: false }]
+      : []
+  })
+  return [...pods, ...services.map((service) => withClientFeatures(topology, service))]
+}

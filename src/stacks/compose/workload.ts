@@ -1,0 +1,276 @@
+// Derives each load client's driver settings, and the database members, from a topology's `workload`.
+import { existsSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { databaseOf, listDatabases, listWithFailover, nameOf, requireScheme } from '#databases/registry.ts'
+import { canEmulateFailover, memberUrl, parseDatabaseUrl } from '#databases/url.ts'
+import { databaseUrlOf, type DriverSettings } from '#schema/driver.ts'
+import { splitUrl } from '#schema/http-template.ts'
+import { areasOf, type Layout, mapSites, nearestRegion } from '#schema/layout.ts'
+import type { Area, Region } from '#schema/sites.ts'
+import { didYouMean } from '#util/did-you-mean.ts'
+import { messageOf } from '#util/errors.ts'
+import type { SourceFile } from '#harness/plugin.ts'
+import { mapStrings } from '#util/json-strings.ts'
+import { httpDriverOf } from './http-workload.ts'
+import type { Outline } from './outline.ts'
+import { findInstances } from './placement.ts'
+import { recognize } from './recognize.ts'
+import { type Path, reject } from './source-file.ts'
+import { embedTlsFiles } from './tls-files.ts'
+import type { TopologySettings } from './topology-schema.ts'
+import type { ComposeTopology, Instance } from './topology.ts'
+
+interface Context {
+  readonly file: SourceFile
+  readonly settings: TopologySettings
+  readonly outline: Outline
+  readonly instances: readonly Instance[]
+}
+
+interface Member {
+  readonly instance: Instance
+  readonly port?: number | undefined
+}
+
+/** Also ensures that a drill sends load only to the stack, and never to a real system. */
+function requireHost({ file, outline, instances }: Context, host: string, path: Path): readonly Instance[] {
+  const found = findInstances(outline, instances, host)
+  if (found.length > 0) return found
+  const hint = didYouMean(
+    host,
+    instances.map(({ service }) => service),
+  )
+  return reject(
+    file,
+    path,
+    `"${host}" is not a service of the compose file${hint}. Use service names and container ports; published ports do not exist in a drill.`,
+  )
+}
+
+/** The workload for a client in or near `region`, with `{region}` and `{local:a,b,c}` replaced. */
+export function localWorkload(context: Context, region: Region): TopologySettings['workload'] {
+  const localize = (text: string, path: Path): string =>
+    text.replaceAll('{region}', region).replaceAll(/\{(\w+):([^{}]*)\}/g, (match, name: string, list: string) => {
+      const hosts = list.split(',').map((host) => host.trim())
+      if (name !== 'local') {
+        // Other braces may belong to a script or a query.
+        if (hosts.length < 2 || !hosts.every((host) => context.instances.some(({ service }) => service === host)))
+          return match
+        reject(context.file, path, `${match} is not a placeholder; write {local:${list}}.`)
+      }
+      const [local] = hosts.filter((host) => requireHost(context, host, path).some(({ site }) => site === region))
+      if (hosts.some((host) => requireHost(context, host, path).some(({ isDormant }) => isDormant)))
+        reject(
+          context.file,
+          path,
+          `${match} has a dormant service, but every client must work from the start. Use a proxy.`,
+        )
+      return local ?? hosts[0] ?? ''
+    })
+  return mapStrings(context.settings.workload, localize, ['workload'])
+}
+
+/** Returns the URL for a load client. */
+function checkDatabaseUrl(context: Context, url: string, path: Path): string {
+  try {
+    for (const { host } of parseDatabaseUrl(url).hosts) requireHost(context, host, path)
+    return embedTlsFiles(context.file, path, url)
+  } catch (error) {
+    if (error instanceof RangeError) reject(context.file, path, messageOf(error))
+    throw error
+  }
+}
+
+function driverFor(context: Context, region: Region): DriverSettings {
+  const { file, outline } = context
+  const workload = localWorkload(context, region)
+  if (typeof workload === 'string') return { kind: 'url', url: checkDatabaseUrl(context, workload, ['workload']) }
+  if ('verify' in workload && workload.verify)
+    workload.verify.url = checkDatabaseUrl(context, workload.verify.url, ['workload', 'verify', 'url'])
+  if ('command' in workload) {
+    if (workload.service !== undefined && !outline.services.has(workload.service))
+      reject(file, ['workload', 'service'], `the compose file has no active service "${workload.service}"`)
+    for (const [index, argument] of workload.command.entries()) {
+      // A file is a whole argument, an option's value, or a word of a shell command.
+      const name = /(?:^|[\s=])\/workload\/([\w./-]+)(?:$|[\s;])/.exec(argument)?.[1]
+      const exists = (path: string): boolean => existsSync(join(dirname(file.path), path))
+      if (name !== undefined && !exists(name) && !exists(argument.replace('/workload/', '')))
+        reject(
+          file,
+          ['workload', 'command', index],
+          `${name} does not exist in this file's folder, which is mounted at /workload. Create it or correct the path.`,
+        )
+    }
+    return { kind: 'command', workloads: workload.workloads, verify: workload.verify }
+  }
+  return httpDriverOf({ file, workload, requireHost: (host, path) => requireHost(context, host, path) })
+}
+
+function kindOf({ services }: Outline, { source }: Instance): string | undefined {
+  const service = services.get(source)
+  return service && recognize(source, service)
+}
+
+/** The stated members; otherwise the hosts of the database URLs; otherwise the services that look like that database. */
+function findMembers(context: Context, urls: readonly string[]): readonly Member[] {
+  const { file, settings, outline, instances } = context
+  const parsed = urls.map(parseDatabaseUrl)
+  const hosts = parsed
+    .flatMap((url) => (requireScheme(url.scheme).namesMonitors ? [] : url.hosts))
+    .flatMap(({ host, port }) => findInstances(outline, instances, host).map((instance) => ({ instance, port })))
+  const portOf = (instance: Instance): number | undefined => hosts.find((each) => each.instance === instance)?.port
+  if (settings.members !== undefined)
+    return settings.members.flatMap((text, index) => {
+      const [host = '', port] = text.split(':')
+      const found = requireHost(context, host, ['members', index])
+      if (found.some(({ site }) => site === null))
+        reject(file, ['members', index], `${host} is not in a region. Place it in one.`)
+      return found.map((instance) => ({ instance, port: port === undefined ? portOf(instance) : Number(port) }))
+    })
+  const listed = hosts.filter(({ instance }) => instance.site !== null && kindOf(outline, instance) !== 'balancer')
+  const distinct = [...new Map(listed.map((each) => [each.instance, each])).values()]
+  if (distinct.length > 1) return distinct
+  const presumed = listDatabases().filter(({ service }) => service.isPresumedMember)
+  const kinds = parsed[0] ? [nameOf(databaseOf(parsed[0].scheme))] : [...presumed.map(nameOf), 'database', 'broker']
+  const similar = instances.filter((each) => each.site !== null && kinds.includes(kindOf(outline, each) ?? ''))
+  if (similar.length > 0) return similar.map((instance) => ({ instance }))
+  return reject(
+    file,
+    ['workload'],
+    'cannot determine which services store the data. List them, as in "members: [db1, db2, db3]".',
+  )
+}
+
+/** Resolves the `database` key. */
+function findManagedDatabase(context: Context, url: string) {
+  const { file, settings, outline, instances } = context
+  const path = ['database']
+  for (const key of ['members', 'primary'] as const)
+    if (settings[key] !== undefined) reject(file, [key], `"database" already names the only member. Remove "${key}".`)
+  if (!canEmulateFailover(url)) {
+    const schemes = listWithFailover().map((database) => `${nameOf(database)}://`)
+    const choices = new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(schemes)
+    reject(file, path, `a failover can be emulated only for a ${choices} URL.`)
+  }
+  const clientUrl = checkDatabaseUrl(context, url, path)
+  const { scheme, hosts } = parseDatabaseUrl(url)
+  const [instance, ...others] = hosts.flatMap(({ host }) => requireHost(context, host, path))
+  if (instance === undefined || others.length > 0)
+    reject(file, path, 'the URL must name one container. For a cluster, remove "database" and list its "members".')
+  if (instance.site === null) reject(file, path, `${instance.service} is not in a region. Place it in one.`)
+  if (kindOf(outline, instance) === 'balancer')
+    reject(file, path, `${instance.service} is a proxy. Name the database behind it; the app can keep using the proxy.`)
+  const unobserved = instances
+    .filter((other) => other !== instance && other.role !== 'job' && kindOf(outline, other) !== 'tool')
+    .filter(({ site, networkOwner }) => site === null || networkOwner === instance.networkOwner)
+    .map(({ service }) => service)
+  return { instance, clientUrl, port: hosts[0]!.port, product: scheme, unobserved }
+}
+
+/** The words of a workload that may name its hosts: all but credentials, schemes and paths. */
+function hostNamesIn(workload: TopologySettings['workload']): readonly string[] {
+  const text = JSON.stringify(typeof workload === 'string' ? workload : { ...workload, verify: null, service: null })
+  return text.replaceAll(/[\w+]+:\/\/([^/"]*@)?|\/[^"]*/g, ' ').split(/[^\w.-]+/)
+}
+
+/** The proxies and apps in front of the workload's hosts. Those that may be behind a host are presumed to be in use. */
+function findBypassed({ settings: { workload }, outline, instances }: Context, members: readonly Member[]): string[] {
+  const isUrl = typeof workload === 'string'
+  // Consumers are behind the broker, and cannot be distinguished from other apps.
+  if (isUrl ? /[?&]processed=/.test(workload) : 'command' in workload && workload.workloads.includes('queue')) return []
+  const hosts = hostNamesIn(workload).flatMap((name) => findInstances(outline, instances, name))
+  const relays = instances
+    .filter((instance) => instance.role !== 'job' && members.every((member) => member.instance !== instance))
+    .filter((instance) => [undefined, 'balancer'].includes(kindOf(outline, instance)))
+  const isDirect = hosts.length > 0 && hosts.every((host) => !relays.includes(host))
+  const isInFront = (relay: Instance): boolean =>
+    isDirect ||
+    (isUrl && kindOf(outline, relay) !== 'balancer') ||
+    hosts.some(({ source }) => source in (outline.services.get(relay.source)?.depends_on ?? {}))
+  return relays.filter((relay) => !hosts.includes(relay) && isInFront(relay)).map(({ service }) => service)
+}
+
+/** Every driver runs `set`, because the readiness check uses it. */
+function capabilitiesOf(
+  { workload }: TopologySettings,
+  scheme: string,
+): Pick<ComposeTopology, 'workloads' | 'consistencyLevels'> {
+  if (typeof workload === 'string') {
+    const { workloads = ['set'], consistencyLevels = [] } = databaseOf(scheme)
+    return { workloads, consistencyLevels }
+  }
+  if (!('command' in workload)) return { workloads: ['set'], consistencyLevels: [] }
+  return { workloads: [...new Set(['set', ...workload.workloads] as const)], consistencyLevels: workload.consistency }
+}
+
+function findEntryPoints(context: Context, regions: readonly Region[]): Pick<ComposeTopology, 'entryPoints'> {
+  const hosts: Record<Region, string> = {}
+  const ports = new Set<number>()
+  for (const region of regions) {
+    const driver = driverFor(context, region)
+    if (driver.kind !== 'http') return {}
+    const urls = [...driver.write, ...driver.read, ...(driver.login ?? [])].map(({ url }) => new URL(splitUrl(url)[0]))
+    const { origin, protocol, hostname, port } = urls[0]!
+    if (protocol !== 'http:' || urls.some((url) => url.origin !== origin)) return {}
+    const local = findInstances(context.outline, context.instances, hostname).find(({ site }) => site === region)
+    if (local !== undefined) hosts[region] = local.networkOwner
+    ports.add(Number(port || 80))
+  }
+  return ports.size === 1 ? { entryPoints: { hosts, port: [...ports][0]! } } : {}
+}
+
+/** @throws RunbookInvalid */
+export function resolveWorkload({ layout, ...context }: Context & { readonly layout: Layout }) {
+  const {
+    file,
+    settings: { primary, database },
+  } = context
+  const drivers = layout.regions.map((region) => driverFor(context, region))
+  const urls = drivers.flatMap((driver) => databaseUrlOf(driver) ?? [])
+  const managed = database === undefined ? undefined : findManagedDatabase(context, database)
+  // The workload may keep its keys in another store than the managed database.
+  const url = urls.find((text) => managed === undefined || parseDatabaseUrl(text).scheme === managed.product)
+  if (primary === undefined && url === undefined && managed === undefined)
+    reject(
+      file,
+      ['workload'],
+      'this workload cannot identify the primary. For a single database, add "database: URL". Otherwise add "primary: { http: \':PORT/PATH\', standby: \':PORT/PATH\' }" or "primary: { exec: [COMMAND] }", or "primary: none" if every member accepts writes.',
+    )
+  const members = managed === undefined ? findMembers(context, urls) : [managed]
+  if (members.every(({ instance }) => instance.isDormant))
+    reject(file, ['dormant'], 'every database member is dormant, so the workload cannot start. Remove the primary.')
+  const roleProbe: ComposeTopology['roleProbe'] =
+    primary === 'none' ? 'none' : primary !== undefined && 'exec' in primary ? 'exec' : 'client'
+  const probeOf = ({ instance: { networkOwner: host }, port }: Member) =>
+    typeof primary === 'object' && 'http' in primary
+      ? {
+          url: `http://${host}${primary.http}`,
+          standbyUrl: `http://${host}${primary.standby}`,
+        }
+      : { url: memberUrl(managed?.clientUrl ?? url ?? '', host, port) }
+  const [first] = drivers
+  const driver = first?.kind === 'url' ? parseDatabaseUrl(first.url).scheme : String(first?.kind)
+  const replicas = members.flatMap(({ instance: { service, networkOwner }, port }) =>
+    url === undefined ? [] : [{ service, url: memberUrl(url, networkOwner, port) }],
+  )
+  const clientOf = (area: Area) => ({
+    replicas,
+    ...(managed && { database: probeOf(managed).url }),
+    driver: driverFor(context, nearestRegion(layout, area)),
+    members: members
+      .filter(({ instance }) => roleProbe === 'client' && String(instance.site) === area)
+      .map((member) => ({ service: member.instance.service, ...probeOf(member) })),
+  })
+  return {
+    clients: mapSites(areasOf(layout), clientOf),
+    instances: context.instances.map((each): Instance =>
+      members.some(({ instance }) => instance === each) ? { ...each, role: 'replica' } : each,
+    ),
+    driver,
+    ...capabilitiesOf(context.settings, driver),
+    ...findEntryPoints(context, layout.regions),
+    bypassed: findBypassed(context, members),
+    roleProbe,
+    ...(managed && { database: { product: managed.product, port: managed.port, unobserved: managed.unobserved } }),
+  }
+}

@@ -1,0 +1,133 @@
+// Builds the topology and the driver settings of an external system.
+import { z } from 'zod'
+import { databaseOf, requireExternal } from '#databases/registry.ts'
+import { parseDatabaseUrl } from '#databases/url.ts'
+import { type DatabaseUrl, formatHost } from '#schema/database-url.ts'
+import { databaseUrlOf, type DriverSettings } from '#schema/driver.ts'
+import { canChangeState, defaultMaxRate, type ExternalSystem, localArea } from '#schema/external.ts'
+import { type HttpTemplate, splitUrl } from '#schema/http-template.ts'
+import { genericDefaults, mergeRunbookDefaults } from '#schema/generic-defaults.ts'
+import { layoutSchema } from '#schema/layout.ts'
+import { lineOfText } from '#schema/names.ts'
+import { totalRate } from '#schema/runbook-load.ts'
+import { type RunbookDefaults, runbookDefaultsShape } from '#schema/runbook.ts'
+import type { Topology } from '#schema/topology.ts'
+import { maxTotalRate } from '#schema/values.ts'
+import { loadHostConfig } from '#util/config.ts'
+import { mapStrings } from '#util/json-strings.ts'
+import { findSecrets } from '#util/secrets.ts'
+
+export type ExternalTopology = Topology & Readonly<{ external: ExternalSystem; defaults: RunbookDefaults }>
+
+export interface ExternalDefinition {
+  readonly topology: ExternalTopology
+  /** Contains passwords. */
+  readonly driver: DriverSettings
+  readonly secrets: readonly string[]
+}
+
+const layout = layoutSchema.parse({ regions: [localArea], areas: { [localArea]: localArea } })
+export const settingsSchema = z.strictObject({
+  'max-rate': z.union([z.int().positive(), totalRate], { error: 'expected a rate such as "50/s"' }).optional(),
+  'read-only': z.boolean().optional(),
+  environment: lineOfText.optional(),
+  ...runbookDefaultsShape,
+})
+/** The generic latency limit allows for an emulated WAN on a busy laptop. This one is also that of `watch`. */
+const defaults: RunbookDefaults = {
+  ...genericDefaults,
+  'steady-state-hypothesis': { ...genericDefaults['steady-state-hypothesis'], p99: 1000 },
+}
+
+/** Fewer requests per second would not cover the status checks. */
+const minMaxRate = 10
+
+/** Like the database's own clients, takes a missing password from the environment. */
+function withPassword(url: string): string {
+  const parsed = parseDatabaseUrl(url)
+  const { variables } = requireExternal(parsed)
+  const stated = variables && loadHostConfig().environment[variables.password]
+  if (!stated || parsed.password !== '' || 'password' in parsed.parameters) return url
+  const hasQuery = url.slice(url.lastIndexOf('@') + 1).includes('?')
+  return `${url}${hasQuery ? '&' : '?'}password=${encodeURIComponent(stated)}`
+}
+
+function driverOf(url: string, isReadOnly: boolean | undefined): DriverSettings {
+  if (!/^https?:/.test(url)) return { kind: 'url', url: withPassword(url), isReadOnly }
+  if (!URL.canParse(url)) throw new RangeError('the URL is invalid; write it like https://app.example/health')
+  return { kind: 'check', tls: { rejectUnauthorized: true }, check: [{ method: 'GET', url, headers: {} }] }
+}
+
+/** The HTTP requests, by their key in a topology file. */
+export function sequencesOf(driver: DriverSettings): Readonly<Record<string, readonly HttpTemplate[]>> {
+  if (driver.kind === 'check') return { login: driver.login ?? [], check: driver.check }
+  return driver.kind === 'http' ? { login: driver.login ?? [], write: driver.write, read: driver.read } : {}
+}
+
+export const hostOf = ({ url }: HttpTemplate): string => new URL(splitUrl(url)[0]).host
+
+/** Unlike a database driver's writes, these can do anything, whatever their key is called. */
+function describeChangingRequests(driver: DriverSettings): string[] {
+  const requests = Object.entries(sequencesOf(driver)).flatMap(([name, sequence]) =>
+    sequence
+      .filter((request) => name === 'write' || canChangeState(request))
+      .map((request) => `${name} (${request.method} to ${hostOf(request)})`),
+  )
+  if (driver.kind === 'http' && driver.verify !== undefined) requests.push(`verify query (${driver.verify.query})`)
+  return [...new Set(requests)]
+}
+
+/**
+ * The variables that the client sends although the URL does not name them.
+ * @throws RangeError if a variable configures TLS, which would have no effect
+ */
+function implicitVariablesOf(database: DatabaseUrl | undefined): Record<string, string[]> {
+  const variables = database && databaseOf(database.scheme).external?.variables
+  if (database === undefined || variables === undefined) return {}
+  const { environment } = loadHostConfig()
+  if (!database.tls.mode && environment[variables.tlsMode])
+    throw new RangeError(`${variables.tlsMode} is set, but only the URL configures TLS; add sslmode to the URL`)
+  const names = [...variables.sent]
+  if (database.password === environment[variables.password]) names.push(variables.password)
+  const hosts = database.hosts.map(formatHost)
+  return Object.fromEntries(names.filter((name) => environment[name]).map((name) => [name, hosts]))
+}
+
+/**
+ * @param target a database URL, an HTTP URL to check, or HTTP templates
+ * @throws RangeError whose message does not quote the URL
+ */
+export function defineExternal(
+  target: string | DriverSettings,
+  settings: z.infer<typeof settingsSchema>,
+): ExternalDefinition {
+  const { 'max-rate': maxRate = defaultMaxRate, 'read-only': isReadOnly = false, environment } = settings
+  const driver = typeof target === 'string' ? driverOf(target, isReadOnly) : target
+  if (maxRate < minMaxRate) throw new RangeError(`max-rate is too low; set it to at least ${minMaxRate}/s`)
+  if (maxRate > maxTotalRate) throw new RangeError(`max-rate is too high; set it to at most ${maxTotalRate}/s`)
+  if (isReadOnly && driver.kind === 'http') throw new RangeError('read-only forbids a write request; use "check"')
+  const sequences = Object.values(sequencesOf(driver))
+  const hosts = new Set(sequences.flat().map(hostOf))
+  const url = databaseUrlOf(driver)
+  const database = url === undefined ? undefined : parseDatabaseUrl(url)
+  for (const host of database?.hosts ?? []) hosts.add(formatHost(host))
+  const external = {
+    driver: driver.kind === 'url' ? database!.scheme : driver.kind,
+    hosts: [...hosts],
+    maxRate,
+    // The other half is for random peaks, probes and status checks.
+    maxLoad: maxRate / 2 / Math.max(1, ...sequences.map(({ length }) => length)),
+    isReadOnly: isReadOnly || driver.kind === 'check',
+    variables: implicitVariablesOf(database),
+    changingRequests: describeChangingRequests(driver),
+    environment,
+  }
+  // `capture: { token: /token }` is only the place of a secret.
+  const secrets = findSecrets(mapStrings(driver, (text, path) => (path.includes('capture') ? '' : text)))
+  const common = { stack: 'external', ...layout, home: layout.regions[0]! }
+  return {
+    topology: { ...common, external, defaults: mergeRunbookDefaults(defaults, settings) },
+    driver,
+    secrets,
+  }
+}

@@ -1,0 +1,58 @@
+// Finds the address of a world's dashboard, and starts the dashboard if it is not running.
+import { readFile } from 'node:fs/promises'
+import { z } from 'zod'
+import { lastLines } from '#util/child-process.ts'
+import { startDetached } from '#world/host/detached.ts'
+import { dashboardFile, dashboardLockFile, dashboardLogFile } from '#world/host/checkout.ts'
+import { EnvironmentError } from '#util/errors.ts'
+import { inspectFileLock } from '#world/host/process-lock.ts'
+import { readJsonFile } from '#util/files.ts'
+import { pollUntil } from '#util/wait.ts'
+
+export const dashboardAddress = z.object({ pid: z.number(), port: z.number(), token: z.string() })
+export type DashboardAddress = z.infer<typeof dashboardAddress>
+
+const startsWithinMs = 30_000
+const pollIntervalMs = 100
+
+/** The token is in the URL fragment, which browsers never send, so it appears in no server log. */
+export function urlOf({ port, token }: DashboardAddress): string {
+  return `http://127.0.0.1:${port}/#token=${token}`
+}
+
+/** Returns null unless the recorded process owns the lock, because a killed dashboard leaves a stale address file. */
+async function running(world: string): Promise<DashboardAddress | null> {
+  const { state, holder } = await inspectFileLock(dashboardLockFile(world))
+  if (state !== 'held') return null
+  const address = await readJsonFile(dashboardFile(world), dashboardAddress)
+  return address?.pid === holder.pid ? address : null
+}
+
+/**
+ * Returns the URL of the world's dashboard, starting it if necessary.
+ * @throws EnvironmentError if it does not start
+ */
+export async function ensureDashboard(
+  world: string,
+  environment: Readonly<Record<string, string | undefined>>,
+): Promise<string> {
+  const known = await running(world)
+  if (known !== null) return urlOf(known)
+  const logFile = dashboardLogFile(world)
+  const { ended } = startDetached({
+    program: ['src/cli/main.ts', 'dashboard-server', '--world', world],
+    cwd: process.cwd(),
+    logFile,
+    environment,
+  })
+  let hasFailed = false
+  // It exits with 0 if another command has started a dashboard first.
+  void ended.then((code) => (hasFailed = code !== 0))
+  const isSettled = (found: DashboardAddress | null): boolean => found !== null || hasFailed
+  const address = await pollUntil(() => running(world), isSettled, startsWithinMs, pollIntervalMs)
+  if (address !== null) return urlOf(address)
+  const lastLine = lastLines(await readFile(logFile, 'utf8').catch(() => ''), 1).replace(/^firedrill: /, '')
+  throw new EnvironmentError(
+    `the dashboard of world ${world} did not start: ${lastLine || 'no output'}. See ${logFile}`,
+  )
+}

@@ -1,0 +1,295 @@
+// Polls a world while the dashboard has viewers. Without viewers it only waits for the WAN container to exit, which leaves the CPU
+// to the drill.
+import { once } from 'node:events'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { maxDockerOutageMs } from '#chaos/watchdog/watchdog.ts'
+import { mapSites, siteKeys, valueForSite } from '#schema/layout.ts'
+import type { Engine } from '#world/docker/docker-engine.ts'
+import type { Area } from '#schema/sites.ts'
+import type { TimelineEvent } from '#schema/timeline.ts'
+import { openWorldOn } from '#world/docker/docker-world.ts'
+import { inspectWorldLock } from '#world/locks/lock-state.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { readAgent, steeringAgents } from '#world/steering/agents.ts'
+import { readInventory } from '#world/docker/world-containers.ts'
+import { messageOf } from '#util/errors.ts'
+import { dataSetsOf } from '#harness/registry.ts'
+import { eventSourcesOf } from '#harness/drill/collect/event-reader.ts'
+import { listServices } from '#world/registry.ts'
+import { targetName } from '#schema/service.ts'
+import type { Topology } from '#schema/topology.ts'
+import { clientOf } from '#harness/drill/collect/load.ts'
+import { DrillFiles } from './drill-files.ts'
+import { pollMs, slowPollMs, type WorldObservations } from './observed.ts'
+import { EventFollower, OperationFollower, probeWan, type WanObservation } from './probes.ts'
+import { cachingProbe, dataSetShownFor, pollProblems, pollStackState } from './stack-status.ts'
+
+const presenceMs = 2000
+/** The world counts as removed after this many consecutive polls that do not find it. */
+const maxAbsentPolls = 2
+/** How long a healed fault remains visible. */
+const healedShownMs = 30_000
+const maxEvents = 600
+
+export class WorldWatcher {
+  readonly observed: WorldObservations
+  readonly changed: () => void
+  readonly #docker: Engine['docker'] | null
+  readonly #probe = cachingProbe()
+  readonly #events = new EventFollower()
+  readonly #drillFiles: DrillFiles
+  readonly #stopping = new AbortController()
+  readonly #operations: Readonly<Record<Area, OperationFollower>>
+  #world: RunningWorld | null = null
+  #wanId = ''
+  #mustReopen = false
+  #viewers = 0
+  #idling = new AbortController()
+  #wake: () => void = () => {}
+  #lastBytes: WanObservation | null = null
+
+  /** @param source Docker, or the world of an external system */
+  constructor(source: Engine['docker'] | RunningWorld, observed: WorldObservations, onChange: () => void) {
+    this.#docker = 'gateway' in source ? null : source
+    if ('gateway' in source) this.#world = source
+    this.changed = onChange
+    this.observed = observed
+    this.#operations = mapSites(siteKeys(observed.loads), () => new OperationFollower())
+    this.#drillFiles = new DrillFiles(this.observed)
+  }
+
+  /** @throws Error with the reason if there is no connection to the world */
+  get world(): RunningWorld {
+    if (this.#world === null)
+      throw new Error(this.observed.unreachable ?? `world ${this.observed.world} is not connected yet`)
+    return this.#world
+  }
+
+  addViewer(): void {
+    this.#viewers += 1
+    this.#idling.abort()
+  }
+
+  removeViewer(): void {
+    this.#viewers -= 1
+    if (this.#viewers > 0) return
+    for (const followed of Object.values(this.#operations)) followed.skip()
+    for (const series of Object.values(this.observed.loads)) series.forget()
+    this.#lastBytes = null
+  }
+
+  /** Adds a dashboard action to the timeline. */
+  note(kind: string, reason: string): void {
+    // The event cannot be timestamped until the world's clock has been read.
+    if (this.observed.clockOffsetMs === null) return
+    const nowNs = BigInt(Math.round((Date.now() - this.observed.clockOffsetMs) * 1e6))
+    this.#keep({ atNs: nowNs.toString(), source: 'harness', site: 'dashboard', kind, reason })
+    this.changed()
+  }
+
+  /** Resolves when the world is removed or `stop` is called. */
+  async run(): Promise<void> {
+    const { signal } = this.#stopping
+    const pollers = [
+      this.#repeat(pollMs, (world) => this.#pollWan(world)),
+      this.#repeat(pollMs, (world) => Promise.try(() => this.#pollEvents(world))),
+      this.#repeat(pollMs, () => this.#drillFiles.read((event) => this.#keep(event))),
+      ...siteKeys(this.observed.loads).map((area) => this.#repeat(pollMs, (world) => this.#pollArea(world, area))),
+      ...siteKeys(this.observed.loads).map((area) => this.#repeat(slowPollMs, (world) => this.#pollRoute(world, area))),
+      this.#repeat(pollMs, (world) => pollStackState(world, this.observed, this.#probe)),
+      this.#repeat(slowPollMs, (world) => pollProblems(world, this.observed)),
+    ]
+    let absent = 0
+    while (!signal.aborted && absent < maxAbsentPolls) {
+      absent = this.#docker === null || (await this.#isThere(this.#docker)) ? 0 : absent + 1
+      // Probes resume only now, because they depend on whether the world is locked.
+      if (this.#viewers > 0) this.#wake()
+      await sleep(this.#viewers > 0 ? presenceMs / 2 : presenceMs, undefined, { signal }).catch(() => {})
+      if (this.#viewers === 0 && this.#world !== null && !this.#mustReopen && !signal.aborted) await this.#idle()
+    }
+    this.#stopping.abort()
+    this.#wake()
+    await this.#world?.[Symbol.asyncDispose]()
+    await Promise.all(pollers)
+  }
+
+  stop(): void {
+    this.#stopping.abort()
+    this.#idling.abort()
+  }
+
+  /** Resolves when the WAN container exits, a viewer connects, `stop` is called, or the Docker request fails or times out. */
+  async #idle(): Promise<void> {
+    this.#idling = new AbortController()
+    const { signal } = this.#idling
+    const exited = this.#docker?.getContainer(this.#wanId).wait({ abortSignal: signal })
+    await Promise.race([exited?.catch(() => {}) ?? new Promise(() => {}), once(signal, 'abort')])
+  }
+
+  /** A locked world counts as existing even without containers, because `up` or `run` may be recreating it. */
+  async #isThere(docker: Engine['docker']): Promise<boolean> {
+    const { observed } = this
+    try {
+      observed.containers = (await readInventory(docker, observed.world, observed.topology)).containers
+      await this.#openIfNeeded(docker)
+      const doing = await this.#lockingCommand(docker)
+      observed.busyWith = doing
+      this.changed()
+      this.#receivedAtMs = performance.now()
+      return observed.containers.length > 0 || (doing !== null && !doing.startsWith('down'))
+    } catch (error) {
+      // A Docker outage does not mean that the world is gone, but give up eventually.
+      this.#unreachable(error)
+      return performance.now() - this.#receivedAtMs < maxDockerOutageMs
+    }
+  }
+
+  /** Returns the command that has the world locked, or null if there is none or the lock cannot be read. */
+  async #lockingCommand(docker: Engine['docker']): Promise<string | null> {
+    try {
+      const { state, holder } = await inspectWorldLock(docker, this.observed.world, this.#world)
+      return state === 'held' ? holder.doing : null
+    } catch {
+      return null
+    }
+  }
+
+  async #openIfNeeded(docker: Engine['docker']): Promise<void> {
+    const wan = this.observed.containers.find((each) => each.service === 'wan')
+    if (wan?.id === this.#wanId && wan.state === 'running' && !this.#mustReopen) return
+    await this.#world?.[Symbol.asyncDispose]()
+    this.#world = null
+    this.#wanId = ''
+    if (wan === undefined) {
+      this.observed.unreachable = `world ${this.observed.world} has no WAN container`
+      return
+    }
+    try {
+      this.#world = await openWorldOn(docker, this.observed.world)
+      // Exit if the world was recreated with different sites. The next command starts a new dashboard for them.
+      if (layoutOf(this.#world.topology) !== layoutOf(this.observed.topology)) return this.stop()
+      this.#wanId = wan.id
+      this.#mustReopen = false
+      this.observed.topology = this.#world.topology
+      this.observed.unreachable = null
+    } catch (error) {
+      this.#unreachable(error)
+    }
+  }
+
+  #unreachable(error: unknown): void {
+    this.observed.unreachable = messageOf(error)
+    this.changed()
+  }
+
+  /** Repeats `poll` while there are viewers and the world is connected. Errors are ignored. */
+  async #repeat(everyMs: number, poll: (world: RunningWorld) => Promise<unknown>): Promise<void> {
+    const { signal } = this.#stopping
+    while (!signal.aborted) {
+      if (this.#viewers === 0 || this.#world === null) {
+        await this.#untilAwake()
+        continue
+      }
+      await poll(this.#world).catch(() => {})
+      this.changed()
+      await sleep(everyMs, undefined, { signal }).catch(() => {})
+    }
+  }
+
+  #receivedAtMs = performance.now()
+  #awake: Promise<void> | null = null
+  #untilAwake(): Promise<void> {
+    this.#awake ??= new Promise((resolve) => {
+      this.#wake = () => {
+        this.#awake = null
+        resolve()
+      }
+    })
+    return this.#awake
+  }
+
+  /** Does not wait for the responses, so that an unreachable source does not delay the others. */
+  #pollEvents(world: RunningWorld): void {
+    for (const { host, port } of eventSourcesOf(world.topology))
+      void this.#events.fetch(world, host, port).then((events) => events.map((event) => this.#keep(event)))
+  }
+
+  async #pollArea(world: RunningWorld, area: Area): Promise<void> {
+    const { loads, clockOffsetMs } = this.observed
+    const dataSets = dataSetsOf(world.topology)
+    const { controlPort } = dataSets.find(({ name }) => name === dataSetShownFor(this.observed, area)) ?? dataSets[0]
+    const status = await clientOf(world, area, controlPort).status()
+    const series = valueForSite(loads, area)
+    series.running = status.running
+    if (clockOffsetMs !== null) series.watchFrom(BigInt(Math.round((Date.now() - clockOffsetMs) * 1e6)))
+    series.add(await valueForSite(this.#operations, area).operations(world, area, controlPort, status.done))
+  }
+
+  async #pollRoute(world: RunningWorld, area: Area): Promise<void> {
+    const agent = steeringAgents(world.topology).find(({ site }) => site === area)
+    if (agent !== undefined) this.observed.steering[area] = await readAgent(world, agent).catch(() => null)
+  }
+
+  async #pollWan(world: RunningWorld): Promise<void> {
+    try {
+      const wan = await probeWan(world)
+      const { links, dormant, ledger, clockOffsetMs } = wan
+      const { observed } = this
+      observed.links = links
+      observed.dormant = dormant
+      // Ignore small changes in the offset, which are measurement noise.
+      if (observed.clockOffsetMs === null || Math.abs(observed.clockOffsetMs - clockOffsetMs) > 50)
+        observed.clockOffsetMs = clockOffsetMs
+      observed.traffic = traffic(this.#lastBytes, wan)
+      this.#lastBytes = wan
+      observed.unreachable = null
+      trackFaults(observed, ledger, Date.now())
+      if (world.topology.swarm) observed.hostEstimates = (await world.wan.readHostEstimates()).hosts
+    } catch (error) {
+      this.#mustReopen = true
+      this.#unreachable(error)
+    }
+  }
+
+  #keep(event: TimelineEvent): void {
+    const { events } = this.observed
+    const key = `${event.atNs} ${event.source} ${event.site} ${event.kind}`
+    events.set(key, event)
+    if (events.size <= maxEvents) return
+    const [oldest] = [...events].toSorted(([, left], [, right]) => Number(BigInt(left.atNs) - BigInt(right.atNs)))
+    events.delete(oldest![0])
+  }
+}
+
+function traffic(before: WanObservation | null, now: WanObservation): ReadonlyMap<string, number> {
+  if (before === null) return new Map()
+  const seconds = Number(now.nowNs - before.nowNs) / 1e9
+  return new Map(
+    [...now.bytes].map(([key, bytes]) => [
+      key,
+      Math.max(0, ((bytes - (before.bytes.get(key) ?? bytes)) * 8) / seconds),
+    ]),
+  )
+}
+
+/** Updates the tracked faults from the ledger. Healed faults are kept briefly, so that the user notices the heal. */
+export function trackFaults(
+  observed: Pick<WorldObservations, 'faults'>,
+  ledger: WanObservation['ledger'],
+  nowMs: number,
+): void {
+  const { faults } = observed
+  for (const [id, { entry, healedMs }] of faults) {
+    if (ledger.some((each) => each.id === id)) continue
+    if (healedMs === null) faults.set(id, { entry, healedMs: nowMs })
+    else if (nowMs - healedMs > healedShownMs) faults.delete(id)
+  }
+  for (const entry of ledger) faults.set(entry.id, { entry, healedMs: null })
+}
+
+/** Identifies the sites, containers and data sets, for which the dashboard starts its polls only once. */
+function layoutOf(topology: Topology): string {
+  const { stack, areas, hosts, steering } = topology
+  const dataSets = dataSetsOf(topology).map((dataSet) => [dataSet.name, dataSet.topology.regions])
+  return JSON.stringify([stack, areas, hosts, steering, listServices(topology).map(targetName), dataSets])
+}

@@ -1,0 +1,114 @@
+// The part of a stack that `src/world/` needs in order to create, inspect and repair its containers.
+import type { Topology } from '#schema/topology.ts'
+import type { RecreatedContainer, Service } from '#schema/service.ts'
+import type { StackComposeFile, WorldAllocation } from '#schema/compose-file.ts'
+import type { ProcessResult, RunOptions } from '#util/child-process.ts'
+import type { Region } from '#schema/sites.ts'
+import type { WanSnapshot } from '#schema/wan-snapshot.ts'
+import type { ContainerWorld } from './running-world.ts'
+import type Dockerode from 'dockerode'
+
+/** Returns the Docker client of a remote host, or of the hub for undefined. */
+export type DockerAt = (host: string | undefined) => Dockerode
+
+/** Access to Docker and Docker Compose for a stack that brings its own files and images. */
+export interface PrepareContext {
+  readonly dockerAt: DockerAt
+  /** Whether the hub is another machine, which cannot mount this machine's files. */
+  readonly isHubRemote: boolean
+  /** Whether the hub runs in a virtual machine with which this machine shares its files. */
+  readonly isHubVirtual: boolean
+  readonly composeVersion: string
+  /** Runs Docker Compose against the hub, with additional variables. Rejects only if it is interrupted. */
+  runCompose(
+    argv: readonly string[],
+    options: Pick<RunOptions, 'cwd' | 'environment' | 'onLine'>,
+  ): Promise<ProcessResult>
+  hasImage(reference: string): Promise<boolean>
+  /** Builds those of the images that are firedrill's own, such as `firedrill-postgres`. */
+  buildBundledImages(references: readonly string[]): Promise<void>
+  /** Displays the progress of long work. */
+  step(title: string, work: (note: (text: string) => void) => Promise<void>): Promise<void>
+  /** Registers strings that are removed from progress, logs and records. */
+  addSecrets(secrets: readonly string[]): void
+  /** Registers JSON values besides the topology on which the world depends. A world with other inputs is out of date. */
+  addInputs(inputs: readonly unknown[]): void
+}
+
+export interface StartContext<T extends Topology> {
+  readonly world: ContainerWorld<T>
+  /** Runs `compose up` for these keys of the compose file (default: all). With `start: false`, only creates them. */
+  up(options?: {
+    readonly services?: readonly string[]
+    readonly start?: false
+    readonly signal?: AbortSignal
+  }): Promise<void>
+  readonly signal: AbortSignal
+  readonly note: (text: string) => void
+}
+
+export interface PreparedStack<T extends Topology = Topology> {
+  /** Pure. Each of its networks is allocated one prefix. */
+  composeFile(allocation: WorldAllocation): StackComposeFile
+  /** Starts the containers once the WAN is running. Default: `up()`. */
+  start?(context: StartContext<T>): Promise<void>
+}
+
+/** A prepared stack, with the facts that `prepareWithDocker` has collected or derived. */
+export interface PreparedWorld extends PreparedStack {
+  /** Identifies the inputs other than the topology and firedrill's images; empty if there are none. */
+  readonly fingerprint: string
+  readonly secrets: readonly string[]
+  readonly networkCount: number
+}
+
+export interface ReadyOptions {
+  readonly isNew: boolean
+  /** Set only by `fault heal`: the missing containers that it has just recreated. */
+  readonly recreated?: readonly RecreatedContainer[]
+  readonly signal: AbortSignal
+  /** Receives the unmet conditions while waiting. */
+  readonly note?: (text: string) => void
+}
+
+/** The part of `Stack` that src/world/ calls. */
+/** An interval in which the stack itself applies these Docker actions to these containers. */
+export interface PlannedActivity {
+  readonly containers: readonly string[]
+  readonly actions: readonly string[]
+  readonly fromNs: bigint
+  /** Null while it is in progress. */
+  readonly toNs: bigint | null
+}
+
+export interface Deployment<T extends Topology = Topology> {
+  /** The value of `Topology.stack`. */
+  readonly name: string
+  /** Every container except the WAN. Within a site, they start in this order. Pure. */
+  services(topology: T): readonly Service[]
+  /**
+   * Validates the inputs and obtains other images. Creates no container, network or volume.
+   * @param connect starts to use Docker; a stack that has only firedrill's images does not need it
+   * @throws UserError
+   */
+  prepare(topology: T, connect: () => Promise<PrepareContext>): Promise<PreparedStack<T>>
+  /**
+   * The caller watches for exits of containers that have an `image`, and afterwards waits for steering.
+   * @returns the regions that must now pass the steering's health checks
+   * @throws UserError if the world does not become healthy and writable in time
+   */
+  waitUntilReady(world: ContainerWorld<T>, options: ReadyOptions): Promise<readonly Region[]>
+  /** The command-line arguments that select this topology, such as `['--topology', 'patroni.yaml']`. */
+  commandOptions(topology: T): readonly string[]
+
+  /** The regions in which `Service.atStandby` applies now. Default: none. */
+  standbyRegions?(world: ContainerWorld<T>): Promise<readonly Region[]>
+  /** Quick checks that run before images are built, and in a dry run. @throws UserError */
+  precheck?(topology: T, dockerAt: DockerAt): Promise<unknown>
+  /** Counts the data that deleting a world would discard; null if unknown. Only an empty world is replaced without consent. */
+  countRecords?(world: ContainerWorld<T>): Promise<number | null>
+  /** The stack's own Docker actions, which a drill must not report as interference. Pure. */
+  plannedActivities?(wan: WanSnapshot): readonly PlannedActivity[]
+  /** Each runs in the watchdog process, and is restarted if it throws. */
+  readonly watchdogTasks?: readonly { run(world: ContainerWorld<T>, log: (line: string) => void): Promise<void> }[]
+}

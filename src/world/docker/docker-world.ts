@@ -1,0 +1,470 @@
+// Implements ContainerWorld on Docker. Addresses, topology and secrets are all read from Docker, so it does not matter
+// which process started the world, or whether it was started with `up` or with compose.
+import type Dockerode from 'dockerode'
+import type { CpuReading } from '#schema/cpu-wait.ts'
+import { remoteHostsOf } from '#schema/hosts.ts'
+import { ports } from '#schema/sites.ts'
+import type { Topology } from '#schema/topology.ts'
+import { settleAllOrThrow } from '#util/all-done.ts'
+import { loadHostConfig, type Secrets, secretsShape } from '#util/config.ts'
+import { EnvironmentError } from '#util/errors.ts'
+import {
+  type ContainerFacts,
+  includesTarget,
+  type Service,
+  type Target,
+  targetName,
+  wanTarget,
+} from '#schema/service.ts'
+import type { Redact } from '#util/secrets.ts'
+import { pause, pollFor } from '#util/wait.ts'
+import { waitUntilListed } from './container-state.ts'
+import { startCpuMonitor } from './cpu-monitor.ts'
+import { spareCpuShares } from './cpu-shares.ts'
+import { findEndpoint } from './docker-endpoint.ts'
+import { requireEngine } from './docker-engine.ts'
+import { followEvents } from './docker-events.ts'
+import { readContainerFile, writeContainerFile } from './docker-files.ts'
+import { limitContainer, readContainerLimits, readContainerStatistics } from './docker-limits.ts'
+import { readContainerOutput, runInContainer } from './docker-output.ts'
+import { DockerGateway } from './docker-gateway.ts'
+import { forwardOverSsh } from './ssh-forward.ts'
+import { setInternetAccess } from './internet.ts'
+import { streamLog } from './log-stream.ts'
+import { freeze, thaw } from './freeze.ts'
+import type {
+  ContainerLimits,
+  ContainerStatistics,
+  DockerEvent,
+  EngineFacts,
+  EventStream,
+  Job,
+  LogRequest,
+  ContainerWorld,
+  StartPriority,
+} from '../running-world.ts'
+import { readTopology } from '../topology-environment.ts'
+import {
+  creationIdLabel,
+  findContainer,
+  invalidSettingsError,
+  parseTarget,
+  readInventory,
+  worldLabel,
+} from './world-containers.ts'
+import { type EngineInfo, type UnsupportedFault, unsupportedFaults } from './fault-support.ts'
+import { findService, hostOfTarget, listServices } from '../registry.ts'
+import { dockerAt, readHost } from '../swarm/host-client.ts'
+import { followHostEvents } from '../swarm/host-events.ts'
+import { redactorOf, storeSecrets, withIssuedSecrets } from '../redact.ts'
+import { buildImages } from '../images/build-images.ts'
+import { createJob, runInCopy, runInToolbox } from './toolbox.ts'
+import { WanClient } from '../wan-client.ts'
+import { hasStatus, ignoreStatus } from './docker-client.ts'
+import { DockerDisks } from '../disks/docker-disks.ts'
+
+/** Version of the compose that created a container. */
+const composeVersionLabel = 'com.docker.compose.version'
+export const secretsFile = '/run/firedrill/secrets.json'
+const gatewayTokenFile = '/var/lib/firedrill/wan/token'
+
+/** Maximum wait for a site's containers to start listening. */
+export const listenTimeoutMs = 15_000
+/** Timeout for `exec`. In a CPU-starved container, even a trivial program can take almost a minute. */
+const execTimeoutMs = 180_000
+const listenPauseMs = 200
+
+/** A ContainerWorld with the Docker-specific members that only `src/world/` and `src/cli/` need. */
+export class DockerWorld implements ContainerWorld {
+  readonly name: string
+  readonly topology: Topology
+  readonly redact: Redact = (text) => this.redactKnown(text)
+  readonly secrets: Secrets
+  readonly gateway: DockerGateway
+  readonly wan: WanClient
+  readonly disks: DockerDisks
+  readonly docker: Dockerode
+  private readonly redactStated: Redact
+  private redactKnown: Redact
+  private secretsUpdate: Promise<Redact> | null = null
+  private ids = new Map<string, string>()
+
+  constructor(options: Pick<DockerWorld, 'name' | 'topology' | 'redact' | 'secrets' | 'gateway' | 'docker'>) {
+    this.name = options.name
+    this.topology = options.topology
+    this.redactKnown = options.redact
+    this.redactStated = options.redact
+    this.secrets = options.secrets
+    this.gateway = options.gateway
+    this.wan = new WanClient(options.gateway)
+    this.docker = options.docker
+    this.disks = new DockerDisks(this.docker, this.name, this.topology.disks !== undefined)
+  }
+
+  async containers(): Promise<readonly ContainerFacts[]> {
+    const { containers: found } = await readInventory(this.docker, this.name, this.topology)
+    this.ids = new Map(found.filter(({ state }) => state !== 'unreachable').map((each) => [targetName(each), each.id]))
+    return found
+  }
+
+  async engine(): Promise<EngineFacts> {
+    const [version, info, wan] = await Promise.all([
+      this.docker.version(),
+      this.docker.info(),
+      this.id(wanTarget).then((id) => this.docker.getContainer(id).inspect()),
+    ])
+    return {
+      version: version.Version,
+      compose: wan.Config.Labels[composeVersionLabel] ?? null,
+      cpus: Number(info.NCPU),
+      memoryBytes: Number(info.MemTotal),
+      kernel: String(info.KernelVersion),
+      system: String(info.OperatingSystem),
+    }
+  }
+
+  async unsupportedFaults(): Promise<readonly UnsupportedFault[]> {
+    const remote = remoteHostsOf(this.topology).map(async ({ name }) => {
+      const info = await readHost<EngineInfo>(this.docker, name, (docker) => docker.info()).catch(() => null)
+      return (info ? unsupportedFaults(info) : []).map((each) => ({ ...each, reason: `host ${name}: ${each.reason}` }))
+    })
+    return [unsupportedFaults((await this.docker.info()) as EngineInfo), ...(await Promise.all(remote))].flat()
+  }
+
+  async kill(targets: readonly Target[]): Promise<void> {
+    await this.disks.thawIfFrozen(targets)
+    await this.each(targets, async (container) => {
+      await container.kill().catch(async (error: unknown) => {
+        if (!hasStatus(error, 409)) throw error
+        // It has no process, but its restart policy may be about to start one.
+        await container.stop({ t: 0 }).catch(ignoreUnchanged)
+      })
+    })
+  }
+
+  async stop(targets: readonly Target[], graceSeconds?: number): Promise<void> {
+    await this.disks.thawIfFrozen(targets)
+    const options = graceSeconds === undefined ? {} : { t: graceSeconds }
+    await this.each(targets, async (container) => container.stop(options).catch(ignoreUnchanged))
+  }
+
+  async start(
+    targets: readonly Target[],
+    priority: StartPriority = this.topology.regions.length > 1 ? 'spare' : 'normal',
+  ): Promise<void> {
+    if (includesTarget(targets, wanTarget)) await this.launch(wanTarget)
+    if ((await this.disks.list(targets)).length > 0) await this.disks.attach()
+    const startSite = async (services: readonly Service[]): Promise<void> => {
+      const requested = services.filter((each) => includesTarget(targets, each))
+      const pods = services.filter(
+        (each) => each.kind === 'pod' && requested.some((one) => (one.pod ?? one.service) === each.service),
+      )
+      const stranded = (await Promise.all(pods.map((pod) => this.startPod(pod, services)))).flat()
+      const wanted = new Set([...requested, ...stranded])
+      for (const guest of services) {
+        const owner = services.find(({ service }) => service === guest.sharesNetworkWith)
+        if (!owner || !(wanted.has(owner) || wanted.has(guest)) || (await this.stateOf(owner)).Running) continue
+        // The owner starts in a new network namespace, which the guest can join only by restarting.
+        await this.kill([guest])
+        wanted.add(owner).add(guest)
+      }
+      await this.startInOrder(
+        services.filter((each) => each.kind !== 'pod' && wanted.has(each)),
+        priority,
+      )
+    }
+    const restartable = listServices(this.topology).filter(({ kind }) => kind !== 'job')
+    await settleAllOrThrow([...Map.groupBy(restartable, ({ site }) => site).values()].map(startSite))
+  }
+
+  /** Kills and returns the containers that were still running in the pod's previous network namespace. */
+  private async startPod(pod: Service, siteServices: readonly Service[]): Promise<readonly Service[]> {
+    await this.launch(pod)
+    const { exitCode, stderr } = await this.exec(pod, ['firedrill-pod', 'wait'])
+    if (exitCode !== 0)
+      throw new EnvironmentError(
+        `${targetName(pod)} could not set up its routes (${stderr.trim()}); see: ./firedrill logs ${targetName(pod)} --world ${this.name}`,
+      )
+    const podStartMs = Date.parse((await this.stateOf(pod)).StartedAt)
+    const stranded: Service[] = []
+    for (const service of siteServices.filter((each) => each.pod === pod.service)) {
+      const { Running, StartedAt } = await this.stateOf(service)
+      if (Running && Date.parse(StartedAt) < podStartMs) stranded.push(service)
+    }
+    await this.kill(stranded)
+    return stranded
+  }
+
+  private async startInOrder(services: readonly Service[], priority: StartPriority): Promise<void> {
+    const booting = new Set<Service>()
+    const launchIfStopped = async (service: Service): Promise<void> => {
+      const { Running, Restarting } = await this.stateOf(service)
+      if (Running && !Restarting) return
+      // Docker's restart policy may wait up to a minute before its next attempt.
+      if (Restarting) await this.stop([service])
+      if (priority === 'spare' && !service.isSlowToStart) await this.setPriority(service, 'spare')
+      await this.launch(service)
+      booting.add(service)
+    }
+    // Containers with a low priority can start together. A user's containers may depend on their order.
+    const together = services.filter(
+      ({ cpuShares, sharesNetworkWith }) =>
+        priority === 'spare' && cpuShares !== undefined && sharesNetworkWith === undefined,
+    )
+    try {
+      await settleAllOrThrow(together.map(launchIfStopped))
+      for (const service of services) if (!together.includes(service)) await launchIfStopped(service)
+      const deadlineMs = performance.now() + listenTimeoutMs
+      for (const service of services.filter((each) => booting.has(each))) {
+        await this.untilListening(service, deadlineMs)
+        await this.setPriority(service, 'normal')
+      }
+    } finally {
+      // Covers a failure above, and an earlier start that was interrupted.
+      await settleAllOrThrow(services.map((service) => this.setPriority(service, 'normal')))
+    }
+  }
+
+  private async launch(target: Target): Promise<void> {
+    await this.each([target], async (container) => container.start().catch(ignoreUnchanged))
+  }
+
+  private async stateOf(target: Target): Promise<Dockerode.ContainerInspectInfo['State']> {
+    return (await this.on(target, (container) => container.inspect())).State
+  }
+
+  private async setPriority(service: Service, priority: StartPriority): Promise<void> {
+    if (service.cpuShares === undefined) return
+    const shares = priority === 'spare' ? spareCpuShares : service.cpuShares
+    await this.on(service, async (container) => {
+      if ((await container.inspect()).HostConfig.CpuShares !== shares) await container.update({ CpuShares: shares })
+    })
+  }
+
+  private async untilListening(target: Service, deadlineMs: number): Promise<void> {
+    const { port } = target
+    const withinMs = deadlineMs - performance.now()
+    if (port === null || withinMs <= 0) return
+    const listensOrExited = (): Promise<unknown> =>
+      this.gateway.connect(targetName(target), port).then(
+        (socket) => socket.destroy(),
+        async () => !(await this.stateOf(target)).Running,
+      )
+    await pollFor(listensOrExited, withinMs, listenPauseMs)
+  }
+
+  async pause(targets: readonly Target[]): Promise<void> {
+    await this.disks.thawIfFrozen(targets)
+    await this.each(targets, freeze)
+  }
+
+  async unpause(targets: readonly Target[]): Promise<void> {
+    await this.each(targets, thaw)
+  }
+
+  async sleep(ms: number): Promise<void> {
+    await pause(ms)
+  }
+
+  async exec(
+    target: Target,
+    argv: readonly string[],
+    limitMs = execTimeoutMs,
+    variables: readonly string[] = [],
+    maxBytes?: number,
+  ): Promise<{ readonly exitCode: number; readonly stdout: string; readonly stderr: string }> {
+    const timeoutMessage = `${argv[0] ?? ''} in ${targetName(target)} did not finish`
+    return this.on(target, (container) =>
+      runInContainer(container, argv, { what: timeoutMessage, limitMs, variables, maxBytes }),
+    )
+  }
+
+  async execWithTools(
+    target: Target,
+    argv: readonly string[],
+    limitMs = execTimeoutMs,
+  ): ReturnType<ContainerWorld['exec']> {
+    const pod = findService(this.topology, target)?.pod
+    if (pod === undefined) return this.exec(target, argv, limitMs)
+    const { Image: image, Config } = await this.on({ site: target.site, service: pod }, (container) =>
+      container.inspect(),
+    )
+    const what = `${argv[0] ?? ''} in ${targetName(target)} did not finish`
+    const labels = { [worldLabel]: this.name, [creationIdLabel]: Config.Labels[creationIdLabel] ?? '' }
+    return this.on(target, ({ id }, docker) => runInToolbox(docker, { labels, image, id, argv, what, limitMs }))
+  }
+
+  async execInCopy(target: Target, argv: readonly string[], limitMs: number, signal: AbortSignal) {
+    const what = `${argv[0] ?? ''} in ${targetName(target)} did not finish`
+    return this.on(target, ({ id }, docker) => runInCopy(docker, { id, argv, what, limitMs }, signal))
+  }
+
+  async prepareJob(image: string, signal: AbortSignal): Promise<Job> {
+    const config = loadHostConfig()
+    const { tag } = await buildImages(await requireEngine(config), config, [image], signal)
+    return createJob(this.docker, this.name, `firedrill-${image}:${tag}`, signal)
+  }
+
+  async setInternetAccess(target: Target, isAllowed: boolean): Promise<void> {
+    await this.on(target, ({ id }, docker) => setInternetAccess(docker, id, isAllowed))
+  }
+
+  async writeFile(target: Target, path: string, text: string): Promise<void> {
+    await this.on(target, (container) => writeContainerFile(container, path, text))
+  }
+
+  async limitsOf(target: Target): Promise<ContainerLimits> {
+    return this.on(target, (container, docker) => readContainerLimits(docker, container))
+  }
+
+  async limit(target: Target, limits: Partial<ContainerLimits>): Promise<void> {
+    await this.on(target, (container, docker) => limitContainer(docker, container, limits))
+  }
+
+  async statistics(target: Target): Promise<ContainerStatistics> {
+    return this.on(target, (container, docker) => readContainerStatistics(docker, container))
+  }
+
+  async monitorCpus(onReading: (host: string | undefined, reading: CpuReading) => void): Promise<AsyncDisposable> {
+    const monitors = new AsyncDisposableStack()
+    const start = async (target: Target): Promise<void> => {
+      const report = (reading: CpuReading): void => onReading(hostOfTarget(this.topology, target), reading)
+      monitors.use(await this.on(target, (container, docker) => startCpuMonitor(docker, container, report)))
+    }
+    const uplinks = listServices(this.topology).filter(({ kind }) => kind === 'wan')
+    await Promise.allSettled([wanTarget, ...uplinks].map(start))
+    return monitors
+  }
+
+  async events(sinceMs: number | null, onEvent: (event: DockerEvent) => void): Promise<EventStream> {
+    return (this.topology.swarm ? followHostEvents : followEvents)(this, sinceMs, onEvent)
+  }
+
+  /** The container that had this id in the latest listing, or null. */
+  targetOf(id: string): Target | null {
+    const [name] = [...this.ids].find(([, each]) => each === id) ?? []
+    return name === undefined ? null : parseTarget(this.topology, name)
+  }
+
+  /** Retries once with a new container ID if another process, such as `heal`, has recreated the container. */
+  private async on<Value>(
+    target: Target,
+    work: (container: Dockerode.Container, docker: Dockerode) => Promise<Value>,
+  ): Promise<Value> {
+    const id = await this.id(target)
+    const host = hostOfTarget(this.topology, target)
+    const docker = dockerAt(this.docker, host)
+    try {
+      return await work(docker.getContainer(id), docker)
+    } catch (error) {
+      if (host !== undefined) await readHost(this.docker, host, () => docker.ping())
+      if (!hasStatus(error, 404)) throw error
+      await this.containers()
+      const now = await this.id(target)
+      if (now === id) throw error
+      return work(docker.getContainer(now), docker)
+    }
+  }
+
+  async logs(target: Target, tail?: number): Promise<string> {
+    const output = await this.on(target, (container) => readContainerOutput(container, tail))
+    await this.updateSecrets()
+    return this.redact(output)
+  }
+
+  async streamLog(target: Target, request: LogRequest): Promise<void> {
+    await this.updateSecrets()
+    await this.on(target, (container) => streamLog(container, request))
+  }
+
+  async storeSecrets(secrets: readonly string[]): Promise<void> {
+    if (secrets.length > 0) await this.on(wanTarget, (wan) => storeSecrets(wan, secrets))
+  }
+
+  /** An app may log the tokens that it has issued. Concurrent calls share one update. */
+  private async updateSecrets(): Promise<void> {
+    this.secretsUpdate ??= withIssuedSecrets(this.redactStated, this.docker, this.name, this.topology)
+    this.redactKnown = await this.secretsUpdate.finally(() => (this.secretsUpdate = null))
+  }
+
+  /** @throws EnvironmentError if the world has no such container */
+  async id(target: Target): Promise<string> {
+    const name = targetName(target)
+    if (!this.ids.has(name)) await this.containers()
+    return this.ids.get(name) ?? (await findContainer(this.docker, this.name, target)).id
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.gateway.close()
+  }
+
+  private async each(
+    targets: readonly Target[],
+    act: (container: Dockerode.Container) => Promise<unknown>,
+  ): Promise<void> {
+    const change = async (container: Dockerode.Container, docker: Dockerode): Promise<void> => {
+      await act(container)
+      await waitUntilListed(docker, container)
+    }
+    await settleAllOrThrow(targets.map(async (target) => this.on(target, change)))
+  }
+}
+
+/**
+ * Opens a world that is up.
+ * @throws EnvironmentError if the world does not exist or its WAN is not running
+ */
+export async function openWorldOn(docker: Dockerode, name: string): Promise<DockerWorld> {
+  const wan = await findContainer(docker, name, wanTarget)
+  if (wan.state !== 'running')
+    throw new EnvironmentError(
+      `the WAN of world ${name} is ${wan.state}, so nothing can be reached; start it: ./firedrill fault heal --world ${name}`,
+    )
+  const container = docker.getContainer(wan.id)
+  const facts = await container.inspect()
+  const port = publishedGateway(facts)
+  if (port === null)
+    throw new EnvironmentError(`the WAN of world ${name} has no published port ${ports.gateway}; recreate the world`)
+  const { secrets, gatewayToken } = await readSecrets(container)
+  const { publishedAt, options } = findEndpoint(loadHostConfig())
+  const login = options.ssh?.login
+  // Log in now, because gateway calls have short timeouts.
+  if (login) await forwardOverSsh({ login, remote: `${publishedAt}:${port}` })
+  const address = {
+    host: publishedAt,
+    login,
+    port,
+    token: gatewayToken,
+    controlToken: secrets.control,
+    findPort: async () => publishedGateway(await container.inspect()),
+  }
+  const topology = readTopology(facts.Config.Env)
+  if (topology === null) throw invalidSettingsError(name)
+  return new DockerWorld({
+    name,
+    topology,
+    redact: await redactorOf(container, facts.Config.Env),
+    secrets,
+    gateway: new DockerGateway(address),
+    docker,
+  })
+}
+
+function publishedGateway(facts: Dockerode.ContainerInspectInfo): number | null {
+  const published = facts.NetworkSettings.Ports[`${ports.gateway}/tcp`]?.[0]
+  return published === undefined ? null : Number(published.HostPort)
+}
+
+/** Waits up to 20 s for the secrets that the WAN writes on its first start. */
+async function readSecrets(container: Dockerode.Container): Promise<{ secrets: Secrets; gatewayToken: string }> {
+  const found = await pollFor(async () => {
+    const secretsText = await readContainerFile(container, secretsFile)
+    const gatewayToken = (await readContainerFile(container, gatewayTokenFile))?.trim()
+    return secretsText && gatewayToken ? { secrets: secretsShape.parse(JSON.parse(secretsText)), gatewayToken } : null
+  }, 20_000)
+  if (found !== null) return found
+  throw new EnvironmentError('the WAN has not written the secrets within 20 s; see: ./firedrill logs wan')
+}
+
+/** Docker responds with 304 if the container is already in the requested state. */
+const ignoreUnchanged = ignoreStatus(304)

@@ -1,0 +1,257 @@
+// Builds a world's images through the Docker API. Builds independent images in parallel and skips unchanged ones.
+import { globSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
+import { toLogEntry } from '#schema/names.ts'
+import type { HostConfig } from '#util/config.ts'
+import { EnvironmentError } from '#util/errors.ts'
+import { lastLines } from '#util/child-process.ts'
+import { artifactsFolder, checkout, machineFolder } from '../host/checkout.ts'
+import { followProgress } from '../docker/docker-client.ts'
+import { dockerFolder } from '../docker/docker-endpoint.ts'
+import type { Engine } from '../docker/docker-engine.ts'
+import { type FileLockOwner, waitForLock } from '../host/process-lock.ts'
+import { type ProgressCallback, showSteps } from '../host/progress.ts'
+import { ensureArtifact } from './artifacts.ts'
+import { checkArchitecture, ensureBaseImage, imageId } from './base.ts'
+import { findBuildProxies } from './build-proxies.ts'
+import { artifactPattern, artifactsOf, type BuildContext, hashContext, packContext, readContext } from './context.ts'
+import { hubReference, pullImage } from './pull.ts'
+
+/** The folder NAME that contains a Dockerfile becomes the image firedrill-NAME. */
+const dockerfiles = new Map(
+  globSync(
+    ['services/Dockerfile', '{services,src/containers,src/containers/images,src/containers/steering}/*/Dockerfile'],
+    {
+      cwd: checkout,
+    },
+  ).map((path) => [basename(dirname(path)), path]),
+)
+
+function contextOf(name: string): BuildContext {
+  const dockerfile = dockerfiles.get(name)
+  if (dockerfile === undefined) throw new Error(`there is no Dockerfile for the image ${name}`)
+  return readContext(checkout, dockerfile)
+}
+
+/** Adds `node`, which has the testbed, and all parent images. Parents come before their children. */
+export function requiredImages(names: readonly string[]): readonly string[] {
+  const lineage = (name: string): readonly string[] => [
+    ...contextOf(name).bases.flatMap((parent) => (parent === 'BASE' ? [] : lineage(parent.toLowerCase()))),
+    name,
+  ]
+  return [...new Set(['node', ...names].flatMap(lineage))]
+}
+
+export const imageNames = requiredImages([...dockerfiles.keys()].toSorted())
+
+/** Covers the sources of all images, whether or not they are built, because the tag must not depend on the topology. */
+function sourceTag(extra: readonly string[], files: readonly string[] = []): string {
+  const copied = imageNames.flatMap((name) => contextOf(name).sources)
+  const sources = [...new Set([...copied, ...files])].filter((source) => !artifactPattern.test(source))
+  return hashContext(checkout, artifactsFolder, { ...contextOf('node'), sources }, extra).slice(0, 12)
+}
+
+/** The tag of the images in FIREDRILL_REGISTRY. It depends on neither the architecture nor the base image. */
+export function publishedTag(): string {
+  const locks = globSync('{services,src/containers}/**/{jars.lock,package-lock.json}', { cwd: checkout })
+  return `source-${sourceTag([], [...dockerfiles.values(), ...locks].toSorted())}`
+}
+
+const contentLabel = 'firedrill.content'
+
+export interface BuiltImages {
+  /** Hash of the sources, used as a common tag for all images. */
+  readonly tag: string
+  readonly images: readonly { readonly name: string; readonly id: string; readonly built: boolean }[]
+}
+
+/**
+ * @param signal cancels the build; completed images are kept
+ * @throws EnvironmentError with the failed step and its last output, or the abort reason
+ */
+export async function buildImages(
+  engine: Engine,
+  config: HostConfig,
+  names: readonly string[],
+  signal: AbortSignal = AbortSignal.any([]),
+): Promise<BuiltImages> {
+  const onWait = (owner: FileLockOwner): void => {
+    process.stderr.write(`firedrill: waiting for process ${owner.pid} to finish building images\n`)
+  }
+  await using _lock = await waitForLock(join(machineFolder(), 'build.lock'), 'build images', onWait, signal)
+  try {
+    return await new ImageBuild(engine, config, signal).run(requiredImages(names))
+  } catch (error) {
+    // Report the abort rather than the errors that it caused.
+    signal.throwIfAborted()
+    throw error
+  }
+}
+
+type Image = Readonly<{ id: string; content: string; origin: 'built' | 'pulled' | 'up to date' }>
+
+class ImageBuild {
+  private readonly engine: Engine
+  private readonly config: HostConfig
+  private readonly signal: AbortSignal
+  private base: Promise<string> | null = null
+  /** Null after a failed pull, because each further attempt could wait for a timeout. */
+  private registry: string | null
+  private readonly artifacts = new Map<string, Promise<void>>()
+  private readonly results = new Map<string, Promise<Image>>()
+
+  constructor(engine: Engine, config: HostConfig, signal: AbortSignal) {
+    this.engine = engine
+    this.config = config
+    this.signal = signal
+    // Published images would not be based on FIREDRILL_BASE.
+    this.registry = config.base === null ? config.registry : null
+  }
+
+  async run(names: readonly string[]): Promise<BuiltImages> {
+    await showSteps(
+      names.map((name) => ({
+        title: `image ${name}`,
+        work: async (note, rename) => {
+          const announce = (text: string): void => {
+            // Without a terminal, a title is printed only when its step ends.
+            if (process.stderr.isTTY) rename(`image ${name}: ${text}`)
+            else process.stderr.write(`firedrill: image ${name}: ${toLogEntry(text)}\n`)
+          }
+          const { origin } = await this.image(name, note, announce)
+          rename(`image ${name}: ${origin}`)
+        },
+      })),
+      { concurrent: true },
+    )
+    const results = await Promise.all(names.map(async (name) => ({ name, ...(await this.image(name, () => {})) })))
+    const tag = sourceTag([(await this.image('node', () => {})).content])
+    for (const { name, id } of results) {
+      const image = this.engine.docker.getImage(id)
+      for (const each of ['latest', tag]) await image.tag({ repo: `firedrill-${name}`, tag: each })
+    }
+    return { tag, images: results.map(({ name, id, origin }) => ({ name, id, built: origin === 'built' })) }
+  }
+
+  private image(name: string, note: ProgressCallback, announce = note): Promise<Image> {
+    const result = this.results.get(name) ?? this.make(name, note, announce)
+    this.results.set(name, result)
+    return result
+  }
+
+  private async make(name: string, note: ProgressCallback, announce: ProgressCallback): Promise<Image> {
+    const context = contextOf(name)
+    const bases = context.bases.map(async (parent) => {
+      return [parent, await (parent === 'BASE' ? this.baseId(note, announce) : this.ownId(parent, note))] as const
+    })
+    const bringing = artifactsOf(context).map((artifact) => this.artifact(artifact, note))
+    const [found] = await Promise.all([Promise.all(bases), ...bringing])
+    const parents = Object.fromEntries(found)
+    const content = hashContext(checkout, artifactsFolder, context, [this.engine.arch, JSON.stringify(parents)])
+    const present = await imageId(this.engine.docker, contentReference(name, content))
+    if (present !== null) return { id: present, content, origin: 'up to date' }
+    const pulled = await this.pull(name, content, note, announce)
+    if (pulled !== null) return { id: pulled, content, origin: 'pulled' }
+    const id = await this.build(name, context, parents, content, note)
+    return { id, content, origin: 'built' }
+  }
+
+  /** Gives a published image the tag that a build would. Returns its ID, or null if the image must be built. */
+  private async pull(name: string, content: string, note: ProgressCallback, announce: ProgressCallback) {
+    const { engine, config, registry, signal } = this
+    const { published } = contextOf(name)
+    const own = registry === null ? [] : [`${registry}/firedrill-${name}:${publishedTag()}`]
+    for (const reference of published === undefined ? own : [...own, hubReference(config, published)]) {
+      const isLocal = (await imageId(engine.docker, reference)) !== null
+      const failure = isLocal ? null : await pullImage({ ...engine, config, note, signal }, reference)
+      if (failure !== null) {
+        this.registry = null
+        announce(`${failure}; building it instead`)
+        continue
+      }
+      const id = await checkArchitecture(engine, reference)
+      const [repo = '', tag = ''] = contentReference(name, content).split(':')
+      await engine.docker.getImage(id).tag({ repo, tag })
+      // An image with a foreign tag is never removed as old.
+      if (!isLocal) await engine.docker.getImage(reference).remove()
+      return id
+    }
+    return null
+  }
+
+  private baseId(note: ProgressCallback, announce: ProgressCallback): Promise<string> {
+    this.base ??= ensureBaseImage({ ...this.engine, config: this.config, note, announce, signal: this.signal })
+    return this.base
+  }
+
+  private async ownId(argument: string, note: ProgressCallback): Promise<string> {
+    const name = argument.toLowerCase()
+    note(`waiting for image ${name}`)
+    return (await this.image(name, note)).id
+  }
+
+  private artifact(name: string, note: ProgressCallback): Promise<void> {
+    const result =
+      this.artifacts.get(name) ??
+      ensureArtifact(name, { arch: this.engine.arch, config: this.config, note, signal: this.signal })
+    this.artifacts.set(name, result)
+    return result
+  }
+
+  private async build(
+    name: string,
+    context: BuildContext,
+    parents: Readonly<Record<string, string>>,
+    content: string,
+    note: ProgressCallback,
+  ): Promise<string> {
+    const { docker } = this.engine
+    this.signal.throwIfAborted()
+    const { buildargs, ...network } = this.sources()
+    const stream = await docker.buildImage(packContext(checkout, artifactsFolder, context), {
+      ...network,
+      t: contentReference(name, content),
+      dockerfile: context.dockerfile,
+      buildargs: { ...buildargs, ...parents },
+      labels: { [contentLabel]: content },
+      forcerm: true,
+      version: '1',
+    })
+    let output = ''
+    let step = ''
+    const onEvent = ({ stream: text = '' }: { readonly stream?: string }): void => {
+      output += text
+      const heading = /^Step \d+\/\d+ : .*/m.exec(text)
+      if (heading !== null) step = heading[0]
+      const last = lastLines(text, 1)
+      if (last !== '') note(`${step.split(' : ')[0] ?? ''} ${last}`.slice(0, 150))
+    }
+    const options = { activity: `building image ${name}`, signal: this.signal, onEvent }
+    await followProgress(docker, stream, options).catch((error: Error) => {
+      throw new EnvironmentError(`image ${name} failed at ${step}: ${error.message}\n${lastLines(output, 12)}`, {
+        cause: error,
+      })
+    })
+    const id = await imageId(docker, contentReference(name, content))
+    if (id === null)
+      throw new EnvironmentError(
+        `image ${name} is missing after its build. The disk may be full; see: docker system df`,
+      )
+    return id
+  }
+
+  /** Proxy settings for builds. Docker keeps them out of the images. */
+  private sources(): { readonly buildargs: Readonly<Record<string, string>>; readonly networkmode?: 'host' } {
+    const { config, engine } = this
+    const configFile = join(dockerFolder(config), 'config.json')
+    const { buildArguments, onLoopback } = findBuildProxies(config.environment, configFile, engine.endpoint.host)
+    return {
+      buildargs: buildArguments,
+      ...(onLoopback ? { networkmode: 'host' } : {}),
+    }
+  }
+}
+
+function contentReference(name: string, content: string): string {
+  return `firedrill-${name}:content-${content.slice(0, 16)}`
+}

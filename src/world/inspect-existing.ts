@@ -1,0 +1,99 @@
+// Inspects an existing world's containers, ledger and data before `up` or `run` changes it.
+import type Dockerode from 'dockerode'
+import type { Topology } from '#schema/topology.ts'
+import { ledgerReply } from '#schema/wan.ts'
+import { type ContainerFacts, includesTarget, type Target, targetName } from '#schema/service.ts'
+import { type TopologyDifference, topologyDifferences } from '#schema/topology-difference.ts'
+import { openWorldOn } from './docker/docker-world.ts'
+import type { ExistingWorld } from './existing.ts'
+import { readTopology, recreateCommand } from './topology-environment.ts'
+import { missingContainers, readInventory, worldLabel } from './docker/world-containers.ts'
+import { deploymentOf, dormantTargets, jobsOf, userImagesOf } from './registry.ts'
+import { fingerprintLabel } from './docker/testbed.ts'
+import type { WorldInputs } from './prepare.ts'
+
+const answersWithinMs = 5000
+
+/** @param inputs null to accept any */
+export async function inspectExistingWorld(
+  docker: Dockerode,
+  name: string,
+  topology: Topology,
+  inputs: WorldInputs | null,
+): Promise<ExistingWorld> {
+  const { containers, topology: existingTopology } = await readInventory(docker, name)
+  const { Volumes: volumes } = await docker.listVolumes({ filters: { label: [`${worldLabel}=${name}`] } })
+  const actual = existingTopology ?? topology
+  const [difference, state] = await Promise.all([
+    differenceOf(docker, containers, topology, inputs),
+    queryWorld(docker, name, containers),
+  ])
+  const awake = containers.filter(
+    (each) => !includesTarget(state?.dormant ?? jobsOf(actual), each) || each.state === 'paused',
+  )
+  const inState = (...states: readonly ContainerFacts['state'][]): readonly string[] =>
+    awake.filter(({ state }) => states.includes(state)).map(targetName)
+  return {
+    name,
+    containers: containers.length,
+    volumes: (volumes ?? []).length,
+    absent: missingContainers(actual, containers),
+    ended: inState('created', 'exited', 'dead', 'restarting', 'removing'),
+    paused: inState('paused'),
+    difference,
+    recreate: recreateCommand(name, topology),
+    faults: state?.faults ?? null,
+    records: state?.records ?? null,
+  }
+}
+
+/** Describes how the containers differ from those that `up` would create. Returns null if they match. */
+async function differenceOf(
+  docker: Dockerode,
+  containers: readonly ContainerFacts[],
+  topology: Topology,
+  inputs: WorldInputs | null,
+): Promise<string | null> {
+  const wan = containers.find(({ service }) => service === 'wan')
+  if (wan === undefined) return null
+  // The WAN's image contains the sources of all the others.
+  if (inputs?.images.images.every(({ id }) => id !== wan.image)) return 'its images are older than this checkout'
+  const facts = await docker.getContainer(wan.id).inspect()
+  const actual = readTopology(facts.Config.Env)
+  if (actual === null) return 'its settings are not valid in this version of firedrill'
+  const changed = topologyDifferences(topology, actual)
+  if (changed.length > 0) return changed.map(describeDifference).join(', ')
+  const fingerprint = facts.Config.Labels[fingerprintLabel]
+  if (inputs === null || fingerprint === undefined || fingerprint === inputs.stack.fingerprint) return null
+  const images = userImagesOf(topology).join(' or ')
+  return images === '' ? 'a file, variable or image of the stack has changed' : `the image ${images} has changed`
+}
+
+function describeDifference({ name, actual, wanted }: TopologyDifference): string {
+  return actual.length + wanted.length > 200 ? `${name} changed` : `${name} ${actual} -> ${wanted}`
+}
+
+/** Returns null if the world is unreachable. */
+async function queryWorld(
+  docker: Dockerode,
+  name: string,
+  containers: readonly ContainerFacts[],
+): Promise<{
+  readonly faults: readonly string[]
+  readonly records: number | null
+  readonly dormant: readonly Target[]
+} | null> {
+  if (containers.find(({ service }) => service === 'wan')?.state !== 'running') return null
+  try {
+    await using world = await openWorldOn(docker, name)
+    const call = { method: 'GET', path: '/ledger', reply: ledgerReply, timeoutMs: answersWithinMs } as const
+    const { entries } = await world.gateway.wan(call)
+    return {
+      faults: entries.map(({ id, kind, target }) => `${kind} of ${target} (id ${id})`),
+      records: (await deploymentOf(world.topology).countRecords?.(world)) ?? null,
+      dormant: await dormantTargets(world),
+    }
+  } catch {
+    return null
+  }
+}

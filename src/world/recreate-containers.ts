@@ -1,0 +1,187 @@
+// Recreates a world's missing containers, e.g. after `docker container prune`, reusing the remaining volumes.
+import { readFile } from 'node:fs/promises'
+import { parse } from 'yaml'
+import { z } from 'zod'
+import type { Topology } from '#schema/topology.ts'
+import type { HostConfig } from '#util/config.ts'
+import { type ContainerFacts, includesTarget, type RecreatedContainer, targetName } from '#schema/service.ts'
+import { composeKey } from '#schema/compose-file.ts'
+import { EnvironmentError } from '#util/errors.ts'
+import { ensureCompose, freeProjectName, saveComposeFile, savedComposePath } from './docker/compose.ts'
+import type { Engine } from './docker/docker-engine.ts'
+import { openWorldOn } from './docker/docker-world.ts'
+import { imageId } from './images/base.ts'
+import { buildImages } from './images/build-images.ts'
+import { waitForWan } from './reach-wan.ts'
+import { readTopology, recreateCommand } from './topology-environment.ts'
+import { isUnfinished } from './unfinished.ts'
+import { prepareHosts } from './swarm/compose-hosts.ts'
+import { allEngines, requireReachable } from './swarm/host-client.ts'
+import {
+  containerHandle,
+  creationIdLabel,
+  missingContainers,
+  readInventory,
+  targetsOf,
+  worldFilter,
+} from './docker/world-containers.ts'
+import { dormantTargets, findService, imagesOf, listServices } from './registry.ts'
+import { fingerprintLabel, prefixesLabel, tagLabel, worldComposeFile } from './docker/testbed.ts'
+import { prepareWithDocker } from './prepare.ts'
+import type Dockerode from 'dockerode'
+import { diskKeeper } from '#schema/disks.ts'
+
+const projectLabel = 'com.docker.compose.project'
+const volumeLabel = 'com.docker.compose.volume'
+const savedFile = z.object({
+  services: z.object({ wan: z.object({ environment: z.object({ FIREDRILL_TOPOLOGY: z.string() }) }) }),
+})
+
+async function labelsOfVolumes(
+  engines: readonly Dockerode[],
+  world: string,
+): Promise<readonly Readonly<Record<string, string>>[]> {
+  const lists = await Promise.all(engines.map((docker) => docker.listVolumes({ filters: worldFilter(world) })))
+  // Podman and old engines return null instead of an empty list.
+  return lists.flatMap(({ Volumes }) => Volumes ?? []).map(({ Labels }) => Labels)
+}
+
+/** Volumes can outlive all of a world's containers. */
+export async function hasVolumes(docker: Dockerode, world: string): Promise<boolean> {
+  return (await labelsOfVolumes([docker], world)).length > 0
+}
+
+/** Returns null if the saved compose file is missing or belongs to an earlier world. */
+async function readSavedTopology(world: string, creationId: string): Promise<Topology | null> {
+  const text = await readFile(savedComposePath(world), 'utf8').catch(() => '')
+  if (creationId === '' || !text.includes(creationId)) return null
+  const { wan } = savedFile.parse(parse(text, { merge: true, maxAliasCount: -1 })).services
+  return readTopology([`FIREDRILL_TOPOLOGY=${wan.environment.FIREDRILL_TOPOLOGY.replaceAll('$$', '$')}`])
+}
+
+export interface RecreateResult {
+  readonly topology: Topology
+  readonly recreated: readonly RecreatedContainer[]
+  /** One message for each stopped or paused container that was resumed as a side effect. */
+  readonly revived: readonly string[]
+}
+
+export interface RecreateOptions {
+  readonly engine: Engine
+  readonly config: HostConfig
+  readonly world: string
+  readonly say: (line: string) => void
+}
+
+/**
+ * Recreates missing containers with the world's original settings. If any are missing, this also resumes stopped ones.
+ * Dormant containers are created but not started.
+ * @throws EnvironmentError if compose fails or the settings cannot be recovered
+ */
+export async function recreateMissingContainers(options: RecreateOptions): Promise<RecreateResult> {
+  const { engine, config, world, say } = options
+  const { docker } = engine
+  const { containers, topology: existingTopology } = await readInventory(docker, world)
+  const first = containers.find(({ state }) => state !== 'unreachable')
+  const facts = first && (await containerHandle(docker, first).inspect())
+  // All of a world's resources carry the same world-level labels.
+  const labels = facts?.Config.Labels ?? (await labelsOfVolumes([docker], world))[0] ?? {}
+  const { [creationIdLabel]: creationId = '', [tagLabel]: tag = '', [prefixesLabel]: prefixes = '' } = labels
+  const savedTopology = await readSavedTopology(world, creationId)
+  const topology = existingTopology ?? savedTopology
+  const refusal = (problem: string): Error =>
+    new EnvironmentError(`world ${world} ${problem} recreate it: ${recreateCommand(world, topology)}`)
+  if (topology === null)
+    throw refusal(
+      'was created by another installation and has no container to read its settings from; heal it there, or',
+    )
+  const missing = missingContainers(topology, containers)
+  if (missing.length === 0) return { topology, recreated: [], revived: [] }
+  requireReachable(containers)
+  const volumes = await labelsOfVolumes(allEngines(docker, topology), world)
+  const services = listServices(topology).filter(({ kind }) => kind !== 'job')
+  const hasPods = services.some(({ kind }) => kind === 'pod')
+  const absent = services.filter((each) => missing.includes(targetName(each)))
+  const isRepair = !(await isUnfinished(world, creationId))
+  if (hasPods && !isRepair) throw refusal('was only partly created;')
+  // A container is bound to the ID of its pod.
+  if (absent.some(({ kind }) => kind === 'pod'))
+    throw refusal(`is missing ${missing.join(', ')}, and a pod cannot be replaced;`)
+  say(`world ${world} is missing ${missing.join(', ')}: recreating`)
+  if (!(await ensureImages(options, topology, tag)))
+    throw refusal(
+      `was created from another version of the code, whose images (${tag}) no longer exist; heal it with that version, or`,
+    )
+  const context = { compose: await ensureCompose(config, say), engine, config, world, signal: AbortSignal.any([]) }
+  if (savedTopology === null) {
+    const stack = await prepareWithDocker(topology, context)
+    if (stack.fingerprint !== (labels[fingerprintLabel] ?? stack.fingerprint))
+      throw refusal('was created by another installation from different inputs; heal it there, or')
+    const allocation = { world, creationId, tag, prefixes: prefixes.split(',') }
+    await saveComposeFile(world, worldComposeFile(topology, stack, allocation, config.port))
+  }
+  await prepareForCompose(docker, topology, containers)
+  const project = labels[projectLabel] ?? (await freeProjectName([docker], world))
+  const up = await prepareHosts(topology, { ...context, isRepair, project, onLine: () => undefined })
+  // Start the WAN first. Competing with all other containers, it could exceed their startup timeouts.
+  await up({ services: ['wan'] })
+  await using reached = await openWorldOn(docker, world)
+  await waitForWan(reached, context.signal)
+  if (topology.disks !== undefined) {
+    await up({ services: [diskKeeper.service] })
+    await reached.disks.attach()
+  }
+  const dormant = await dormantTargets(reached)
+  const wanted = services.filter((each) => !includesTarget(dormant, each))
+  for (const each of absent.filter((service) => hasPods || includesTarget(dormant, service)))
+    await up({ services: [composeKey(each)], start: false })
+  // Compose would wait for the health checks of stopped dependencies, but not for the routes of a pod.
+  if (hasPods) await reached.start(wanted, 'normal')
+  else await up({ services: wanted.map(composeKey) })
+  const newVolumes = new Set(
+    (await labelsOfVolumes(allEngines(docker, topology), world)).map((each) => each[volumeLabel]),
+  )
+  for (const each of volumes) newVolumes.delete(each[volumeLabel])
+  return {
+    topology,
+    recreated: targetsOf(topology)
+      .map((each) => ({ container: targetName(each), isEmpty: isRepair && newVolumes.has(composeKey(each)) }))
+      .filter(({ container }) => missing.includes(container)),
+    revived: containers
+      .filter((each) => each.state !== 'running' && !includesTarget(dormant, each))
+      .map((each) => `${targetName(each)} (${each.state}) resumed`),
+  }
+}
+
+/** Compose cannot start a paused container, nor move one into the new network namespace of its owner. */
+async function prepareForCompose(docker: Dockerode, topology: Topology, all: readonly ContainerFacts[]): Promise<void> {
+  const running = all.filter(({ state }) => state === 'running')
+  for (const each of all) {
+    const container = containerHandle(docker, each)
+    if (each.state === 'paused') await container.unpause()
+    const { sharesNetworkWith: service, pod } = findService(topology, each) ?? {}
+    if (service && !pod && !includesTarget(running, { ...each, service })) await container.remove({ force: true })
+  }
+}
+
+/** Rebuilds missing images. @returns false if the current sources do not produce `tag` */
+async function ensureImages({ engine, config }: RecreateOptions, topology: Topology, tag: string): Promise<boolean> {
+  const names = ['node', ...imagesOf(topology)]
+  const imageIds = await Promise.all(names.map((name) => imageId(engine.docker, `firedrill-${name}:${tag}`)))
+  return !imageIds.includes(null) || (await buildImages(engine, config, names)).tag === tag
+}
+
+/** Returns one line per container for the output of `heal`. */
+export function describeRecreated(topology: Topology, remade: readonly RecreatedContainer[]): readonly string[] {
+  const emptied = new Set(remade.filter(({ isEmpty }) => isEmpty).map(({ container }) => container))
+  return remade.map(({ container }) => {
+    const own = listServices(topology).find((each) => targetName(each) === container)
+    if (own?.kind === 'stack' && own.pod !== undefined)
+      return `${container} recreated; it has only the data in its remaining volumes`
+    if (!emptied.has(container)) return `${container} recreated`
+    if (container === 'wan') return 'wan recreated; its fault ledger was lost with its disk'
+    const [service = ''] = container.split('.')
+    const isFilled = listServices(topology).some((each) => each.service === service && !emptied.has(targetName(each)))
+    return `${container} recreated; its disk was lost, ${isFilled ? 'so it is empty until it resynchronizes' : 'as in all regions'}`
+  })
+}

@@ -1,0 +1,61 @@
+// Removes a stack's passwords from text. The WAN's environment lists them, so that any later process can do so.
+import type Dockerode from 'dockerode'
+import { z } from 'zod'
+import { issuedSecretsFile, redactMarked } from '#util/issued-secrets.ts'
+import { type Redact, redactor } from '#util/secrets.ts'
+import { includesTarget, wanTarget } from '#schema/service.ts'
+import type { Topology } from '#schema/topology.ts'
+import { listServices } from './registry.ts'
+import { readContainerFile, writeContainerFile } from './docker/docker-files.ts'
+import { findContainer, readInventory } from './docker/world-containers.ts'
+import { dockerAt } from './swarm/host-client.ts'
+import { parseVariables } from './topology-environment.ts'
+
+export const redactVariable = 'FIREDRILL_REDACT'
+/** In the WAN's volume: the secrets that were added after the world was created. */
+const addedSecretsFile = '/var/lib/firedrill/wan/added-secrets'
+
+const parseList = (json: string | null): string[] => z.array(z.string()).parse(JSON.parse(json || '[]'))
+
+/** Base64 protects the list from compose's interpolation. */
+export function secretsVariable(secrets: readonly string[]): Readonly<Record<string, string>> {
+  return secrets.length === 0 ? {} : { [redactVariable]: Buffer.from(JSON.stringify(secrets)).toString('base64') }
+}
+
+/** @param variables the WAN's environment as `NAME=value` entries */
+export async function redactorOf(wan: Dockerode.Container, variables: readonly string[]): Promise<Redact> {
+  const json = Buffer.from(parseVariables(variables)[redactVariable] ?? '', 'base64').toString()
+  return redactor([json, await readContainerFile(wan, addedSecretsFile)].flatMap(parseList))
+}
+
+export async function storeSecrets(wan: Dockerode.Container, secrets: readonly string[]): Promise<void> {
+  const all = new Set([...parseList(await readContainerFile(wan, addedSecretsFile)), ...secrets])
+  await writeContainerFile(wan, addedSecretsFile, JSON.stringify([...all]))
+}
+
+/** Extends `redact` to the tokens and cookies that the load clients have received so far. */
+export async function withIssuedSecrets(
+  redact: Redact,
+  docker: Dockerode,
+  world: string,
+  topology: Topology,
+): Promise<Redact> {
+  const clients = listServices(topology).filter(({ receivesSecrets, kind }) => receivesSecrets && kind !== 'pod')
+  if (clients.length === 0) return redact
+  const { containers } = await readInventory(docker, world, topology)
+  const files = containers
+    .filter((container) => container.state !== 'unreachable' && includesTarget(clients, container))
+    .map(({ id, host }) => readContainerFile(dockerAt(docker, host).getContainer(id), issuedSecretsFile))
+  const marks = new Set((await Promise.all(files)).flatMap((text) => text?.split('\n') ?? []))
+  return (text) => redactMarked(redact(text), marks)
+}
+
+/** Works while the WAN is stopped. @throws EnvironmentError if the world has foreign containers, but no WAN container */
+export async function readRedactor(docker: Dockerode, world: string): Promise<Redact> {
+  const { containers, topology } = await readInventory(docker, world)
+  const isForeign = topology === null || listServices(topology).some(({ kind }) => kind === 'pod')
+  if (!isForeign && containers.every(({ service }) => service !== 'wan')) return redactor([])
+  const wan = docker.getContainer((await findContainer(docker, world, wanTarget)).id)
+  const redact = await redactorOf(wan, (await wan.inspect()).Config.Env)
+  return topology === null ? redact : withIssuedSecrets(redact, docker, world, topology)
+}

@@ -1,0 +1,155 @@
+// The interface through which higher layers use a running world. Only `src/world/` talks to Docker.
+import type { Topology } from '#schema/topology.ts'
+import type { Secrets } from '#util/config.ts'
+import type { ContainerFacts, Target } from '#schema/service.ts'
+import type { UnsupportedFault } from './docker/fault-support.ts'
+import type { WanClient } from './wan-client.ts'
+import type { Gateway } from './gateway.ts'
+import type { Environment } from '#schema/journal.ts'
+import type { CpuReading } from '#schema/cpu-wait.ts'
+import type { Disks } from '#schema/disks.ts'
+
+/** The Docker that a world runs on, for reports. */
+export type EngineFacts = NonNullable<Environment['docker']>
+
+/** A container's resource limits. Null means unlimited. */
+export interface ContainerLimits {
+  readonly cpus: number | null
+  readonly memoryBytes: number | null
+}
+
+/** cgroup statistics of a running container. */
+export interface ContainerStatistics {
+  /** Number of scheduler periods in which the container exhausted its CPU quota. */
+  readonly throttledPeriods: number
+  /** Docker's wall clock when it read these, ms. */
+  readonly wallMs: number
+  /** CPU time since the container started, or null if not reported. */
+  readonly cpuMs: number | null
+  readonly memoryBytes: number
+  /** The part of `memoryBytes` that is not file-backed, or null if not reported. */
+  readonly anonymousBytes: number | null
+  /** Null if there is no limit below the host's memory. */
+  readonly memoryLimitBytes: number | null
+  /** True if the OOM killer has killed one of its processes since the container started. */
+  readonly ranOutOfMemory: boolean
+}
+
+export interface DockerEvent extends Target {
+  readonly action: string
+  /** Signal number of a `kill` event. */
+  readonly signal?: string
+  /** Exit code of a `die` event. */
+  readonly exitCode?: number
+  /** Docker's wall clock, ms. */
+  readonly wallMs: number
+}
+
+export interface EventStream {
+  /** Resolves when either side closes the stream. */
+  readonly closed: Promise<void>
+  close(): void
+}
+
+/** `spare`: until it listens, a container gets only the CPU time that running ones leave. `normal` is for containers that someone waits for. */
+export type StartPriority = 'spare' | 'normal'
+
+/**
+ * Runs an image once, without a network. It reads `input` from /input.json and prints its result as JSON.
+ * @throws Error if it fails, exceeds a limit or is interrupted
+ */
+export type Job = (input: unknown, limits: Readonly<{ memoryBytes: number; limitMs: number }>) => Promise<unknown>
+
+/** What every drill needs, of a world of containers or of an external system. */
+export interface RunningWorld<T extends Topology = Topology> extends AsyncDisposable {
+  readonly name: string
+  readonly topology: T
+  readonly secrets: Secrets
+  readonly gateway: Gateway
+  readonly wan: WanClient
+  /** Replaces the stack's passwords with asterisks. `exec` output must pass through it before being stored. */
+  redact(text: string): string
+  /** Lets the world run for this long. A fake world returns at once. */
+  sleep(ms: number): Promise<void>
+  /** An external system has no containers, and so no events. */
+  containers(): Promise<readonly ContainerFacts[]>
+  /**
+   * Streams Docker's events: start, kill, exit, pause, unpause and limit changes.
+   * @param sinceMs replay events from this time on Docker's wall clock, or null for new events only
+   */
+  events(sinceMs: number | null, onEvent: (event: DockerEvent) => void): Promise<EventStream>
+}
+
+/** The operations that need Docker. */
+export interface Containers {
+  readonly disks: Disks
+  engine(): Promise<EngineFacts>
+  unsupportedFaults(): Promise<readonly UnsupportedFault[]>
+  /** `kill`, `stop`, `pause` and `unpause` act in parallel and resolve when `containers` reports the new state. */
+  kill(targets: readonly Target[]): Promise<void>
+  /** @param graceSeconds the time until SIGKILL; by default the container's own */
+  stop(targets: readonly Target[], graceSeconds?: number): Promise<void>
+  /**
+   * Resolves when each container listens, has exited again, or has had 15 s. A pod starts before its
+   * containers, and any of them that is still running in the pod's previous namespace is restarted.
+   * @param priority by default `spare`, except in a world of one region, whose clients wait for these containers
+   */
+  start(targets: readonly Target[], priority?: StartPriority): Promise<void>
+  pause(targets: readonly Target[]): Promise<void>
+  unpause(targets: readonly Target[]): Promise<void>
+  /** @param limitMs timeout (default: three minutes), after which the command may still be running */
+  exec(
+    target: Target,
+    argv: readonly string[],
+    limitMs?: number,
+    /** Additional environment variables, as `NAME=value`. */
+    variables?: readonly string[],
+    /** More output than this is an error. Default: `maxOutputBytes`. */
+    maxBytes?: number,
+  ): Promise<{ readonly exitCode: number; readonly stdout: string; readonly stderr: string }>
+  /**
+   * Like `exec`, for a command that needs bash and coreutils. For a service with a pod, it runs in a temporary container
+   * that shares the target's process namespace and may signal its processes.
+   */
+  execWithTools(target: Target, argv: readonly string[], limitMs?: number): ReturnType<Containers['exec']>
+  /** Like `docker compose run`: uses a temporary container with the image, variables, volumes and pod of a stopped target. */
+  execInCopy(
+    target: Target,
+    argv: readonly string[],
+    limitMs: number,
+    signal: AbortSignal,
+  ): ReturnType<Containers['exec']>
+  /** Builds one of firedrill's images if it is missing. `signal` interrupts the build and the job. */
+  prepareJob(image: string, signal: AbortSignal): Promise<Job>
+  /** Adds to the secrets that are redacted when the world is next opened. Call it before a service can log them. */
+  storeSecrets(secrets: readonly string[]): Promise<void>
+  /** Writes a small file into a container, even a stopped one. The parent folder must exist. */
+  writeFile(target: Target, path: string, text: string): Promise<void>
+  /** The target must own its network namespace, and may be stopped. Denying access also cuts open connections. */
+  setInternetAccess(target: Target, isAllowed: boolean): Promise<void>
+  limitsOf(target: Target): Promise<ContainerLimits>
+  /** Applies immediately, or at the next start of a stopped container. Omitted limits are unchanged. */
+  limit(target: Target, limits: Partial<ContainerLimits>): Promise<void>
+  statistics(target: Target): Promise<ContainerStatistics>
+  /** Reports the use of each Docker host's CPUs every second, and omits a host where that fails. The hub is `undefined`. */
+  monitorCpus(onReading: (host: string | undefined, reading: CpuReading) => void): Promise<AsyncDisposable>
+  /** The container's output so far, redacted. `tail` limits it to the last lines. */
+  logs(target: Target, tail?: number): Promise<string>
+  /** Reads a period of the log, including earlier runs of the container. @throws Error if it is unreadable, or on abort */
+  streamLog(target: Target, request: LogRequest): Promise<void>
+}
+
+export type ContainerWorld<T extends Topology = Topology> = RunningWorld<T> & Containers
+
+export function hasContainers<T extends Topology>(world: RunningWorld<T>): world is ContainerWorld<T> {
+  return world.topology.external === undefined
+}
+
+/** Times are on the wall clock of the container's host. */
+export interface LogRequest {
+  readonly fromMs: number
+  readonly toMs: number
+  readonly signal: AbortSignal
+  /** Receives the first 16 KiB of each line, which are not redacted. */
+  readonly onLine: (wallMs: number, text: string) => void
+}

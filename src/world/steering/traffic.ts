@@ -1,0 +1,89 @@
+// Reads and changes the operator's traffic overrides. Every steering agent has a copy, and the highest version counts.
+import type { AgentStatus, TrafficOverrides, TrafficSplit } from '#schema/steering/agent.ts'
+import { describeOverrides, noOverrides, type Overrides } from '#schema/steering/commands.ts'
+import { messageOf } from '#util/errors.ts'
+import { waitUntil } from '#util/wait.ts'
+import { includesTarget, type Target, targetName } from '#schema/service.ts'
+import type { RunningWorld } from '../running-world.ts'
+import { callAgent, readAgent, steeringAgents } from './agents.ts'
+
+/** `status` is null if the agent did not respond. */
+export type AgentReading = Target & { readonly isRunning: boolean; readonly status: AgentStatus | null }
+
+/** Skips stopped and paused containers, whose timeouts would delay a command. */
+export async function readAgents(world: RunningWorld): Promise<readonly AgentReading[]> {
+  const running = (await world.containers()).filter(({ state }) => state === 'running')
+  const readings = steeringAgents(world.topology).map(async ({ service, site }) => {
+    const isRunning = includesTarget(running, { service, site })
+    const status = isRunning ? await readAgent(world, { service, site }).catch(() => null) : null
+    return { service, site, isRunning, status }
+  })
+  return Promise.all(readings)
+}
+
+export function newestOverrides(agents: readonly AgentReading[]): TrafficOverrides {
+  const copies = agents.flatMap(({ status }) => status?.traffic ?? [])
+  const [newest] = copies.toSorted((one, other) => Number(BigInt(other.version) - BigInt(one.version)))
+  return newest ?? { version: '0', ...noOverrides }
+}
+
+function agentsWithout(agents: readonly AgentReading[], overrides: Overrides): readonly AgentReading[] {
+  return agents.filter(
+    ({ status }) => status === null || describeOverrides(status.traffic) !== describeOverrides(overrides),
+  )
+}
+
+/** Sends the overrides as a new version, unless they have one. @returns the agents that still lack them */
+export async function writeOverrides(
+  world: RunningWorld,
+  agents: readonly AgentReading[],
+  overrides: Overrides,
+): Promise<readonly AgentReading[]> {
+  // Wall time survives a reboot, and exceeds the version of an agent that is down. The increment covers a clock step.
+  const [next, now] = [BigInt(newestOverrides(agents).version) + 1n, BigInt(Date.now()) * 1_000_000n]
+  const call = {
+    method: 'PUT',
+    path: '/traffic',
+    body: { version: `${next > now ? next : now}`, ...overrides },
+  } as const
+  const replies = agents.map(async (each) => ({
+    ...each,
+    status: each.status && (await callAgent(world, each, call).catch(() => null)),
+  }))
+  return agentsWithout(await Promise.all(replies), overrides)
+}
+
+/**
+ * Gives every running agent the `wanted` overrides, and waits up to `withinMs` for agents that are starting. Never rejects.
+ * @returns a message for each set of overrides that was replaced, and for each agent that did not accept
+ */
+export async function convergeOverrides(
+  world: RunningWorld,
+  wanted: Overrides,
+  withinMs = 30_000,
+): Promise<Record<'healed' | 'left', readonly string[]>> {
+  const replaced = new Set<string>()
+  const attempt = async (): Promise<readonly string[]> => {
+    const agents = (await readAgents(world)).filter(({ isRunning }) => isRunning)
+    const behind = agentsWithout(agents, wanted)
+    const stale = behind.flatMap(({ status }) => (status === null ? [] : describeOverrides(status.traffic)))
+    for (const each of stale) replaced.add(`traffic overrides removed (${each})`)
+    const missed = stale.length === 0 ? behind : await writeOverrides(world, agents, wanted)
+    return missed.map((each) => `${targetName(each)} is not responding, and may have outdated traffic overrides`)
+  }
+  const left = await waitUntil(attempt, withinMs, new AbortController().signal, () => {}).catch((error: unknown) => [
+    `cannot update the traffic overrides: ${messageOf(error)}`,
+  ])
+  return { healed: [...replaced], left }
+}
+
+/** Such as `traffic → a`, or `writes → a, reads → a 90% + b 10%`. */
+export function describeRoute(route: Record<'writes' | 'reads', TrafficSplit>): string {
+  const [writes, reads] = [route.writes, route.reads].map((split) =>
+    Object.entries(split)
+      .map(([region, fraction], _, { length }) => (length === 1 ? region : `${region} ${Math.round(100 * fraction)}%`))
+      .toSorted()
+      .join(' + '),
+  )
+  return writes === reads ? `traffic → ${reads || 'none'}` : `writes → ${writes || 'none'}, reads → ${reads || 'none'}`
+}

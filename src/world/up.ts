@@ -1,0 +1,300 @@
+// Starts a world: builds images, reserves addresses, runs compose and waits for readiness. Cleans up on failure.
+import { randomUUID } from 'node:crypto'
+import { mkdir, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { remoteHostsOf } from '#schema/hosts.ts'
+import { worldName } from '#schema/names.ts'
+import type { Topology } from '#schema/topology.ts'
+import type { HostConfig } from '#util/config.ts'
+import { EnvironmentError, messageOf } from '#util/errors.ts'
+import { type Target, targetName } from '#schema/service.ts'
+import { type Redact, redactor } from '#util/secrets.ts'
+import { topologyDifferences } from '#schema/topology-difference.ts'
+import {
+  checkAddressRange,
+  freeRangeHint,
+  networkPrefixes,
+  removeStaleReservations,
+  requireFreeSubnets,
+  reserveRange,
+} from './docker/address-range.ts'
+import { stateFolder } from './host/checkout.ts'
+import { type Compose, ensureCompose, freeProjectName, saveComposeFile } from './docker/compose.ts'
+import type { Engine } from './docker/docker-engine.ts'
+import { type DockerWorld, openWorldOn } from './docker/docker-world.ts'
+import { readContainerOutput } from './docker/docker-output.ts'
+import type { WorldLock } from './locks/world-lock.ts'
+import { interruptedSettleMs, removeWorld } from './down.ts'
+import { checkHostResources, missingImages } from './prerequisites.ts'
+import { withIssuedSecrets } from './redact.ts'
+import {
+  DecisionNeeded,
+  describeDeletion,
+  describeNotReady,
+  type ExistingWorld,
+  planStartup,
+  type StartupPlan,
+} from './existing.ts'
+import { inspectExistingWorld } from './inspect-existing.ts'
+import { type ProgressCallback, showSteps } from './host/progress.ts'
+import { waitForWan } from './reach-wan.ts'
+import { markCreationFinished, markCreationStarted } from './unfinished.ts'
+import { startWan } from './wan-start.ts'
+import { containerHandle, listContainers, parseTarget, readInventory, worldFilter } from './docker/world-containers.ts'
+import { prepareHosts } from './swarm/compose-hosts.ts'
+import { allEngines, dockerAt, requireReachable } from './swarm/host-client.ts'
+import { requireHosts } from './swarm/host-status.ts'
+import { placeWorld } from './swarm/placement.ts'
+import type { StartContext } from './deployment.ts'
+import { worldComposeFile } from './docker/testbed.ts'
+import { precheck, prepareInputs, type WorldInputs } from './prepare.ts'
+import { waitForWorld } from './ready.ts'
+import type Dockerode from 'dockerode'
+import { diskKeeper } from '#schema/disks.ts'
+
+export interface UpOptions {
+  readonly engine: Engine
+  readonly config: HostConfig
+  readonly world: string
+  readonly topology: Topology
+  readonly say: (line: string) => void
+  readonly signal: AbortSignal
+  /** The caller's lock. It also covers the returned world, even if that was recreated. */
+  readonly lock: WorldLock
+  /** Confirms deleting an existing world, given a description of the loss. Null if recreation was not requested. */
+  readonly confirmDelete: ((loss: string) => Promise<boolean>) | null
+  /** Starts an existing world's watchdog. The world may need it to become ready. */
+  readonly startWatchdog?: () => Promise<void>
+}
+
+export interface UpResult {
+  readonly world: DockerWorld
+  /** True if this call created the world, so that it contains only the caller's data. */
+  readonly created: boolean
+}
+
+/**
+ * Returns a ready world. An existing world with the same topology and images is reused and its containers are resumed;
+ * its primary may be outside the home region. Any other is replaced only if `confirmDelete` agrees, or if it has
+ * neither data nor faults.
+ * @throws EnvironmentError after removing the partly created world, unless another command has locked it
+ */
+export async function bringUp(options: UpOptions): Promise<UpResult> {
+  const { engine, config, world, say, signal } = options
+  const named = worldName.safeParse(world)
+  if (!named.success)
+    throw new EnvironmentError(`${named.error.issues[0]?.message ?? 'no world name'}, found ${JSON.stringify(world)}`)
+  const { containers, topology: actual } = await readInventory(engine.docker, world)
+  const mayReuse =
+    options.confirmDelete === null && actual && topologyDifferences(options.topology, actual).length === 0
+  if (mayReuse) requireReachable(containers)
+  const topology = mayReuse && actual.swarm ? { ...options.topology, swarm: actual.swarm } : await placeWorld(options)
+  // Check prerequisites before spending minutes on building images.
+  if (containers.length === 0) await requirePrerequisites(engine, topology)
+  const compose = await ensureCompose(config, say)
+  const inputs = await prepareInputs(topology, { engine, config, compose, signal })
+  try {
+    return await createOrResume({ ...options, topology }, inputs, compose)
+  } catch (error) {
+    const message = redactor(inputs.stack.secrets)(messageOf(error))
+    // The original error is not attached, because it contains a password.
+    throw message === messageOf(error) ? error : new EnvironmentError(message)
+  }
+}
+
+async function createOrResume(options: UpOptions, inputs: WorldInputs, compose: Compose): Promise<UpResult> {
+  const { engine, config, world, topology, say, lock, signal } = options
+  const existing = await inspectExistingWorld(engine.docker, world, topology, inputs)
+  const plan = planStartup(existing, options.confirmDelete !== null)
+  if (plan.does === 'refuse') throw new EnvironmentError(`world ${world} was left unchanged: ${plan.why}`)
+  if (plan.does !== 'create') return { world: await resumeWorld(options, inputs, existing), created: false }
+  for (const docker of allEngines(engine.docker, topology)) await requireFreeSubnets(docker, inputs.stack, world)
+  if (plan.instead !== null) {
+    if ((await options.confirmDelete?.(describeDeletion(existing))) === false)
+      throw new EnvironmentError(`world ${world} was left unchanged: recreating it was not confirmed`)
+    const noRange = await checkAddressRange(engine.docker, config.networkBase, inputs.stack.networkCount, world)
+    if (noRange !== null) throw new EnvironmentError(`world ${world} was left unchanged: ${noRange}; ${freeRangeHint}`)
+    await requirePrerequisites(engine, topology)
+    say(`recreating world ${world}: ${plan.instead}`)
+  }
+  signal.throwIfAborted()
+  await lock.claim()
+  await removeWorld(engine.docker, world)
+  try {
+    return { world: await start(options, inputs, compose), created: true }
+  } catch (error) {
+    await removeFailed(options, redactor(inputs.stack.secrets)).catch((cause: unknown) => {
+      throw new EnvironmentError(`${messageOf(error)}\n${messageOf(cause)}`, { cause })
+    })
+    if (options.signal.aborted) throw new EnvironmentError(`interrupted; world ${world} was removed`, { cause: error })
+    throw error
+  }
+}
+
+/** @throws EnvironmentError listing the unmet prerequisites for a new world */
+async function requirePrerequisites(engine: Engine, topology: Topology): Promise<void> {
+  const hasImages = (await missingImages(engine, topology)).length === 0
+  const problems = checkHostResources(engine, topology, hasImages).filter(({ verdict }) => verdict === 'problem')
+  if (problems.length > 0) throw new EnvironmentError(problems.map(({ what, fix }) => `${what}; ${fix}`).join('; '))
+  await precheck(topology, engine.docker)
+}
+
+/** Describes what `bringUp` would do, without comparing images. @throws UserError if a precheck fails */
+export async function planUp(
+  docker: Dockerode,
+  world: string,
+  topology: Topology,
+  mayDelete: boolean,
+): Promise<string> {
+  const existing = await inspectExistingWorld(docker, world, topology, null)
+  const plan = planStartup(existing, mayDelete)
+  if (plan.does === 'create') await precheck(topology, docker)
+  return `world ${world} ${describePlan(plan, existing)}`
+}
+
+function describePlan(plan: StartupPlan, { containers, volumes }: ExistingWorld): string {
+  if (plan.does === 'use') return 'is running and would be reused, with a failback if needed'
+  if (plan.does === 'refuse') return `would be left unchanged: ${plan.why}`
+  if (plan.does === 'repair') return `would be repaired: ${describeRepairs(plan).join(', ')}`
+  if (plan.instead === null) return 'does not exist and would be created'
+  return `would be recreated: ${plan.instead}; removed: ${containers} containers, ${volumes} volumes`
+}
+
+function describeRepairs({ thaw, start }: Extract<StartupPlan, { does: 'repair' }>): readonly string[] {
+  return [...thaw.map((each) => `${each} unpaused`), ...start.map((each) => `${each} started`)]
+}
+
+/**
+ * Resumes stopped and paused containers, starting with the WAN so that the ledger can be read.
+ * @throws EnvironmentError if the world has faults or is not ready in time; it is not removed
+ */
+async function resumeWorld(options: UpOptions, inputs: WorldInputs, found: ExistingWorld): Promise<DockerWorld> {
+  const { engine, world: name, topology, say, lock, signal } = options
+  const { docker } = engine
+  const isUnheld = !lock.isHeld
+  // The WAN lock is unavailable while the WAN is down, so use the creation lock.
+  if (isUnheld) await lock.claim()
+  const woken = await startWan(docker, name)
+  if (isUnheld) await lock.attach()
+  const existing = woken === null ? found : await inspectExistingWorld(docker, name, topology, inputs)
+  const plan = planStartup(existing, false)
+  if (plan.does === 'refuse') throw new EnvironmentError(`world ${name} was left unchanged: ${plan.why}`)
+  const world = await openWorldOn(docker, name)
+  try {
+    if (plan.does === 'repair') {
+      const targets = (names: readonly string[]): readonly Target[] =>
+        names.flatMap((each) => parseTarget(world.topology, each) ?? [])
+      await world.unpause(targets(plan.thaw))
+      await world.start(targets(plan.start), 'normal')
+    }
+    const repairs = [...(woken === null ? [] : [woken]), ...(plan.does === 'repair' ? describeRepairs(plan) : [])]
+    say(repairs.length === 0 ? `world ${name} is already running` : `world ${name} was repaired: ${repairs.join(', ')}`)
+    await options.startWatchdog?.()
+    await requireHosts(world, signal)
+    await waitForWorld(world, { isNew: false, signal: AbortSignal.any([signal, lock.lost]) })
+    await markCreationFinished(name)
+    return world
+  } catch (error) {
+    await world[Symbol.asyncDispose]()
+    signal.throwIfAborted()
+    const reason = messageOf(error)
+    const helps = error instanceof DecisionNeeded ? reason : describeNotReady(existing, reason)
+    throw new EnvironmentError(`world ${name} was left unchanged: ${helps}`, { cause: error })
+  }
+}
+
+/** @throws EnvironmentError, without removing anything, if another command has locked the world */
+async function removeFailed({ engine, world, topology, lock, say, signal }: UpOptions, redact: Redact): Promise<void> {
+  try {
+    await lock.claim()
+  } catch (error) {
+    throw new EnvironmentError(`world ${world} failed to start and was not removed: ${(error as Error).message}`, {
+      cause: error,
+    })
+  }
+  if (!signal.aborted)
+    await withIssuedSecrets(redact, engine.docker, world, topology)
+      .then((redactAll) => keepLogs(engine.docker, world, redactAll, say))
+      .catch((error: unknown) => say(`could not save the containers' logs: ${messageOf(error)}`))
+  await removeWorld(engine.docker, world, signal.aborted ? interruptedSettleMs : 0)
+}
+
+async function start(options: UpOptions, { images, stack }: WorldInputs, compose: Compose): Promise<DockerWorld> {
+  const { engine, config, world, topology, lock } = options
+  for (const { name } of remoteHostsOf(topology))
+    if ((await dockerAt(engine.docker, name).listVolumes({ filters: worldFilter(world) })).Volumes?.length > 0)
+      throw new EnvironmentError(
+        `host ${name} already has a world named ${world}; choose another name with --world, or remove it: DOCKER_CONTEXT=${name} ./firedrill down --world ${world}`,
+      )
+  await removeStaleReservations()
+  const { range, hold } = await reserveRange(allEngines(engine.docker, topology), config.networkBase, stack)
+  await using _hold = hold
+  const prefixes = networkPrefixes(stack.networkCount, range)
+  const allocation = { world, creationId: randomUUID(), prefixes, tag: images.tag }
+  await saveComposeFile(world, worldComposeFile(topology, stack, allocation, config.port))
+  await markCreationStarted(world, allocation.creationId)
+  const project = await freeProjectName(allEngines(engine.docker, topology), world)
+  const composeUp = await prepareHosts(topology, { ...options, compose, project, onLine: () => {} })
+
+  let running: DockerWorld | undefined
+  const startContainers = async (note: ProgressCallback): Promise<void> => {
+    // Start the WAN first, to detect a busy or unreachable port before starting the rest.
+    await composeUp({ onLine: note, services: ['wan'] })
+    running = await openWorldOn(engine.docker, world)
+    await waitForWan(running, options.signal)
+    await lock.attach()
+    const signal = AbortSignal.any([options.signal, lock.lost])
+    const { disks } = running
+    const startDisks = async (): Promise<void> => {
+      try {
+        await composeUp({ onLine: note, services: [diskKeeper.service], signal })
+        await disks.selfTest()
+      } catch (cause) {
+        const fix = 'Drills without "disks" and without disk faults do not need them.'
+        throw new EnvironmentError(`cannot create real disks on this Docker: ${messageOf(cause)}. ${fix}`, { cause })
+      }
+    }
+    let disksStarted: Promise<void> | undefined
+    const up: StartContext<Topology>['up'] = async (request) => {
+      // Not earlier, because the stack first copies the disks' initial files.
+      if (topology.disks !== undefined) await (disksStarted ??= startDisks())
+      await composeUp({ onLine: note, ...request, signal: AbortSignal.any([signal, request?.signal ?? signal]) })
+    }
+    await (stack.start?.({ world: running, up, signal, note }) ?? up())
+  }
+  const waitUntilReady = async (note: ProgressCallback): Promise<void> => {
+    const signal = AbortSignal.any([options.signal, lock.lost])
+    try {
+      if (running) await waitForWorld(running, { isNew: true, signal, note })
+    } catch (error) {
+      throw new EnvironmentError(`world ${world}: ${messageOf(error)}`, { cause: error })
+    }
+    await markCreationFinished(world)
+  }
+  const steps = [
+    {
+      title: `start the containers of world ${world} (${compose.command.join(' ')} ${compose.version})`,
+      work: startContainers,
+    },
+    { title: 'wait until the world is ready', work: waitUntilReady },
+  ]
+  await showSteps(steps, { redact: redactor(stack.secrets) })
+  if (running === undefined) throw new Error('compose ended without a world')
+  return running
+}
+
+/** Saves the container logs of a world that failed to start. */
+async function keepLogs(docker: Dockerode, world: string, redact: Redact, log: (line: string) => void): Promise<void> {
+  const folder = join(stateFolder, 'failed-up', world)
+  await mkdir(folder, { recursive: true })
+  const containers = (await listContainers(docker, world)).filter(({ state }) => state !== 'unreachable')
+  await Promise.all(
+    containers.map(async (each) => {
+      await writeFile(
+        join(folder, `${targetName(each)}.log`),
+        redact(await readContainerOutput(containerHandle(docker, each), 2000)),
+      )
+    }),
+  )
+  if (containers.length > 0) log(`the containers' logs are in ${folder}`)
+}

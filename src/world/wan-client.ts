@@ -1,0 +1,141 @@
+// Client for the WAN's API: clock, links and ledger.
+import { z } from 'zod'
+import { hostsReply } from '#schema/hosts.ts'
+import {
+  clockReply,
+  counters,
+  type Counters,
+  filterCounters,
+  type FilterCounters,
+  type LedgerEntry,
+  ledgerHistory,
+  type LedgerHistory,
+  ledgerReply,
+  type LinkChange,
+  linkReply,
+  linksReply,
+  type LinksReply,
+  renewReply,
+} from '#schema/wan.ts'
+import { wanSnapshot, type WanSnapshot } from '#schema/wan-snapshot.ts'
+import { sharedNetwork, type SharedNetwork } from '#schema/shared-network.ts'
+import { healedReply } from '#schema/locks.ts'
+import type { Gateway, GatewayCall } from './gateway.ts'
+
+const timeoutMs = 3000
+const anything = z.unknown()
+
+export class WanClient {
+  readonly #gateway: Gateway
+
+  constructor(gateway: Gateway) {
+    this.#gateway = gateway
+  }
+
+  #call<Shape extends z.ZodType>(method: GatewayCall<Shape>['method'], path: string, reply: Shape, body?: unknown) {
+    return this.#gateway.wan({ method, path, reply, body, timeoutMs })
+  }
+
+  /** Monotonic ns of the hub, which the WAN and the load clients share. */
+  async clockNs(withinMs = timeoutMs): Promise<bigint> {
+    return (await this.readClocks(withinMs)).atNs
+  }
+
+  /** The monotonic clock and the wall clock at the same instant. */
+  async readClocks(withinMs = timeoutMs): Promise<{ readonly atNs: bigint; readonly wallMs: number }> {
+    const reply = await this.#gateway.wan({ method: 'GET', path: '/clock', reply: clockReply, timeoutMs: withinMs })
+    return { atNs: BigInt(reply.monotonicNs), wallMs: reply.wallMs }
+  }
+
+  /** Runs `work` between two readings of the WAN's clock: the effect lies somewhere between them. */
+  async time(work: () => Promise<unknown>): Promise<{ readonly firstNs: bigint; readonly lastNs: bigint }> {
+    const firstNs = await this.clockNs()
+    await work()
+    return { firstNs, lastNs: await this.clockNs() }
+  }
+
+  /** Applies all changes at one instant. @returns that instant */
+  async changeLinks(changes: readonly LinkChange[]): Promise<bigint> {
+    const reply = await this.#call('POST', '/links', linkReply, { changes })
+    return BigInt(reply.atNs)
+  }
+
+  /** Removes all changes with this ID, if any. @returns the time of the removal */
+  async removeLinkChange(id: string): Promise<bigint> {
+    const { atNs } = await this.#call('DELETE', `/links/${encodeURIComponent(id)}`, linkReply)
+    return BigInt(atNs)
+  }
+
+  /** @throws Error if the WAN does not respond within `withinMs` */
+  async readSnapshot(withinMs = timeoutMs): Promise<WanSnapshot> {
+    return this.#gateway.wan({ method: 'GET', path: '/snapshot', reply: wanSnapshot, timeoutMs: withinMs })
+  }
+
+  /** Returns the link changes and the resulting link settings. */
+  async readLinksState(): Promise<LinksReply> {
+    return this.#call('GET', '/links', linksReply)
+  }
+
+  /** Every change of links that is neither healed nor expired, base excluded. */
+  async linkChanges(): Promise<readonly LinkChange[]> {
+    return (await this.readLinksState()).layers.filter((change) => change.id !== 'base')
+  }
+
+  async linkCounters(): Promise<Counters> {
+    return this.#call('GET', '/counters', counters)
+  }
+
+  async filterCounters(id: string): Promise<FilterCounters> {
+    return this.#call('GET', `/counters/${encodeURIComponent(id)}`, filterCounters)
+  }
+
+  async readSharedNetwork(): Promise<SharedNetwork> {
+    return this.#call('GET', '/shared-network', sharedNetwork)
+  }
+
+  async writeLedgerEntry(entry: LedgerEntry): Promise<void> {
+    await this.#call('PUT', `/ledger/${encodeURIComponent(entry.id)}`, anything, entry)
+  }
+
+  async deleteLedgerEntry(id: string): Promise<void> {
+    await this.#call('DELETE', `/ledger/${encodeURIComponent(id)}`, anything)
+  }
+
+  /** Marks a fault as being healed, so that other healers ignore its claims. @returns the updated ledger */
+  async markHealing(id: string): Promise<readonly LedgerEntry[]> {
+    return (await this.#call('POST', `/ledger/${encodeURIComponent(id)}/healing`, ledgerReply)).entries
+  }
+
+  async markHealFailed(id: string, healFailure: string): Promise<void> {
+    await this.#call('POST', `/ledger/${encodeURIComponent(id)}/heal-failure`, anything, { healFailure })
+  }
+
+  /** @returns false if there is no such entry */
+  async renewLedgerEntry(id: string, expiresInMs: number): Promise<boolean> {
+    return (await this.#call('POST', `/ledger/${encodeURIComponent(id)}/renew`, renewReply, { expiresInMs })).renewed
+  }
+
+  async readLedger(): Promise<readonly LedgerEntry[]> {
+    return (await this.readLedgerHistory()).entries
+  }
+
+  /** Returns current and past ledger entries. */
+  async readLedgerHistory(): Promise<LedgerHistory> {
+    return this.#call('GET', '/ledger', ledgerHistory)
+  }
+
+  /** Stores a message about a heal, for the next command to print. */
+  async recordHealNotice(sentence: string): Promise<void> {
+    const body = { sentence: sentence.slice(0, 5000) }
+    await this.#call('POST', '/healed', healedReply, body)
+  }
+
+  /** Returns and clears the messages stored by `recordHealNotice`. */
+  async takeHealNotices(): Promise<readonly string[]> {
+    return (await this.#call('POST', '/healed/taken', healedReply)).sentences
+  }
+
+  readHostEstimates(): Promise<z.infer<typeof hostsReply>> {
+    return this.#call('GET', '/hosts', hostsReply)
+  }
+}
