@@ -6,7 +6,7 @@ import { referenceEntries, sizedServices } from './deployment/compose-entries.ts
 import { settingsOf } from './deployment/settings.ts'
 import { describeReference } from './description.ts'
 import { referenceFaultHooks } from './faults/hooks.ts'
-import { referenceFuzzProfile } from './lab/fuzz-profile.ts'
+import { referenceFuzzProfile } from './fuzz/fuzz-profile.ts'
 import { draftTopology, inherit } from './validation/topology-settings.ts'
 import {
   beginDrill,
