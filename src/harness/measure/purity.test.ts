@@ -1,31 +1,9 @@
 import assert from 'node:assert/strict'
-import { globSync, readFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { globSync } from 'node:fs'
 import { test } from 'node:test'
+import { importsOf } from '#test/fixtures/imports.ts'
 import { shippedStacks } from '#test/rigs/core-copy.ts'
-
-const root = join(import.meta.dirname, '../../..')
-
-const { imports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { imports: Record<string, string> }
-
-function resolveAlias(name: string): string {
-  const [alias, ...rest] = name.split('/')
-  const target = imports[`${alias}/*`]
-  return target === undefined ? name : join(dirname(target), ...rest)
-}
-
-/** Includes indirect imports, which the linter does not see. */
-function importsOf(...entries: readonly string[]): readonly string[] {
-  const modules = new Set(entries)
-  for (const file of modules) {
-    if (!/\.tsx?$/.test(file)) continue
-    for (const [, name = ''] of readFileSync(join(root, file), 'utf8').matchAll(
-      /(?: from |^import |\bimport\()'(\S+)'/gm,
-    ))
-      modules.add(name.startsWith('.') ? join(dirname(file), name) : resolveAlias(name))
-  }
-  return [...modules]
-}
+import { checkout } from '#world/host/checkout.ts'
 
 void test('measuring and judging import no registry, world, fault or file system', () => {
   const modules = importsOf('src/harness/journal/journal.ts')
@@ -37,7 +15,7 @@ void test('measuring and judging import no registry, world, fault or file system
 })
 
 void test('the tests of measuring, rules and diagnosis import no shipped stack', () => {
-  const tests = globSync('src/harness/{measure,rules,journal,workloads,diagnose}/**/*.test.ts', { cwd: root })
+  const tests = globSync('src/harness/{measure,rules,journal,workloads,diagnose}/**/*.test.ts', { cwd: checkout })
   assert.ok(importsOf(...tests).includes('test/fixtures/plain-stack.ts'))
   const isShipped = (file: string): boolean => shippedStacks.some((folder) => file.startsWith(`${folder}/`))
   assert.deepEqual(
