@@ -15,7 +15,7 @@ export function addMemcached() {
   cpSync(join(checkout, folder), join(copy.path, folder), { recursive: true })
   const list = join(copy.path, 'src/cli/database-plugins.ts')
   const listed = readFileSync(list, 'utf8').replace('= []', '= [memcached]')
-  writeFileSync(list, `import { database as memcached } from '../${folder}/database.ts'\n${listed}`)
+  writeFileSync(list, `import { database as memcached } from '../../${folder}/database.ts'\n${listed}`)
 
   const world = testWorldName('plugin')
   const firedrill = (...argv: string[]) =>
