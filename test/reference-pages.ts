@@ -177,7 +177,7 @@ function rulesPage(): string {
   })
   return page(
     'Rules',
-    'These rules, and nothing else, decide the [verdict](../explanation/rto-and-rpo.md#the-verdict). Each has an entry in the `rules` of every `journal.json`, with a reason and the status `pass`, `fail`, `unknown`, `warning` or `not-applicable`. A rule that lacks its evidence, or that throws an error, is `unknown`. `firedrill list rules` prints this list.',
+    'These rules, and nothing else, decide the [verdict](../explanation/rto-and-rpo.md#the-verdict). Each, apart from those of another stack, has an entry in the `rules` of every `journal.json`, with a reason and the status `pass`, `fail`, `unknown`, `warning` or `not-applicable`. A rule that lacks its evidence, or that throws an error, is `unknown`. `firedrill list rules` prints this list.',
     ...sections,
     '## Excuses',
     'A failure becomes `unknown` if the rule accepts one of these causes, and the cause can explain all that went wrong. An excuse never gives a pass.',

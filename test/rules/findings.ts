@@ -1,13 +1,11 @@
 // Examples of the rules of the kind `finding`.
-import type { DrillRecord } from '#harness/measure/record.ts'
 import { registerStack } from '#harness/registry.ts'
-import type { Sample } from '#schema/sample.ts'
 import { goodRecord } from '#test/fixtures/histories.ts'
 import { europe, us } from '#test/fixtures/plain-histories.ts'
-import { plainStack, plainTopology } from '#test/fixtures/plain-stack.ts'
+import { plainStack } from '#test/fixtures/plain-stack.ts'
 import { doesNotApply, type Examples, passes, warns } from './examples.ts'
 import {
-  at,
+  claimingPrimary,
   drill,
   emulatedFailover,
   failover,
@@ -35,12 +33,6 @@ const survivors = (present: string[], absent: string[]) => ({
   survivorReads: [{ faults: [kill.id], present, absent }],
 })
 const conflicting = withoutPrimary(registers([['lost', 20, 21]]))
-
-function claimingPrimary(count: number): DrillRecord {
-  const nodes = Object.fromEntries(plainTopology.regions.slice(0, count).map((region) => [region, { role: 'primary' }]))
-  const sample = { atNs: at(20), nodes, machine: { cpuUtilization: 0.5, lateMs: 3 } } as Sample
-  return { ...good, samples: [sample] }
-}
 
 const staleRead = drill([failover, ['stale', 20, 20.2]], { hasReads: true })
 const emulated = emulatedFailover([['down', 10, 16]])

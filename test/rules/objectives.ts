@@ -17,6 +17,7 @@ import {
   lossy,
   noFault,
   type Period,
+  type Plan,
   planWith,
   queue,
   registers,
@@ -45,14 +46,22 @@ const failbackGap = (limit: string, record = failback([failover])) => withObject
 const failbackFailed = (max: number, record = failback([failover])) =>
   withObjectives(record, { 'failback-failed': max })
 
-const isolatedUntil = (toS: number) =>
-  withFault(drill([['down', 10, toS]], { areas: [us, europe] }), { isolatedAreas: [us] })
+const commandAfterHeal: Plan = [...faultPlan(), [32, { action: 'failback' }], [33, { hold: '17s' }]]
+const isolatedUntil = (toS: number, plan = faultPlan()) =>
+  withFault(drill([['down', 10, toS]], { areas: [us, europe], plan }), { isolatedAreas: [us] })
 const regionReturn = (limit: string, record = isolatedUntil(35)) => withObjectives(record, { 'region-return': limit })
 
 const recoveryExamples: Examples = {
   'region-return': [
     passes('the area is back within the default', isolatedUntil(35), `after the heal in ${us}`),
     fails('it is back too late', regionReturn('3s'), 'after the heal', 'outside-fault', 'cpu'),
+    fails(
+      'a command begins before it is back',
+      regionReturn('3s', isolatedUntil(35, commandAfterHeal)),
+      '4.9',
+      'outside-fault',
+      'cpu',
+    ),
     isUnknown('the load ends before the limit', isolatedUntil(50), 'not back'),
     isUnknown('the drill did not wait for it', regionReturn('60s', interrupted(isolatedUntil(50))), 'did not wait'),
     doesNotApply('nobody asked the drill to wait', interrupted(isolatedUntil(50)), 'did not wait'),

@@ -1,4 +1,5 @@
 // Small records for the examples: one client area sends an operation every 100 ms for 50 s.
+import type { Sample } from '#schema/sample.ts'
 import type { ClientOperation } from '#harness/measure/history/operations.ts'
 import type { DrillRecord, ExecutedStep } from '#harness/measure/record.ts'
 import { registerStack } from '#harness/registry.ts'
@@ -246,4 +247,11 @@ export function queue(resumedS: number, periods: readonly Period[] = []): DrillR
   const polls = [{ sentNs: at(endS), doneNs: at(endS), end: sent.length }]
   const deliveries = { entries, end: sent.length, polls, doubt: null }
   return withReads(withWorkload({ ...record, operations }, 'queue'), { deliveries })
+}
+
+/** Members in `count` regions claim to be primary at 20 s and at 22 s. */
+export function claimingPrimary(count: number, record = good): DrillRecord {
+  const nodes = Object.fromEntries(plainTopology.regions.slice(0, count).map((region) => [region, { role: 'primary' }]))
+  const machine = { cpuUtilization: 0.5, lateMs: 3 }
+  return { ...record, samples: [20, 22].map((seconds) => ({ atNs: at(seconds), nodes, machine }) as Sample) }
 }

@@ -4,6 +4,7 @@ import type { FinalReads } from '#schema/final-reads.ts'
 import { goodOperations, goodRecord } from '#test/fixtures/histories.ts'
 import { doesNotApply, type Examples, fails, isUnknown, passes } from './examples.ts'
 import {
+  claimingPrimary,
   drill,
   external,
   failover,
@@ -22,6 +23,14 @@ import {
   withReads,
   withStep,
 } from './records.ts'
+
+function lostAmongRivals(atS: number): DrillRecord {
+  const record = drill([['lost', atS, atS + 0.5]])
+  return claimingPrimary(2, {
+    ...record,
+    operations: record.operations.map((operation) => ({ ...operation, node: null })),
+  })
+}
 
 const keys = [...good.finalReads.primary!.keys]
 const sides = new Map([
@@ -61,6 +70,12 @@ export const safetyExamples: Examples = {
     fails('the old primary acks writes that are lost', drill([['lost on db1', 10, 20, 2]]), 'by a superseded primary'),
     fails('two primaries have different writes', withReads(good, { sides }), '5 acked writes only on db2'),
     isUnknown('operations are missing', { ...withEpochs, operations: withEpochs.operations.slice(1) }, 'not collected'),
+    isUnknown(
+      'an unnamed server loses writes while there are two primaries',
+      lostAmongRivals(21),
+      'two members claimed',
+    ),
+    doesNotApply('it loses them at another time', lostAmongRivals(9), 'none was observed'),
     doesNotApply('there are no epochs', good, 'only epochs can rule one out'),
   ],
   'regions-agree': [

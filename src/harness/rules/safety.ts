@@ -2,6 +2,7 @@
 import { type History, talliesOf } from '#harness/measure/history/history.ts'
 import { restoreSteps } from '#harness/measure/incidents/causes.ts'
 import type { Drill } from '#harness/measure/measure.ts'
+import { rivalPeriods } from '#harness/measure/metrics/roles.ts'
 import { acksBySide } from '#harness/measure/metrics/split-brain.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
 import { countAmongAcks, countOrLowerBound } from '#schema/counts.ts'
@@ -19,13 +20,27 @@ const noSplitBrain: Rule = {
   remedy: 'Fence the old primary before a promotion, and never let a restarted member form a cluster of its own.',
   excusedBy: [],
   notApplicable: ({ context, split }) =>
-    split === null && acksBySide(context).length === 0 ? 'none was observed, but only epochs can rule one out' : null,
+    split === null && acksBySide(context).length === 0 && countSuspectLosses(context) === 0
+      ? 'none was observed, but only epochs can rule one out'
+      : null,
   judge({ context, split }) {
     const sides = acksBySide(context).map(([name, own]) => `${own.length} acked writes only on ${name}`)
     if (sides.length > 0) return fail(`the primaries have diverged: ${sides.join(', ')}`)
+    if (split === null)
+      return unknown(
+        `${countSuspectLosses(context)} acked writes were lost while two members claimed to be primary, and the responses do not name the server; add "verify" to the workload`,
+      )
     const where = context.stack.hasEpochs ? 'in a superseded epoch' : 'by a superseded primary'
-    return noneOf(`writes acked ${where}`, countAmongAcks(context, split!.length))
+    return noneOf(`writes acked ${where}`, countAmongAcks(context, split.length))
   },
+}
+
+/** Counts the lost writes that an unknown server acknowledged while several members claimed to be primary. */
+function countSuspectLosses(history: History): number {
+  const periods = rivalPeriods(history)
+  return (history.lost ?? []).filter(
+    ({ node, sentMs, doneMs }) => node === null && periods.some(({ fromMs, toMs }) => fromMs < sentMs && doneMs < toMs),
+  ).length
 }
 
 const regionsAgree: Rule = {

@@ -25,6 +25,8 @@ export interface Isolation extends Span {
   readonly afterHeal: Timing
   /** The next fault, command or restart began before the area had returned. */
   readonly isSuperseded: boolean
+  /** The same, but followed beyond any command, which would otherwise split one long outage into two short ones. */
+  readonly despiteCommands: Pick<Isolation, 'afterHeal' | 'isSuperseded'>
 }
 
 /**
@@ -83,13 +85,17 @@ export function isolationsOf(
   })
   return cuts.map((cut) => {
     const { area, healMs } = cut
-    const startsMs = [
-      ...causes.filter(({ t0Ms }) => t0Ms > healMs).map(({ t0Ms }) => t0Ms),
-      ...restarts.filter(({ toMs }) => toMs > healMs).map(({ fromMs }) => fromMs),
-      ...cuts.filter((other) => other.area === area && other.healMs > healMs).map(({ fromMs }) => fromMs),
-    ]
-    const nextMs = Math.max(healMs, Math.min(...startsMs))
-    return { ...cut, ...observeReturn(history, services.get(area)!.service, cut, nextMs) }
+    const observeUntil = (others: readonly Cause[]) => {
+      const startsMs = [
+        ...others.filter(({ t0Ms }) => t0Ms > healMs).map(({ t0Ms }) => t0Ms),
+        ...restarts.filter(({ toMs }) => toMs > healMs).map(({ fromMs }) => fromMs),
+        ...cuts.filter((other) => other.area === area && other.healMs > healMs).map(({ fromMs }) => fromMs),
+      ]
+      return observeReturn(history, services.get(area)!.service, cut, Math.max(healMs, Math.min(...startsMs)))
+    }
+    const observed = observeUntil(causes)
+    const faults = causes.filter(({ kind }) => kind === 'fault' || kind === 'outside')
+    return { ...cut, ...observed, despiteCommands: observed.isSuperseded ? observeUntil(faults) : observed }
   })
 }
 

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { RoleChange } from '#schema/diagnosis.ts'
 import { siteEntries } from '#schema/layout.ts'
 import { formatMs } from '#schema/values.ts'
-import { sinceMs, sortByTime } from '#schema/nanoseconds.ts'
+import { sinceMs, sortByTime, type Span } from '#schema/nanoseconds.ts'
 import type { History } from '../history/history.ts'
 import type { DrillRecord } from '../record.ts'
 
@@ -49,28 +49,36 @@ export function roleChangesOf({ events, samples, stack }: DrillRecord): readonly
   return changes
 }
 
-/** Returns a sentence for each run of samples in which several regions claimed the primary role. */
-export function describeRivalPrimaries({ record, stack, load }: History): readonly string[] {
+/** The runs of samples in which several regions claimed the primary role. */
+export function rivalPeriods({ record, stack }: History): readonly (Span & { readonly regions: readonly string[] })[] {
   if (stack.hasEpochs || !stack.hasPrimary) return []
-  const fault = record.faults.find(({ background, outside }) => !background && !outside)
-  const zeroMs = fault === undefined ? load.fromMs : sinceMs(record.originNs, fault.firstNs)
-  const origin = fault === undefined ? 'into the load' : `after fault ${fault.id}`
-  const at = (ns: string): string => formatMs(sinceMs(record.originNs, ns) - zeroMs)
-  const messages: string[] = []
   const claims = record.samples.map(({ nodes }) =>
     siteEntries(nodes)
       .flatMap(([region, { role }]) => (role === 'primary' ? region : []))
       .toSorted(),
   )
-  let since: string | null = null
+  const periods = []
+  let fromMs: number | null = null
   for (const [index, { atNs }] of record.samples.entries()) {
     const regions = claims[index] ?? []
-    since ??= at(atNs)
+    const toMs = sinceMs(record.originNs, atNs)
+    fromMs ??= toMs
     if (isDeepStrictEqual(regions, claims[index + 1])) continue
-    const period = since === at(atNs) ? `in one sample, ${since}` : `from ${since} to ${at(atNs)}`
-    if (regions.length > 1)
-      messages.push(`Members in ${regions.join(' and ')} each claimed to be primary ${period} ${origin}.`)
-    since = null
+    if (regions.length > 1) periods.push({ regions, fromMs, toMs })
+    fromMs = null
   }
-  return messages
+  return periods
+}
+
+/** Returns a sentence for each of the `rivalPeriods`. */
+export function describeRivalPrimaries(history: History): readonly string[] {
+  const { record, load } = history
+  const fault = record.faults.find(({ background, outside }) => !background && !outside)
+  const zeroMs = fault === undefined ? load.fromMs : sinceMs(record.originNs, fault.firstNs)
+  const origin = fault === undefined ? 'into the load' : `after fault ${fault.id}`
+  return rivalPeriods(history).map(({ regions, fromMs, toMs }) => {
+    const from = formatMs(fromMs - zeroMs)
+    const period = fromMs === toMs ? `in one sample, ${from}` : `from ${from} to ${formatMs(toMs - zeroMs)}`
+    return `Members in ${regions.join(' and ')} each claimed to be primary ${period} ${origin}.`
+  })
 }
