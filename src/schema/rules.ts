@@ -44,7 +44,7 @@ export function resultOf({ rules }: { readonly rules: readonly RuleResult[] }, i
   return result
 }
 
-export const objectiveStatusWords: Readonly<Record<RuleStatus, string>> = {
+export const objectiveStatusLabels: Readonly<Record<RuleStatus, string>> = {
   fail: 'missed',
   unknown: 'unknown',
   warning: 'warning',

@@ -60,7 +60,7 @@ export type StartPriority = 'spare' | 'normal'
  */
 export type Job = (input: unknown, limits: Readonly<{ memoryBytes: number; limitMs: number }>) => Promise<unknown>
 
-/** What every drill needs, of a world of containers or of an external system. */
+/** The interface that every drill uses, whether it runs on containers or on an external system. */
 export interface RunningWorld<T extends Topology = Topology> extends AsyncDisposable {
   readonly name: string
   readonly topology: T

@@ -47,8 +47,13 @@ const failbackFailed = (max: number, record = failback([failover])) =>
   withObjectives(record, { 'failback-failed': max })
 
 const commandAfterHeal: Plan = [...faultPlan(), [32, { action: 'failback' }], [33, { hold: '17s' }]]
+const faultAfterHeal: Plan = [...faultPlan(), [32, { fault: { ...kill, id: 'second' } }], [33, { heal: 'second' }]]
 const isolatedUntil = (toS: number, plan = faultPlan()) =>
   withFault(drill([['down', 10, toS]], { areas: [us, europe], plan }), { isolatedAreas: [us] })
+function isolatedThroughFault(): DrillRecord {
+  const record = drill([['down', 10, 38]], { areas: [us, europe], plan: faultAfterHeal })
+  return { ...record, faults: record.faults.with(0, { ...record.faults[0]!, isolatedAreas: [us] }) }
+}
 const regionReturn = (limit: string, record = isolatedUntil(35)) => withObjectives(record, { 'region-return': limit })
 
 const recoveryExamples: Examples = {
@@ -61,6 +66,16 @@ const recoveryExamples: Examples = {
       '4.9',
       'outside-fault',
       'cpu',
+    ),
+    passes(
+      'another fault begins, but it is back in time',
+      regionReturn('20s', isolatedThroughFault()),
+      'after the heal',
+    ),
+    isUnknown(
+      'another fault may have made it late',
+      withObjectives(isolatedThroughFault(), { 'region-return': '5s' }),
+      `after the heal in ${us}`,
     ),
     isUnknown('the load ends before the limit', isolatedUntil(50), 'not back'),
     isUnknown('the drill did not wait for it', regionReturn('60s', interrupted(isolatedUntil(50))), 'did not wait'),

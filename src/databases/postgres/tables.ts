@@ -10,7 +10,7 @@ export const postgresColumns: Readonly<Record<TableName, string>> = {
 /** Permanent tables in Postgres have their own schema by default, which no publication of another schema includes. */
 export const ownSchema = 'firedrill'
 
-/** Quotes a name for Postgres, unless it is one of the usual schemas. */
+/** Quotes a Postgres identifier. The schemas `public` and `firedrill` need no quotes. */
 export function quoteIdentifier(name: string): string {
   if (name === 'public' || name === ownSchema) return name
   return `"${name.replaceAll('"', '""')}"`

@@ -2,7 +2,7 @@
 import { formatConvergence, formatTally } from '#harness/measure/format.ts'
 import type { History } from '#harness/measure/history/history.ts'
 import type { ResultTable } from '#schema/consistency.ts'
-import { objectiveStatusWords, type RuleResult } from '#schema/rules.ts'
+import { objectiveStatusLabels, type RuleResult } from '#schema/rules.ts'
 import type { Runbook } from '#schema/runbook.ts'
 import { emulatedFailovers } from '#schema/runbook-steps.ts'
 
@@ -12,7 +12,7 @@ export function failoverTables(runbook: Runbook, { parts = [] }: RuleResult): re
     const mode = String(fault!['mode'])
     const part = parts.find(({ subject }) => subject === fault!.id)
     if (part === undefined) return [mode, 'not tested', skipped ?? 'the drill ended early']
-    return [mode, objectiveStatusWords[part.status], part.reason]
+    return [mode, objectiveStatusLabels[part.status], part.reason]
   })
   if (rows.length === 0) return []
   const note = 'In each mode, the database is unavailable for a fixed time, and then only new connections work.'

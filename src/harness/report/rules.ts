@@ -1,6 +1,6 @@
 // Presents the results of the rules.
 import type { Journal } from '#schema/journal.ts'
-import { objectiveStatusWords, type RuleResult, withholdsPass } from '#schema/rules.ts'
+import { objectiveStatusLabels, type RuleResult, withholdsPass } from '#schema/rules.ts'
 import type { Fact, ReportTable } from './content.ts'
 import { truncate } from './format.ts'
 
@@ -37,7 +37,7 @@ export function problemsOf(journal: Results): readonly RuleResult[] {
 /** Example: `7.33 s  (at most 2.00 s: missed)`. */
 export function formatResult({ reason, target, status }: RuleResult, maxLength = Infinity): string {
   const text = truncate(reason, maxLength)
-  return target === undefined ? text : `${text}  (${target}: ${objectiveStatusWords[status]})`
+  return target === undefined ? text : `${text}  (${target}: ${objectiveStatusLabels[status]})`
 }
 
 /** The objectives, and the checks that did not pass. */

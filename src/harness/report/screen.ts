@@ -65,7 +65,7 @@ const maxSummaryLines = 15
 const maxSummaryLogLines = 3
 const maxSummaryDetailLength = 240
 const severityOrder = { fail: 0, error: 0, unknown: 1, warning: 1, pass: 2, 'not-applicable': 2 } as const
-const omittedWords: Partial<Record<string, string>> = { fail: 'failed', pass: 'met' }
+const omittedLabels: Partial<Record<string, string>> = { fail: 'failed', pass: 'met' }
 const severityOf = ({ level = 'pass' }: Fact): number => severityOrder[level]
 
 /** Lists objectives and unsuccessful checks, worst first, so that truncation never hides the cause of the verdict. */
@@ -77,7 +77,7 @@ function summaryResultRows(journal: Journal, maxRows: number): readonly Line[] {
   )
   const rows = results.flatMap(factRows)
   if (rows.length <= maxRows) return rows
-  const omitted = Map.groupBy(results.slice(maxRows - 1), ({ level = 'pass' }) => omittedWords[level] ?? level)
+  const omitted = Map.groupBy(results.slice(maxRows - 1), ({ level = 'pass' }) => omittedLabels[level] ?? level)
   const counts = [...omitted].map(([status, { length }]) => `${length} ${status}`)
   return [...rows.slice(0, maxRows - 1), row('...', `${counts.join(', ')} not shown; use --verbose`)]
 }

@@ -16,7 +16,7 @@ export interface Rule<Input = Drill> {
   readonly kind: RuleKind
   /** A sentence that states what holds if the rule passes. */
   readonly summary: string
-  /** What to do if it does not pass. */
+  /** Advice for a drill in which the rule does not pass. */
   readonly remedy: string
   /** The causes that turn a failure into `unknown` if they explain all of its `misses`. */
   readonly excusedBy: readonly Excuse[]
@@ -36,7 +36,7 @@ export interface Outcome {
   readonly subject?: string
   /** The subject's own limit, if the rule has none. */
   readonly target?: string
-  /** What went wrong and when. A failure without misses is never excused. */
+  /** The periods in which the rule was violated. A failure without any is never excused. */
   readonly misses?: readonly Miss[]
   /** The number of misses that need no excuse, because the limit allows them. Default: 0. */
   readonly toleratedMisses?: number

@@ -19,7 +19,7 @@ const outageObserved: Rule = {
   excusedBy: [],
   notApplicable: onlyWatch,
   judge({ context }) {
-    const problem = whyNoFailoverWasSeen(context)
+    const problem = whyNoFailoverWasObserved(context)
     if (problem === null) return pass('clients noticed a failover')
     return unknown(`${problem}, so the recovery cannot be judged; fail over while the watch runs`)
   },
@@ -29,7 +29,7 @@ function serversOf(operations: readonly ClientOperation[]): ReadonlySet<string> 
   return new Set(operations.flatMap(({ outcome, node }) => (outcome === 'ok' && node ? node : [])))
 }
 
-function whyNoFailoverWasSeen({ record, causes, operations }: MeasurementContext): string | null {
+function whyNoFailoverWasObserved({ record, causes, operations }: MeasurementContext): string | null {
   if (causes.length === 0) return 'clients noticed no outage and no change of server'
   if (causes[0]?.t0Ms === operations[0]?.intendedMs) return 'the first outage began before the load'
   const servers = serversOf(operations)

@@ -25,8 +25,8 @@ export interface Isolation extends Span {
   readonly afterHeal: Timing
   /** The next fault, command or restart began before the area had returned. */
   readonly isSuperseded: boolean
-  /** The same, but followed beyond any command, which would otherwise split one long outage into two short ones. */
-  readonly despiteCommands: Pick<Isolation, 'afterHeal' | 'isSuperseded'>
+  /** The same, followed beyond other faults and commands, which would split one long outage into two short ones. */
+  readonly eventual: Pick<Isolation, 'afterHeal' | 'isSuperseded'>
 }
 
 /**
@@ -94,8 +94,12 @@ export function isolationsOf(
       return observeReturn(history, services.get(area)!.service, cut, Math.max(healMs, Math.min(...startsMs)))
     }
     const observed = observeUntil(causes)
+    if (!observed.isSuperseded) return { ...cut, ...observed, eventual: observed }
+    const { afterHeal, isSuperseded } = observeUntil([])
+    // A later fault may have prolonged the outage, so only the time before it is certain.
     const faults = causes.filter(({ kind }) => kind === 'fault' || kind === 'outside')
-    return { ...cut, ...observed, despiteCommands: observed.isSuperseded ? observeUntil(faults) : observed }
+    const lowMs = Math.min(afterHeal.lowMs, observeUntil(faults).afterHeal.lowMs)
+    return { ...cut, ...observed, eventual: { afterHeal: { ...afterHeal, lowMs }, isSuperseded } }
   })
 }
 

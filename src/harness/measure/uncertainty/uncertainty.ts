@@ -140,7 +140,7 @@ function adjustIncident(context: MeasurementContext, incident: PlainIncident): M
 function returnsOf(context: MeasurementContext): readonly RegionReturn[] {
   const { isolations, load, record } = context
   const mayEndInOutage = record.interruption !== null || expectsFinalOutage(record.runbook)
-  return isolations.flatMap(({ area, fault, healMs, isBlackout, despiteCommands: { afterHeal, isSuperseded } }) => {
+  return isolations.flatMap(({ area, fault, healMs, isBlackout, eventual: { afterHeal, isSuperseded } }) => {
     if (healMs >= load.toMs || fault.outside || isBlackout) return []
     // A disturbance can only delay the return, so the upper bound remains valid.
     const disturbed = disturbance(context, { fromMs: healMs, toMs: healMs + afterHeal.lowMs }, 'of the return')
