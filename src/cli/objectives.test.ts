@@ -171,13 +171,27 @@ for (const [topology, runbook, message] of [
   [
     "objectives: { anomalies: { stale-reads: '>= 1' } }",
     'objectives: { anomalies: { stale-reads: 0 } }',
-    />= 1 in firedrill\.yaml contradicts 0 in gamedays\/ours\.yaml/,
+    />= 1 in firedrill\.yaml contradicts stale-reads: 0 in gamedays\/ours\.yaml/,
   ],
+  ['objectives: { rpo: 0s }', "objectives: { lost-writes: '>= 1' }", /contradicts rpo: 0 ms in firedrill\.yaml/],
 ] as const)
   test(`refuses ${[topology, runbook].filter(Boolean).join(' with ')}`, async (context) => {
     enterProject(context, topology, runbook)
     await assert.rejects(load('ours'), { name: 'RunbookInvalid', message })
   })
+
+test('refuses a setting for a stack that is not drilled', async (context) => {
+  enterProject(context, '')
+  await assert.rejects(load('region-loss', 'stacks.reference.objectives.rto=1s'), /drills the stack compose/)
+})
+
+test('refuses region-return if no fault takes a region away', async (context) => {
+  enterProject(context, '', 'objectives: { region-return: 5s }')
+  await assert.rejects(
+    load('ours', 'method[0].fault={ id: outage, kind: container-pause, target: db1 }'),
+    /region-return cannot be measured without a healed fault that stops or cuts off/,
+  )
+})
 
 test("a shipped stack's topology adds objectives that the built-in runbook lacks", async () => {
   const topology = parseTopology('ours.yaml', 'objectives: { rto: 2s }')

@@ -12,14 +12,22 @@ export interface StoreContents {
   readonly applied?: { readonly count: number; readonly distinct: number } | null | undefined
 }
 
+export interface BadRows {
+  /** The keys that have a wrong value. */
+  readonly altered: readonly string[]
+  /** The keys that have several rows; absent unless the rows were listed. */
+  readonly duplicated?: readonly string[] | undefined
+  /** The keys that no collected write sent; absent unless the rows were listed. */
+  readonly unexpected?: readonly string[] | undefined
+}
+
 /** Final contents of each store; null if it could not be read. */
 export interface FinalReads {
   /** The source of truth. With `ids`, writes are looked up by ID; otherwise by key. */
   readonly primary: { readonly keys: ReadonlySet<string>; readonly ids?: ReadonlySet<string> } | null
   /** Present if several primaries remained: the keys of each, or null if it could not be read separately. */
   readonly sides?: ReadonlyMap<string, ReadonlySet<string> | null> | undefined
-  /** The keys that have several rows, that have a wrong value, and that no collected write sent. */
-  readonly badRows?: Readonly<Record<'duplicated' | 'altered' | 'unexpected', readonly string[]>> | undefined
+  readonly badRows?: BadRows | undefined
   /** The number of keys that the clients of only some regions could read; absent if the regions were not compared. */
   readonly regionalKeys?: number | undefined
   /** For each standby that was read, the primary's keys that it still lacked when it had stopped catching up. */

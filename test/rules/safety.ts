@@ -1,6 +1,6 @@
 // Examples of the rules of the kind `safety`.
 import type { DrillRecord } from '#harness/measure/record.ts'
-import type { FinalReads } from '#schema/final-reads.ts'
+import type { BadRows } from '#schema/final-reads.ts'
 import { goodOperations, goodRecord } from '#test/fixtures/histories.ts'
 import { doesNotApply, type Examples, fails, isUnknown, passes } from './examples.ts'
 import {
@@ -59,7 +59,7 @@ const acceptingLoss = planWith({ action: { kind: 'failover', 'accept-data-loss':
 const lostMessages = queue(20, [['lost', 40, 41]])
 const rejections = drill([['rejected', 10, 12]])
 
-function withRows(rows: Partial<NonNullable<FinalReads['badRows']>>, record = good): DrillRecord {
+function withRows(rows: Partial<BadRows>, record = good): DrillRecord {
   return withReads(record, { badRows: { duplicated: [], altered: [], unexpected: [], ...rows } })
 }
 
@@ -142,6 +142,7 @@ export const safetyExamples: Examples = {
     fails('a key has two rows', withRows({ duplicated: ['key-1'] }), 'several rows, such as key-1'),
     fails('only a member could be read', withRows({ duplicated: ['key-1'] }, unread), 'such as key-1'),
     doesNotApply('the read failed', withRows({}, unread), 'no rows were read'),
+    doesNotApply('keys were only looked up', withRows({ duplicated: undefined }), 'no verify.query'),
     doesNotApply('the stack reads no rows', good, 'no rows were read'),
   ],
   'no-wrong-values': [

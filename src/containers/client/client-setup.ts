@@ -131,7 +131,8 @@ export async function configuredClient(
           const written = new Map(writes.map(({ key, value }) => [key, value?.toString()]))
           const altered = rows.filter(([key, value]) => value !== undefined && value !== (written.get(key) ?? value))
           const keys = rows.map(([key]) => key)
-          const listed = prefix === undefined ? undefined : keys.filter((key) => key.startsWith(prefix))
+          const hasQuery = settings.driver.kind === 'http' && settings.driver.verify !== undefined
+          const listed = hasQuery && prefix !== undefined ? keys.filter((key) => key.startsWith(prefix)) : undefined
           return {
             present: keys.filter((key) => written.has(key)),
             altered: altered.map(([key]) => key),

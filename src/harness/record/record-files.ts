@@ -117,7 +117,7 @@ const mapOf = <Value>(value: z.ZodType<Value>) =>
 const dataSetReads = z.object({
   primary: rowsRead.nullable(),
   sides: mapOf(ids.transform((keys) => new Set(keys)).nullable()).optional(),
-  badRows: z.object({ duplicated: ids, altered: ids, unexpected: ids }).optional(),
+  badRows: z.object({ duplicated: ids.optional(), altered: ids, unexpected: ids.optional() }).optional(),
   regionalKeys: natural.optional(),
   standbyLacks: z.record(z.string(), ids).optional(),
   derived: z.record(z.string(), byRegion.nullable()),

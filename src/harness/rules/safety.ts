@@ -214,6 +214,11 @@ function whyNoRows(drill: Drill): string | null {
   return whyNoUniqueKeys(drill) ?? (wereRead ? null : 'no rows were read')
 }
 
+function whyNotListed(drill: Drill): string | null {
+  const wereListed = drill.context.record.finalReads.badRows?.duplicated !== undefined
+  return whyNoRows(drill) ?? (wereListed ? null : 'the workload has no verify.query')
+}
+
 const describeKeys = (keys: readonly string[], text: string): string =>
   `${keys.length} keys ${text}, such as ${keys[0]}`
 
@@ -223,9 +228,9 @@ const noDuplicateRows: Rule = {
   summary: 'No key that was written once has several rows. Only a `verify.query` can find them.',
   remedy: 'Make retries idempotent, for example with a unique constraint.',
   excusedBy: [],
-  notApplicable: whyNoRows,
+  notApplicable: whyNotListed,
   judge({ context }) {
-    const { duplicated } = context.record.finalReads.badRows!
+    const duplicated = context.record.finalReads.badRows!.duplicated!
     if (duplicated.length === 0) return pass('the final read found none')
     return fail(describeKeys(duplicated, 'were written once and have several rows'))
   },
@@ -251,9 +256,9 @@ const noUnexpectedRows: Rule = {
   summary: "No key with this drill's prefix exists unless a client sent it. Only a `verify.query` can find one.",
   remedy: 'Check whether the system alters or truncates keys.',
   excusedBy: [],
-  notApplicable: whyNoRows,
+  notApplicable: whyNotListed,
   judge({ context: { record, missing } }) {
-    const { unexpected } = record.finalReads.badRows!
+    const unexpected = record.finalReads.badRows!.unexpected!
     if (unexpected.length === 0) return pass('the final read found none')
     const reason = describeKeys(unexpected, 'exist that no client sent')
     const doubt = missing ?? record.interruption

@@ -1,5 +1,6 @@
 // Finds the objectives that a runbook's steps and load do not exercise. A runbook that states one is refused. One that
 // the topology states for all runbooks is reported as not applicable.
+import { faultOf } from '#chaos/library.ts'
 import { describeStack } from '#harness/registry.ts'
 import { anomalyKindsOf } from '#schema/consistency.ts'
 import { messageAnomalyKinds } from '#schema/delivery.ts'
@@ -39,6 +40,13 @@ export function disturbs(leaf: LeafStep): boolean {
   )
 }
 
+/** A target may name a role, so the affected region is not known before the drill. */
+function mayReturn({ topology }: Runbook, { fault }: LeafStep['step']): boolean {
+  if (fault === undefined || fault['permanent'] === true || topology.regions.length === 1) return false
+  const handler = faultOf(topology, fault.kind)
+  return handler.cuts !== undefined || handler.takesRegion !== undefined
+}
+
 function missingFor(names: readonly Name[], { objectives }: Runbook, needed: string, remedy = 'Add one') {
   return names
     .filter((name) => objectives[name] !== undefined)
@@ -53,8 +61,8 @@ function* unexercisedBySteps(runbook: Runbook): Generator<Inapplicable> {
   const leaves = allLeaves(runbook).filter(({ step }) => step.skipped === undefined)
   if (!leaves.some(({ step }) => step.fault?.kind === 'database-failover' && !step.fault.background))
     yield* missingFor(['app-recovery'], runbook, 'a database-failover fault')
-  if (!leaves.some(({ step }) => step.fault !== undefined && step.fault['permanent'] !== true))
-    yield* missingFor(['region-return'], runbook, 'a fault that is healed')
+  if (!leaves.some(({ step }) => mayReturn(runbook, step)))
+    yield* missingFor(['region-return'], runbook, 'a healed fault that stops or cuts off one of several regions')
   if (leaves.some(({ step }) => step.restart !== undefined))
     yield* missingFor(['longest-gap'], runbook, 'continuous service', 'Remove the restart steps')
   if (runbook.load.reads === 1 && !describeStack(runbook.topology).isAvailabilityOnly)

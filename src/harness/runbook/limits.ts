@@ -107,12 +107,20 @@ export function chooseLimits(statements: readonly Statement[]): readonly Choice[
   })
 }
 
-export function contradictionsIn({ applied, overridden }: Choice): readonly Problem[] {
-  const describe = ({ path, limit, source }: Statement): string => `${formatLimit(path, limit)} in ${source}`
-  return overridden
-    .filter((other) => other.kind === applied.kind && !areComparable(applied, other))
-    .map((other) => ({
-      path: applied.path,
-      message: `${describe(applied)} contradicts ${describe(other)}. Remove one of them.`,
-    }))
+/** Finds the pairs of limits that no drill can meet together. */
+export function contradictionsIn(choices: readonly Choice[]): readonly Problem[] {
+  const pairs = choices.flatMap(({ applied, overridden }) =>
+    overridden
+      .filter((other) => other.kind === applied.kind && !areComparable(applied, other))
+      .map((other) => [applied, other] as const),
+  )
+  const appliedAs = (name: string) => choices.find(({ applied }) => applied.path[1] === name)?.applied
+  const [lostWrites, rpo] = [appliedAs('lost-writes'), appliedAs('rpo')]
+  if (lostWrites !== undefined && lostWrites.limit !== 0 && rpo?.limit === 0) pairs.push([lostWrites, rpo])
+  const describe = ({ path, limit, source }: Statement): string =>
+    `${String(path.at(-1))}: ${formatLimit(path, limit)} in ${source}`
+  return pairs.map(([one, other]) => ({
+    path: one.path,
+    message: `${describe(one)} contradicts ${describe(other)}. Remove one of them.`,
+  }))
 }

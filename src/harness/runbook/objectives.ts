@@ -114,7 +114,7 @@ export function applyLimits(
   const fromTopology = applied.filter((statement) => shared.includes(statement))
   return {
     runbook: { ...limited, objectiveSources },
-    problems: choices.flatMap(contradictionsIn),
+    problems: contradictionsIn(choices),
     topologySources: new Map(fromTopology.map(({ path, source }) => [formatPath(path), source])),
   }
 }

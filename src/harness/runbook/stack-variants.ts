@@ -1,8 +1,9 @@
 // Reduces a runbook to the parts that apply to one stack. It edits the syntax tree, so errors keep their line numbers.
 import { type Document, isMap, isSeq } from 'yaml'
 import { registeredStacks } from '#harness/registry.ts'
+import { truncate } from '#schema/names.ts'
 import type { Path } from '#schema/runbook-steps.ts'
-import type { Problem } from './problems.ts'
+import { type Problem, RunbookInvalid } from './problems.ts'
 
 /**
  * Removes the steps of other stacks, and moves `stacks.NAME.topology` into `topology`. Reports unknown stacks.
@@ -43,4 +44,11 @@ export function selectStack(document: Document, stack: string, isShipped = false
     ...selectSteps(['method']),
     ...selectSteps(['rollback']),
   ]
+}
+
+/** @throws RunbookInvalid if a `--set` value is for another stack, and so would have no effect */
+export function refuseOtherStacks(settings: readonly string[], stack: string): void {
+  const other = settings.find((setting) => (/^stacks\.([\w-]+)/.exec(setting)?.[1] ?? stack) !== stack)
+  if (other !== undefined)
+    throw new RunbookInvalid([`--set ${truncate(other)}: this run drills the stack ${stack}, so it has no effect`])
 }

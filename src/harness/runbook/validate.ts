@@ -28,7 +28,7 @@ import { isMapping, parseValueOrText, readText, readYaml, toPlain } from './read
 import { withSiteProblems } from './site-names.ts'
 import { capabilityProblems } from './capabilities.ts'
 import { completeRunbook, completionProblems } from './complete.ts'
-import { selectStack } from './stack-variants.ts'
+import { refuseOtherStacks, selectStack } from './stack-variants.ts'
 import { overrideSteering } from './steering-setting.ts'
 import {
   checkedDraft,
@@ -221,6 +221,7 @@ function parseWithLocations(
   const overridden = options.set.findLast((each) => each.startsWith('topology.stack='))?.split('=')[1]
   const stack = overridden ?? topology['stack'] ?? document.getIn(['topology', 'stack'])
   const stackProblems = selectStack(document, selectedStack({ stack }), isShipped)
+  refuseOtherStacks(set, selectedStack({ stack }))
   const origins = new LimitOrigins(document, { file, isShipped, generatedBy: options.generatedBy }, whole)
   if (isWholeTopology(original)) origins.noteTopologyBefore(original)
   const settings = whole === null ? withoutRunbookDefaults(topology) : {}

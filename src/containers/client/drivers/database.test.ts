@@ -160,7 +160,6 @@ void describe('a database driver', { concurrency: true }, () => {
     assert.deepEqual((await read()).json(), {
       present: ['k1', 'k2'],
       altered: ['k2'],
-      listed: ['k1', 'k2'],
       isStandby: false,
     })
     member.role = 'slave'

@@ -1,5 +1,5 @@
 // Reads the keys of the `set` workload back in every region, and from every member.
-import type { FinalReads } from '#schema/final-reads.ts'
+import type { BadRows, FinalReads } from '#schema/final-reads.ts'
 import type { FinalState, FinalStateContext } from '#harness/stack.ts'
 import type { DataSet, Member } from '#schema/data-set.ts'
 import { type FinalReadReply, finalReadReply } from '#schema/driver.ts'
@@ -36,7 +36,7 @@ interface Side extends Place {
   readonly keys: ReadonlySet<string>
 }
 
-interface Reading extends Side, NonNullable<FinalReads['badRows']> {
+interface Reading extends Side, BadRows {
   readonly isStandby: boolean
   /** The servers behind the driver, if several accept writes and their keys differ; otherwise empty. */
   readonly diverged: readonly Side[]
@@ -62,7 +62,8 @@ async function readKeys(
     const body = { writes: writes.slice(from, from + batchSize), member: place.member, prefix }
     replies.push(await world.gateway.control(`${service}.${place.region}`, { ...call, port, body, timeoutMs }))
   }
-  const rows = Map.groupBy(replies[0]?.listed ?? [], String)
+  const listed = replies[0]?.listed
+  const rows = listed && [...Map.groupBy(listed, String)]
   const sent = new Set(context.operations.map(({ key }) => key))
   const servers = new Set(replies.flatMap(({ byServer = {} }) => Object.keys(byServer)))
   const keysOf = (server: string) => new Set(replies.flatMap(({ byServer, present }) => byServer?.[server] ?? present))
@@ -71,9 +72,9 @@ async function readKeys(
     diverged: [...servers].map((member) => ({ region: place.region, member, keys: keysOf(member) })),
     isStandby: replies.some(({ isStandby }) => isStandby),
     keys: new Set(replies.flatMap(({ present }) => present)),
-    duplicated: [...rows].flatMap(([key, copies]) => (copies.length > 1 ? key : [])),
+    duplicated: rows?.flatMap(([key, copies]) => (copies.length > 1 ? key : [])),
     altered: replies.flatMap(({ altered = [] }) => altered),
-    unexpected: [...rows.keys()].filter((key) => !sent.has(key)),
+    unexpected: rows?.flatMap(([key]) => (sent.has(key) ? [] : key)),
   }
 }
 
@@ -170,10 +171,12 @@ export async function readFinalKeys(
     isStandby ? 'standbys' : 'stable',
   )
 
-  const inAny = (kind: keyof NonNullable<FinalReads['badRows']>) => [
-    ...new Set(readings.flatMap((reading) => reading[kind])),
-  ]
-  const badRows = { duplicated: inAny('duplicated'), altered: inAny('altered'), unexpected: inAny('unexpected') }
+  const inAny = (kind: keyof BadRows) => [...new Set(readings.flatMap((reading) => reading[kind] ?? []))]
+  const wereListed = readings.some(({ duplicated }) => duplicated !== undefined)
+  const badRows = {
+    altered: inAny('altered'),
+    ...(wereListed && { duplicated: inAny('duplicated'), unexpected: inAny('unexpected') }),
+  }
   const reads: FinalReads = { primary: null, sides, badRows, derived: {} }
   const stateOf = (found: Partial<FinalReads>, reasons = errors): FinalState => ({
     finalReads: { ...reads, ...found },
