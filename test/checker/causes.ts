@@ -1,5 +1,13 @@
 // Finds the start of each incident (a fault group, command or script) and the ends of its observation periods.
-import { nanoseconds, type DrillFiles, type Op, type RecordedFault, type RecordFile, stepsByPath } from './files.ts'
+import {
+  nanoseconds,
+  type DrillFiles,
+  type Ack,
+  type Op,
+  type RecordedFault,
+  type RecordFile,
+  stepsByPath,
+} from './files.ts'
 import { isFailedOrSlow, outcomeTime, thresholdsOf } from './restored.ts'
 
 export const trafficSteps = ['shift-traffic', 'drain', 'undrain'] as const
@@ -107,6 +115,7 @@ export function causesOf(
   loadEnd: number,
   operations: readonly Op[],
   withEffects = (causes: readonly Cause[]) => causes,
+  lost: readonly Ack[] = [],
 ): readonly Cause[] {
   const origin = BigInt(record.originNs)
   const thresholds = thresholdsOf(record)
@@ -130,6 +139,8 @@ export function causesOf(
   const bad = operations.filter((op) => !op.isProbe && !op.shed && isFailedOrSlow(op, thresholds))
   const noticed = scripts.filter(({ t0, end }) => {
     const limit = Math.min(end + inEffectNs, ...limits.filter((at) => at > t0))
+    const isExplained = (sent: number) => certain.some((other) => sent >= other.t0 - inEffectNs && sent <= other.end)
+    if (lost.some(({ sent }) => sent >= t0 && sent < limit && !isExplained(sent))) return true
     const isolated = new Set(
       record.faults
         .filter((fault) => nanoseconds(fault.firstNs, origin) <= t0 && healOf(fault, origin) > t0)

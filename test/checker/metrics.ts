@@ -121,7 +121,13 @@ export function indexDrill(files: DrillFiles): Drill {
     : withScriptEffects(
         files,
         relevant(operations),
-        causesOf(files, load.to, relevant(operations), (certain) => withEffects(files, relevant(operations), certain)),
+        causesOf(
+          files,
+          load.to,
+          relevant(operations),
+          (certain) => withEffects(files, relevant(operations), certain),
+          lost,
+        ),
       )
   const voided = new Set<Op>(voidWrites(attribute(files, lost, acks, causes), causes))
   for (const ack of acksInRestorePeriods(record, acks, causes)) voided.add(ack)

@@ -249,9 +249,13 @@ export function queue(resumedS: number, periods: readonly Period[] = []): DrillR
   return withReads(withWorkload({ ...record, operations }, 'queue'), { deliveries })
 }
 
-/** Members in `count` regions claim to be primary at 20 s and at 22 s. */
+/** `count` members of one region claim to be primary at 20 s and at 22 s. */
 export function claimingPrimary(count: number, record = good): DrillRecord {
-  const nodes = Object.fromEntries(plainTopology.regions.slice(0, count).map((region) => [region, { role: 'primary' }]))
+  const [region] = plainTopology.regions
+  const members = Array.from({ length: count }, (_, index) => ({ service: `db${index + 1}`, region, role: 'primary' }))
   const machine = { cpuUtilization: 0.5, lateMs: 3 }
-  return { ...record, samples: [20, 22].map((seconds) => ({ atNs: at(seconds), nodes, machine }) as Sample) }
+  return {
+    ...record,
+    samples: [20, 22].map((seconds) => ({ atNs: at(seconds), nodes: {}, members, machine }) as Sample),
+  }
 }

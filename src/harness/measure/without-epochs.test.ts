@@ -182,6 +182,19 @@ void test('a script starts an incident only if clients notice it', () => {
   assertNear(journal.rto.restoredMs, 7000)
 })
 
+void test('a script after which writes vanish starts an incident, although a later script is noticed too', () => {
+  const exec = { exec: { command: 'true', in: 'db1', within: '5s' } }
+  const plan = [
+    [0, { hold: '5s' }],
+    [9000, exec],
+    [22_000, exec],
+  ] as const
+  const fateOf = (ms: number, isLocal: boolean): Fate =>
+    isLocal && between(ms, 10_000, 22_000) ? 'db1 lost' : outage(22_100, 23_000)(ms, isLocal)
+  const journal = measure(plainRecord(fateOf, plan))
+  assert.ok(Math.max(journal.rto.restoredMs ?? 0, journal.rto.ongoingOutageMs ?? 0) >= 12_000)
+})
+
 void test('an isolated area does not notice a script', () => {
   const exec = [20_000, { exec: { command: 'true', in: 'db1', within: '5s' } }] as const
   const plan = [...cutPlan, exec].toSorted(([left], [right]) => left - right)
@@ -202,13 +215,14 @@ void test('the objectives of a skipped optional step are not applicable', () => 
   assert.deepEqual([journal.verdict, objectivesOf(journal)[0]?.reason], ['pass', 'no failback command'])
 })
 
-void test('two claimed primaries are a finding', () => {
+void test('two claimed primaries are a finding, even in one region', () => {
   const samples = [15, 16, 17, 18].map((second) => ({
     atNs: ns(second * 1000),
-    nodes: {
-      [regionName.parse(us)]: { role: second < 18 ? 'primary' : 'standby' } as const,
-      [regionName.parse(europe)]: { role: second < 16 ? 'standby' : 'primary' } as const,
-    },
+    nodes: { [regionName.parse(us)]: { role: 'primary' } as const },
+    members: [
+      { service: 'db1', region: us, role: second < 18 ? 'primary' : 'standby' } as const,
+      { service: 'db2', region: us, role: second < 16 ? 'standby' : 'primary' } as const,
+    ],
     machine: { cpuUtilization: 0, lateMs: 0 },
   }))
   const { rules, verdict } = measure({ ...plainRecord(outage(10_000, 16_000)), samples })
@@ -216,7 +230,7 @@ void test('two claimed primaries are a finding', () => {
     findingsOf({ rules })
       .filter(({ id }) => id === 'two-primaries')
       .map(({ reason }) => reason),
-    ['Members in eu-central-1 and us-east-1 each claimed to be primary from 6.00 s to 7.00 s after fault cut.'],
+    ['db1 and db2 each claimed to be primary from 6.00 s to 7.00 s after fault cut.'],
   )
   assert.equal(verdict, 'pass')
 })

@@ -91,7 +91,7 @@ const lossFindings = [
   }),
   finding({
     id: 'two-primaries',
-    summary: 'Members in different regions never claim to be primary at the same time.',
+    summary: 'Two members never claim to be primary at the same time.',
     remedy: 'Make a primary step down when it loses its majority, and start as a standby.',
     notApplicable({ context: { stack } }) {
       if (stack.hasEpochs) return 'epochs decide which primary may write'

@@ -1,7 +1,6 @@
 // The roles that the members of a stack claimed. A claim does not prove that a member could commit.
 import { isDeepStrictEqual } from 'node:util'
 import type { RoleChange } from '#schema/diagnosis.ts'
-import { siteEntries } from '#schema/layout.ts'
 import { formatMs } from '#schema/values.ts'
 import { sinceMs, sortByTime, type Span } from '#schema/nanoseconds.ts'
 import type { History } from '../history/history.ts'
@@ -49,22 +48,23 @@ export function roleChangesOf({ events, samples, stack }: DrillRecord): readonly
   return changes
 }
 
-/** The runs of samples in which several regions claimed the primary role. */
-export function rivalPeriods({ record, stack }: History): readonly (Span & { readonly regions: readonly string[] })[] {
+/** The runs of samples in which several members claimed the primary role. */
+export function rivalPeriods({
+  record,
+  stack,
+}: History): readonly (Span & { readonly primaries: readonly string[] })[] {
   if (stack.hasEpochs || !stack.hasPrimary) return []
-  const claims = record.samples.map(({ nodes }) =>
-    siteEntries(nodes)
-      .flatMap(([region, { role }]) => (role === 'primary' ? region : []))
-      .toSorted(),
+  const claims = record.samples.map(({ members = [] }) =>
+    members.flatMap(({ service, role }) => (role === 'primary' ? service : [])).toSorted(),
   )
   const periods = []
   let fromMs: number | null = null
   for (const [index, { atNs }] of record.samples.entries()) {
-    const regions = claims[index] ?? []
+    const primaries = claims[index] ?? []
     const toMs = sinceMs(record.originNs, atNs)
     fromMs ??= toMs
-    if (isDeepStrictEqual(regions, claims[index + 1])) continue
-    if (regions.length > 1) periods.push({ regions, fromMs, toMs })
+    if (isDeepStrictEqual(primaries, claims[index + 1])) continue
+    if (primaries.length > 1) periods.push({ primaries, fromMs, toMs })
     fromMs = null
   }
   return periods
@@ -76,9 +76,9 @@ export function describeRivalPrimaries(history: History): readonly string[] {
   const fault = record.faults.find(({ background, outside }) => !background && !outside)
   const zeroMs = fault === undefined ? load.fromMs : sinceMs(record.originNs, fault.firstNs)
   const origin = fault === undefined ? 'into the load' : `after fault ${fault.id}`
-  return rivalPeriods(history).map(({ regions, fromMs, toMs }) => {
+  return rivalPeriods(history).map(({ primaries, fromMs, toMs }) => {
     const from = formatMs(fromMs - zeroMs)
     const period = fromMs === toMs ? `in one sample, ${from}` : `from ${from} to ${formatMs(toMs - zeroMs)}`
-    return `Members in ${regions.join(' and ')} each claimed to be primary ${period} ${origin}.`
+    return `${primaries.join(' and ')} each claimed to be primary ${period} ${origin}.`
   })
 }
