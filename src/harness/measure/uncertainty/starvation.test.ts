@@ -48,6 +48,14 @@ for (const [title, samples, expected] of [
     for (const record of [switchover, failback]) assert.deepEqual(statuses({ ...record, samples }), [expected])
   })
 
+void test('a backlog can outlast an overload by 5 s, but not by 10 s', () => {
+  const samples = starvedSamples(0, 30_000, 800)
+  const starvation = new Starvation({ ...goodRecord(), samples })
+  const failedAt = (doneMs: number) => ({ ...write(doneMs - 3000, doneMs, 1), outcome: 'unknown' as const })
+  assert.equal(starvation.explains(failedAt(35_000)), true)
+  assert.equal(starvation.explains(failedAt(40_000)), false)
+})
+
 void test('clients that are late for 2 s do not hide a 10 s outage', () => {
   const operations = switchover.operations.map((each) =>
     each.intendedNs === ns(8000) ? { ...each, startedNs: ns(10_000), sentNs: ns(10_000), doneNs: ns(10_050) } : each,

@@ -11,7 +11,7 @@ import { firstAfter } from '../sorted.ts'
 /** Advice for a machine that could not carry the load. */
 export const reduceLoadHint = 'stop other work, reduce the load (--set load.rate=N/s) or use a faster machine'
 /** An operation can fail or be slow because of what preceded it: a health check that timed out, or a backlog. */
-const lookbacksMs = [1000, 5000]
+const lookbacksMs = [1000, 5000, 20_000]
 /** Below this fraction of the CPUs, other programs did not overload the machine. The harness itself uses less. */
 const minOutsideUsage = 0.25
 /** A thread that waits for this fraction of the time is overloaded. Its backlog can delay a request by any amount. */
