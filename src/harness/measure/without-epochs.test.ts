@@ -189,7 +189,7 @@ void test('a script after which writes vanish starts an incident, although a lat
     [9000, exec],
     [22_000, exec],
   ] as const
-  const fateOf = (ms: number, isLocal: boolean): Fate =>
+  const fateOf: Fate = (ms, isLocal) =>
     isLocal && between(ms, 10_000, 22_000) ? 'db1 lost' : outage(22_100, 23_000)(ms, isLocal)
   const journal = measure(plainRecord(fateOf, plan))
   assert.ok(Math.max(journal.rto.restoredMs ?? 0, journal.rto.ongoingOutageMs ?? 0) >= 12_000)
