@@ -421,9 +421,28 @@ const dataSetJournal = z.object({
 })
 
 /** The metrics describe the first data set. The verdict and the rules cover all of them. */
-export const journal = dataSetJournal.extend({
+const caseJournal = dataSetJournal.extend({
   /** The results of each data set alone; absent if there is only one. */
   dataSets: z.record(entryName, dataSetJournal).optional(),
+  /** The case that the metrics describe; absent if the runbook has no cases. */
+  case: entryName.optional(),
+})
+
+const caseResult = z.object({
+  name: entryName,
+  /** A case that could not start is `unknown`. The stack does not support a `skipped` one. */
+  status: z.enum([...verdicts, 'skipped', 'not-selected']),
+  /** Why a case that was selected did not run. */
+  reason: z.string().optional(),
+  /** Present if the case ran. Its record is in the folder `cases/NAME`. */
+  journal: caseJournal.optional(),
+})
+export type CaseResult = z.infer<typeof caseResult>
+
+/** If the runbook has cases, the metrics describe the worst one. The verdict and the rules cover all of them. */
+export const journal = caseJournal.extend({
+  /** In the runbook's order; absent if it has no cases. */
+  cases: z.array(caseResult).optional(),
 })
 export type Journal = z.infer<typeof journal>
 

@@ -1,4 +1,5 @@
 // Interface through which a drill reports progress. The terminal implementation is in src/cli/.
+import type { CaseResult } from '#schema/journal.ts'
 
 export interface StepStatus {
   /** Time until a `hold` ends or another step times out; null without a time limit. */
@@ -20,6 +21,10 @@ export interface Progress {
   step<Result>(title: string, work: (note: Note) => Promise<Result>, readStatus?: () => StepStatus): Promise<Result>
   /** Runs branches in parallel, each with its own display. Branches never reject. If omitted, they share one display. */
   branches?(branches: readonly Branch[]): Promise<void>
+  /** Called before the steps of a case that runs. `position` counts from 1 to `count`, among those that run. */
+  caseBegan?(name: string, position: number, count: number): void
+  /** Called for every selected case, in order, even if it did not run. */
+  caseEnded?(result: CaseResult): void
 }
 
 export type Branch = (progress: Progress) => Promise<void>
