@@ -61,6 +61,17 @@ const errorGroup = z.object({
   toMs: z.number(),
 })
 
+/** `loss` includes writes that only one of two primaries has, and `return` is a region's outage after the heal. */
+export const diagnosisTopics = ['outage', 'loss', 'return'] as const
+export type DiagnosisTopic = (typeof diagnosisTopics)[number]
+
+const cause = z.object({
+  topic: z.enum(diagnosisTopics).default('outage'),
+  summary: z.string(),
+  evidence: evidence.nullable(),
+  setting: z.string().nullable(),
+})
+
 /** All times count from the incident's t0. */
 export const diagnosis = z.object({
   /** The time to explain: the RTO, the observed part of an outage that did not end, or else until the first write. */
@@ -70,7 +81,7 @@ export const diagnosis = z.object({
   /** The member that took over, and the first write acknowledged after that; null if none took over. */
   newPrimary: z.object({ service: z.string(), atMs: z.number(), usedAtMs: z.number().nullable() }).nullable(),
   /** Observations that explain an outage or a loss but have no duration, most important first. */
-  causes: z.array(z.object({ summary: z.string(), evidence: evidence.nullable(), setting: z.string().nullable() })),
+  causes: z.array(cause),
   /** In order of first occurrence. */
   errors: z.array(errorGroup),
 })

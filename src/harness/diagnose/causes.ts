@@ -1,6 +1,6 @@
 // Observations that explain an outage or a loss, but have no duration.
 import type { AckedWrite } from '#harness/measure/history/operations.ts'
-import type { Diagnosis } from '#schema/diagnosis.ts'
+import type { Diagnosis, DiagnosisTopic } from '#schema/diagnosis.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import { evidenceOf, findMatches, type Line } from './logs.ts'
 import { linesFor, type Outage, pollLagMs, relevantLines, termsAt } from './outage.ts'
@@ -10,7 +10,7 @@ import type { FaultRecord } from '#schema/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { regionReturnLimitMs } from '#schema/runbook.ts'
 
-type Causes = Diagnosis['causes']
+type Causes = readonly Omit<Diagnosis['causes'][number], 'topic'>[]
 
 /** Any failover may take this long to begin, and to reach the clients. */
 const settleMs = 3000
@@ -19,6 +19,9 @@ const errorWords = /error|exception|fatal|fail(?!-?over)|abort|refus|cannot|can'
 
 const isError = ({ isNew, raw }: Line): boolean => isNew && errorWords.test(raw) && !/^\s/.test(raw)
 const observed = (summary: string): Causes => [{ summary, evidence: null, setting: null }]
+
+const about = (topic: DiagnosisTopic, causes: Causes): Diagnosis['causes'] =>
+  causes.map((cause) => ({ topic, ...cause }))
 
 function hasRestore({ context, incident, durationMs }: Outage): boolean {
   const startsMs = restoreSteps(context.record).map(({ fromNs }) => sinceMs(incident.cause.t0Ns, fromNs))
@@ -95,7 +98,7 @@ function twoPrimaries({ terms, t0Ms }: Outage, writes: readonly AckedWrite[]) {
 }
 
 /** Two primaries can affect several incidents, but are reported only in the last. */
-export function withoutRepeats(causes: Causes, later: Causes): Causes {
+export function withoutRepeats(causes: Diagnosis['causes'], later: Causes): Diagnosis['causes'] {
   return causes.filter(
     ({ summary }) => !summary.startsWith('Two primaries') || later.every((each) => each.summary !== summary),
   )
@@ -174,7 +177,7 @@ function failingApp(outage: Outage): Causes {
  * @param failures the clients' errors during the outage
  * @param split the drill's split-brain writes
  */
-export function causesOf(outage: Outage, failures: readonly Line[], split: readonly AckedWrite[]): Causes {
+export function causesOf(outage: Outage, failures: readonly Line[], split: readonly AckedWrite[]): Diagnosis['causes'] {
   const { context, incident, t0Ms } = outage
   const lost = [...context.lostByCause].find(([cause]) => cause?.id === incident.cause.id)?.[1] ?? []
   // Where nothing was lost, diverged writes need not cause an outage.
@@ -188,16 +191,17 @@ export function causesOf(outage: Outage, failures: readonly Line[], split: reado
   const known = patternCauses(outage, failures)
   if (outage.failover !== undefined) {
     const exits = appExits(outage, outage.failover)
-    const specific = [...exits, ...hungConnections(outage.failover), ...known, ...lostWrites(outage, lost)]
-    return specific.length > 0 ? specific : failingApp(outage)
+    const specific = [...exits, ...hungConnections(outage.failover), ...known]
+    return [
+      ...about('outage', specific.length > 0 ? specific : failingApp(outage)),
+      ...about('loss', lostWrites(outage, lost)),
+    ]
   }
   const generic =
     known.length > 0 || hasRestore(outage) ? [] : [...missingFailover(outage), ...failingClients(outage, failures)]
   return [
-    ...rivalries.flatMap(({ summary }) => observed(summary)),
-    ...known,
-    ...lostWrites(outage, otherLost),
-    ...generic,
-    ...slowReturns(outage),
+    ...about('loss', [...rivalries.flatMap(({ summary }) => observed(summary)), ...lostWrites(outage, otherLost)]),
+    ...about('outage', [...known, ...generic]),
+    ...about('return', slowReturns(outage)),
   ]
 }

@@ -1,7 +1,6 @@
 // Handmade logs for situations that the recorded drills in test/golden/ lack.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { summarizeDiagnosis } from '#harness/report/diagnosis.ts'
 import { diagnosisSettings } from '#schema/log-patterns.ts'
 import { sortByTime } from '#schema/nanoseconds.ts'
 import { goodRecord, ns } from '#test/fixtures/histories.ts'
@@ -34,8 +33,6 @@ function drill(log: Log, { promoted = 25, served = 25.5, returned = 0, settings 
   })
   const incident = journal.incidents[0]!
   const diagnosis = incident.diagnosis!
-  const { rows, sentences } = summarizeDiagnosis(incident)!
-  assert.ok(rows.length + sentences.length <= 6)
   assert.deepEqual(
     [...diagnosis.phases.map(({ fromMs }) => fromMs), incident.restoredMs],
     [0, ...diagnosis.phases.map(({ toMs }) => toMs)],

@@ -1,10 +1,13 @@
 // Condenses the diagnosis of an incident to the lines that every report shows.
-import type { Diagnosis, Evidence, Phase } from '#schema/diagnosis.ts'
-import type { Incident } from '#schema/journal.ts'
+import { type Diagnosis, type DiagnosisTopic, diagnosisTopics, type Evidence, type Phase } from '#schema/diagnosis.ts'
+import type { Incident, Journal } from '#schema/journal.ts'
+import { withholdsPass } from '#schema/rules.ts'
 import { formatMs } from '#schema/values.ts'
 import { truncate } from './format.ts'
 
-const maxLines = 6
+const maxRows = 4
+/** The other objectives and liveness rules concern an outage. */
+const topicByRule: Partial<Record<string, DiagnosisTopic>> = { rpo: 'loss', 'region-return': 'return' }
 
 interface DiagnosisRow {
   readonly duration: string
@@ -22,8 +25,11 @@ interface DiagnosisSentence {
   readonly isCause: boolean
 }
 
-/** At most six rows and sentences in total. */
+/** The answer to one question about an incident, with all of its causes. */
 export interface DiagnosisSummary {
+  readonly topic: DiagnosisTopic
+  /** It explains a result that kept the drill from passing, so no output may omit its causes. */
+  readonly explainsMiss: boolean
   readonly heading: string
   readonly rows: readonly DiagnosisRow[]
   readonly sentences: readonly DiagnosisSentence[]
@@ -41,9 +47,7 @@ export const totalMs = (phases: readonly Phase[]): number =>
   phases.reduce((sum, { fromMs, toMs }) => sum + toMs - fromMs, 0)
 
 /** Adds up the phases of one name. The shortest ones share the last row. */
-function rowsOf({ phases, causes }: Diagnosis): DiagnosisRow[] {
-  // A second cause is worth a row only if it quotes a line or names a setting.
-  const maxRows = causes[1]?.evidence || causes[1]?.setting ? 3 : 4
+function rowsOf({ phases }: Diagnosis): DiagnosisRow[] {
   const groups = [...Map.groupBy(phases, (phase) => phase.name ?? phase.evidence).values()]
   // The short gaps between log lines must not add up to displace a wait.
   const weightOf = (group: readonly Phase[]): number =>
@@ -91,21 +95,44 @@ function headingOf({ restoredMs, restoredRange, ongoingOutageMs }: Incident): st
   return restoredMs === null || restoredMs === 0 ? 'What happened?' : `Why ${formatMs(restoredMs)}?`
 }
 
-/** Returns null if the incident has no diagnosis. */
-export function summarizeDiagnosis(incident: Incident): DiagnosisSummary | null {
+/** The topics of the rules that kept the drill from passing, as far as they concern this incident. */
+function missedTopics({ rules, rto, incidents }: Journal, { id }: Incident): readonly DiagnosisTopic[] {
+  return rules.filter(withholdsPass).flatMap((rule): DiagnosisTopic | [] => {
+    if (rule.kind === 'validity') return []
+    const topic = topicByRule[rule.id] ?? (rule.kind === 'safety' ? 'loss' : 'outage')
+    if (topic !== 'outage') return topic
+    const part = rule.parts?.find(({ subject }) => subject === id)
+    const isMissed = part === undefined ? id === (rto.incident ?? incidents[0]?.id) : withholdsPass(part)
+    return isMissed ? topic : []
+  })
+}
+
+/** Returns a summary for each topic about which the diagnosis has something to say. */
+export function summarizeDiagnosis(journal: Journal, incident: Incident): readonly DiagnosisSummary[] {
   const { diagnosis } = incident
-  if (diagnosis === null) return null
-  const rows = rowsOf(diagnosis)
-  const causes = diagnosis.causes.slice(0, maxLines - rows.length - 1).map(({ summary, evidence, setting }) => ({
-    text: evidence === null ? `${summary}.` : `${summary} (${quote(evidence)}).`,
-    setting,
-    isCause: true,
-  }))
-  let observations = [...describeTakeover(diagnosis), ...describeErrors(diagnosis)]
-  if (rows.length + causes.length + observations.length > maxLines) observations = [observations.join(' ')]
-  return {
-    heading: headingOf(incident),
-    rows,
-    sentences: [...causes, ...observations.map((text) => ({ text, setting: null, isCause: false }))],
+  if (diagnosis === null) return []
+  const missed = missedTopics(journal, incident)
+  const headings = {
+    outage: headingOf(incident),
+    loss: 'Why were writes lost?',
+    return: 'What happened after the heal?',
   }
+  const suffix = journal.incidents.length === 1 ? '' : ` (${incident.id})`
+  return diagnosisTopics.flatMap((topic) => {
+    const rows = topic === 'outage' ? rowsOf(diagnosis) : []
+    const sentences: DiagnosisSentence[] = diagnosis.causes
+      .filter((cause) => cause.topic === topic)
+      .map(({ summary, evidence, setting }) => ({
+        text: evidence === null ? `${summary}.` : `${summary} (${quote(evidence)}).`,
+        setting,
+        isCause: true,
+      }))
+    if (topic === 'outage')
+      for (const text of [...describeTakeover(diagnosis), ...describeErrors(diagnosis)])
+        sentences.push({ text, setting: null, isCause: false })
+    if (rows.length + sentences.length === 0) return []
+    // A write that is acknowledged and then lost is no service, so a loss can also be the reason for an outage.
+    const explainsMiss = missed.includes(topic) || (topic === 'loss' && missed.includes('outage'))
+    return { topic, explainsMiss, heading: headings[topic] + suffix, rows, sentences }
+  })
 }

@@ -128,7 +128,7 @@ void test('a first write that is a lower bound is marked as one exactly once', a
 void test('every report shows the diagnosis with its setting, and escapes its evidence', async () => {
   const evidence = { atMs: 5000, service: 'db2', text: 'lease expired <img>\n::error::x' }
   const phases = [{ name: 'detection', fromMs: 0, toMs: 5000, evidence, setting: 'lease-time' }]
-  const causes = [{ summary: 'No quorum', evidence: null, setting: 'voters' }]
+  const causes = [{ topic: 'outage' as const, summary: 'No quorum', evidence: null, setting: 'voters' }]
   const diagnosis = { durationMs: 5000, phases, causes, newPrimary: null, errors: [] }
   const diagnosed = { ...journal, incidents: [{ ...journal.incidents[0]!, diagnosis }] }
   const [html, markdown, screen] = await reports(diagnosed)

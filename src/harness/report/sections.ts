@@ -18,18 +18,25 @@ import { partsTable, passedChecksFacts, resultFacts, rulesTable } from './rules.
 const maxMainDiagnoses = 4
 const maxLostWrites = 10
 
-/** The main diagnoses are that of the incident behind the RTO, followed by those that found a cause. */
-export function diagnosesOf({ incidents, rto }: Journal): Record<'main' | 'others', readonly DiagnosisSummary[]> {
-  const summarize = (incident: Incident): DiagnosisSummary[] => {
-    const summary = summarizeDiagnosis(incident)
-    if (summary === null || summary.rows.length + summary.sentences.length === 0) return []
-    return [incidents.length === 1 ? summary : { ...summary, heading: `${summary.heading} (${incident.id})` }]
-  }
+/**
+ * The main diagnoses are all that explain a missed objective. Those of the incident behind the RTO follow, and then
+ * those of the first incidents that have a cause or that no step intended, such as an outage during a heal.
+ */
+export function diagnosesOf(journal: Journal): Record<'main' | 'others', readonly DiagnosisSummary[]> {
+  const { incidents, rto } = journal
   const worst = incidents.filter(({ id }) => id === (rto.incident ?? incidents[0]?.id))
-  const withCause = incidents.filter(({ diagnosis }) => diagnosis !== null && diagnosis.causes.length > 0)
-  const main = [...new Set([...worst, ...withCause])].slice(0, maxMainDiagnoses)
-  const others = incidents.filter((incident) => !main.includes(incident))
-  return { main: main.flatMap(summarize), others: others.flatMap(summarize) }
+  const notable = incidents.filter(
+    ({ cause, diagnosis }) => diagnosis?.causes.length || ['heal', 'during', 'unexplained'].includes(cause),
+  )
+  const shown = [...new Set([...worst, ...notable])].slice(0, maxMainDiagnoses)
+  const summarize = (incident: Incident) => summarizeDiagnosis(journal, incident)
+  const first = shown.flatMap(summarize)
+  const rest = incidents.filter((incident) => !shown.includes(incident)).flatMap(summarize)
+  const isOptional = ({ explainsMiss }: DiagnosisSummary): boolean => !explainsMiss
+  return {
+    main: [...[...first, ...rest].filter(({ explainsMiss }) => explainsMiss), ...first.filter(isOptional)],
+    others: rest.filter(isOptional),
+  }
 }
 
 function drillFacts(journal: Journal): readonly Fact[] {
@@ -72,7 +79,9 @@ export function sectionsOf(journal: Journal, changed: readonly string[], maxInci
     {
       id: 'incidents',
       title: 'Incidents',
-      diagnoses: others.slice(0, maxIncidents),
+      diagnoses: others.filter(
+        ({ sentences }, index) => index < maxIncidents || sentences.some(({ isCause }) => isCause),
+      ),
       tables: [incidentsTable(journal, maxIncidents), areas],
     },
     ...resultSections(journal),

@@ -16,7 +16,7 @@ const evidence = { atMs: 0, service: 'app', text: 'CAUSE' }
 const incident = recorded.incidents[0]!
 const diagnosis = {
   ...mapStrings(incident.diagnosis!, (text, path) => (path.at(-1) === 'text' && text.includes('+') ? 'PHASE' : text)),
-  causes: [{ summary: 'The app exited', evidence, setting: null }],
+  causes: [{ topic: 'outage' as const, summary: 'The app exited', evidence, setting: null }],
   errors: [{ reason: 'CLIENT', count: 1, areas: [], fromMs: 0, toMs: 0 }],
 }
 const journal: Journal = {

@@ -60,8 +60,8 @@ function factView({ label, text, level, isCommand, file, lines }: Fact): Compone
   )
 }
 
-/** Only the first one is unfolded, to leave room for the timeline. */
-function diagnosisView({ heading, rows, sentences }: DiagnosisSummary, index: number): ComponentChild {
+/** Only the first one and those of missed objectives are unfolded, to leave room for the timeline. */
+function diagnosisView({ heading, rows, sentences, explainsMiss }: DiagnosisSummary, index: number): ComponentChild {
   const settingView = (setting: string | null): ComponentChild =>
     setting !== null && (
       <span class="setting">
@@ -82,7 +82,7 @@ function diagnosisView({ heading, rows, sentences }: DiagnosisSummary, index: nu
     </p>
   ))
   return (
-    <details class="diagnosis fold" open={index === 0}>
+    <details class="diagnosis fold" open={index === 0 || explainsMiss}>
       <summary>
         <h2>{heading}</h2>
       </summary>
