@@ -2,7 +2,7 @@ name: firedrill
 description: Run failover drills and post their results to the job summary. Fails unless every drill passes.
 inputs:
   arguments:
-    description: Arguments of `firedrill run`, one per line and without quotes. By default, it runs the runbooks in gamedays/.
+    description: Arguments of `firedrill run`, one per line and without quotes. By default, it runs the drills of firedrill.yaml and gamedays/.
     default: ''
   working-directory:
     description: The folder that contains firedrill.yaml.

@@ -14,6 +14,7 @@ import { experimentFile } from '#tools/experiment/definition.ts'
 import { topologySchema } from '#stacks/compose/topology-schema.ts'
 import { settingsSchema as externalSchema } from '#stacks/external/definition.ts'
 import { checkout } from '#world/host/checkout.ts'
+import topologyFileSchema from '../docs/reference/firedrill.schema.json' with { type: 'json' }
 import runbookSchema from '../runbooks/runbook.schema.json' with { type: 'json' }
 import { applyDiff, codeBlocks, missingLines, stepsOf } from './guide.ts'
 import { referencePages } from './reference-pages.ts'
@@ -94,6 +95,7 @@ function brokenLinks(page: string, text: string): readonly string[] {
 }
 
 const isRunbook = new Ajv({ strict: false, allErrors: true }).compile(runbookSchema)
+const isTopology = new Ajv({ strict: false }).compile(topologyFileSchema)
 
 /** Completes an excerpt of a runbook or a topology, and checks it against its schema. */
 function yamlProblem(text: string): string | null {
@@ -107,8 +109,10 @@ function yamlProblem(text: string): string | null {
       : JSON.stringify(isRunbook.errors)
   if ('tables' in excerpt) return experimentFile.safeParse(excerpt).error?.message ?? null
   const { external, ...settings } = excerpt
+  if (external !== undefined && !isTopology(excerpt)) return JSON.stringify(isTopology.errors)
   if (external !== undefined) return externalSchema.safeParse(settings).error?.message ?? null
-  const topology = { compose: 'compose.yaml', regions: { local: ['db'] }, workload: 'redis://db', ...excerpt }
+  const topology = { compose: 'compose.yaml', workload: 'redis://db', ...excerpt }
+  if (!isTopology(topology)) return JSON.stringify(isTopology.errors)
   return topologySchema(topology.workload).safeParse(topology).error?.message ?? null
 }
 

@@ -1,5 +1,5 @@
 import { unsupportedFaults } from '#chaos/fault-schema.ts'
-import { didYouMean } from '#util/did-you-mean.ts'
+import { suggestWord } from '#harness/runbook/suggest-word.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { faultKinds } from '#chaos/library.ts'
 
@@ -8,6 +8,6 @@ export function checkFaultKind(kind: string): void {
   if (faultKinds().includes(kind)) return
   const problem = Object.hasOwn(unsupportedFaults, kind)
     ? `${kind} is not supported: ${unsupportedFaults[kind]}`
-    : `unknown fault kind ${JSON.stringify(kind)}${didYouMean(kind, faultKinds())}`
+    : `unknown fault kind ${JSON.stringify(kind)}${suggestWord(kind, faultKinds())}`
   throw new EnvironmentError(`${problem}; see: ./firedrill list faults`)
 }

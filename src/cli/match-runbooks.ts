@@ -16,7 +16,7 @@ export interface TopologySelection {
 
 export interface RunbookMatch {
   readonly name: string
-  /** Absent for a built-in runbook. */
+  /** Where the project defines or chooses it. Absent for any other built-in runbook. */
   readonly projectFile?: string
   /** Absent if it is invalid with the topology. */
   readonly runbook?: Runbook
@@ -48,8 +48,9 @@ export async function matchRunbooks(selection: TopologySelection): Promise<reado
   }
   const named = await namedRunbooks(fileOfTopology(topology ?? world))
   return Promise.all(
-    [...named].map(async ([name, file]) => {
+    [...named].map(async ([name, { file, drill }]) => {
       const found = await match(name)
+      if (drill !== undefined) return { ...found, projectFile: drill.label }
       return isShippedRunbook(file) ? found : { ...found, projectFile: file }
     }),
   )

@@ -163,7 +163,7 @@ test('the hypothesis follows the same precedence', async (context) => {
 })
 
 for (const [topology, runbook, message] of [
-  ['objectives: { rto: 50ms }', '', /^firedrill\.yaml: objectives\.rto: 50 ms is too short to measure/],
+  ['objectives: { rto: 50ms }', '', /^firedrill\.yaml:7:20: objectives\.rto: 50 ms is too short to measure/],
   ['objectives: { rot: 2s }', '', /^firedrill\.yaml:7:\d+: objectives\.rot: /],
   ['objective: { rto: 2s }', '', /^firedrill\.yaml:7:1: .*did you mean "objectives"/],
   ['', 'objectives: { app-recovery: 2s }', /ours\.yaml:7:\d+: .*cannot be measured without a database-failover/],

@@ -1,6 +1,5 @@
 // The options that change a runbook, and the command line that reproduces a drill.
 import { dirname, join } from 'node:path'
-import { projectRunbooks } from '#harness/runbook/project.ts'
 import { setsTopology } from '#harness/runbook/topology-overrides.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { deploymentOf } from '#world/registry.ts'
@@ -32,8 +31,8 @@ export function settingsOf({ steering, rate, set }: RunSettings): readonly strin
 export function commandOf(loaded: LoadedRunbook, options: RunSettings, seed: number): string[] {
   const isShipped = dirname(loaded.file) === join(checkout, 'runbooks')
   const { topology: used } = loaded.runbook
-  const shippedName = projectRunbooks(used.file).has(loaded.name) ? `runbooks/${loaded.name}.yaml` : loaded.name
-  const argv = ['./firedrill', 'run', isShipped ? shippedName : loaded.file]
+  const path = isShipped ? `runbooks/${loaded.name}.yaml` : loaded.file
+  const argv = ['./firedrill', 'run', loaded.isNamed === true ? loaded.name : path]
   // State an inherited topology, because a different world may be running when the command is repeated.
   if (options.topology === undefined) argv.push(...deploymentOf(used).commandOptions(used))
   else argv.push('--topology', options.topology)

@@ -4,7 +4,9 @@ import { httpAccess, httpTemplate } from './http-template.ts'
 import { workloadNames } from './workload.ts'
 
 /** Final reads bypass the app and its caches. `query` returns the stored keys in its first column. */
-export const verifySettings = z.strictObject({ url: z.string(), query: z.string() })
+export const verifySettings = z
+  .strictObject({ url: z.string().describe('A database URL.'), query: z.string().describe('Returns the stored keys.') })
+  .describe('Reads the keys from the database at the end, so that a cache cannot hide a loss.')
 const requests = z.array(httpTemplate).min(1)
 
 export const driverSettings = z.discriminatedUnion('kind', [

@@ -21,37 +21,45 @@ export const scalar = z.union([z.string(), z.number(), z.boolean()], { error: 'e
 export const texts = z.record(z.string(), scalar)
 const pointer = z.string().startsWith('/', 'expected a JSON Pointer such as /id')
 
-/** `regex` selects its first group from the header, or from the body. */
 const valueSource = z.union(
   [
     pointer,
-    z.strictObject({ header: z.string(), regex: regularExpression.optional() }),
-    z.strictObject({ cookie: z.string() }),
-    z.strictObject({ regex: regularExpression }),
+    z.strictObject({
+      header: z.string().describe('The name of a header.'),
+      regex: regularExpression.optional().describe('Selects its first group from the header.'),
+    }),
+    z.strictObject({ cookie: z.string().describe('The name of a cookie.') }),
+    z.strictObject({ regex: regularExpression.describe('Selects its first group from the body.') }),
   ],
   { error: 'expected a JSON Pointer such as /id, { header: NAME }, { cookie: NAME } or { regex: PATTERN }' },
 )
 export type ValueSource = z.infer<typeof valueSource>
 
 export const requestShape = {
-  headers: texts.default({}),
-  json: z.json().optional(),
-  form: texts.optional(),
-  body: z.string().optional(),
-  /** A 2xx response is successful if it meets this condition. By default, its body must not report an error. */
-  ok: bodyCondition.optional(),
-  /** If set, the only successful response is a redirect whose whole path and query match. */
-  redirect: regularExpression.optional(),
-  /** Defines placeholders for the later requests. */
-  capture: z.record(z.string(), valueSource).optional(),
+  headers: texts.default({}).describe('The headers of this request.'),
+  json: z.json().optional().describe('A JSON body.'),
+  form: texts.optional().describe('The fields of a form.'),
+  body: z.string().optional().describe('A body of any other type.'),
+  ok: bodyCondition
+    .optional()
+    .describe(
+      'A 2xx response is successful if it meets this condition. By default, its body must not report an error.',
+    ),
+  redirect: regularExpression
+    .optional()
+    .describe('If set, the only successful response is a redirect whose whole path and query match.'),
+  capture: z.record(z.string(), valueSource).optional().describe('Defines placeholders for the later requests.'),
 }
-/** `failed` lists the responses that guarantee that this request had no effect. */
-export const writeShape = { id: valueSource.optional(), failed: responsePatterns.optional() }
-/** The key is present if the last response meets `found`, or by default contains it. */
+export const writeShape = {
+  id: valueSource.optional().describe('The place of `{id}` in the response, such as `/id`.'),
+  failed: responsePatterns.optional().describe('The responses that guarantee that this request had no effect.'),
+}
 export const readShape = {
-  absent: responsePatterns.optional(),
-  found: bodyCondition.optional(),
-  value: pointer.optional(),
+  absent: responsePatterns.optional().describe('The responses that mean that the key is absent.'),
+  found: bodyCondition
+    .optional()
+    .describe('The key is present if the last response meets this condition, or by default contains it.'),
+  value: pointer.optional().describe('The place of the written `{value}` in the response.'),
 }
 
 export const httpTemplate = z.object({

@@ -86,6 +86,16 @@ export function regionAt(regions: readonly Region[], place: number): Region {
   return region
 }
 
+/** The region of a topology that names none. Messages omit it. */
+export const implicitRegion = regionName.parse('local')
+
+export const hasImplicitRegion = ({ regions }: Layout): boolean => regions.join() === implicitRegion
+
+/** Shortens the target `db.local` to `db`. */
+export function withoutImplicitRegion(layout: Layout, target: string): string {
+  return hasImplicitRegion(layout) ? target.replace(new RegExp(`\\.${implicitRegion}$`), '') : target
+}
+
 export function areasOf(layout: Layout): readonly Area[] {
   return siteKeys(layout.areas)
 }

@@ -427,10 +427,10 @@ export interface RunbookDefaults {
 
 /** The keys with which a topology file overrides its stack's defaults. */
 export const runbookDefaultsShape = {
-  objectives: objectives.optional(),
-  'steady-state-hypothesis': hypothesis.partial().optional(),
-  within: z.partialRecord(z.enum(awaitedEvents), someTime).optional(),
-  timeout: durationWithin(clientTimeoutMs).optional(),
+  objectives: objectives.optional().describe('The targets that every drill must meet to pass.'),
+  'steady-state-hypothesis': hypothesis.partial().optional().describe('The definition of normal service.'),
+  within: z.partialRecord(z.enum(awaitedEvents), someTime).optional().describe('`wait-for` timeouts by event.'),
+  timeout: durationWithin(clientTimeoutMs).optional().describe("The clients' time limit for an operation."),
 }
 export type StatedDefaults = z.infer<z.ZodObject<typeof runbookDefaultsShape>>
 

@@ -39,9 +39,12 @@ test('init merges an override and an extended service, and other commands find t
   assert.match(created.stdout, /workflows\/firedrill.yml\nnext: .\/firedrill run\n$/, created.stderr + created.stdout)
   assert.match(
     readFileSync('../firedrill.yaml', 'utf8'),
-    /compose.override.yaml.*local: \[app, db\].*postgres:\$\{POSTGRES_PASSWORD\}@db\/shop.*http:\/\/app:3000\/up/s,
+    /compose.override.yaml.*postgres:\$\{POSTGRES_PASSWORD\}@db\/shop.*http:\/\/app:3000\/up/s,
   )
-  assert.equal((await firedrillInProcess('validate')).stdout, '../gamedays/database-failover.yaml is valid\n')
+  assert.equal(
+    (await firedrillInProcess('validate')).stdout,
+    'drills.database-failover in ../firedrill.yaml is valid\n',
+  )
   assert.match((await firedrillInProcess('run', '--dry-run')).stdout, /\(database-failover\): dry run/)
   assert.match((await firedrillInProcess('init')).stderr, /refusing to overwrite ..\/firedrill.yaml/)
   const { services } = await readOutline(

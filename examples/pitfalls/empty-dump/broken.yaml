@@ -1,6 +1,4 @@
 compose: ../../backups/pg-dump/compose.yaml
-regions:
-  local: [db, backup]
 outside: [backups] # the volume stands in for an object store
 workload: postgres://postgres:${PGPASSWORD}@db/postgres
 members: [db]

@@ -1,6 +1,4 @@
 compose: ../../apps/node-postgres/compose.yaml
-regions:
-  local: [app, db]
 database: postgres://notes:${DB_PASSWORD}@db/notes
 workload:
   write: { put: 'http://app:8080/notes/{key}' }

@@ -1,6 +1,4 @@
 compose: docker-compose.yml
-regions:
-  local: [db]
 workload: postgres://postgres:${PGPASSWORD}@db/postgres
 members: [db]
 disks: 256MiB

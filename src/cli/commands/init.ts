@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { open, rm } from 'node:fs/promises'
-import { delimiter, dirname, join, normalize, relative, resolve } from 'node:path'
+import { dirname, join, normalize, relative, resolve } from 'node:path'
 import type { Command } from 'commander'
 import { RunbookInvalid } from '#harness/runbook/problems.ts'
 import { runbookSchema } from '#harness/runbook/schema.ts'
@@ -8,13 +8,14 @@ import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { makeFolder } from '#util/files.ts'
 import { loadDefinition } from '#stacks/compose/definition.ts'
 import { readOutline } from '#stacks/compose/outline.ts'
-import { readVariables } from '#stacks/compose/sources.ts'
 import { checkout } from '#world/host/checkout.ts'
 import { shellQuote } from '#util/shell-quote.ts'
+import { findComposeFiles } from '../compose-files.ts'
 import { draftTopology } from '../init/draft.ts'
 import { type StarterFile, starterFiles } from '../init/starter-files.ts'
 import { findUpwards, runbookFolder, topologyName } from '#harness/runbook/project.ts'
 import { hostConfig, print, printNotice } from '../shared.ts'
+import { topologyFileSchema } from '../topology-file-schema.ts'
 import { collectRepeatedOption } from '../topology-options.ts'
 
 interface InitOptions {
@@ -22,13 +23,13 @@ interface InitOptions {
   readonly url?: string
 }
 
-/** In Compose's order of preference. */
-const composeNames = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml']
+/** A copy, because the path of firedrill's own differs between machines, and it has no public URL. */
+const schemaName = '.firedrill.schema.json'
 
 export function registerInit(program: Command): void {
   program
     .command('init')
-    .description('create a topology, runbook and workflow for your compose file')
+    .description('create firedrill.yaml and a workflow for your compose file')
     .argument('[folder]', "folder to write to (default: the compose file's)")
     .option(
       '--from <compose-file>',
@@ -53,26 +54,14 @@ async function init(folder: string | undefined, { from, url }: InitOptions): Pro
   return initRunbook(normalize(folder ?? runbookFolder).replace(/\/$/, ''))
 }
 
-function findComposeFiles(folder: string): readonly string[] {
-  const listed = readVariables(resolve(folder, composeNames[0]!), hostConfig().environment)['COMPOSE_FILE']
-  if (listed) return listed.split(delimiter).map((path) => resolve(folder, path))
-  const main = findUpwards(folder, composeNames)
-  // A clone's own compose file is the reference stack.
-  if (main === undefined || dirname(main) === resolve(checkout)) return []
-  const overrides = composeNames.map((name) => join(dirname(main), name.replace('.', '.override.')))
-  return [main, ...overrides.filter((path) => existsSync(path)).slice(0, 1)]
-}
-
 async function initProject(folder: string, paths: readonly string[], url: string | undefined): Promise<void> {
   const { environment } = hostConfig()
   const compose = paths.map((path) => relative(folder, path))
   const draft = draftTopology(await readOutline(paths, environment), { compose, environment, url })
   const template = (name: string): string => readFileSync(join(checkout, 'src/cli/init/templates', name), 'utf8')
-  const runbook = readFileSync(join(checkout, 'runbooks', `${draft.runbook}.yaml`), 'utf8')
-  const header = `# A copy of the built-in runbook ${draft.runbook}; see docs/reference/runbooks.md.\n`
   const files = [
-    { name: topologyName, text: draft.text },
-    { name: `${runbookFolder}/${draft.runbook}.yaml`, text: runbook.replace(/^(#.*\n)*/, header) },
+    { name: topologyName, text: `# yaml-language-server: $schema=./${schemaName}\n${draft.text}` },
+    { name: schemaName, text: await topologyFileSchema() },
     { name: '.github/workflows/firedrill.yml', text: template('workflow.yml') },
   ]
   if (draft.needsDriver)

@@ -15,12 +15,14 @@ import { renderJunit } from '#harness/report/junit.ts'
 import { reportDrill } from '#harness/report/past-drill.ts'
 import type { DrillResult } from '#harness/drill/run-drill.ts'
 import { type LoadedRunbook, loadRunbooks } from '#harness/runbook/validate.ts'
-import { loadTopology, reloadTopology, withCurrentDefaults } from '#harness/runbook/topology-file.ts'
+import { fileOfTopology, loadTopology, reloadTopology, withCurrentDefaults } from '#harness/runbook/topology-file.ts'
 import { dataSetJournals, type Journal } from '#schema/journal.ts'
+import { objectives } from '#schema/runbook.ts'
 import type { Topology } from '#schema/topology.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { RunbookInvalid } from '#harness/runbook/problems.ts'
-import { defaultRunbooks } from '#harness/runbook/project.ts'
+import { defaultRunbooks, topologyName } from '#harness/runbook/project.ts'
+import { checkIntendedStack } from '../intended-stack.ts'
 import { canPrompt, promptYesNo } from '../prompt.ts'
 import { readExistingTopology } from '../existing-topology.ts'
 import { drillExternal, type ExternalOptions } from '../external-run.ts'
@@ -62,7 +64,10 @@ export function registerRun(program: Command): void {
   const command = program
     .command('run')
     .description('run drills and measure their RTO and RPO')
-    .argument('[runbooks...]', 'runbook names such as region-loss, or files (default: those in gamedays/)')
+    .argument(
+      '[runbooks...]',
+      "runbook names such as region-loss, or files (default: the topology's drills, and gamedays/)",
+    )
     .addOption(worldOption())
     .option('--all', "run the project's and the built-in runbooks that fit the topology")
     .addOption(runbookSettingOption())
@@ -86,21 +91,40 @@ export function registerRun(program: Command): void {
       'after',
       '\nExit codes: 0 pass, 1 fail, 2 unknown, 3 usage or environment error.\nWith several runbooks, 3 takes precedence over 1, and 1 over 2.',
     )
+  addObjectiveHints(command)
   addRecreateOption(addTopologyFile(command))
   addGateOptions(addExperimentOptions(command.optionsGroup('Experiments:'))).action(run)
 }
 
+/** `watch` has options such as `--rto`, so users try them here. */
+function addObjectiveHints(command: Command): void {
+  for (const name of Object.keys(objectives.shape)) {
+    const refuse = (): never => {
+      throw new EnvironmentError(
+        `${name} is an objective, not an option; use --set objectives.${name}=LIMIT, or add it to "objectives" in ${topologyName}`,
+      )
+    }
+    command.addOption(new Option(`--${name} [limit]`).preset('').argParser(refuse).hideHelp())
+  }
+}
+
 async function run(stated: readonly string[], options: RunOptions): Promise<void> {
-  const names = stated.length > 0 || options.all === true ? stated : defaultRunbooks(options.topology)
+  const names = stated.length > 0 || options.all === true ? stated : await defaultRunbooks(options.topology)
   const present = await findInheritedTopology(options)
   if (isExperiment(options)) {
     if ((options.all ?? options.approveInDashboard) !== undefined)
       throw new EnvironmentError('an experiment does not support --all or --approve-in-dashboard; remove it')
     const plan = await planFromRunOptions(names, options, present)
+    checkIntendedStack(
+      plan.trials.flatMap(({ variant, loaded }) => (variant.topology === undefined ? loaded : [])),
+      options,
+      present,
+    )
     const { runExperiment } = await import('../experiment.ts')
     return runExperiment(plan, options)
   }
   let runbooks = await loadAll(names, options, present)
+  checkIntendedStack(runbooks, options, present)
   if (options.dryRun === true && options.json === true)
     throw new EnvironmentError('--dry-run cannot be combined with --json, because a dry run produces no journal')
   if (options.dryRun === true) return print((await Promise.all(runbooks.map(planOf))).join('\n\n\n'))
@@ -171,9 +195,13 @@ async function loadAll(
     allowExec: options.allowExec ?? options.dryRun,
   }
   const wanted = options.all === true ? await listCompatibleRunbooks(loadOptions) : names
+  if (wanted.length === 0 && fileOfTopology(topology) !== undefined && topology?.['external'] === undefined)
+    throw new EnvironmentError(
+      `specify a runbook or --all, or choose one in ${options.topology}, as in "drills: { database-failover: {} }"; ./firedrill list shows those that fit`,
+    )
   if (wanted.length === 0)
     throw new EnvironmentError(
-      'specify a runbook or --all; ./firedrill list runbooks shows the available ones, and ./firedrill init creates one for your compose file',
+      'specify a runbook or --all; ./firedrill list runbooks shows the available ones, and ./firedrill init chooses one for your compose file',
     )
   const { valid, problems } = await loadRunbooks(wanted, loadOptions)
   if (problems.length > 0) throw new RunbookInvalid(problems)

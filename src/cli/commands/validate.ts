@@ -1,5 +1,5 @@
 import { stat } from 'node:fs/promises'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { describeUnapplied } from '#harness/report/objective-sources.ts'
 import { runbookSchema } from '#harness/runbook/schema.ts'
 import { fileOfTopology, loadTopology, topologyNotes } from '#harness/runbook/topology-file.ts'
@@ -10,16 +10,24 @@ import { orShipped } from '#world/host/checkout.ts'
 import { defaultRunbooks, yamlFilesIn } from '#harness/runbook/project.ts'
 import { redactError } from '../redact-error.ts'
 import { print, printNotice } from '../shared.ts'
+import { topologyFileSchema } from '../topology-file-schema.ts'
 import { addTopologyFile, runbookSettingOption, topologyFromOptions } from '../topology-options.ts'
 
 export function registerValidate(program: Command): void {
   const command = program
     .command('validate')
     .description('check runbooks or a topology for errors')
-    .argument('[runbooks...]', 'runbook names such as region-loss, files or folders (default: gamedays/)')
+    .argument(
+      '[runbooks...]',
+      "runbook names such as region-loss, files or folders (default: the topology's drills, and gamedays/)",
+    )
     .option('--json', 'print { valid, validFiles, problems } as JSON')
     .option('--allow-exec', 'accept commands on this machine, and HTTP requests that can change an external system')
-    .option('--schema', 'print the JSON Schema of runbooks, for editors')
+    .addOption(
+      new Option('--schema [kind]', 'print a JSON Schema for editors')
+        .choices(['runbook', 'topology'])
+        .preset('runbook'),
+    )
     .addOption(runbookSettingOption())
   addTopologyFile(command).action(validate)
 }
@@ -27,7 +35,7 @@ export function registerValidate(program: Command): void {
 interface ValidateOptions {
   readonly topology?: string
   readonly set: readonly string[]
-  readonly schema?: true
+  readonly schema?: 'runbook' | 'topology'
   readonly allowExec?: true
   readonly json?: true
 }
@@ -38,11 +46,11 @@ interface ValidationResult {
 }
 
 async function validate(stated: readonly string[], options: ValidateOptions): Promise<void> {
-  const names = stated.length > 0 ? stated : defaultRunbooks(options.topology)
-  if (options.schema === true) return print(runbookSchema())
-  if (names.length === 0 && options.topology === undefined)
+  if (options.schema !== undefined)
+    return print(options.schema === 'runbook' ? runbookSchema() : await topologyFileSchema())
+  if (stated.length === 0 && options.topology === undefined)
     throw new EnvironmentError('specify a runbook, a folder, --topology or --schema')
-  const { validFiles, problems } = await validateFiles(names, options).catch(toFailedResult)
+  const { validFiles, problems } = await validateFiles(stated, options).catch(toFailedResult)
   if (options.json === true) {
     const shown = problems.map((problem) => redactError(problem, [...stated, options.topology ?? '', ...options.set]))
     print(JSON.stringify({ valid: problems.length === 0, validFiles, problems: shown }, null, 2))
@@ -53,7 +61,8 @@ async function validate(stated: readonly string[], options: ValidateOptions): Pr
   if (problems.length > 0) throw new RunbookInvalid(problems)
 }
 
-async function validateFiles(names: readonly string[], options: ValidateOptions): Promise<ValidationResult> {
+async function validateFiles(stated: readonly string[], options: ValidateOptions): Promise<ValidationResult> {
+  const names = stated.length > 0 ? stated : await defaultRunbooks(options.topology)
   if (names.length === 0 && options.topology !== undefined) {
     const topology = await topologyFromOptions(options, true)
     for (const note of topologyNotes(topology)) printNotice(note)

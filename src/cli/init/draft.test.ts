@@ -3,9 +3,15 @@ import assert from 'node:assert/strict'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
+import { Ajv } from 'ajv'
+import { parse } from 'yaml'
 import { loadDefinition } from '#stacks/compose/definition.ts'
 import { writeProject } from '#test/fixtures/compose-project.ts'
 import { firedrillInProcess } from '#test/rigs/in-process.ts'
+import { topologyFileSchema } from '../topology-file-schema.ts'
+
+const schema = await topologyFileSchema()
+const matchesSchema = new Ajv({ strict: false }).compile(JSON.parse(schema))
 
 const pair = (name: string, settings: string): string => `${name}1: { ${settings} }, ${name}2: { ${settings} }`
 const files = {
@@ -91,9 +97,19 @@ for (const [name, services, expected] of cases)
     const text = readFileSync(topology, 'utf8')
     assert.match(text + JSON.stringify((await loadDefinition(topology, {})).clients), expected)
     assert.doesNotMatch(text, /hunter2/)
+    assert.ok(matchesSchema(parse(text)), JSON.stringify(matchesSchema.errors))
     const { stdout, stderr } = await firedrillInProcess('validate', '--topology', topology)
-    assert.match(stdout + stderr, /gamedays.*is valid/)
+    assert.match(stdout + stderr, /drills.* in .*firedrill.yaml is valid/)
   })
+
+test('an app gets no region and no runbook, and its schema by a relative path', async (context) => {
+  const { topology } = await init(context, `${web}, db: { ${postgres} }`)
+  const text = readFileSync(topology, 'utf8')
+  const [, schemaPath = ''] = /^# yaml-language-server: \$schema=(\.\/.+)/.exec(text) ?? []
+  assert.equal(readFileSync(join(topology, '..', schemaPath), 'utf8'), schema)
+  assert.doesNotMatch(text, /region|local/)
+  assert.equal(existsSync(join(topology, '../gamedays')), false)
+})
 
 const driver = ['workload.command', 'primary']
 const url = ['workload.check.get']

@@ -12,8 +12,14 @@ import { readVariables } from '#stacks/compose/sources.ts'
 import { type Candidate, type Group, listCandidates, namesOf, portsOf, stemOf, textOf, uses } from './candidates.ts'
 import { addressOf, type Answer, type Context, databaseUrl, draftHints, healthEndpoint, sentinelUrl } from './urls.ts'
 
+/** Shows the settings that users most often change, with their default values. */
+const drills = {
+  'database-failover': ['downtime: 5s', 'objectives: { app-recovery: 10s }'],
+  'region-loss': ['objectives: { rto: 120s }'],
+}
+
 interface Plan {
-  readonly runbook: 'database-failover' | 'region-loss'
+  readonly drill: keyof typeof drills
   /** Parts of the file, of which some may be empty. */
   readonly sections: readonly string[]
   readonly warnings: readonly string[]
@@ -114,11 +120,10 @@ function planApp(context: Context, stores: Group, url: string | undefined): Plan
   const apps = ofKind(all, undefined).filter((app) => !stores.includes(app) && uses(app, [...target, ...proxies]))
   const untouched = others.length === 0 ? '' : ` No fault affects ${namesOf(others).join(', ')}.`
   const sections = [
-    `regions:\n  local: ${flow(namesOf(all.filter(({ kind }) => kind !== 'job')))}`,
     entry('database', answer, `The database whose failover is emulated.${untouched}`),
     checkWorkload(context, apps, url),
   ]
-  return { runbook: 'database-failover', sections, warnings: [] }
+  return { drill: 'database-failover', sections, warnings: [] }
 }
 
 /** Goes through the stack's proxies or Sentinels, if it has any. */
@@ -243,7 +248,7 @@ function planCluster(context: Context, members: Group, url: string | undefined):
   ]
   return {
     ...workload,
-    runbook: 'region-loss',
+    drill: 'region-loss',
     sections,
     warnings: groups.flatMap((group) => findWeaknesses(group, regionCount)),
   }
@@ -299,6 +304,11 @@ export function draftTopology(
     ...plan.warnings.map((warning) => `# Warning: ${warning}`),
     ...plan.sections,
     listEntry('jobs', ofKind(all, 'job'), 'Judging by their names or dependents, these run once and exit.'),
+    [
+      '# "firedrill run" runs these built-in runbooks. "firedrill list" shows the others.',
+      `drills:\n  ${plan.drill}:`,
+      ...drills[plan.drill].map((setting) => `    ${setting}`),
+    ].join('\n'),
   ]
   return { ...plan, text: `${sections.filter(Boolean).join('\n\n')}\n` }
 }

@@ -2,6 +2,7 @@
 import { describeAppliedSources, describeUnapplied } from '#harness/report/objective-sources.ts'
 import { toLogEntry } from '#schema/names.ts'
 import { hasRole, nominalTarget } from '#harness/runbook/role-targets.ts'
+import { implicitRegion, withoutImplicitRegion } from '#schema/layout.ts'
 import type { Topology } from '#schema/topology.ts'
 import { type FaultSpec, isPermanent } from '#schema/faults.ts'
 import { type AwaitedEvent, parameterValues, type Runbook, type SingleStep } from '#schema/runbook.ts'
@@ -76,7 +77,9 @@ function detailsOf(topology: Topology, step: SingleStep): readonly string[] {
     return [
       ...(hasRole(step.fault) ? [`target: resolved at injection, for example ${fault.target}`] : []),
       `effect: ${handler.describe?.(topology, fault) ?? handler.summary}`,
-      `affects: ${touchedBy(topology, fault).join(', ')}`,
+      `affects: ${touchedBy(topology, fault)
+        .map((name) => withoutImplicitRegion(topology, name))
+        .join(', ')}`,
       `${describeFaultDuration(step.fault)}${step.fault.background ? '; in the background' : ''}`,
     ]
   }
@@ -159,7 +162,7 @@ export function renderPlan(
     row('world', describeTopology(runbook.topology, describeStack(runbook.topology).summary)),
     row(
       'load',
-      `${load.rate}/s${load.ramp ? ` (ramping from ${load.ramp.from}/s over ${formatExactMs(load.ramp.over)})` : ''}, ${Math.round(load.reads * 100)} % reads, workload ${load.workload}${load.consistency === undefined ? '' : ` at ${load.consistency}`}, from ${load.from.join(', ')}; timeout ${formatExactMs(load.timeout)}`,
+      `${load.rate}/s${load.ramp ? ` (ramping from ${load.ramp.from}/s over ${formatExactMs(load.ramp.over)})` : ''}, ${Math.round(load.reads * 100)} % reads, workload ${load.workload}${load.consistency === undefined ? '' : ` at ${load.consistency}`}${load.from.join() === implicitRegion ? '' : `, from ${load.from.join(', ')}`}; timeout ${formatExactMs(load.timeout)}`,
     ),
     row(
       'steady state',

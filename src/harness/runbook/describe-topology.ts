@@ -1,5 +1,5 @@
 // Summarizes a topology in one line, for plans and reports.
-import { remoteAreasOf, standardLayout } from '#schema/layout.ts'
+import { hasImplicitRegion, remoteAreasOf, standardLayout } from '#schema/layout.ts'
 import type { Topology } from '#schema/topology.ts'
 import { formatSettingValue } from '#schema/topology-difference.ts'
 
@@ -9,6 +9,7 @@ export function describeTopology(topology: Topology, summary: string): string {
   const sites = (['regions', 'areas', 'witness'] as const)
     .filter((name) => formatSettingValue(topology[name]) !== formatSettingValue(standardLayout[name]))
     .filter((name) => name !== 'areas' || remoteAreasOf(topology).length > 0)
+    .filter((name) => name !== 'regions' || !hasImplicitRegion(topology))
     .map((name) => `${name} ${formatSettingValue(topology[name])}`)
   const links = Object.entries(topology.links ?? {}).map(([link, ms]) => `${link} ${ms} ms`)
   return [summary, ...sites, ...(links.length > 0 ? [`links ${links.join(', ')}`] : [])].join('; ')

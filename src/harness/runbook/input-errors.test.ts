@@ -66,6 +66,14 @@ for (const [mistake, text, expected] of [
   ],
   ['too much indentation', `${head}      notes: x`, /:5:.*indentation/],
   ['a misaligned step', `${head} - hold: 1s`, /:5:.*indentation/],
+  ["another tool's fault", `${head}  - fault: { id: a, kind: latency, target: all }`, /did you mean "link-degrade"/],
+  ["another tool's step", `${head}  - sleep: 10s`, /expected a known key, found the key "sleep" \(did you mean "hold"/],
+  ['a synonym of an objective', `${head}objectives: { dataLoss: 0s }`, /did you mean "rpo"/],
+  ['a step that resembles none', `${head}  - xyzzy: 10s`, /: expected one of the keys in firedrill's docs\/reference/],
+  ['an unquoted placeholder', 'workload:\n  read: { get: http://app/{key} }', /:2:27: .*\{key\}.*Add quotes/],
+  ['an unquoted host', 'workload: { check: { get: http://{local:a,b}/up } }', /\{local:a,b\}.*Add quotes/],
+  ['a placeholder that starts a value', 'workload:\n  read:\n    get: {id}/notes', /:3:10: .*Add quotes/],
+  ['a placeholder that is a whole value', 'workload: { write: { json: { text: {key} } } }', /:1:36: .*Add quotes/],
   ['a fault without an id', `${head}  - fault: { kind: power-loss, target: region a }`, /id: this key is required/],
 ] as const)
   void test(`${mistake} gives one error that says what to change`, () => {

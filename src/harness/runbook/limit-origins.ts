@@ -40,7 +40,7 @@ export class LimitOrigins {
   readonly #document: Document
   readonly #runbook: RunbookOrigin
   readonly #topology: Topology | null
-  readonly #changedPaths: string[] = []
+  readonly #changes: { readonly path: string; readonly origin: Origin }[] = []
   readonly #replaced: ObjectiveSource[] = []
   #written: ReturnType<typeof flattenLimits>
 
@@ -61,7 +61,7 @@ export class LimitOrigins {
   }
 
   #originInRunbook(path: Path): Origin {
-    return this.#changedPaths.some((changed) => isWithin(path, changed)) ? byOption : originOfFile(this.#runbook)
+    return this.#changes.findLast((change) => isWithin(path, change.path))?.origin ?? originOfFile(this.#runbook)
   }
 
   /** Records the limits of the topology's file that `--set` has replaced. */
@@ -73,8 +73,8 @@ export class LimitOrigins {
     }
   }
 
-  /** Call it after each `--set` has edited the document. */
-  noteSetting(changedPath: string): void {
+  /** Call it after each `--set`, or each setting of a chosen drill, has edited the document. */
+  noteSetting(changedPath: string, changedBy = byOption): void {
     const current = this.#readLimits()
     const values = new Map(current.map(([path, value]) => [formatPath(path), value]))
     for (const [path, value] of this.#written) {
@@ -88,16 +88,18 @@ export class LimitOrigins {
       })
     }
     this.#written = current
-    this.#changedPaths.push(changedPath)
+    this.#changes.push({ path: changedPath, origin: changedBy })
   }
 
   /** @param templates the values that referred to parameters, by formatted path */
   context(templates: ReadonlyMap<string, string>): LimitContext {
-    const references = this.#changedPaths.flatMap((path) => /^parameters\.(.+)/.exec(path)?.[1] ?? [])
-    const usesSetParameter = (path: Path): boolean =>
-      references.some((name) => templates.get(formatPath(path))?.includes(`\${${name}}`))
+    const originOfParameter = (path: Path): Origin | undefined =>
+      this.#changes.findLast((change) => {
+        const [, name] = /^parameters\.(.+)/.exec(change.path) ?? []
+        return name !== undefined && templates.get(formatPath(path))?.includes(`\${${name}}`)
+      })?.origin
     return {
-      originInRunbook: (path) => (usesSetParameter(path) ? byOption : this.#originInRunbook(path)),
+      originInRunbook: (path) => originOfParameter(path) ?? this.#originInRunbook(path),
       originInTopology: (path) => originInTopology(this.#topology, path),
       replaced: this.#replaced,
       isGenerated: this.#runbook.generatedBy !== undefined,

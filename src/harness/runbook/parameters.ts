@@ -60,6 +60,11 @@ export interface SubstitutionResult {
   readonly skipped: readonly string[]
 }
 
+/** The paths of the declarations to which a value refers. */
+export function parameterPathsIn(template = ''): readonly Path[] {
+  return [...template.matchAll(reference)].map(([, name = '']) => ['parameters', name])
+}
+
 /** The names referenced as `${name}` outside the `parameters` block. */
 export function referencedParameters(document: Document): ReadonlySet<string> {
   const used = new Set<string>()

@@ -2,10 +2,10 @@
 import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'
 import { toPrintable, truncate } from '#schema/names.ts'
-import { didYouMean } from '#util/did-you-mean.ts'
 import { UserError } from '#util/errors.ts'
 import { faultKinds } from '#chaos/library.ts'
 import { formatPath } from '#schema/runbook-steps.ts'
+import { suggestWord } from './suggest-word.ts'
 
 interface Located {
   readonly path: readonly (string | number)[]
@@ -151,19 +151,24 @@ function expectedOf(issue: z.core.$ZodRawIssue): string {
   return 'expected another value'
 }
 
+/** A longer list would bury the suggestion. */
 const maxKeysBeforeHint = 6
+const maxListedKeys = 15
+
+function unknownKeyProblem(parent: Located['path'], key: string, known: readonly string[]): SchemaProblem {
+  const hint = suggestWord(key, known)
+  let expected = `expected one of the keys ${known.join(', ')}`
+  if (known.length === 0) expected = 'expected no such key'
+  else if (hint !== '' && known.length > maxKeysBeforeHint) expected = 'expected a known key'
+  else if (known.length > maxListedKeys) expected = "expected one of the keys in firedrill's docs/reference/"
+  return { path: [...parent, key], expected, found: `the key ${JSON.stringify(key)}${hint}`, atKey: true }
+}
 
 function fromIssue(schema: z.core.$ZodType, root: unknown, issue: z.core.$ZodIssue): readonly SchemaProblem[] {
   const path = issue.path.map((key) => (typeof key === 'symbol' ? String(key) : key))
   if (issue.code === 'unrecognized_keys') {
     const known = keysAt(schema, issue.path, root)
-    const anyKey = known.length === 0 ? 'expected no such key' : `expected one of the keys ${known.join(', ')}`
-    return issue.keys.map((key) => {
-      const hint = didYouMean(key, known)
-      // A long list would bury the suggestion.
-      const expected = hint !== '' && known.length > maxKeysBeforeHint ? 'expected a known key' : anyKey
-      return { path: [...path, key], expected, found: `the key ${JSON.stringify(key)}${hint}`, atKey: true }
-    })
+    return issue.keys.map((key) => unknownKeyProblem(path, key, known))
   }
   if (issue.code === 'invalid_union') {
     // The branch that failed deepest is probably the one that the user intended.
@@ -172,7 +177,7 @@ function fromIssue(schema: z.core.$ZodType, root: unknown, issue: z.core.$ZodIss
     if (depth(best) > 0)
       return best.flatMap((each) => fromIssue(schema, root, { ...each, path: [...issue.path, ...each.path] }))
     const actual = valueAt(root, issue.path)
-    const hint = issue.discriminator === 'kind' && typeof actual === 'string' ? didYouMean(actual, faultKinds()) : ''
+    const hint = issue.discriminator === 'kind' && typeof actual === 'string' ? suggestWord(actual, faultKinds()) : ''
     return [{ path, expected: issue.message, found: `${formatValue(actual)}${hint}` }]
   }
   if (issue.code === 'invalid_key')

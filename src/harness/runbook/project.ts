@@ -1,7 +1,8 @@
-// A project is a folder with a topology and runbooks, as `init` writes them.
+// A project is a folder with a topology, which can choose built-in runbooks, and any runbooks of its own.
 import { existsSync, globSync } from 'node:fs'
 import { basename, dirname, join, parse, relative, resolve } from 'node:path'
 import { orShipped } from '#world/host/checkout.ts'
+import { readChosenDrills } from './chosen-drills.ts'
 
 export const topologyName = 'firedrill.yaml'
 export const runbookFolder = 'gamedays'
@@ -26,9 +27,10 @@ export function yamlFilesIn(folder: string): readonly string[] {
     .map((file) => join(folder, file))
 }
 
-/** The runbooks that a command uses if it names none. Empty unless the topology is a project's. */
-export function defaultRunbooks(topology = ''): readonly string[] {
-  return basename(topology) === topologyName ? yamlFilesIn(join(dirname(topology), runbookFolder)) : []
+/** The runbooks that a command uses if it names none. @throws RunbookInvalid */
+export async function defaultRunbooks(topology = ''): Promise<readonly string[]> {
+  const own = basename(topology) === topologyName ? yamlFilesIn(join(dirname(topology), runbookFolder)) : []
+  return [...(await readChosenDrills(topology)).map(({ name }) => name), ...own]
 }
 
 /** Looks in the project of the topology. If the topology is in none, looks in that of the working directory. */

@@ -172,6 +172,30 @@ function explain({ code, message, pos: [at] }: YAMLParseError | YAMLWarning, tex
   return `${message.split('\n')[0]}${hint}`
 }
 
+const needsQuotes = (placeholder: string): string =>
+  `YAML reads ${placeholder} as a mapping. Add quotes around the whole value, as in '…${placeholder}…'.`
+
+/** Finds a placeholder such as `{key}` or `{local:a,b}` that starts at a syntax error, or ends just before it. */
+function unquotedPlaceholderAt(text: string, errorAt: number): { offset: number; message: string } | undefined {
+  const offset = text.lastIndexOf('{', text[errorAt] === '{' ? errorAt : errorAt - 1)
+  const [placeholder] = /^\{(\w+|local:[\w,-]+)\}/.exec(text.slice(offset)) ?? []
+  if (placeholder === undefined || errorAt > offset + placeholder.length + 1) return undefined
+  return { offset, message: needsQuotes(placeholder) }
+}
+
+/** In a request, `text: {key}` is valid YAML, but would send `{ "key": null }`. */
+function refuseBarePlaceholders(document: Document, text: string, refuse: Refuse): void {
+  for (const requests of [document.get('workload', true), document.get('external', true)])
+    if (isMap(requests))
+      visit(requests, {
+        Map(_key, { range }) {
+          const [start = 0, end = 0] = range ?? []
+          const [, name] = /^\{ *(\w+) *\}$/.exec(text.slice(start, end)) ?? []
+          if (name !== undefined) refuse(start, needsQuotes(`{${name}}`))
+        },
+      })
+}
+
 type Refuse = (offset: number, message: string) => never
 
 /** @throws RunbookInvalid if the text is not valid YAML or exceeds the limits of `kind` */
@@ -203,12 +227,15 @@ export function readYaml(file: string, text: string, lineCounter: LineCounter, k
   const [broken] = wrong.toSorted((left, right) => left.pos[0] - right.pos[0])
   if (broken !== undefined && text.startsWith('${', broken.pos[0] - 1))
     return refuse(broken.pos[0] - 1, 'a value that contains ${...} must be quoted inside { }')
+  const placeholder = broken && unquotedPlaceholderAt(text, broken.pos[0])
+  if (placeholder !== undefined) return refuse(placeholder.offset, placeholder.message)
   if (broken?.code === 'MULTIPLE_DOCS')
     return refuse(broken.pos[0], 'the file contains a second YAML document after "---"; move it to a separate file')
   // The library reports a stack overflow as a parse error.
   if (broken !== undefined && /stack/i.test(broken.message)) return refuse(broken.pos[0], tooDeep)
   if (broken !== undefined) return refuse(causeOf(broken, document, text), `invalid YAML: ${explain(broken, text)}`)
   checkStructure(document, refuse, kind)
+  refuseBarePlaceholders(document, text, refuse)
   // Detect excessive alias expansion before any caller converts part of the document.
   toPlain(document, file, kind)
   return document

@@ -8,6 +8,7 @@ import { Ajv } from 'ajv'
 import { parse } from 'yaml'
 import { checkout } from '#world/host/checkout.ts'
 import { faultKinds } from '#chaos/library.ts'
+import { undescribedKeys } from '#test/fixtures/undescribed-keys.ts'
 import { runbookSchema } from './schema.ts'
 import { parseRunbook, shippedRunbooks } from './validate.ts'
 
@@ -103,19 +104,6 @@ for (const [from, to] of [
     assert.ok(!check(parse(mutated)))
   })
 
-function undescribed(value: unknown, path: string): readonly string[] {
-  if (Array.isArray(value)) return value.flatMap((each, index) => undescribed(each, `${path}[${index}]`))
-  if (typeof value !== 'object' || value === null) return []
-  return Object.entries(value).flatMap(([key, each]) => [
-    ...(key === 'properties'
-      ? Object.entries(each as Record<string, { readonly description?: string }>)
-          .filter(([, property]) => property.description === undefined)
-          .map(([name]) => `${path}.${name}`)
-      : []),
-    ...undescribed(each, `${path}.${key}`),
-  ])
-}
-
 void test('every key has a description', () => {
-  assert.deepEqual(undescribed(schema, ''), [])
+  assert.deepEqual(undescribedKeys(schema), [])
 })

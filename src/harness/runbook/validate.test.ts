@@ -395,7 +395,7 @@ void test('a branch can heal earlier faults but not those of a parallel branch; 
     problems(branched.replace('- heal: outage\n      -', '- parallel: [{ hold: 1s }, { hold: 1s }]\n      -')).join(
       '\n',
     ),
-    /^book\.yaml:9:9: method\[2\]\.parallel\[0\]\.parallel: expected one of the keys hold, heal, /,
+    /^book\.yaml:9:9: method\[2\]\.parallel\[0\]\.parallel: expected one of the keys in firedrill's docs/,
   )
 })
 

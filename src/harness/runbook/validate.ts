@@ -18,6 +18,7 @@ import { semanticProblems } from './semantics.ts'
 import {
   declaredNames,
   expansionProblem,
+  parameterPathsIn,
   referencedParameters,
   setParameter,
   substituteParameters,
@@ -46,6 +47,8 @@ import { overrideLink, setsTopology } from './topology-overrides.ts'
 import { refuseOtherFile } from './file-kind.ts'
 import { shippedNames } from './option-file.ts'
 import { projectRunbooks } from './project.ts'
+import { applyDrill, type ChosenDrill, describeInDrill, readChosenDrills, readTopologyFile } from './chosen-drills.ts'
+import type { SourceFile } from './source-file.ts'
 import { LimitOrigins } from './limit-origins.ts'
 import type { LimitContext } from './objectives.ts'
 import { faultOf } from '#chaos/library.ts'
@@ -70,8 +73,10 @@ const maxSettingLength = 5000
 export interface LoadedRunbook {
   /** The file name without its extension, sanitized for printing but not for use in paths. */
   readonly name: string
-  /** Sanitized for printing. */
+  /** Sanitized for printing. For one of a topology's `drills`, its label. */
   readonly file: string
+  /** Whether it was requested by its name, not by a path. */
+  readonly isNamed?: boolean | undefined
   readonly runbook: Runbook
   /** The `file:line:column` of each step, by its path. Absent for a generated runbook. */
   readonly locations?: Readonly<Record<string, string>>
@@ -84,19 +89,39 @@ export async function shippedRunbooks(): Promise<readonly string[]> {
   return shippedNames({ folder: 'runbooks' })
 }
 
-/** The files of all runbooks that have a name. The project's come first, and hide built-in ones of the same name. */
-export async function namedRunbooks(topologyFile: string | undefined): Promise<ReadonlyMap<string, string>> {
-  const own = projectRunbooks(topologyFile)
-  const shipped = (await shippedRunbooks()).filter((name) => !own.has(name))
-  return new Map([...own, ...shipped.map((name) => [name, join(shippedFolder, `${name}.yaml`)] as const)])
+interface LocatedRunbook {
+  readonly file: string
+  readonly isNamed?: boolean
+  /** Set if the topology chooses the runbook. */
+  readonly drill?: ChosenDrill
+}
+
+/**
+ * All runbooks that have a name. The project's come first, and hide built-in ones of the same name.
+ * @throws RunbookInvalid if the topology's `drills` are malformed
+ */
+export async function namedRunbooks(topologyFile: string | undefined): Promise<ReadonlyMap<string, LocatedRunbook>> {
+  const shippedFile = (name: string): string => join(shippedFolder, `${name}.yaml`)
+  const named = new Map<string, LocatedRunbook>()
+  for (const drill of await readChosenDrills(topologyFile))
+    named.set(drill.name, { file: shippedFile(drill.runbook), isNamed: true, drill })
+  for (const [name, file] of projectRunbooks(topologyFile)) {
+    const { drill } = named.get(name) ?? {}
+    const message = `${file} has the same name. Rename or remove one of them.`
+    if (drill !== undefined) throw new RunbookInvalid([drill.describe({ path: [], message, atKey: true })])
+    named.set(name, { file, isNamed: true })
+  }
+  for (const name of await shippedRunbooks())
+    if (!named.has(name)) named.set(name, { file: shippedFile(name), isNamed: true })
+  return named
 }
 
 export const isShippedRunbook = (file: string): boolean => resolve(file).startsWith(shippedFolder + sep)
 
-async function locate(nameOrPath: string, topologyFile: string | undefined): Promise<string> {
+async function locate(nameOrPath: string, topologyFile: string | undefined): Promise<LocatedRunbook> {
   const named = await namedRunbooks(topologyFile)
-  const path = named.get(nameOrPath) ?? orShipped(nameOrPath)
-  if (existsSync(path)) return path
+  const located = named.get(nameOrPath) ?? { file: orShipped(nameOrPath) }
+  if (existsSync(located.file)) return located
   if (/[/.]/.test(nameOrPath))
     throw new RunbookInvalid([
       `${toPrintable(nameOrPath)}: no such file. Check the path, or run "./firedrill list" to see the runbooks.`,
@@ -114,26 +139,34 @@ export async function loadRunbook(nameOrPath: string, options: ValidateOptions):
   return parseSource(await readSource(nameOrPath, fileOfTopology(options.topology)), options)
 }
 
-interface Source {
-  readonly file: string
+interface Source extends LocatedRunbook {
   /** The file name to show in errors. */
   readonly shown: string
   readonly text: string
   readonly isShipped?: boolean
+  /** Locates the problems of the topology's limits. */
+  readonly topologySource?: SourceFile | undefined
   /** Precedes the problems of command-line options, to show which of several runbooks they concern. */
   readonly optionPrefix?: string
 }
 
 async function readSource(nameOrPath: string, topologyFile: string | undefined): Promise<Source> {
-  const file = await locate(nameOrPath, topologyFile)
+  const located = await locate(nameOrPath, topologyFile)
+  const { file } = located
   const isShipped = isShippedRunbook(file)
   const shown = toPrintable(isShipped ? relative(checkout, file) : file)
-  return { file, shown, isShipped, text: await readText(file) }
+  return {
+    ...located,
+    shown,
+    isShipped,
+    text: await readText(file),
+    topologySource: await readTopologyFile(topologyFile),
+  }
 }
 
 async function parseSource(source: Source, options: ValidateOptions): Promise<LoadedRunbook> {
-  const { file } = source
-  const name = toPrintable(basename(file).replace(/\.ya?ml$/, '')) || 'runbook'
+  const { file, isNamed, drill } = source
+  const name = drill?.name ?? (toPrintable(basename(file).replace(/\.ya?ml$/, '')) || 'runbook')
   let { topology, set } = options
   if (isWholeTopology(topology)) {
     const disks = readYaml(source.shown, source.text, new LineCounter()).getIn(['topology', 'disks'])
@@ -142,7 +175,7 @@ async function parseSource(source: Source, options: ValidateOptions): Promise<Lo
     set = set.filter((option) => !setsTopology(option))
   }
   const parsed = parseWithLocations(source, { ...options, topology, set }, options.topology)
-  if (!lacksDisks(parsed.runbook)) return { name, file: toPrintable(file), ...parsed }
+  if (!lacksDisks(parsed.runbook)) return { name, file: drill?.label ?? toPrintable(file), isNamed, ...parsed }
   return parseSource(source, { ...options, set: [...options.set, `topology.disks=${defaultDiskSize}`] })
 }
 
@@ -207,7 +240,7 @@ export function parseRunbook(file: string, text: string, options: ValidateOption
 
 /** @param original `options.topology` before any `--set` was applied to it */
 function parseWithLocations(
-  { shown: file, text, isShipped = false, optionPrefix = '' }: Source,
+  { shown: file, text, isShipped = false, optionPrefix = '', drill, topologySource }: Source,
   options: ValidateOptions,
   original = options.topology,
 ): Pick<LoadedRunbook, 'runbook' | 'locations'> {
@@ -225,6 +258,7 @@ function parseWithLocations(
   const origins = new LimitOrigins(document, { file, isShipped, generatedBy: options.generatedBy }, whole)
   if (isWholeTopology(original)) origins.noteTopologyBefore(original)
   const settings = whole === null ? withoutRunbookDefaults(topology) : {}
+  if (drill !== undefined) applyDrill(document, drill, origins)
   const changed = applyOptions(document, settings, set, optionPrefix, origins)
   const placeOf = (problem: Problem, inherited: ReadonlyMap<string, string> = new Map()): string =>
     optionBehind(problem, inherited) ??
@@ -257,7 +291,13 @@ function parseWithLocations(
       const template = templates.get(formatPath(problem.path))
       const from =
         template === undefined || unfilled.has(formatPath(problem.path)) ? '' : ` (from ${truncate(template)})`
-      return `${placeOf(problem, topologySources)}: ${formatProblem(problem)}${from}`
+      const line = `${placeOf(problem, topologySources)}: ${formatProblem(problem)}${from}`
+      const stater = optionBehind(problem, topologySources ?? new Map())
+      if (stater !== undefined) return stater === '--set' ? line : (topologySource?.describe(problem) ?? line)
+      const isFromOption = [problem.path, ...parameterPathsIn(template)].some((path) =>
+        optionBehind({ ...problem, path }, changed),
+      )
+      return drill === undefined || isFromOption ? line : describeInDrill(drill, problem, template, line)
     }),
     problems.length - maxReportedProblems,
   )

@@ -5,7 +5,7 @@ import type { z } from 'zod'
 import type { ClientSettings } from '#schema/driver.ts'
 import { genericDefaults, mergeRunbookDefaults } from '#schema/generic-defaults.ts'
 import { hostSettings } from '#schema/hosts.ts'
-import { type Layout, regionAt, siteEntries, siteKeys } from '#schema/layout.ts'
+import { implicitRegion, type Layout, regionAt, siteEntries, siteKeys } from '#schema/layout.ts'
 import type { Area } from '#schema/sites.ts'
 import { loadHostConfig } from '#util/config.ts'
 import { parseBytes } from '#schema/capacity.ts'
@@ -129,6 +129,12 @@ function withResources(instance: Instance, outline: Outline): Instance {
 export function checkOverrides(file: SourceFile, variables: readonly string[], secrets: readonly string[]): void {
   for (const { path, text, settings } of file.overrides) {
     const [key, name = ''] = path
+    if (key === 'drills')
+      reject(
+        file,
+        path,
+        "set a drill's values without this prefix, as in --set downtime=10s or --set objectives.rto=5s.",
+      )
     if (findSecrets(settings).length > 0 || secrets.some((secret) => text.includes(secret)))
       reject(
         file,
@@ -195,9 +201,9 @@ export function expandVariables<Value>(
 }
 
 function layoutOf(file: SourceFile, settings: TopologySettings): Layout {
-  const regions = siteKeys(settings.regions)
+  const regions = settings.regions === undefined ? [implicitRegion] : siteKeys(settings.regions)
   for (const [area, region] of siteEntries(settings.areas)) {
-    if (Object.hasOwn(settings.regions, area))
+    if (regions.some((region: string) => region === area))
       reject(file, ['areas', area], `${area} is a region and already has a client. Choose another name.`)
     if (!regions.includes(region))
       reject(file, ['areas', area], `there is no region ${region}. Use one of ${regions.join(', ')}.`)

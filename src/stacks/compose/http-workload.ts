@@ -16,8 +16,9 @@ import { readPem } from './tls-files.ts'
 
 const methods = { get: 'GET', post: 'POST', put: 'PUT', patch: 'PATCH' } as const
 const methodKeys = Object.keys(methods) as (keyof typeof methods)[]
-const optionalUrl = z.string().optional()
-const urls = { get: optionalUrl, post: optionalUrl, put: optionalUrl, patch: optionalUrl }
+const urlOf = (method: string) =>
+  z.string().optional().describe(`The URL of a ${method} request, such as \`http://app:8080/notes\`.`)
+const urls = { get: urlOf('GET'), post: urlOf('POST'), put: urlOf('PUT'), patch: urlOf('PATCH') }
 
 export function exactlyOne(keys: readonly string[]): [(value: object) => boolean, string] {
   return [(value) => keys.filter((key) => key in value).length === 1, `expected exactly one of ${keys.join(', ')}`]
@@ -32,25 +33,52 @@ const request = z
   )
 type Request = z.infer<typeof request> & Pick<HttpTemplate, 'id'>
 
+const requestList = <Schema extends z.ZodType>(schema: Schema) =>
+  z.array(schema).min(1, 'expected at least one request')
+
+/** @param oneOrMore returns the schema of a key that holds a request, or a list of them */
+function workloadForms(
+  oneOrMore: <Schema extends z.ZodType>(name: string, schema: Schema) => z.ZodType<z.infer<Schema> | z.infer<Schema>[]>,
+) {
+  const common = z.strictObject({
+    login: oneOrMore('login', request).optional().describe('The requests with which each client logs in.'),
+    headers: texts.optional().describe('Headers for every request except the login.'),
+    ca: z.string().optional().describe('The PEM file of a private CA or a self-signed certificate to trust.'),
+    cert: z.string().optional().describe('The PEM file of a client certificate.'),
+    key: z.string().optional().describe("The PEM file of the client certificate's key."),
+    insecure: z.boolean().optional().describe("Skip the verification of the server's certificate."),
+  })
+  return {
+    check: common.extend({
+      check: oneOrMore('check', request).describe(
+        'A request that queries the database. It measures availability only.',
+      ),
+    }),
+    writeAndRead: common.extend({
+      write: oneOrMore('write', request.safeExtend(writeShape)).describe('The requests that store `{key}`.'),
+      read: oneOrMore('read', request.safeExtend(readShape)).describe('The requests that return `{key}`.'),
+      verify: verifySettings.optional(),
+    }),
+  }
+}
+
 /** The forms are chosen beforehand, because a union would report errors for the wrong form. */
 export function httpWorkloadSchema(stated: Readonly<Record<string, unknown>>) {
-  const oneOrMore = <Schema extends z.ZodType>(name: string, schema: Schema) =>
-    Array.isArray(stated[name]) ? z.array(schema).min(1, 'expected at least one request') : schema
-  const common = z.strictObject({
-    login: oneOrMore('login', request).optional(),
-    headers: texts.optional(),
-    ca: z.string().optional(),
-    cert: z.string().optional(),
-    key: z.string().optional(),
-    insecure: z.boolean().optional(),
-  })
-  if ('check' in stated && !('write' in stated)) return common.extend({ check: oneOrMore('check', request) })
-  return common.extend({
-    write: oneOrMore('write', request.safeExtend(writeShape)),
-    read: oneOrMore('read', request.safeExtend(readShape)),
-    verify: verifySettings.optional(),
-  })
+  const forms = workloadForms((name, schema) => (Array.isArray(stated[name]) ? requestList(schema) : schema))
+  return 'check' in stated && !('write' in stated) ? forms.check : forms.writeAndRead
 }
+
+/** Every form, for the JSON Schema. */
+export const anyHttpWorkload = z
+  .union(
+    Object.values(
+      workloadForms((name, schema) => {
+        const named = schema.meta({ id: `${name}-request` })
+        return z.union([named, requestList(named)])
+      }),
+    ),
+  )
+  .meta({ id: 'http-workload' })
 
 interface Context {
   readonly file: SourceFile

@@ -1,6 +1,6 @@
 // Assigns each container of a compose file to a region.
 import { RunbookInvalid, type SourceFile } from '#harness/plugin.ts'
-import { siteEntries } from '#schema/layout.ts'
+import { implicitRegion, siteEntries } from '#schema/layout.ts'
 import { didYouMean } from '#util/did-you-mean.ts'
 import { networkOwner, otherNames, replicaCount } from './compose-model.ts'
 import type { Outline } from './outline.ts'
@@ -54,12 +54,12 @@ export function findInstances(outline: Outline, instances: readonly Instance[], 
   })
 }
 
-/** @throws RunbookInvalid unless every container other than a job is placed exactly once */
+/** @throws RunbookInvalid unless every container other than a job is placed exactly once, or there are no `regions` */
 export function placeInstances(file: SourceFile, settings: TopologySettings, outline: Outline): readonly Instance[] {
   const instances = listInstances(outline)
   const known = instances.map(({ service }) => service)
   const lists = [
-    ...siteEntries(settings.regions).map(([site, names]) => ({ path: ['regions', site], names, site })),
+    ...siteEntries(settings.regions ?? {}).map(([site, names]) => ({ path: ['regions', site], names, site })),
     ...(['outside', 'jobs'] as const).map((key) => ({ path: [key], names: settings[key], site: null })),
   ]
   const listOf = new Map<string, (typeof lists)[number]>()
@@ -83,7 +83,14 @@ export function placeInstances(file: SourceFile, settings: TopologySettings, out
     }
 
   const unplaced = instances.filter(({ service, role }) => role !== 'job' && !listOf.has(service))
-  if (unplaced.length > 0)
+  if (settings.regions === undefined) {
+    const rest = { path: ['outside'], names: [], site: implicitRegion }
+    for (const { service, source } of unplaced) {
+      if (outline.services.get(source)?.network_mode === 'host')
+        reject(file, rest.path, `${service} uses host networking, so no fault can affect it. List it here.`)
+      listOf.set(service, rest)
+    }
+  } else if (unplaced.length > 0)
     reject(
       file,
       ['regions'],

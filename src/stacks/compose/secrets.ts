@@ -46,7 +46,7 @@ export function findSourceSecrets(sources: Sources, variables: Variables): reado
 export function publicNamesOf({ settings, outline }: StackSources): readonly string[] {
   return [
     ...outline.serviceNames,
-    ...Object.keys(settings.regions),
+    ...Object.keys(settings.regions ?? {}),
     ...Object.values(outline.project.services).flatMap((service) => [...otherNames(service), service.image ?? '']),
   ]
 }

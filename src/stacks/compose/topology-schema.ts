@@ -1,5 +1,6 @@
-// The schema of a compose stack's topology file. docs/reference/compose-stacks.md describes each key.
+// The schema of a compose stack's topology file. The descriptions are shown in editors.
 import { z } from 'zod'
+import { drillsSetting } from '#harness/plugin.ts'
 import { verifySettings } from '#schema/driver.ts'
 import { hostSettings } from '#schema/hosts.ts'
 import { scalar, texts } from '#schema/http-template.ts'
@@ -10,7 +11,7 @@ import { areaName, regionName } from '#schema/sites.ts'
 import { statedSteering } from '#schema/steering/settings.ts'
 import { positiveDurationText } from '#schema/values.ts'
 import { workloadNames } from '#schema/workload.ts'
-import { exactlyOne, httpWorkloadSchema } from './http-workload.ts'
+import { anyHttpWorkload, exactlyOne, httpWorkloadSchema } from './http-workload.ts'
 import { diskSettings } from '#schema/disks.ts'
 
 const permissions = [
@@ -29,13 +30,13 @@ const argv = z.array(scalar).min(1, 'expected a program and its arguments')
 
 const commandWorkload = z
   .strictObject({
-    command: argv,
-    workloads: z.array(z.enum(workloadNames)).default([]),
-    consistency: z.array(lineOfText).default([]),
-    image: z.string().optional(),
-    service: z.string().optional(),
-    build: z.string().optional(),
-    environment: texts.default({}),
+    command: argv.describe('A driver that answers JSON requests on its standard input.'),
+    workloads: z.array(z.enum(workloadNames)).default([]).describe('The workloads that it supports besides `set`.'),
+    consistency: z.array(lineOfText).default([]).describe('Its consistency levels. The first is the default.'),
+    image: z.string().optional().describe('Run it in this image.'),
+    service: z.string().optional().describe('Run it in the image of this service.'),
+    build: z.string().optional().describe('Run it in an image that is built from this folder.'),
+    environment: texts.default({}).describe('Its environment variables.'),
     verify: verifySettings.optional(),
   })
   .refine(...exactlyOne(['image', 'service', 'build']))
@@ -47,57 +48,84 @@ function workloadSchema(workload: unknown) {
   return 'command' in workload ? commandWorkload : httpWorkloadSchema({ ...workload })
 }
 
-export function topologySchema(workload: unknown) {
-  return z.strictObject({
-    compose: z.union([z.string().transform((path) => [path]), names.min(1)], {
-      error: 'expected a path or a list of paths',
+const roleProbe = z.union(
+  [
+    z.literal('none'),
+    z.strictObject({
+      http: portAndPath.describe('Returns 200 only on the primary.'),
+      standby: portAndPath.describe('Returns 200 only on a standby that is replicating.'),
     }),
-    name: lineOfText.optional(),
-    environment: texts.default({}),
+    z.strictObject({
+      exec: argv.describe('Exits with 0 on the primary, and with 1 on a standby that is replicating.'),
+    }),
+  ],
+  { error: 'expected none, { http: ":PORT/PATH", standby: ":PORT/PATH" } or { exec: [PROGRAM, ARGUMENT...] }' },
+)
+
+function withWorkload<Workload extends z.ZodType>(workload: Workload) {
+  return z.strictObject({
+    compose: z
+      .union([z.string().transform((path) => [path]), names.min(1)], { error: 'expected a path or a list of paths' })
+      .describe('The compose file, or a list of a file and its overrides, relative to this file.'),
+    name: lineOfText.optional().describe('The label in reports.'),
+    environment: texts
+      .default({})
+      .describe('Variables for the compose file and for `${NAME}`. They override the shell.'),
     regions: z
       .record(regionName, names.min(1, 'expected at least one service'))
-      .refine((regions) => [1, 2, 3, 4, 5, 6, 7].includes(Object.keys(regions).length), 'expected 1 to 7 regions'),
-    outside: names.default([]),
-    jobs: names.default([]),
-    dormant: names.default([]),
+      .refine((regions) => [1, 2, 3, 4, 5, 6, 7].includes(Object.keys(regions).length), 'expected 1 to 7 regions')
+      .optional()
+      .describe('The services in each of 1 to 7 regions. By default, all services are in one place.'),
+    outside: names.default([]).describe('Services and named volumes that no delay or fault affects.'),
+    jobs: names.default([]).describe('Services that run once, and must succeed before the stack is ready.'),
+    dormant: names.default([]).describe('Services that run only after a `start` step.'),
     areas: z
       .record(areaName, regionName)
       .refine((areas) => Object.keys(areas).length <= 7, 'expected at most 7 client areas')
-      .default({}),
-    links: z.unknown().optional(),
+      .default({})
+      .describe('Client areas outside the regions, each with its nearest region.'),
+    links: z
+      .unknown()
+      .optional()
+      .describe('One-way delays between regions: one for all, `cloud`, or a mapping such as `{ a <-> b: 35ms }`.'),
     steering: statedSteering.optional(),
     ...diskSettings.shape,
     ...hostSettings.shape,
-    workload: workloadSchema(workload),
-    database: z.string({ error: 'expected a URL such as postgres://app:${DB_PASSWORD}@db/app' }).optional(),
+    workload: workload.describe("The clients' operations: a database URL, HTTP templates or a command."),
+    database: z
+      .string({ error: 'expected a URL such as postgres://app:${DB_PASSWORD}@db/app' })
+      .optional()
+      .describe('The URL of the container that stands in for a managed database, whose failover is emulated.'),
     members: z
       .array(z.string().regex(/^[^:]+(:\d{1,5})?$/, 'expected SERVICE or SERVICE:PORT'))
       .min(1)
-      .optional(),
-    primary: z
-      .union(
-        [
-          z.literal('none'),
-          z.strictObject({ http: portAndPath, standby: portAndPath }),
-          z.strictObject({ exec: argv }),
-        ],
-        {
-          error: 'expected none, { http: ":PORT/PATH", standby: ":PORT/PATH" } or { exec: [PROGRAM, ARGUMENT...] }',
-        },
-      )
-      .optional(),
-    diagnosis: diagnosisSettings.optional(),
+      .optional()
+      .describe('The services that store the data, as `SERVICE` or `SERVICE:PORT`.'),
+    primary: roleProbe.optional().describe('How to find the primary, or `none` if every member accepts writes.'),
+    diagnosis: diagnosisSettings.optional().describe('Log patterns that explain an outage.'),
     allow: z
       .record(z.string(), z.array(z.enum(permissions)), {
         error: 'expected permissions by service, such as { app: [internet] }',
       })
-      .default({}),
-    clocks: names.default([]),
-    'external-hosts': names.default([]),
-    mounts: z.record(z.string(), z.enum(['empty'])).default({}),
-    'ready-within': positiveDurationText.prefault('3m'),
+      .default({})
+      .describe('Permissions by service, such as `{ app: [internet] }`.'),
+    clocks: names.default([]).describe('The services that `clock-skew` may target.'),
+    'external-hosts': names
+      .default([])
+      .describe('The hosts that a service with internet access names in its environment.'),
+    mounts: z
+      .record(z.string(), z.enum(['empty']))
+      .default({})
+      .describe('Mounted folders that start empty instead of being copied.'),
+    'ready-within': positiveDurationText.prefault('3m').describe('The time limit for each stage of startup.'),
     ...runbookDefaultsShape,
+    drills: drillsSetting,
   })
 }
+
+export const topologySchema = (workload: unknown) => withWorkload(workloadSchema(workload))
+
+/** Accepts every form of `workload`, for the JSON Schema. */
+export const anyTopologySchema = withWorkload(z.union([z.string(), anyHttpWorkload, commandWorkload]))
 
 export type TopologySettings = z.infer<ReturnType<typeof topologySchema>>

@@ -2,7 +2,7 @@
 import type { Command } from 'commander'
 import type { CommandContext } from '#harness/plugin.ts'
 import { trialReply } from '#schema/driver.ts'
-import { areasOf, valueForSite } from '#schema/layout.ts'
+import { areasOf, hasImplicitRegion, valueForSite } from '#schema/layout.ts'
 import { toLogEntry } from '#schema/names.ts'
 import { UserError } from '#util/errors.ts'
 import { loadDefinition } from './definition.ts'
@@ -27,7 +27,7 @@ async function tryWorkload(world: ComposeWorld, { print, printNotice }: CommandC
   const { exchanges, problem } = await gateway.control(`client.${area}`, call)
   for (const messages of exchanges) print(`${messages.map(toLogEntry).join('\n')}\n\n`)
   if (problem !== null) reject(file, ['workload'], problem)
-  print(`The workload of ${displayPath(topology.file)} works from ${area}.`)
+  print(`The workload of ${displayPath(topology.file)} works${hasImplicitRegion(topology) ? '' : ` from ${area}`}.`)
 }
 
 export async function addCommands(program: Command, context: CommandContext): Promise<void> {

@@ -28,9 +28,12 @@ export interface ExternalDefinition {
 
 const layout = layoutSchema.parse({ regions: [localArea], areas: { [localArea]: localArea } })
 export const settingsSchema = z.strictObject({
-  'max-rate': z.union([z.int().positive(), totalRate], { error: 'expected a rate such as "50/s"' }).optional(),
-  'read-only': z.boolean().optional(),
-  environment: lineOfText.optional(),
+  'max-rate': z
+    .union([z.int().positive(), totalRate], { error: 'expected a rate such as "50/s"' })
+    .optional()
+    .describe('The most requests in any second, including probes and final reads. Default: `50/s`.'),
+  'read-only': z.boolean().optional().describe('Write nothing, and measure availability only.'),
+  environment: lineOfText.optional().describe('A label for the report, such as `production`.'),
   ...runbookDefaultsShape,
 })
 /** The generic latency limit allows for an emulated WAN on a busy laptop. This one is also that of `watch`. */

@@ -1,0 +1,68 @@
+// Generates the JSON Schema of topology files, such as firedrill.yaml, from the zod schemas of the stacks.
+import { join } from 'node:path'
+import { parse } from 'yaml'
+import { z } from 'zod'
+import { drillKeys, drillName, drillsSetting } from '#harness/runbook/chosen-drills.ts'
+import { readText } from '#harness/runbook/read-yaml.ts'
+import { configurableStacks } from '#harness/runbook/topology-file.ts'
+import { shippedRunbooks } from '#harness/runbook/validate.ts'
+import { type RunbookFile, runbookDefaultsShape } from '#schema/runbook.ts'
+import { anyHttpWorkload } from '#stacks/compose/http-workload.ts'
+import { anyTopologySchema } from '#stacks/compose/topology-schema.ts'
+import { settingsSchema } from '#stacks/external/definition.ts'
+import { checkout } from '#world/host/checkout.ts'
+
+interface BuiltInRunbook extends Partial<Pick<RunbookFile, 'parameters'>> {
+  readonly title: string
+  readonly topology?: object
+}
+
+function parameterSchema(declared: RunbookFile['parameters'][string]): z.ZodType {
+  const parameter = typeof declared === 'object' ? declared : { default: declared }
+  const { default: initial, description = 'A parameter of the runbook.', 'one-of': choices } = parameter
+  const anyValue = z.unknown().meta({ type: typeof initial })
+  return (choices === undefined ? anyValue : z.literal(choices)).optional().meta({ description, default: initial })
+}
+
+/** The keys of each built-in runbook that does not configure a shipped stack. */
+async function drillSchemas(): Promise<ReadonlyMap<string, z.ZodType>> {
+  const schemas = new Map<string, z.ZodType>()
+  for (const name of (await shippedRunbooks()).toSorted()) {
+    const text = await readText(join(checkout, 'runbooks', `${name}.yaml`))
+    const { title, topology = {}, parameters = {} }: BuiltInRunbook = parse(text)
+    if (Object.keys(topology).some((key) => key !== 'disks')) continue
+    const shape: Record<string, z.ZodType> = { ...drillKeys }
+    for (const [key, declared] of Object.entries(parameters)) shape[key] = parameterSchema(declared)
+    shape['runbook'] = z.literal(name).optional().meta({ description: drillKeys.runbook.description })
+    schemas.set(name, z.strictObject(shape).meta({ id: name, description: title }))
+  }
+  return schemas
+}
+
+async function drillsSchema(): Promise<z.ZodType> {
+  const schemas = await drillSchemas()
+  const renamed = z.union([...schemas.values()]).meta({ id: 'renamed-drill', required: ['runbook'] })
+  const named = [...schemas].map(([name, schema]) => [
+    name,
+    z.union([schema, z.null(), renamed]).optional().meta({ description: schema.description }),
+  ])
+  return z
+    .object(Object.fromEntries(named))
+    .catchall(renamed)
+    .optional()
+    .meta({ description: drillsSetting.description, propertyNames: { pattern: z.toJSONSchema(drillName).pattern } })
+}
+
+/** The content of docs/reference/firedrill.schema.json. Uses draft 7, which has the widest editor support. */
+export async function topologyFileSchema(): Promise<string> {
+  const external = z
+    .union([z.string(), anyHttpWorkload])
+    .describe('A system that firedrill does not run: a database URL, an HTTP URL to check, or HTTP templates.')
+  const forms = z.union([
+    anyTopologySchema.extend({ drills: await drillsSchema() }),
+    settingsSchema.extend({ external }),
+    ...[...configurableStacks().values()].map((stack) => stack.extend(runbookDefaultsShape)),
+  ])
+  const schema = z.toJSONSchema(forms.meta({ title: 'firedrill topology' }), { io: 'input', target: 'draft-7' })
+  return `${JSON.stringify(schema, null, 2)}\n`
+}
