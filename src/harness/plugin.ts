@@ -5,7 +5,6 @@ export type { Stack } from './stack.ts'
 
 // Topologies and runbooks.
 export type { TopologyDraft } from './stack.ts'
-export { drillsSetting } from './runbook/chosen-drills.ts'
 export { checkLayout } from './runbook/layout-problems.ts'
 export { type Problem, RunbookInvalid } from './runbook/problems.ts'
 export { readSourceFile, type SourceFile } from './runbook/source-file.ts'

@@ -33,13 +33,12 @@ const request = z
   )
 type Request = z.infer<typeof request> & Pick<HttpTemplate, 'id'>
 
-const requestList = <Schema extends z.ZodType>(schema: Schema) =>
-  z.array(schema).min(1, 'expected at least one request')
+const requestList = <Value>(schema: z.ZodType<Value>) => z.array(schema).min(1, 'expected at least one request')
 
-/** @param oneOrMore returns the schema of a key that holds a request, or a list of them */
-function workloadForms(
-  oneOrMore: <Schema extends z.ZodType>(name: string, schema: Schema) => z.ZodType<z.infer<Schema> | z.infer<Schema>[]>,
-) {
+/** Returns the schema of a key that holds a request, or a list of them. */
+type OneOrMore = <Value>(name: string, schema: z.ZodType<Value>) => z.ZodType<Value | Value[]>
+
+function workloadForms(oneOrMore: OneOrMore) {
   const common = z.strictObject({
     login: oneOrMore('login', request).optional().describe('The requests with which each client logs in.'),
     headers: texts.optional().describe('Headers for every request except the login.'),

@@ -1,6 +1,5 @@
 // The schema of a compose stack's topology file. The descriptions are shown in editors.
 import { z } from 'zod'
-import { drillsSetting } from '#harness/plugin.ts'
 import { verifySettings } from '#schema/driver.ts'
 import { hostSettings } from '#schema/hosts.ts'
 import { scalar, texts } from '#schema/http-template.ts'
@@ -119,7 +118,8 @@ function withWorkload<Workload extends z.ZodType>(workload: Workload) {
       .describe('Mounted folders that start empty instead of being copied.'),
     'ready-within': positiveDurationText.prefault('3m').describe('The time limit for each stage of startup.'),
     ...runbookDefaultsShape,
-    drills: drillsSetting,
+    // The harness reads and checks them, because they do not affect the world.
+    drills: z.unknown().optional(),
   })
 }
 
