@@ -75,7 +75,9 @@ function detailsOf(topology: Topology, step: SingleStep): readonly string[] {
     const fault = nominalTarget(topology, step.fault)
     const handler = faultOf(topology, step.fault.kind)
     return [
-      ...(hasRole(step.fault) ? [`target: resolved at injection, for example ${fault.target}`] : []),
+      ...(hasRole(step.fault)
+        ? [`target: resolved at injection, for example ${withoutImplicitRegion(topology, fault.target)}`]
+        : []),
       `effect: ${handler.describe?.(topology, fault) ?? handler.summary}`,
       `affects: ${touchedBy(topology, fault)
         .map((name) => withoutImplicitRegion(topology, name))
