@@ -5,7 +5,7 @@ description: Unreplicated attachments are unavailable until the region recovers.
 topology: { steering: glb, commit: quorum, attachments: true }
 objectives: { rto: 10s, rpo: 0s }
 load: { rate: 12/s, reads: 0.5 }
-steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 2s' }
+steady-state-hypothesis: { success-rate: '>= 99%', p99: '<= 2s' }
 method:
   - hold: 8s
   - fault: { id: cut, kind: partition, target: region of primary, clients: stay, class: objects, background: true }

@@ -5,7 +5,7 @@ description: The orders survive, but unreplicated attachments are lost.
 topology: { steering: glb, commit: quorum, attachments: true }
 objectives: { rto: 10s, rpo: 15s }
 load: { rate: 12/s, reads: 0.5 }
-steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 2s' }
+steady-state-hypothesis: { success-rate: '>= 99%', p99: '<= 2s' }
 method:
   - hold: 8s
   - fault: { id: cut, kind: partition, target: region home, clients: stay, class: objects, background: true }

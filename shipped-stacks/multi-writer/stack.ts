@@ -44,7 +44,7 @@ function describe(topology: MultiWriterTopology): StackDescription {
     hasPrimary: false,
     defaults: {
       objectives: { rto: 8000 + waitMs + cacheMs, rpo: 0 },
-      'steady-state-hypothesis': { 'success-rate': 0.999, p99: 500 + waitMs },
+      'steady-state-hypothesis': { 'success-rate': 0.99, p99: 500 + waitMs },
       within: Object.fromEntries(awaitedEvents.map((event) => [event, 120_000 + cacheMs])) as RunbookDefaults['within'],
       timeout: 3000 + waitMs,
     },

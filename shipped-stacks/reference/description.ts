@@ -19,7 +19,7 @@ const defaultsWith = (cacheMs: number, movesRoute: boolean): RunbookDefaults => 
     rpo: 0,
     ...(!movesRoute && { 'failback-failed': 0 }),
   },
-  'steady-state-hypothesis': { 'success-rate': 0.999, p99: 500 },
+  'steady-state-hypothesis': { 'success-rate': 0.99, p99: 500 },
   within: {
     suspected: 30_000,
     'failover-complete': 30_000,

@@ -1,5 +1,6 @@
 // The observations that need a running world, as a drill records them. They contain no status: the rules judge them.
 import { z } from 'zod'
+import { nanoseconds } from './nanoseconds.ts'
 
 const texts = z.array(z.string()).readonly()
 
@@ -44,6 +45,8 @@ export const evidence = z.object({
     })
     .optional(),
   rollbackFailures: z.array(failure).readonly().optional(),
+  /** When the last fault, command or heal was complete, and when the wait at the end of the load began. */
+  finalWait: z.object({ changedNs: nanoseconds, fromNs: nanoseconds }).optional(),
   /** The conditions of a steady state that were still unmet when the wait at the end of the load ended. */
   unmetAtEnd: texts.optional(),
   world: worldDifferences.optional(),

@@ -352,6 +352,11 @@ const dataSetJournal = z.object({
     .object({ failed: z.int(), operations: z.int(), low: z.number(), high: z.number() })
     .nullable()
     .default(null),
+  /**
+   * The load ran for `watchedMs` after the last fault, command or heal, of which `waitedMs` followed the last step. A
+   * later relapse was not tested. Absent if the drill did not wait for a sample.
+   */
+  finalWatch: z.object({ watchedMs: z.number(), waitedMs: z.number() }).optional(),
   /** Absent for the `set` workload. */
   consistency: consistency.optional(),
   /** Sorted by start time. */

@@ -22,7 +22,9 @@ function lastChange({ files: { record }, causes, load, isolations }: Drill): num
     ...record.faults.filter(({ background }) => !background).map((fault) => healOf(fault, origin)),
     ...isolations.map(({ heal }) => heal),
   ]
-  return Math.max(load.from, ...[...starts, ...heals, ...causes.map(({ t0 }) => t0)].filter((at) => at < load.to))
+  const changes = [...starts, ...heals, ...causes.map(({ t0 }) => t0)]
+  if (record.evidence?.finalWait) changes.push(nanoseconds(record.evidence.finalWait.changedNs, origin))
+  return Math.max(load.from, ...changes.filter((at) => at < load.to))
 }
 
 /** The Wilson interval: the roots p of n (failed / n - p)² = z² p (1 - p). */
@@ -50,7 +52,7 @@ function rateInRound(drill: Drill): ErrorRate | null {
   })
   const { rate, ramp, sample: stated } = drill.files.record.runbook.load
   const perSecond = (Math.min(rate, ramp?.from ?? rate) * served.length) / judged.size
-  const size = stated ?? Math.round(Math.min(7 / (1 - thresholds.successRate), 1000, 30 * perSecond))
+  const size = stated ?? Math.round(Math.min(7.9 / (1 - thresholds.successRate), 1000, 30 * perSecond))
   const sample = candidates
     .sort((left, right) => left.intended - right.intended)
     .slice(-size)

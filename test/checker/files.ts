@@ -109,6 +109,7 @@ const recordFile = z.object({
     .nullable(),
   epochBefore: z.object({ epoch: z.number() }).nullable(),
   faults: z.array(fault),
+  evidence: z.object({ finalWait: z.object({ changedNs: monotonic }).optional() }).optional(),
   markers: z.array(z.object({ key: text, outcome: text })).optional(),
   steps: z.array(
     z.object({

@@ -17,7 +17,7 @@ objectives: { rto: 10s, rto-first-write: 5s, rpo: 0s }
 
 # The client load, and the definition of normal service.
 load: { rate: 50/s, reads: 0.5 }
-steady-state-hypothesis: { success-rate: '>= 99.9%', p99: '<= 500ms' }
+steady-state-hypothesis: { success-rate: '>= 99%', p99: '<= 500ms' }
 
 # If one of these conditions is met, the drill stops, rolls back and fails.
 abort-when: { no-acks-for: 60s, success-rate: '< 20% for 40s' }

@@ -66,7 +66,7 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
         if (!interruptions.some((reason) => reason.endsWith(error))) interruptions.push(error)
       await steps.waitForCommands()
       try {
-        if (interruptions.length === 0) evidence.unmetAtEnd = await steps.waitForSample(note)
+        if (interruptions.length === 0) Object.assign(evidence, await steps.waitForSample(note))
       } catch (error) {
         interruptions.push(describeInterruption(error))
       }

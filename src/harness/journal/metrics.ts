@@ -17,7 +17,7 @@ import { measureSteering } from '#harness/measure/steering/steering.ts'
 import { machineLoadOf } from '#harness/measure/uncertainty/machine.ts'
 import { adjustLoss, type MeasuredIncident } from '#harness/measure/uncertainty/uncertainty.ts'
 import type { Reasons } from './reasons.ts'
-import { errorRateOf } from '#harness/measure/metrics/error-rate.ts'
+import { errorRateOf, finalWatchOf } from '#harness/measure/metrics/error-rate.ts'
 import type { CutOff } from '#harness/measure/uncertainty/cut-off.ts'
 import { clientMetrics } from '#harness/measure/metrics/clients.ts'
 import type { InternalMetrics } from '#harness/measure/analysis.ts'
@@ -264,6 +264,7 @@ export function journalMetrics(metrics: Drill, reasons: Reasons) {
     ackedWrites: context.acks.length,
     clients: clientMetrics(context),
     errorRate: errorRateOf(metrics.sample),
+    finalWatch: finalWatchOf(context),
     requests: requestsOf(context, reasons),
     incidents: incidents.map((each, index) => incidentOf(metrics, each, `incidents[${index}]`, reasons)),
     collection: collectionOf(account, record.originNs),

@@ -61,7 +61,7 @@ void test('a region that returns broken fails the drill, and the incident belong
 void test('the drill waits for a region that returns slowly, and reports it', () => {
   const slow = failingIf(({ atMs, isLocal, healMs }) => isLocal && atMs > faultMs && atMs < healMs + 50_000)
   const { verdict, rules, errorRate } = modelledDrill(failover(slow), { objectives: { rto: '15s' } })
-  assert.deepEqual([verdict, errorRate?.operations, errorRate?.failed], ['pass', 700, 0])
+  assert.deepEqual([verdict, errorRate?.operations, errorRate?.failed], ['pass', 790, 0])
   assert.match(JSON.stringify(objectivesOf({ rules })), /(49|50)\.\d+ s after the heal/)
 })
 

@@ -7,7 +7,7 @@ import type { Drill } from '#harness/measure/measure.ts'
 import { areasAbove, errorRateOf, formatErrorRate } from '#harness/measure/metrics/error-rate.ts'
 import { compareSurvivorReads } from '#harness/measure/metrics/loss.ts'
 import { describeRivalPrimaries } from '#harness/measure/metrics/roles.ts'
-import { sendsProbes } from '#harness/runbook/load-sample.ts'
+import { passesStage, sendsProbes } from '#harness/runbook/load-sample.ts'
 import { methodLeaves } from '#schema/runbook-steps.ts'
 import { applyRule } from './apply.ts'
 import { appRecovery } from './objectives/app-recovery.ts'
@@ -246,7 +246,7 @@ const coverageFindings = [
 const sampleFindings = [
   finding({
     id: 'small-sample',
-    summary: 'The 95 % interval of the error rate lies on one side of its limit, overall and in each area.',
+    summary: 'The sample passes a stage, or the 95 % interval of its error rate lies on one side of the limit. No area has a doubtful rate.',
     remedy: 'Raise `load.sample`, or watch for longer after the recovery.',
     find({ context: { record, thresholds, restarts }, sample }) {
       const limit = 1 - thresholds.successRate
@@ -256,7 +256,8 @@ const sampleFindings = [
       const overall = errorRateOf(sample)
       const remedy = record.runbook.isWatch ? 'watch for longer after the recovery' : 'raise load.sample'
       // A restart ends the sample, whatever its size.
-      if (overall !== null && restarts.length === 0 && overall.low < limit && limit < overall.high)
+      if (overall === null || restarts.length > 0) return messages
+      if (!passesStage(overall.failed, overall.operations, limit) && overall.low < limit && limit < overall.high)
         messages.unshift(`The error rate's interval includes its limit. To narrow it, ${remedy}.`)
       return messages
     },

@@ -66,7 +66,7 @@ void test('--set overrides the topology file, which overrides the stacks block',
     'failback-failed': 0,
   })
   assert.deepEqual([runbook.method[4]?.['wait-for']?.within, runbook.load.timeout], [70_000, 4000])
-  assert.deepEqual(runbook['steady-state-hypothesis'], { 'success-rate': 0.999, p99: 1000 })
+  assert.deepEqual(runbook['steady-state-hypothesis'], { 'success-rate': 0.99, p99: 1000 })
   assert.deepEqual(checkTopology(topology), checkTopology({}))
   assert.deepEqual(parse([outage, 'hold: 5s'], '', { ...base, topology }).objectives, { rto: 20_000, rpo: 9000 })
 })

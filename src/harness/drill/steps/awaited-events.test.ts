@@ -10,7 +10,7 @@ void test('a sample that is never completed is recorded with its unmet condition
   const runbook = { ...recordOf([[0, { hold: '5s' }]], []).runbook, topology: plainTopology }
   const events = new AwaitedEvents(
     createFakeWorld(plainTopology),
-    { loads: [{ runbook }] } as unknown as Collector,
+    { loads: [{ runbook }], clock: { now: async () => ({ atNs: 8_000_000_000n }) } } as unknown as Collector,
     (areas) => areas,
   )
   let nowMs = 0
@@ -19,5 +19,6 @@ void test('a sample that is never completed is recorded with its unmet condition
     nowMs += 3_600_000
     return ['eu has not recovered']
   })
-  assert.deepEqual(await events.waitForSample([0n], new AbortController().signal, () => {}), ['eu has not recovered'])
+  assert.deepEqual(await events.waitForSample([0n], new AbortController().signal, () => {}), {
+ finalWait: { changedNs: '0', fromNs: '8000000000' }, unmetAtEnd: ['eu has not recovered'] })
 })

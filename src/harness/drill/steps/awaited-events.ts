@@ -3,6 +3,10 @@ import { toClientOperation } from '#harness/measure/history/operations.ts'
 import { firstEffectMs } from '#harness/measure/incidents/effects.ts'
 import { stableRecoveryMs, windowMs } from '#harness/measure/incidents/service.ts'
 import { describeStack, readProblems, stackOfWorld, waitLimitMs } from '#harness/registry.ts'
+import { minWatchMs } from '#harness/runbook/load-sample.ts'
+import type { Evidence } from '#schema/evidence.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+import { formatMs } from '#schema/values.ts'
 import { appRecoveryLimitMs, type AwaitedEvent } from '#schema/runbook.ts'
 import { labelledConditions, pause, waitUntil } from '#util/wait.ts'
 import { targetName } from '#schema/service.ts'
@@ -40,6 +44,8 @@ export class AwaitedEvents {
   /** A request that clients have not noticed yet. It is awaited until `untilMs`, on the clock of `performance`. */
   #request: { readonly fromNs: bigint; readonly untilMs: number } | null = null
   #effectNs = 0n
+  /** When the members last finished catching up. A returning member can still cause a relapse then. */
+  #resyncedNs = 0n
   #lastPrimaries: readonly string[] = []
 
   constructor(world: RunningWorld, collector: Collector, counted: CountedAreas) {
@@ -112,7 +118,11 @@ export class AwaitedEvents {
       },
       'write-acked': () => this.#afterEffect(disturbedNs, (sinceNs) => this.#missingAck(sinceNs)),
       'home-primary': () => labelledConditions(dataSets, (dataSet) => missingForHome(this.#world, dataSet)),
-      resynced: () => readProblems(this.#world, { atHome: false }),
+      resynced: async () => {
+        const problems = await readProblems(this.#world, { atHome: false })
+        if (problems.length === 0) this.#resyncedNs = (await this.#collector.clock.now()).atNs
+        return problems
+      },
       steady: () => this.#afterEffect(disturbedNs, (sinceNs) => this.missingForSteadyState(sinceNs)),
     }
     return checks[event]
@@ -144,27 +154,28 @@ export class AwaitedEvents {
     note(unmet.length === 0 ? 'requests succeed' : `not recovered: ${unmet.join('; ')}`)
   }
 
-  /**
-   * Waits until every area has recovered from the last change and the error rate has been sampled.
-   * @returns the conditions that were unmet at the end of the wait; undefined if there is nothing to wait for
-   */
-  async waitForSample(
-    changesNs: readonly bigint[],
-    signal: AbortSignal,
-    note: Note,
-  ): Promise<readonly string[] | undefined> {
+  /** Waits until every area has recovered from the last change and the error rate has been sampled. */
+  async waitForSample(changesNs: readonly bigint[], signal: AbortSignal, note: Note): Promise<Evidence> {
     const [{ runbook }] = this.#collector.loads
     // The errors of a restarted app are no evidence about its recovery.
-    if (expectsFinalOutage(runbook) || runbook.method.at(-1)?.restart !== undefined) return undefined
+    if (expectsFinalOutage(runbook) || runbook.method.at(-1)?.restart !== undefined) return {}
     const sinceNs = changesNs.reduce((latest, ns) => (ns > latest ? ns : latest))
+    const { atNs: fromNs } = await this.#collector.clock.now()
+    const watchedMs = sinceMs(this.#resyncedNs > sinceNs ? this.#resyncedNs : sinceNs, fromNs)
+    if (watchedMs < minWatchMs) {
+      note(`watching for ${formatMs(minWatchMs)} after the last change`)
+      await pause(minWatchMs - watchedMs, signal)
+    }
     const sampleMs = sampleDurationMs(runbook, this.#counted(runbook.load.from).length)
     const withinMs = sampleMs + waitLimitMs(runbook.topology, 'steady', 0)
     const poll = () => this.missingForSteadyState(sinceNs, unmetSampleConditions)
     let unmet = await waitUntil(poll, withinMs, signal, note, samplePollMs)
-    // A service that has recovered in time may finish its sample.
-    if (unmet.length > 0 && (await this.missingForSteadyState(sinceNs)).length === 0)
-      unmet = await waitUntil(poll, stableRecoveryMs, signal, note, samplePollMs)
-    return unmet
+    if (unmet.length > 0) {
+      const unsteady = await this.missingForSteadyState(sinceNs)
+      // A service that has recovered in time may finish its sample.
+      unmet = unsteady.length > 0 ? unsteady : await waitUntil(poll, stableRecoveryMs, signal, note, samplePollMs)
+    }
+    return { finalWait: { changedNs: sinceNs.toString(), fromNs: fromNs.toString() }, unmetAtEnd: unmet }
   }
 
   async #primaries(): Promise<readonly string[]> {

@@ -3,11 +3,11 @@ import type { Operation } from '#schema/operation.ts'
 import type { Runbook } from '#schema/runbook.ts'
 import type { Area } from '#schema/sites.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
-import { toClientOperation } from '#harness/measure/history/operations.ts'
+import { type ClientOperation, isBadOperation, toClientOperation } from '#harness/measure/history/operations.ts'
 import { type AreaService, observeService } from '#harness/measure/incidents/area-service.ts'
 import { minWindowOperations, percentile, stableRecoveryMs } from '#harness/measure/incidents/service.ts'
 import { takeSample } from '#harness/measure/metrics/error-rate.ts'
-import { lowestRate, sampleSize } from '#harness/runbook/load-sample.ts'
+import { lowestRate, passesStage, sampleSize } from '#harness/runbook/load-sample.ts'
 import { describeStack } from '#harness/registry.ts'
 import { steadyWindow } from '#harness/runbook/duration.ts'
 import { maxConfirmationMs } from '#harness/measure/uncertainty/cut-off.ts'
@@ -88,14 +88,23 @@ export function unmetRecoveryConditions(input: SteadyStateInput): readonly strin
   return failing.length > 0 ? failing : unmetSteadyStateConditions(input)
 }
 
-/** The time that `areas` client areas need for the error-rate sample, on average. */
+/** The time that `areas` client areas need for a full error-rate sample, on average. */
 export function sampleDurationMs(runbook: Runbook, areas: number): number {
   return (1000 * sampleSize(runbook, areas)) / lowestRate(runbook, areas)
 }
 
+/** Both the failed and the slow operations must pass a stage. A stated `load.sample` has no stages. */
+function passesEarly(sample: readonly ClientOperation[], runbook: Runbook): boolean {
+  if (runbook.load.sample !== undefined) return false
+  const { 'success-rate': successRate, p99 } = runbook['steady-state-hypothesis']
+  const failed = sample.filter(({ outcome }) => outcome !== 'ok').length
+  const slow = sample.filter((operation) => isBadOperation(operation, p99)).length - failed
+  return passesStage(failed, sample.length, 1 - successRate) && passesStage(slow, sample.length, 0.01)
+}
+
 /**
- * The load can end once service is steady and a full error-rate sample has followed the last outage. Single errors do not
- * restart the sample, because waiting for a good one would bias it.
+ * The load can end once service is steady, and the error-rate sample has passed a stage or a full one has followed the
+ * last outage. Single errors do not restart the sample, because waiting for a good one would bias it.
  */
 export function unmetSampleConditions(input: SteadyStateInput): readonly string[] {
   const { areas, runbook, nowNs, disturbedNs } = input
@@ -111,12 +120,13 @@ export function unmetSampleConditions(input: SteadyStateInput): readonly string[
   })
   const size = sampleSize(runbook, areas.length)
   const { length } = takeSample(services, { fromMs: Math.max(oldestMs, ...outageEnds), toMs: 0 }, size)
-  const unsteady = unmetSteadyStateConditions(input)
   // A sample can fit between recurring outages.
   const hasRelapsed = services.some(({ service }, index) => {
     const backMs = service.analyze(oldestMs, 0).stretches[0]?.byMs ?? 0
-    return outageEnds[index]! > Math.max(backMs, -stableRecoveryMs)
+    // Errors in the first window are effects of the change.
+    return outageEnds[index]! > Math.max(backMs, oldestMs + windowMs, -stableRecoveryMs)
   })
-  if (hasRelapsed) return [...unsteady, `waiting for ${stableRecoveryMs / 1000} s without another outage`]
-  return length < size ? [...unsteady, `waiting for ${size} operations without an outage`] : unsteady
+  if (hasRelapsed) return [`waiting for ${stableRecoveryMs / 1000} s without another outage`]
+  if (length >= size || passesEarly(takeSample(services, { fromMs: oldestMs, toMs: 0 }, size), runbook)) return unmetSteadyStateConditions(input)
+  return [`waiting for up to ${size} operations without an outage`]
 }

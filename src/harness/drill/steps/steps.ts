@@ -304,11 +304,11 @@ export class StepRunner {
   }
 
   /** Keeps the load running for the error-rate sample, unless nothing was disturbed. @throws Interrupted */
-  async waitForSample(note: Note): Promise<Evidence['unmetAtEnd']> {
+  async waitForSample(note: Note): Promise<Evidence> {
     const faults = this.liveFaults.isolating.filter(({ areas, background }) => !background || areas.length > 0)
     const commands = [...this.#taken.values()].filter((step) => commandKind(step) ?? step.confirmedBy)
     const ends = [...faults.map(({ endNs }) => endNs ?? this.#last.disturbedNs), ...commands.map(({ toNs }) => toNs)]
-    return ends.length === 0 ? undefined : this.#events.waitForSample(ends.map(BigInt), this.#context.signal, note)
+    return ends.length === 0 ? {} : this.#events.waitForSample(ends.map(BigInt), this.#context.signal, note)
   }
 
   /** Updates agents that were down during a traffic step, or replaces the overrides. Requires an earlier traffic step. */

@@ -1,9 +1,9 @@
-// The error rate after recovery, over a number of operations that is fixed beforehand. A sample that grew until it
+// The error rate after recovery, over a sample whose stages are fixed beforehand. A sample that grew until it
 // looked good would pass any service.
 import type { Journal } from '#schema/journal.ts'
 import type { Area } from '#schema/sites.ts'
 import { sampleSize } from '#harness/runbook/load-sample.ts'
-import type { Span } from '#schema/nanoseconds.ts'
+import { sinceMs, type Span } from '#schema/nanoseconds.ts'
 import type { ClientOperation } from '../history/operations.ts'
 import type { AreaService } from '../incidents/area-service.ts'
 import { type MeasurementContext, roundsOf } from '../incidents/context.ts'
@@ -19,11 +19,29 @@ export function takeSample(areas: readonly AreaService[], span: Span, size: numb
   return served.sort((left, right) => left.intendedMs - right.intendedMs).slice(-size)
 }
 
-/** The sample after the last fault, command or heal, from the areas that are not isolated at the end. */
-function sampleOfRound(context: MeasurementContext): readonly ClientOperation[] {
-  const { record, load, causes, endsMs, isolations, services, isCounted } = context
+/** The time of the last fault, command or heal. Only the drill's final wait records when that change was complete. */
+function lastChangeMs({ record, load, causes, endsMs, isolations }: MeasurementContext): number {
   const changes = [...causes.map(({ lastMs }) => lastMs), ...endsMs, ...isolations.map(({ healMs }) => healMs)]
-  const fromMs = Math.max(load.fromMs, ...changes.filter((atMs) => atMs < load.toMs))
+  const { finalWait } = record.evidence
+  if (finalWait !== undefined) changes.push(sinceMs(record.originNs, finalWait.changedNs))
+  return Math.max(load.fromMs, ...changes.filter((atMs) => atMs < load.toMs))
+}
+
+/** Undefined if the drill did not wait for a sample. */
+export function finalWatchOf(context: MeasurementContext): Journal['finalWatch'] {
+  const { record, load } = context
+  const { finalWait } = record.evidence
+  if (finalWait === undefined) return undefined
+  return {
+    watchedMs: Math.round(load.toMs - lastChangeMs(context)),
+    waitedMs: Math.round(load.toMs - sinceMs(record.originNs, finalWait.fromNs)),
+  }
+}
+
+/** The sample after the last change, from the areas that are not isolated at the end. */
+function sampleOfRound(context: MeasurementContext): readonly ClientOperation[] {
+  const { record, load, isolations, services, isCounted } = context
+  const fromMs = lastChangeMs(context)
   const isolated = new Set(isolations.filter(({ toMs }) => toMs >= load.toMs).map(({ area }) => area))
   const areas = [...services].flatMap(([area, service]) => (isolated.has(area) ? [] : service))
   const sample = takeSample(areas, { fromMs, toMs: load.toMs }, sampleSize(record.runbook, areas.length))

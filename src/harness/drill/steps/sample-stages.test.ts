@@ -1,0 +1,69 @@
+// How often a service with independent errors passes, if the drill decides when its sample ends.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { ClientOperation } from '#harness/measure/history/operations.ts'
+import { observeService } from '#harness/measure/incidents/area-service.ts'
+import { thresholdsOf } from '#harness/measure/incidents/service.ts'
+import type { Drill } from '#harness/measure/measure.ts'
+import { takeSample } from '#harness/measure/metrics/error-rate.ts'
+import { livenessRules } from '#harness/rules/liveness.ts'
+import { minWatchMs, sampleSize } from '#harness/runbook/load-sample.ts'
+import { ns, recordOf, toOperation, write } from '#test/fixtures/histories.ts'
+import { plainTopology } from '#test/fixtures/plain-stack.ts'
+import { createRandom } from '#util/random.ts'
+import { unmetSampleConditions } from './steadiness.ts'
+
+const intervalMs = 20
+/** One poll for each stage. More would take longer, and could not pass more often. */
+const pollMs = 2000
+/** The time that the clients need to stop. */
+const overrunMs = 500
+const maxMs = 60_000
+const successes = Array.from({ length: maxMs / intervalMs }, (_, seq) => write(seq * intervalMs + 1, seq * intervalMs + 10, 1))
+const failures = successes.map((operation): ClientOperation => ({ ...operation, outcome: 'failed' }))
+const lines = new Map([successes, failures].flatMap((all) => all.map((operation, seq) => [operation, toOperation(operation, seq)] as const)))
+const areas = [successes[0]!.area]
+const runbook = {
+  ...recordOf([[0, { hold: '5s' }]], [], { load: { from: areas, rate: '50/s' } }).runbook,
+  topology: plainTopology,
+  'steady-state-hypothesis': { 'success-rate': 0.99, p99: 500 },
+}
+const rule = livenessRules.find(({ id }) => id === 'error-rate')!
+
+/** Samples a service whose last change was at time 0. */
+function sampleService(errorRate: number, seed: number): { readonly isPass: boolean; readonly endMs: number } {
+  const random = createRandom(seed, 0)
+  const history = successes.map((success, seq) => (random() < errorRate ? failures[seq]! : success))
+  const isComplete = (nowMs: number): boolean => {
+    const ended = history.slice(0, nowMs / intervalMs).map((operation) => lines.get(operation)!)
+    const times = { nowNs: BigInt(ns(nowMs)), disturbedNs: BigInt(ns(0)) }
+    return unmetSampleConditions({ endedSince: () => ended, hangingIn: () => 0, areas, runbook, ...times }).length === 0
+  }
+  let endMs = minWatchMs
+  while (endMs < maxMs && !isComplete(endMs)) endMs += pollMs
+  const load = { fromMs: 0, toMs: endMs + overrunMs }
+  const service = observeService(history.slice(0, load.toMs / intervalMs), runbook, false, [])
+  const sample = takeSample([service], load, sampleSize(runbook, areas.length))
+  const drill = { context: { thresholds: thresholdsOf(runbook), load }, sample } as unknown as Drill
+  return { isPass: rule.judge(drill).status === 'pass', endMs }
+}
+
+function passesIn1000Runs(errorRate: number): number {
+  return Array.from({ length: 1000 }, (_, seed) => sampleService(errorRate, seed)).filter(({ isPass }) => isPass).length
+}
+
+void test('a flawless service is watched for the minimum time', () => {
+  assert.deepEqual(sampleService(0, 1), { isPass: true, endMs: minWatchMs })
+})
+
+void test('twice the allowed error rate passes at most 3 % of the time', (context) => {
+  const passes = passesIn1000Runs(0.02)
+  context.diagnostic(`${passes} passes`)
+  assert.ok(passes <= 30)
+})
+
+void test('half the allowed error rate passes at least 94 % of the time', (context) => {
+  const passes = passesIn1000Runs(0.005)
+  context.diagnostic(`${passes} passes`)
+  assert.ok(passes >= 940)
+})
