@@ -246,7 +246,8 @@ const coverageFindings = [
 const sampleFindings = [
   finding({
     id: 'small-sample',
-    summary: 'The sample passes a stage, or the 95 % interval of its error rate lies on one side of the limit. No area has a doubtful rate.',
+    summary:
+      'The sample passes a stage, or the 95 % interval of its error rate lies on one side of the limit. No area has a doubtful rate.',
     remedy: 'Raise `load.sample`, or watch for longer after the recovery.',
     find({ context: { record, thresholds, restarts }, sample }) {
       const limit = 1 - thresholds.successRate

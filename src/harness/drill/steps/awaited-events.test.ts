@@ -20,5 +20,7 @@ void test('a sample that is never completed is recorded with its unmet condition
     return ['eu has not recovered']
   })
   assert.deepEqual(await events.waitForSample([0n], new AbortController().signal, () => {}), {
- finalWait: { changedNs: '0', fromNs: '8000000000' }, unmetAtEnd: ['eu has not recovered'] })
+    finalWait: { changedNs: '0', fromNs: '8000000000' },
+    unmetAtEnd: ['eu has not recovered'],
+  })
 })

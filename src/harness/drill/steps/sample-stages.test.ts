@@ -19,9 +19,15 @@ const pollMs = 2000
 /** The time that the clients need to stop. */
 const overrunMs = 500
 const maxMs = 60_000
-const successes = Array.from({ length: maxMs / intervalMs }, (_, seq) => write(seq * intervalMs + 1, seq * intervalMs + 10, 1))
+const successes = Array.from({ length: maxMs / intervalMs }, (_, seq) =>
+  write(seq * intervalMs + 1, seq * intervalMs + 10, 1),
+)
 const failures = successes.map((operation): ClientOperation => ({ ...operation, outcome: 'failed' }))
-const lines = new Map([successes, failures].flatMap((all) => all.map((operation, seq) => [operation, toOperation(operation, seq)] as const)))
+const lines = new Map(
+  [successes, failures].flatMap((all) =>
+    all.map((operation, seq) => [operation, toOperation(operation, seq)] as const),
+  ),
+)
 const areas = [successes[0]!.area]
 const runbook = {
   ...recordOf([[0, { hold: '5s' }]], [], { load: { from: areas, rate: '50/s' } }).runbook,
@@ -45,7 +51,7 @@ function sampleService(errorRate: number, seed: number): { readonly isPass: bool
   const service = observeService(history.slice(0, load.toMs / intervalMs), runbook, false, [])
   const sample = takeSample([service], load, sampleSize(runbook, areas.length))
   const drill = { context: { thresholds: thresholdsOf(runbook), load }, sample } as unknown as Drill
-  return { isPass: rule.judge(drill).status === 'pass', endMs }
+  return { isPass: [rule.judge(drill)].flat().every(({ status }) => status === 'pass'), endMs }
 }
 
 function passesIn1000Runs(errorRate: number): number {

@@ -127,6 +127,7 @@ export function unmetSampleConditions(input: SteadyStateInput): readonly string[
     return outageEnds[index]! > Math.max(backMs, oldestMs + windowMs, -stableRecoveryMs)
   })
   if (hasRelapsed) return [`waiting for ${stableRecoveryMs / 1000} s without another outage`]
-  if (length >= size || passesEarly(takeSample(services, { fromMs: oldestMs, toMs: 0 }, size), runbook)) return unmetSteadyStateConditions(input)
+  if (length >= size || passesEarly(takeSample(services, { fromMs: oldestMs, toMs: 0 }, size), runbook))
+    return unmetSteadyStateConditions(input)
   return [`waiting for up to ${size} operations without an outage`]
 }
