@@ -7,7 +7,7 @@ import { withStackFacts } from '#harness/record/stack-facts.ts'
 import { renderPlan } from '#harness/drill/plan.ts'
 import { renderJunit } from '#harness/report/junit.ts'
 import { renderMarkdown } from '#harness/report/markdown.ts'
-import { renderTerminalReport, renderTerminalSummary } from '#harness/report/screen.ts'
+import { renderTerminalReport } from '#harness/report/screen.ts'
 import { loadTopology } from '#harness/runbook/topology-file.ts'
 import { loadRunbook, parseRunbook } from '#harness/runbook/validate.ts'
 import type { Journal, Verdict } from '#schema/journal.ts'
@@ -66,7 +66,7 @@ for (const [behavior, [model, verdict, expected]] of Object.entries(apps))
   for (const [workload, options] of Object.entries({ writes: withVerify, 'a check': withCheck }))
     test(`with ${workload}, an app that ${behavior}: ${verdict}, and the other modes are met`, async () => {
       const journal = checked(await modelledFailovers(model, options))
-      const summary = renderTerminalSummary(journal, 'drill')
+      const summary = renderTerminalReport(journal, 'drill')
       assert.equal(journal.verdict, verdict, summary)
       assert.match(summary, expected)
       assert.match(summary, /reset +met .* new-address +met /s)
@@ -144,7 +144,7 @@ test('idle read-only connections pass only in a pool that the workload covers an
 test('the summary explains all four modes', async () => {
   const record = await modelledFailovers({})
   const faults = record.faults.map((fault) => ({ ...fault, connections: { ...fault.connections!, hung: 1 } }))
-  assert.equal(renderTerminalSummary(measure({ ...record, faults }), '').match(/to the old server hung/g)?.length, 4)
+  assert.equal(renderTerminalReport(measure({ ...record, faults }), '').match(/to the old server hung/g)?.length, 4)
 })
 
 test('a topology that hides connections from the fault is refused', async (context) => {
@@ -197,7 +197,7 @@ test("the diagnosis separates the downtime from the app's time, and quotes its e
 
 test('every output has the modes, and states what was not tested', async () => {
   const journal = measure(await modelledFailovers({}, withCheck))
-  const reports = [renderTerminalSummary(journal, ''), renderTerminalReport(journal, ''), renderMarkdown(journal)]
+  const reports = [renderTerminalReport(journal, ''), renderMarkdown(journal)]
   for (const report of reports) assert.match(report, /RPO\W+not measured: replace "check"/)
   for (const report of [...reports, renderJunit(journal)]) {
     assert.match(report, /read-only\W+not tested\W+the read-only mode needs a workload with a write request/)

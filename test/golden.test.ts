@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { gunzipSync } from 'node:zlib'
 import { journalText } from '#harness/record/drill-folder.ts'
+import { renderTerminalSummary } from '#harness/report/summary.ts'
 import { reportDrill } from '#harness/report/past-drill.ts'
 import { recomputeDrill } from '#harness/drill/recompute.ts'
 import { checkFolder } from './checker/check-record.ts'
@@ -29,6 +30,6 @@ for (const name of readdirSync(recordings))
 
     writeFileSync(join(folder.path, 'journal.json'), journalText(journal))
     assert.deepEqual((await checkFolder(folder.path)).differences, [])
-    const { summary } = await reportDrill(folder.path, '.')
+    const summary = renderTerminalSummary((await reportDrill(folder.path, '.')).journal, { report: '' })
     assert.match(summary, new RegExp(journal.verdict, 'i'))
   })

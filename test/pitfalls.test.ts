@@ -20,13 +20,13 @@ for (const name of pitfalls)
     assert.match(readFileSync(join(catalog, 'README.md'), 'utf8'), new RegExp(`\\(${name}\\).*https://`))
   })
 
-const undiagnosed = 'echo "  x rto   not recovered"; exit 1'
+const undiagnosed = 'echo "  ✗ rto   not recovered"; exit 1'
 const expected = `echo "Writes were sent to a replica"; ${undiagnosed}`
 for (const [situation, broken, fixed, exitCode] of [
   ['both results are as expected', expected, 'exit 0', 0],
   ['the diagnosis lacks the cause', undiagnosed, 'exit 0', 1],
   ['the broken variant passes', 'exit 0', 'exit 0', 1],
-  ['the broken variant fails for another reason', 'echo "  x rpo   1 lost"; exit 1', 'exit 0', 1],
+  ['the broken variant fails for another reason', 'echo "  ✗ rpo   1 lost"; exit 1', 'exit 0', 1],
   ['the broken variant does not start', 'exit 3', 'exit 0', 1],
   ['the fixed variant is unknown', expected, 'exit 2', 1],
 ] as const)

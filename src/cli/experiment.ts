@@ -13,6 +13,9 @@ import { formatCount } from '#schema/values.ts'
 import { slugOf } from '#schema/names.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { ensureCompose } from '#world/docker/compose.ts'
+import { enterScope, printProgress } from '#world/host/progress.ts'
+import { displayPath, screenOf } from '#world/host/terminal.ts'
+import { renderResultLine, type NamedResult } from '#harness/report/summary.ts'
 import { prepareInputs } from '#world/prepare.ts'
 import type { ExperimentOptions } from './experiment-options.ts'
 import { writeJunitError, writeOutput } from './output-file.ts'
@@ -86,19 +89,22 @@ async function runTrial(
   const startedMs = performance.now()
   await withTemporaryWorld({ name, doing: 'an experiment', interrupted }, async (manager) => {
     let run: Omit<Run, 'durationMs'>
+    let outcome: NamedResult
     try {
       const inputs = await verifyInputs(trial, manager)
       const { journal } = await manager.drill({ ...drill, approve: null })
       run = { ...runOf(journal, variant['write-path']), inputs }
+      outcome = { name: series.variant, status: journal.verdict, journal }
     } catch (error) {
       if (error instanceof StackChanged) throw error
       run = { verdict: 'error', problems: { error: messageOf(error) }, metrics: {} }
+      outcome = { name: series.variant, status: 'error', reason: messageOf(error) }
     }
     if (interrupted.aborted) return
     manager.lock.lost.throwIfAborted()
     series.runs.push({ ...run, durationMs: performance.now() - startedMs })
     await save()
-    printNotice(`${series.variant}: ${run.problems['error'] ?? run.verdict.toUpperCase()}`)
+    printProgress(renderResultLine(outcome, screenOf(process.stderr)))
   })
 }
 
@@ -141,12 +147,13 @@ export async function runExperiment(plan: Plan, options: ExperimentOptions): Pro
       printNotice(
         `${variant}: ${trial.loaded.name}, run ${runs.length + 1} of ${planned} (remaining: ${describeRemaining(plan)})`,
       )
+      using _scope = enterScope(`run ${runs.length + 1}/${planned}`)
       await runTrial(trial, execution)
     }
   } finally {
     printExperiment(result, options.json === true ? 'json' : 'text')
     await writeSummaries(result, options)
-    printNotice(`report: ${join(folder, 'report.html')}`)
+    printNotice(`report: ${displayPath(join(folder, 'report.html'))}`)
     if (trials.some(({ series }) => series.runs.length < series.planned))
       printNotice('to continue, repeat the command with --resume')
   }

@@ -1,6 +1,8 @@
 import { parseArgs } from 'node:util'
 import { CommanderError } from 'commander'
 import { environmentExitCode } from '#util/errors.ts'
+import { printProgress } from '#world/host/progress.ts'
+import { formatMessage, screenOf } from '#world/host/terminal.ts'
 import { formatError } from './format-error.ts'
 import { createProgram } from './program.ts'
 
@@ -20,7 +22,7 @@ export async function runCommand(argv: readonly string[]): Promise<void> {
     }
     process.exitCode = environmentExitCode
     const message = formatError(error, argv)
-    process.stderr.write(`firedrill: ${message}\n`)
+    printProgress(formatMessage(screenOf(process.stderr), 'red', message))
     if (!['run', 'watch', 'compare', 'report'].includes(argv[0] ?? '')) return
     const { writeJunitError, writeOutput } = await import('./output-file.ts')
     // Commander stops at the first invalid option, which may precede these.

@@ -6,14 +6,18 @@ import { maxSeed, parseDuration } from '#schema/values.ts'
 import { type HostConfig, loadHostConfig } from '#util/config.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { hypothesis } from '#schema/runbook.ts'
+import { eraseLiveLine, printNotice } from '#world/host/progress.ts'
 
-/** Prints a message on standard error, with control characters neutralized. Standard output is reserved for results. */
-export function printNotice(line: string): void {
-  process.stderr.write(`firedrill: ${toLogEntry(line)}\n`)
-}
+export { printNotice }
 
 export function print(text: string): void {
-  process.stdout.write(toPrintable(text.endsWith('\n') ? text : `${text}\n`))
+  printRendered(toPrintable(text))
+}
+
+/** Prints text that is already sanitized, and may have colors. */
+export function printRendered(text: string): void {
+  eraseLiveLine()
+  process.stdout.write(text.endsWith('\n') ? text : `${text}\n`)
 }
 
 /** Prints one result that may quote untrusted text, and marks its continuation lines. */

@@ -10,7 +10,8 @@ import { renderTable } from '#util/text-table.ts'
 import { renderJunit } from '#harness/report/junit.ts'
 import { renderMarkdown } from '#harness/report/markdown.ts'
 import { reportInput } from '#harness/report/report-input.ts'
-import { renderTerminalReport, renderTerminalSummary } from '#harness/report/screen.ts'
+import { renderTerminalReport } from '#harness/report/screen.ts'
+import { renderTerminalSummary } from '#harness/report/summary.ts'
 import { renderHtml } from '#test/fixtures/html.ts'
 import { journal as journalShape } from '#schema/journal.ts'
 import { toPrintable } from '#schema/names.ts'
@@ -54,7 +55,10 @@ test('results, notices, step titles and step failures cannot forge lines', () =>
   const script = `
     import { printEntry, printNotice } from './shared.ts'
     import { drillProgress } from './drill-progress.ts'
+    import { listSteps } from '#world/host/progress.ts'
     const text = process.argv[1]
+    listSteps()
+    await drillProgress.step('step', async (note) => note(text))
     printNotice(text)
     printEntry(text)
     await drillProgress.step(text, () => Promise.reject(new Error(text))).catch(() => {})`
@@ -103,7 +107,7 @@ test('every report gives the exit code and the escaped log of a container that e
   const journal = measure({ ...record, events: [...record.events, event, event] })
   assert.equal(journal.verdict, measure(record).verdict)
   const markdown = renderMarkdown(journal, undefined, { quoteLogs: true })
-  const texts = [renderTerminalSummary(journal, '.'), renderTerminalReport(journal, '.'), markdown]
+  const texts = [renderTerminalSummary(journal, { report: '' }), renderTerminalReport(journal, '.'), markdown]
   const html = renderHtml(await reportInput({ ...record, journal, integrity: { manifestSha256: null, changed: [] } }))
   const markup = [markdown, renderJunit(journal, [], { quoteLogs: true }), html]
   for (const text of [...texts, ...markup])

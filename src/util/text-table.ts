@@ -1,4 +1,5 @@
 // Aligns rows of text for the terminal.
+import { stripVTControlCharacters } from 'node:util'
 import { sanitizeLine } from '#schema/names.ts'
 
 /** Pads the cells so that the first `leftColumns` are left-aligned and the others right-aligned. */
@@ -13,13 +14,31 @@ export function renderTable(rows: readonly (readonly string[])[], leftColumns = 
   return alignColumns(rows, leftColumns).map(sanitizeLine).join('\n')
 }
 
-/** Breaks text between words, so that each line fits 100 columns if its words do. Further lines align with the first word. */
-export function wrapWords(prefix: string, text: string): readonly string[] {
-  const [first = '', ...words] = sanitizeLine(text).split(' ')
-  const lines = [prefix + first]
-  for (const word of words) {
-    if (lines.at(-1)!.length + 1 + word.length > 100) lines.push(' '.repeat(prefix.length) + word)
-    else lines.push(`${lines.pop()} ${word}`)
+/** A part of a command with options could be pasted and run. */
+const command = /(?:\S+=\S+ )?\S*(?:firedrill|docker) (?=(?:[^\s;,]+ ){0,3}--)[^;]*;?/
+const shortRemark = /[^\s(]*\([^()]{1,30}\)\S*/
+/** A unit stays with its number. At the start of a line, `::` would be a CI command. */
+const attached = / +(?:::|m?s\b|%)\S*/
+const unbreakable = new RegExp(` *(?:${command.source}|${shortRemark.source}|\\S+)(?:${attached.source})*`, 'g')
+
+/** Breaks a sanitized line between words, so that each part fits if its words do. Colors take no room. */
+export function wrapLine(line: string, columns: number, indent: number): readonly string[] {
+  const lines = ['']
+  let width = 0
+  for (const [word] of line.matchAll(unbreakable)) {
+    const { length } = stripVTControlCharacters(word)
+    if (width > indent && width + length > columns) {
+      lines.push(' '.repeat(indent) + word.trimStart())
+      width = stripVTControlCharacters(lines.at(-1)!).length
+    } else {
+      lines.push(lines.pop()! + word)
+      width += length
+    }
   }
-  return lines.map(sanitizeLine)
+  return lines
+}
+
+/** Wraps untrusted text at 100 columns. Further lines align with the first word. */
+export function wrapWords(prefix: string, text: string): readonly string[] {
+  return wrapLine(sanitizeLine(prefix + text), 100, prefix.length)
 }

@@ -11,7 +11,7 @@ import type { PrepareContext, PreparedWorld } from './deployment.ts'
 import { type Compose, composeEnvironment } from './docker/compose.ts'
 import type { Engine } from './docker/docker-engine.ts'
 import { defaultAllocation } from './docker/testbed.ts'
-import { showSteps } from './host/progress.ts'
+import { showStep } from './host/progress.ts'
 import { imageId } from './images/base.ts'
 import { buildImages, type BuiltImages, imageNames } from './images/build-images.ts'
 import { deploymentOf, imagesOf, userImagesOf } from './registry.ts'
@@ -91,7 +91,7 @@ export function createPrepareContext(tools: DockerTools, secrets: string[], inpu
       const bundled = imageNames.filter((name) => references.includes(`firedrill-${name}`))
       if (bundled.length > 0) await buildImages(engine, config, bundled, signal)
     },
-    step: (title, work) => showSteps([{ title, work }], { redact: redactor(secrets) }),
+    step: (title, work) => showStep(title, work, { redact: redactor(secrets) }),
     addSecrets: (added) => secrets.push(...added),
     addInputs: (added) => inputs.push(...added),
   }

@@ -36,7 +36,7 @@ import {
   type StartupPlan,
 } from './existing.ts'
 import { inspectExistingWorld } from './inspect-existing.ts'
-import { type ProgressCallback, showSteps } from './host/progress.ts'
+import { type ProgressCallback, showStep } from './host/progress.ts'
 import { waitForWan } from './reach-wan.ts'
 import { markCreationFinished, markCreationStarted } from './unfinished.ts'
 import { startWan } from './wan-start.ts'
@@ -271,14 +271,11 @@ async function start(options: UpOptions, { images, stack }: WorldInputs, compose
     }
     await markCreationFinished(world)
   }
-  const steps = [
-    {
-      title: `start the containers of world ${world} (${compose.command.join(' ')} ${compose.version})`,
-      work: startContainers,
-    },
-    { title: 'wait until the world is ready', work: waitUntilReady },
-  ]
-  await showSteps(steps, { redact: redactor(stack.secrets) })
+  const startedMs = performance.now()
+  const redact = redactor(stack.secrets)
+  await showStep(`Start world ${world}`, startContainers, { redact })
+  await showStep('Wait until the world is ready', waitUntilReady, { redact })
+  options.say(`started world ${world} in ${Math.round((performance.now() - startedMs) / 1000)} s`)
   if (running === undefined) throw new Error('compose ended without a world')
   return running
 }

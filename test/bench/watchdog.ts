@@ -148,6 +148,7 @@ function startDrill(file: string, world: string, drillsFolder: string): StartedD
     '1',
     '--out',
     drillsFolder,
+    '--verbose',
   ]
   // The trailing `exit` stops the shell from replacing itself with the drill, so it remains the drill's parent.
   const script = '"$@"; exit $?'
@@ -159,7 +160,7 @@ function startDrill(file: string, world: string, drillsFolder: string): StartedD
   const injected = new Promise<void>((resolve, reject) => {
     createInterface({ input: terminal.stderr }).on('line', (line) => {
       lines.push(line)
-      if (/✔ Fault: /.test(line)) resolve()
+      if (/• Fault: /.test(line)) resolve()
     })
     terminal.once('error', reject)
     terminal.once('close', () => reject(new Error(`the drill exited unexpectedly: ${lines.slice(-3).join(' | ')}`)))

@@ -52,7 +52,7 @@ describe('a command fault', { concurrency: true }, () => {
       const entry = JSON.stringify({ id: 'foreign', heal: 'false', cwd: '/', variables: [], withinMs: 1 })
       const command = `mkdir -p firedrill/faults; echo '${entry}' >firedrill/faults/foreign.json`
       using day = await startGameDay([{ exec: { command } }, step, { hold: '1h' }])
-      assert.match(await day.output, /Ended early.*MAY STILL BE ACTIVE/)
+      assert.match(await day.output, /ended early.*MAY STILL BE ACTIVE/)
       assert.equal(day.read('calls'), '')
     })
 

@@ -4,6 +4,9 @@ import { join } from 'node:path'
 import { checkout } from '#world/host/checkout.ts'
 import { type ProcessResult, runProcess } from '#util/child-process.ts'
 
+// On a terminal, Node's test runner sets it for the test files.
+delete process.env['FORCE_COLOR']
+
 /** Path of the CLI's entry point. */
 export const cliEntryPoint = join(checkout, 'src/cli', 'main.ts')
 

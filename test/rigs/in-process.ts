@@ -3,6 +3,9 @@ import { mock } from 'node:test'
 import { runCommand } from '#cli/run-command.ts'
 import type { ProcessResult } from '#util/child-process.ts'
 
+// On a terminal, Node's test runner sets it for the test files.
+delete process.env['FORCE_COLOR']
+
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
 /** Runs a command in this process, which saves about a second of module loading. Calls must not overlap, or leave connections open. */

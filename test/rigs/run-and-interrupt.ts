@@ -20,7 +20,7 @@ export async function runAndInterrupt(
   interruption: Interruption,
   environment: NodeJS.ProcessEnv = {},
 ): Promise<Omit<ProcessResult, 'exitCode'> & { readonly exitCode: number | null }> {
-  const child = spawn(process.execPath, [cliEntryPoint, ...argv], {
+  const child = spawn(process.execPath, [cliEntryPoint, ...argv, '--verbose'], {
     cwd: checkout,
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { ...process.env, ...environment },

@@ -6,7 +6,7 @@ import { describeStack } from '#harness/registry.ts'
 import { describeUnapplied } from '#harness/report/objective-sources.ts'
 import { topologyOptions } from '#world/topology-environment.ts'
 import { runFuzz } from '#tools/fuzz/run-fuzz.ts'
-import type { Progress } from '#harness/drill/progress.ts'
+import { listSteps } from '#world/host/progress.ts'
 import { exitCodes } from '#schema/journal.ts'
 import type { WorldLock } from '#world/locks/world-lock.ts'
 import { stateFolder } from '#world/host/checkout.ts'
@@ -38,7 +38,6 @@ interface FuzzCommandOptions extends SoakOptions {
 }
 
 const maxRuns = 10_000
-const quiet: Progress = { step: (_title, work) => work(() => {}) }
 
 export function registerFuzz(program: Command): void {
   const command = program
@@ -90,6 +89,7 @@ async function fuzz(options: FuzzCommandOptions, command: Command): Promise<void
   print(
     `fuzz --seed ${seed}: ${options.only === undefined ? `${runs.length} runs` : `run ${options.only}`} in world ${options.world} (${describeStack(topology).label}), each at most ${maxRunMs / 1000} s; to replay a run: --seed ${seed}${options.rate === defaultFuzzRate ? '' : ` --rate ${options.rate}`}${topologyOptions(topology)} --only RUN`,
   )
+  using _steps = options.steps && listSteps()
   const { verdict } = await runFuzz({
     world,
     seed,
@@ -100,7 +100,7 @@ async function fuzz(options: FuzzCommandOptions, command: Command): Promise<void
     drillsFolder: options.out,
     keepAll: options.keep === true,
     recreate: (why) => manager.recreate(why, topology),
-    progress: options.steps === true ? drillProgress : quiet,
+    progress: drillProgress,
     print,
     signal,
   })

@@ -12,6 +12,9 @@ import { renderSoak } from '#tools/soak/format.ts'
 import { recomputeDrill } from '#harness/drill/recompute.ts'
 import { outOption, type OutOptions } from '../out-option.ts'
 import { parseSlo, print, printNotice, quoteLogsOption } from '../shared.ts'
+import { displayPath } from '#world/host/terminal.ts'
+import { openInBrowser } from '../open-file.ts'
+import { printDrill } from '../print-drill.ts'
 import { printExperiment } from '../print-experiment.ts'
 import { writeOutput } from '../output-file.ts'
 import { resultOfDrills } from '#tools/experiment/stored-drills.ts'
@@ -19,6 +22,7 @@ import type { SummaryOptions } from '#harness/report/summary-options.ts'
 
 interface ReportOptions extends OutOptions, SummaryOptions {
   readonly verbose?: true
+  readonly open?: true
   readonly json?: true
   readonly markdown?: true
   readonly recompute?: true
@@ -39,6 +43,9 @@ export function registerReport(program: Command): void {
       'a drill, whose HTML report is also regenerated, or a stored experiment (default: the latest drill)',
     )
     .option('-v, --verbose', 'print all results instead of the summary')
+    .addOption(
+      new Option('--open', "open the drill's HTML report in a browser").conflicts(['compare', 'soak', 'recompute']),
+    )
     .addOption(outOption())
     .option('--json', 'print the results as JSON; with --recompute, the recomputed journal')
     .addOption(new Option('--markdown', 'print the results as Markdown').conflicts(['json', 'soak']))
@@ -69,7 +76,11 @@ async function report(names: readonly string[], options: ReportOptions): Promise
   if (options.compare === true) return showExperiment(await groupDrills(names, options.out), options)
   if (names.length > 1) throw new EnvironmentError('specify one result, or compare several drills with --compare')
   const [name] = names
-  if (name !== undefined && isStoredResult(name)) return showExperiment(await readResult(name), options)
+  if (name !== undefined && isStoredResult(name)) {
+    if (options.open)
+      throw new EnvironmentError("--open applies only to a drill; open the report.html in the experiment's folder")
+    return showExperiment(await readResult(name), options)
+  }
   if (options.junit !== undefined)
     throw new EnvironmentError('--junit applies only to an experiment or --compare; for a drill, specify it with run')
 
@@ -103,13 +114,14 @@ async function showSoak(drill: string | undefined, { out, slo, json }: ReportOpt
 
 async function showDrill(drill: string | undefined, options: ReportOptions): Promise<void> {
   if (options.recompute === true) return recompute(drill, options)
-  const { journal, folder, screen, summary, integrity } = await reportDrill(options.out, drill, options)
+  const past = await reportDrill(options.out, drill, options)
+  const { journal, folder, integrity } = past
+  const page = join(folder, 'report.html')
   if (options.json === true) print(JSON.stringify(journal, null, 2))
   else if (options.markdown === true) print(renderMarkdown(journal, integrity, options))
-  else print(options.verbose === true ? screen : summary)
-  // The summary already includes the path.
-  if (options.json ?? options.markdown ?? options.verbose ?? false)
-    printNotice(`report: ${join(folder, 'report.html')}`)
+  else if (options.verbose ?? !options.open) printDrill(past, options, journal.command ?? undefined)
+  if (options.open) await openInBrowser(page)
+  else if (options.json ?? options.markdown) printNotice(`report: ${displayPath(page)}`)
   reportProblems(integrity.changed)
 }
 

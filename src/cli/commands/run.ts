@@ -2,17 +2,22 @@ import { writeFile } from 'node:fs/promises'
 import { type Command, Option } from 'commander'
 import { requireHealedCommands } from '#chaos/faults/command-ledger.ts'
 import {
+  type GameDayOutcome,
   groupByTopology,
   renderGameDayJunit,
-  renderSummary,
+  namedResultOf,
   runGameDay,
   worstExitCode,
 } from '#harness/drill/game-day.ts'
 import type { ConfirmPrompt } from '#harness/drill/live-drill.ts'
 import { renderPlan } from '#harness/drill/plan.ts'
-import { redactRunbook, runbookRedactor } from '#harness/drill/redaction.ts'
+import { redactCommand, redactRunbook, runbookRedactor } from '#harness/drill/redaction.ts'
 import { renderJunit } from '#harness/report/junit.ts'
 import { reportDrill } from '#harness/report/past-drill.ts'
+import { renderGameDaySummary, renderResultLine } from '#harness/report/summary.ts'
+import { enterScope, listSteps, printProgress } from '#world/host/progress.ts'
+import { screenOf } from '#world/host/terminal.ts'
+import { printDrill, reportCommand, withoutCaseSelection } from '../print-drill.ts'
 import type { DrillResult } from '#harness/drill/run-drill.ts'
 import { type LoadedRunbook, loadRunbooks } from '#harness/runbook/validate.ts'
 import { fileOfTopology, loadTopology, reloadTopology, withCurrentDefaults } from '#harness/runbook/topology-file.ts'
@@ -34,6 +39,7 @@ import {
   parseSeed,
   print,
   printNotice,
+  printRendered,
   quoteLogsOption,
   rateParser,
   stillRunningHint,
@@ -83,7 +89,7 @@ export function registerRun(program: Command): void {
     .option('--job <name>', 'mark the command faults, so that "fault heal --job" heals only these')
     .option('--junit <file>', 'write one JUnit file, with a suite for each runbook')
     .addOption(quoteLogsOption())
-    .option('-v, --verbose', 'print all results instead of the summary')
+    .option('-v, --verbose', 'print every step, and all results instead of the summary')
     .addOption(outOption())
     .option('--json', 'print the journal as JSON (an array for several runbooks)')
     .option('--no-dashboard', 'do not start the dashboard')
@@ -108,7 +114,8 @@ function addObjectiveHints(command: Command): void {
   }
 }
 
-async function run(stated: readonly string[], options: RunOptions): Promise<void> {
+async function run(stated: readonly string[], options: RunOptions, command: Command): Promise<void> {
+  using _steps = options.verbose && listSteps()
   const names = stated.length > 0 || options.all === true ? stated : await defaultRunbooks(options.topology)
   const present = await findInheritedTopology(options)
   if (isExperiment(options)) {
@@ -139,26 +146,38 @@ async function run(stated: readonly string[], options: RunOptions): Promise<void
   // If Docker had to be started, an existing world only becomes visible now.
   const started = present === null ? await findInheritedTopology(options) : null
   if (started !== null) runbooks = await loadAll(names, options, started)
-  if (options.all !== true && names.length === 1 && runbooks[0] !== undefined)
-    return printResult(await drillIn(manager, runbooks[0], opening), options)
+  if (options.all !== true && names.length === 1 && runbooks[0] !== undefined) {
+    const typed = ['./firedrill', ...withoutCaseSelection(command.parent!.args)]
+    const rerun = redactCommand(typed, runbookRedactor(runbooks[0].runbook))
+    return printResult(await drillIn(manager, runbooks[0], opening), options, rerun)
+  }
+  const ordered = groupByTopology(runbooks)
   const outcomes = await runGameDay({
-    runbooks: groupByTopology(runbooks),
+    runbooks: ordered,
     signal: manager?.signal ?? interrupted,
     drill: async (loaded) => {
+      using _scope = enterScope(`${ordered.indexOf(loaded) + 1}/${ordered.length} ${loaded.name}`)
       const result = await drillIn(manager, loaded, opening)
       if (options.verbose === true && options.json !== true)
-        print((await reportDrill(options.out, result.folder, options)).screen)
+        printDrill(await reportDrill(options.out, result.folder, options), options)
       return result
     },
-    ended: ({ loaded, result, refused }) => {
-      printNotice(`${loaded.name}: ${result?.journal.verdict.toUpperCase() ?? `refused: ${refused}`}`)
-    },
+    ended: (outcome) => printProgress(renderResultLine(namedResultOf(outcome), screenOf(process.stderr))),
   })
   if (options.junit !== undefined) await writeFile(options.junit, renderGameDayJunit(outcomes, options))
   const journals = outcomes.flatMap(({ result }) => (result === null ? [] : [result.journal]))
-  print(options.json === true ? JSON.stringify(journals, null, 2) : renderSummary(outcomes))
+  if (options.json === true) print(JSON.stringify(journals, null, 2))
+  else printGameDay(outcomes)
   if (!isExternal) printNotice(stillRunningHint(options.world))
   process.exitCode = worstExitCode(outcomes)
+}
+
+function printGameDay(outcomes: readonly GameDayOutcome[]): void {
+  const results = outcomes.flatMap(({ result }) => result ?? [])
+  const unpassed = results.filter(({ journal }) => journal.verdict !== 'pass')
+  const reports = (unpassed.length > 0 ? unpassed : results.slice(-1)).map(({ folder }) => reportCommand(folder))
+  printProgress('')
+  printRendered(renderGameDaySummary(outcomes.map(namedResultOf), reports, screenOf(process.stdout)))
 }
 
 async function planOf(loaded: LoadedRunbook): Promise<string> {
@@ -255,15 +274,18 @@ async function drillIn(
   return result
 }
 
+/** @param rerun the command that repeats the drill */
 export async function printResult(
   { journal, folder }: DrillResult,
   options: Pick<RunOptions, 'junit' | 'json' | 'out' | 'verbose' | 'quoteLogs'>,
+  rerun?: string,
 ): Promise<void> {
   if (options.junit !== undefined) await writeFile(options.junit, renderJunit(journal, [], options))
   if (options.json === true) print(JSON.stringify(journal, null, 2))
   else {
-    const { screen, summary } = await reportDrill(options.out, folder, options)
-    print(options.verbose === true ? screen : summary)
+    const past = await reportDrill(options.out, folder, options)
+    printProgress('')
+    printDrill(past, options, rerun)
   }
   for (const line of cleanupHints(journal)) printNotice(line)
   process.exitCode = journal.exitCode

@@ -4,7 +4,8 @@ import { goodRecord } from '#test/fixtures/histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { type LoadedRunbook, loadRunbook, parseRunbook } from '#harness/runbook/validate.ts'
 import { durationOf } from '#harness/runbook/duration.ts'
-import { groupByTopology, renderGameDayJunit, renderSummary, runGameDay, worstExitCode } from './game-day.ts'
+import { renderGameDaySummary } from '#harness/report/summary.ts'
+import { groupByTopology, renderGameDayJunit, namedResultOf, runGameDay, worstExitCode } from './game-day.ts'
 import { renderPlan } from './plan.ts'
 import type { DrillResult } from './run-drill.ts'
 import { withResult } from '#test/fixtures/results.ts'
@@ -43,16 +44,16 @@ void test('continues after a refused drill, and reports it as a JUnit error with
     xml,
     /<testsuite name="region-loss-lagging" tests="1" failures="0" errors="1" .*\n +<testcase .*name="the drill ran"><error message="no &lt;world&gt;"/,
   )
-  const screen = renderSummary(outcomes)
-  assert.match(screen, /^region-loss +pass +1\.05 s +/m)
-  assert.match(screen, /^region-loss-lagging +refused +not measured/m)
-  assert.match(screen, /^ {2}region-loss-lagging: no <world>$/m)
+  const screen = renderGameDaySummary(outcomes.map(namedResultOf), [])
+  assert.match(screen, /^ERROR +Game day of 3 runbooks · 1 did not run, 1 failed, 1 passed$/m)
+  assert.match(screen, /✓ region-loss +down for 1\.05 s .*; no write lost/)
+  assert.match(screen, /! region-loss-lagging +did not run: no <world>$/m)
 })
 
 void test('the summary shows the findings of a drill that passed', () => {
-  const journal = withResult(passed.journal, 'tolerated-loss', { status: 'warning', reason: 'Writes were lost.' })
+  const journal = withResult(passed.journal, 'stale-reads', { status: 'warning', reason: 'Reads were stale.' })
   const outcome = { loaded: runbooks[0]!, startedAt: '', tookMs: 0, result: { ...passed, journal }, refused: null }
-  assert.match(renderSummary([outcome]), /! tolerated-loss: Writes were lost/)
+  assert.match(renderGameDaySummary([namedResultOf(outcome)], []), /stale-reads: Reads were stale/)
 })
 
 void test('starts no further drill after Ctrl-C, but reports each one', async () => {

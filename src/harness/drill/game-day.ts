@@ -1,12 +1,8 @@
 // Runs several runbooks in sequence, one drill each. Runbooks with the same topology share a world.
-import { objectiveSourceFacts } from '#harness/report/objective-sources.ts'
-import { findingsOf } from '#harness/report/rules.ts'
 import { exitCodes } from '#schema/journal.ts'
 import { messageOf } from '#util/errors.ts'
-import { renderTable } from '#util/text-table.ts'
-import { formatMs } from '#schema/values.ts'
 import { errorSuite, renderSuites, suiteOf } from '#harness/report/junit.ts'
-import { formatLostWrites, formatMetric, formatRestored } from '#harness/report/format-metrics.ts'
+import type { NamedResult } from '#harness/report/summary.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
 import type { SummaryOptions } from '#harness/report/summary-options.ts'
 import type { DrillResult } from './run-drill.ts'
@@ -63,38 +59,9 @@ export function worstExitCode(outcomes: readonly GameDayOutcome[]): number {
   return codes.reduce((worst, each) => (bySeverity.indexOf(each) > bySeverity.indexOf(worst) ? each : worst), 0)
 }
 
-export function renderSummary(outcomes: readonly GameDayOutcome[]): string {
-  const rows = outcomes.map(({ loaded, tookMs, result }) => {
-    const journal = result?.journal
-    return [
-      loaded.name,
-      journal?.verdict ?? 'refused',
-      ...(journal === undefined
-        ? ['not measured', 'not measured', 'not measured']
-        : [
-            formatMetric(journal, 'rto.firstWriteMs', journal.rto.firstWriteMs, formatMs).text,
-            formatRestored(journal, 'rto', journal.rto, true).text,
-            formatLostWrites(journal, 'rpo', journal.rpo).text,
-          ]),
-      formatMs(tookMs),
-    ]
-  })
-  const table = renderTable([['runbook', 'verdict', 'RTO first write', 'RTO restored', 'RPO', 'took'], ...rows])
-  const folders = outcomes.flatMap(({ loaded, result, refused }) => {
-    if (refused !== null) return [`  ${loaded.name}: ${refused}`]
-    const why = result?.journal.interruption ?? null
-    const findings = result ? findingsOf(result.journal).map(({ id, reason }) => `    ! ${id}: ${reason}`) : []
-    const sources = objectiveSourceFacts(loaded.runbook.objectiveSources).map(
-      ({ label, text, level }) => `    ${level === undefined ? '' : '! '}${label}: ${text}`,
-    )
-    return [
-      `  ${loaded.name}: ${result?.folder}${why === null ? '' : ` (ended early: ${why})`}`,
-      ...sources,
-      ...findings,
-    ]
-  })
-  const totalMs = outcomes.reduce((sum, each) => sum + each.tookMs, 0)
-  return [table, '', ...folders, '', `${outcomes.length} runbooks in ${formatMs(totalMs)}`].join('\n')
+export function namedResultOf({ loaded: { name }, result, refused }: GameDayOutcome): NamedResult {
+  if (result === null) return { name, status: 'error', reason: refused ?? undefined }
+  return { name, status: result.journal.verdict, journal: result.journal }
 }
 
 /** Renders one suite per runbook. A refused drill is an error, so that CI does not report success. */

@@ -2,6 +2,8 @@
 import type { CaseResult } from '#schema/journal.ts'
 
 export interface StepStatus {
+  /** Such as `step 3/9`. */
+  readonly position: string
   /** Time until a `hold` ends or another step times out; null without a time limit. */
   readonly remainingMs: number | null
   /** Every member that claimed to be primary in the latest sample. */
@@ -10,28 +12,19 @@ export interface StepStatus {
   readonly sinceAckMs: number | null
   /** Ratio from 0 to 1 over the latest three seconds of operations; null without recent data. */
   readonly successRate: number | null
-  /** Latency of the successful operations in the same window; null if there are none. */
-  readonly p99Ms: number | null
 }
 
 export type Note = (text: string) => void
 
 export interface Progress {
-  /** Runs `work` as one visible step; a note replaces the step's second line. A terminal polls `readStatus`. */
+  /** Runs `work` as one visible step; a note replaces the previous one. The display polls `readStatus`. */
   step<Result>(title: string, work: (note: Note) => Promise<Result>, readStatus?: () => StepStatus): Promise<Result>
-  /** Runs branches in parallel, each with its own display. Branches never reject. If omitted, they share one display. */
-  branches?(branches: readonly Branch[]): Promise<void>
+  /** Prints a message that stays visible. */
+  announce?(text: string): void
   /** Called before the steps of a case that runs. `position` counts from 1 to `count`, among those that run. */
   caseBegan?(name: string, position: number, count: number): void
   /** Called for every selected case, in order, even if it did not run. */
   caseEnded?(result: CaseResult): void
-}
-
-export type Branch = (progress: Progress) => Promise<void>
-
-export async function runBranches(progress: Progress, branches: readonly Branch[]): Promise<void> {
-  if (progress.branches !== undefined) await progress.branches(branches)
-  else await Promise.all(branches.map((branch) => branch(progress)))
 }
 
 /** Receives step progress. `at` is the step's path, e.g. `method[2]`. */

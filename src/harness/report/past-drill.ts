@@ -12,7 +12,6 @@ import { checkManifest, type IntegrityResult } from '#harness/record/drill-manif
 import { sortByTime } from '#schema/nanoseconds.ts'
 import type { RecordLines } from '#harness/record/record-files.ts'
 import { readLines } from './read-lines.ts'
-import { renderTerminalReport, renderTerminalSummary } from './screen.ts'
 import type { SummaryOptions } from './summary-options.ts'
 import { writeReport } from './write-report.ts'
 
@@ -84,10 +83,6 @@ export async function readJournal(folder: string): Promise<Journal> {
 export interface PastDrill {
   readonly journal: Journal
   readonly folder: string
-  /** The default terminal output. */
-  readonly summary: string
-  /** Full terminal report, for `--verbose`. */
-  readonly screen: string
   readonly integrity: IntegrityResult
 }
 
@@ -106,11 +101,5 @@ export async function reportDrill(
     () => operationsOf(folder),
     options,
   )
-  return {
-    journal,
-    folder,
-    integrity,
-    summary: renderTerminalSummary(journal, folder, integrity.changed),
-    screen: renderTerminalReport(journal, folder, integrity.changed),
-  }
+  return { journal, folder, integrity }
 }

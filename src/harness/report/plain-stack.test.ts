@@ -11,7 +11,8 @@ import { renderJunit } from './junit.ts'
 import { renderMarkdown } from './markdown.ts'
 import { describeEarlyEnd } from './measurement-warnings.ts'
 import { reportInput } from './report-input.ts'
-import { renderTerminalReport, renderTerminalSummary } from './screen.ts'
+import { renderTerminalReport } from './screen.ts'
+import { renderTerminalSummary } from './summary.ts'
 
 const record = { ...plainRecord(), environment: null }
 const journal = measure(record)
@@ -77,10 +78,7 @@ void test('reports show metadata, resolved roles, skipped steps, and the bound o
     /lower bound.*page cache/,
   ]
   for (const text of await reports(full)) for (const pattern of expected) assert.match(text, pattern)
-  assert.match(
-    renderTerminalSummary(full, 'x'),
-    /lower bound.*\n +Error rate +0 of 700 .*0\.00-0\.55 %\)\n +Isolated .*us-east-1/,
-  )
+  assert.match(renderTerminalSummary(full, { report: '' }), /region-return .*us-east-1\n +Not tested .*unsynced data/)
   assert.match(renderJunit(full), /Go home"><skipped message="no such command"/)
 })
 
@@ -107,7 +105,7 @@ void test('a fault that expires after its stated duration is not reported as hav
 void test('every report shows tolerated loss, also that of a further data set', async () => {
   const tolerant = measure({ ...record, runbook: { ...record.runbook, objectives: {} } })
   const both = withDataSets(measure(plainRecord(() => 'db1')), [{ ...tolerant, dataSet: 'second' }])
-  for (const text of [...(await reports(both)), renderTerminalSummary(both, 'x'), renderJunit(both)])
+  for (const text of [...(await reports(both)), renderTerminalSummary(both, { report: '' }), renderJunit(both)])
     assert.match(text, /Data set second: Acknowledged writes were lost \(database 320\)/)
 })
 
@@ -132,7 +130,7 @@ void test('every report shows the diagnosis with its setting, and escapes its ev
   const diagnosis = { durationMs: 5000, phases, causes, newPrimary: null, errors: [] }
   const diagnosed = { ...journal, incidents: [{ ...journal.incidents[0]!, diagnosis }] }
   const [html, markdown, screen] = await reports(diagnosed)
-  for (const text of [html, markdown, screen, renderTerminalSummary(diagnosed, 'x')])
+  for (const text of [html, markdown, screen])
     assert.match(
       text,
       /Why [^]*5\.00 s +detection\W+db2: lease expired[^]*setting\W+lease-time\W+No quorum\W+setting\W+voters/,

@@ -220,7 +220,6 @@ void test('a stored drill is reported from its files, and a missing drill is an 
     await symlink('some-drill', join(folder, 'latest'))
     const again = await reportDrill(folder, undefined)
     assert.deepEqual(again.journal, journal)
-    assert.match(again.summary, /^PASS [^]*some-drill\/report\.html$/)
     assert.match(await readFile(join(drill, 'report.html'), 'utf8'), /class="bar writes ok"/)
     await assert.rejects(reportDrill(folder, 'other'), /no drill with a journal\.json was found at .*other/)
   } finally {

@@ -9,7 +9,8 @@ import { type Scenario, steeredRecord } from '#test/fixtures/steered-histories.t
 import { renderHtml } from '#test/fixtures/html.ts'
 import { renderMarkdown } from './markdown.ts'
 import { reportInput } from './report-input.ts'
-import { renderTerminalReport, renderTerminalSummary } from './screen.ts'
+import { renderTerminalReport } from './screen.ts'
+import { renderTerminalSummary } from './summary.ts'
 import { importJsx } from './bundle.ts'
 
 const { curvesView } = await importJsx(() => import('./ui/recovery-curves.tsx'))
@@ -34,8 +35,8 @@ void test("a region's traffic includes the requests that failed there", async ()
 })
 
 void test('the terminal summary has a steering line, except in a default drill', () => {
-  assert.match(renderTerminalSummary(measure(steeredRecord()), 'x'), /Steering .*detection 1\.50-2\.00 s/)
-  assert.doesNotMatch(renderTerminalSummary(measure(goodRecord()), 'x'), /Steering/)
+  assert.match(renderTerminalSummary(measure(steeredRecord()), { report: '' }), /Steering .*detection 1\.50-2\.00 s/)
+  assert.doesNotMatch(renderTerminalSummary(measure(goodRecord()), { report: '' }), /Steering/)
 })
 
 void test('a prediction that ends beyond the chart keeps its slope', () => {

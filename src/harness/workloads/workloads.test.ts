@@ -11,7 +11,8 @@ import { renderHtml } from '#test/fixtures/html.ts'
 import { renderJunit } from '#harness/report/junit.ts'
 import { renderMarkdown } from '#harness/report/markdown.ts'
 import { reportInput } from '#harness/report/report-input.ts'
-import { renderTerminalReport, renderTerminalSummary } from '#harness/report/screen.ts'
+import { renderTerminalReport } from '#harness/report/screen.ts'
+import { renderTerminalSummary } from '#harness/report/summary.ts'
 import { createLoadPlan } from '#harness/runbook/load-plan.ts'
 import { parseRunbook } from '#harness/runbook/validate.ts'
 import type { Journal } from '#schema/journal.ts'
@@ -82,8 +83,8 @@ void test('without a primary, conflicts are lost updates and nothing else', asyn
   describeAs(context, { hasPrimary: false })
   const journal = await verified(asRegister(conflicting, { rpo: '0s', anomalies: { 'lost-updates': '>= 50' } }))
   assert.deepEqual([journal.verdict, journal.rto.restoredMs, journal.splitBrain.count], ['pass', 0, null])
-  for (const text of [renderMarkdown(journal), renderTerminalSummary(journal, 'x')])
-    assert.match(text, /RPO.*excludes \d+ updates lost in conflicts/)
+  for (const text of [renderMarkdown(journal), renderTerminalSummary(journal, { report: '' })])
+    assert.match(text, /RPO.*excludes \d+ updates lost in conflicts/i)
 })
 
 void test('undecided puts make RPO and RTO unknown, unless the history is linearizable', async () => {
@@ -177,7 +178,7 @@ void test('every report shows the counts, a timeline and the tables of the stack
     assert.match(text, /false \(test\)[^]*lost against[^]*put \d+ at db1: ok[^]*Conflict log/)
   for (const text of files) assert.doesNotMatch(text, /<img>/)
   assert.match(html, /href="page.html"[^]*register:\d+ put \d+<.*>db1</)
-  assert.match(renderTerminalSummary(journal, 'x'), /linearizable false; lost-updates [1-9]/)
+  assert.match(renderTerminalSummary(journal, { report: '' }), /linearizable false; lost-updates [1-9]/)
 })
 
 void test('settings that do not fit the stack or the workload are rejected', (context) => {

@@ -157,7 +157,7 @@ export function describeMounts(
   }
   const lines = [...binds, ...driverMounts(topology, false)].map(
     ({ service, source, path, isWritable }) =>
-      `${service}: ${displayPath(source) || '.'}${isWritable ? '' : ' (read-only)'}: ${treatmentOf(path)}`,
+      `${service}: ${displayPath(source)}${isWritable ? '' : ' (read-only)'}: ${treatmentOf(path)}`,
   )
   for (const [service, { volumes }] of outline.services)
     for (const { type, source, target } of volumes)

@@ -1,14 +1,10 @@
 // Paths, errors and variables in the user's YAML files.
-import { relative } from 'node:path'
 import { type Problem, RunbookInvalid, type SourceFile } from '#harness/plugin.ts'
+
+export { displayPath } from '#harness/plugin.ts'
 
 export type Path = Problem['path']
 export type Variables = Readonly<Record<string, string | undefined>>
-
-/** Relative to the working directory if the file is inside it. */
-export function displayPath(path: string): string {
-  return relative('.', path).startsWith('..') ? path : relative('.', path)
-}
 
 /** @throws RunbookInvalid always */
 export function reject(file: SourceFile, path: Path, message: string): never {

@@ -14,6 +14,7 @@ import type { Engine } from './docker-engine.ts'
 import { composeYaml } from './compose-yaml.ts'
 import { forwardOverSsh } from './ssh-forward.ts'
 import type Dockerode from 'dockerode'
+import { printNotice } from '../host/progress.ts'
 
 export interface Compose {
   readonly command: readonly [string, ...string[]]
@@ -118,7 +119,7 @@ export const composeCli = {
     const result = await run(plugin.exitCode === 0 ? ['docker', 'compose'] : ['docker-compose'])
     if (result.exitCode === 0) return result
     // The files are at fault only if Compose itself works.
-    const { command } = await ensureCompose(host, (line) => process.stderr.write(`firedrill: ${line}\n`))
+    const { command } = await ensureCompose(host, printNotice)
     return result.exitCode === programNotFound ? run(command) : result
   },
 }

@@ -1,7 +1,6 @@
 // Builds a world's images through the Docker API. Builds independent images in parallel and skips unchanged ones.
 import { globSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { toLogEntry } from '#schema/names.ts'
 import type { HostConfig } from '#util/config.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { lastLines } from '#util/child-process.ts'
@@ -10,7 +9,7 @@ import { followProgress } from '../docker/docker-client.ts'
 import { dockerFolder } from '../docker/docker-endpoint.ts'
 import type { Engine } from '../docker/docker-engine.ts'
 import { type FileLockOwner, waitForLock } from '../host/process-lock.ts'
-import { type ProgressCallback, showSteps } from '../host/progress.ts'
+import { type ProgressCallback, printNotice, showStep } from '../host/progress.ts'
 import { ensureArtifact } from './artifacts.ts'
 import { checkArchitecture, ensureBaseImage, imageId } from './base.ts'
 import { findBuildProxies } from './build-proxies.ts'
@@ -76,7 +75,7 @@ export async function buildImages(
   signal: AbortSignal = AbortSignal.any([]),
 ): Promise<BuiltImages> {
   const onWait = (owner: FileLockOwner): void => {
-    process.stderr.write(`firedrill: waiting for process ${owner.pid} to finish building images\n`)
+    printNotice(`waiting for process ${owner.pid} to finish building images`)
   }
   await using _lock = await waitForLock(join(machineFolder(), 'build.lock'), 'build images', onWait, signal)
   try {
@@ -109,22 +108,14 @@ class ImageBuild {
   }
 
   async run(names: readonly string[]): Promise<BuiltImages> {
-    await showSteps(
-      names.map((name) => ({
-        title: `image ${name}`,
-        work: async (note, rename) => {
-          const announce = (text: string): void => {
-            // Without a terminal, a title is printed only when its step ends.
-            if (process.stderr.isTTY) rename(`image ${name}: ${text}`)
-            else process.stderr.write(`firedrill: image ${name}: ${toLogEntry(text)}\n`)
-          }
-          const { origin } = await this.image(name, note, announce)
-          rename(`image ${name}: ${origin}`)
-        },
-      })),
-      { concurrent: true },
+    const results = await Promise.all(
+      names.map(async (name) => {
+        const announce = (text: string): void => printNotice(`image ${name}: ${text}`)
+        return { name, ...(await showStep(`Prepare image ${name}`, (note) => this.image(name, note, announce))) }
+      }),
     )
-    const results = await Promise.all(names.map(async (name) => ({ name, ...(await this.image(name, () => {})) })))
+    for (const [origin, images] of Map.groupBy(results, (image) => image.origin))
+      if (origin !== 'up to date') printNotice(`images ${origin}: ${images.map(({ name }) => name).join(', ')}`)
     const tag = sourceTag([(await this.image('node', () => {})).content])
     for (const { name, id } of results) {
       const image = this.engine.docker.getImage(id)

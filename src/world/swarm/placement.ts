@@ -14,6 +14,7 @@ import { withContext } from './host-client.ts'
 import { probeOverlay, readUnderlayMtu, toolsImage } from './probe.ts'
 import { probeImage, sendImages } from './send-images.ts'
 import { precheck } from '../prepare.ts'
+import { printNotice } from '../host/progress.ts'
 
 type Request = Readonly<{ engine: Engine; config: HostConfig; topology: Topology; signal: AbortSignal }>
 
@@ -26,7 +27,7 @@ export async function placeWorld(request: Request & { readonly world: string }):
   if (request.topology.hosts === undefined) return request.topology
   const findings: Finding[] = []
   const placed = await place(request, findings, false)
-  for (const each of findings) if (each.verdict === 'warning') process.stderr.write(`firedrill: ${format(each)}\n`)
+  for (const each of findings) if (each.verdict === 'warning') printNotice(format(each))
   if (placed !== null) return placed
   throw new EnvironmentError(`world ${request.world}: ${findings.filter(isProblem).map(format).join('; ')}`)
 }

@@ -4,7 +4,7 @@ import type { Readable } from 'node:stream'
 import { promisify } from 'node:util'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { followProgress } from '../docker/docker-client.ts'
-import { type ProgressCallback, showSteps } from '../host/progress.ts'
+import { type ProgressCallback, printNotice, showStep } from '../host/progress.ts'
 import { imageId } from '../images/base.ts'
 import { imageNames } from '../images/build-images.ts'
 import { removeOldImages, sentImageName } from '../images/old-images.ts'
@@ -37,7 +37,7 @@ export async function identify(hub: Dockerode, reference: string) {
 export async function sendImages(hub: Dockerode, wanted: ReadonlyMap<string, readonly string[]>, signal: AbortSignal) {
   const all = await Promise.all([...new Set([...wanted.values()].flat())].map((each) => identify(hub, each)))
   const ended = new AbortController()
-  const send = async (host: string, note: ProgressCallback): Promise<string> => {
+  const send = async (host: string, note: ProgressCallback): Promise<void> => {
     const remote = dockerAt(hub, host)
     const images = all.filter(({ reference }) => wanted.get(host)?.includes(reference))
     const ids = new Map<string, string>()
@@ -52,23 +52,20 @@ export async function sendImages(hub: Dockerode, wanted: ReadonlyMap<string, rea
       if (!ids.has(content)) throw new Error(`${reference} is missing after the transfer`)
       for (const each of new Set([content, tag])) await remote.getImage(ids.get(content)!).tag({ repo, tag: each })
     }
-    if (missing.length === 0) return 'up to date'
+    if (missing.length === 0) return
     await removeOldImages(remote, new Set(ids.values()), Date.parse(((await remote.info()) as Info).SystemTime))
-    return `${missing.length} sent`
+    printNotice(`images for host ${host}: ${missing.length} sent`)
   }
-  const steps = [...wanted.keys()].map((host) => ({
-    title: `images for host ${host}`,
-    work: async (note: ProgressCallback, rename: ProgressCallback) => {
-      try {
-        rename(`images for host ${host}: ${await send(host, note)}`)
-      } catch (cause) {
-        signal.throwIfAborted()
-        const fix = `check its connection and disk space: docker --context ${host} system df`
-        throw new EnvironmentError(`could not send images to host ${host}: ${messageOf(cause)}; ${fix}`, { cause })
-      }
-    },
-  }))
-  await showSteps(steps, { concurrent: true }).finally(() => ended.abort())
+  const sendTo = async (host: string): Promise<void> => {
+    try {
+      await showStep(`Send images to host ${host}`, (note) => send(host, note))
+    } catch (cause) {
+      signal.throwIfAborted()
+      const fix = `check its connection and disk space: docker --context ${host} system df`
+      throw new EnvironmentError(`could not send images to host ${host}: ${messageOf(cause)}; ${fix}`, { cause })
+    }
+  }
+  await Promise.all([...wanted.keys()].map(sendTo)).finally(() => ended.abort())
   return new Map(all.map(({ reference, repo, tag }) => [reference, `${repo}:${tag}`]))
 }
 

@@ -32,7 +32,7 @@ export async function prepareWorld<World extends ContainerWorld>(
     return prepareWorld(await recreate(leftoverReason), options)
   const { healed, left } = await healWorld(world)
   await requireHosts(world, signal)
-  if (healed.length > 0) await progress.step(`Clean up: ${healed.join('; ')}`, () => Promise.resolve())
+  if (healed.length > 0) progress.announce?.(`cleaned up: ${healed.join('; ')}`)
   const canReset = stackOf(world.topology).reset !== undefined
   const title = `Wait for a healthy world${canReset ? ' with the home region as primary' : ''}`
   const failed = await progress

@@ -88,6 +88,19 @@ export function unmetRecoveryConditions(input: SteadyStateInput): readonly strin
   return failing.length > 0 ? failing : unmetSteadyStateConditions(input)
 }
 
+/** The time from the disturbance until service was restored in every area; null while it is down, or if it never was. */
+export function provisionalRtoMs(input: SteadyStateInput): number | null {
+  const { areas, nowNs, disturbedNs } = input
+  if (disturbedNs === null || unmetSteadyStateConditions(input).length > 0) return null
+  const t0Ms = sinceMs(nowNs, disturbedNs)
+  const backMs = areas.flatMap((area) => {
+    const latest = serviceSince(input, area, t0Ms).service.analyze(t0Ms, 0).stretches.at(-1)
+    return latest?.undisturbed ? [] : (latest?.byMs ?? Infinity)
+  })
+  const rtoMs = Math.max(...backMs) - t0Ms
+  return Number.isFinite(rtoMs) ? rtoMs : null
+}
+
 /** The time that `areas` client areas need for a full error-rate sample, on average. */
 export function sampleDurationMs(runbook: Runbook, areas: number): number {
   return (1000 * sampleSize(runbook, areas)) / lowestRate(runbook, areas)

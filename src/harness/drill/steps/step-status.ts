@@ -1,5 +1,4 @@
 // Live status of a running step, for display only.
-import { percentile } from '#harness/measure/incidents/service.ts'
 import type { WorldClock } from '../collect/world-clock.ts'
 import type { Operation } from '#schema/operation.ts'
 import type { SingleStep } from '#schema/runbook.ts'
@@ -19,6 +18,7 @@ type StatusSource = Pick<
 /** Returns a function that reads the current status of a step that starts now. */
 export function trackStepStatus(
   step: Pick<SingleStep, 'hold' | 'wait-for' | 'exec' | 'http' | 'start'>,
+  position: string,
   source: StatusSource,
   clock: Pick<WorldClock, 'estimate'>,
   latestSample: () => Sample | undefined,
@@ -32,15 +32,13 @@ export function trackStepStatus(
     // The window cannot end at the latest operation, because none completes while all requests hang.
     const readNs = nowNs === null || agesMs.length === 0 ? null : nowNs - BigInt(Math.round(Math.min(...agesMs) * 1e6))
     const recent = readNs === null ? [] : source.endedSince(readNs - BigInt(windowMs * 1e6))
-    const latenciesMs = recent
-      .filter(({ outcome }) => outcome === 'ok')
-      .map(({ intendedNs, doneNs }) => Number(BigInt(doneNs) - BigInt(intendedNs)) / 1e6)
+    const succeeded = recent.filter(({ outcome }) => outcome === 'ok')
     return {
+      position,
       remainingMs: limitMs === undefined ? null : Math.max(0, limitMs - (performance.now() - startMs)),
       primaries: (latestSample()?.members ?? []).flatMap(({ role, service }) => (role === 'primary' ? service : [])),
       sinceAckMs: readNs === null || source.runbook.load.reads === 1 ? null : Number(readNs - lastAckNs(source)) / 1e6,
-      successRate: recent.length === 0 ? null : latenciesMs.length / recent.length,
-      p99Ms: percentile(latenciesMs, 0.99),
+      successRate: recent.length === 0 ? null : succeeded.length / recent.length,
     }
   }
 }

@@ -41,7 +41,8 @@ import { type CountedAreas, trackIsolation } from './isolation.ts'
 import { LiveFaults } from './live-faults.ts'
 import { confirmManualStep } from './manual-step.ts'
 import { moveTraffic } from './move-traffic.ts'
-import { type Note, type Progress, runBranches } from '../progress.ts'
+import type { Note } from '../progress.ts'
+import { announceRecoveries } from './provisional-rto.ts'
 import { waitForResync } from '../final-state/recovery-wait.ts'
 import { redactStep } from '../redaction.ts'
 import { trackStepStatus } from './step-status.ts'
@@ -72,7 +73,6 @@ const settling: ReadonlySet<AwaitedEvent> = new Set(['failover-complete', 'stead
 
 /** State of one sequence of steps. `wait-for` considers only events after the branch's latest disturbance. */
 interface Branch {
-  readonly progress: Progress
   signal: AbortSignal
   /** During a rollback, a command is skipped if its target region is already primary. */
   readonly rollingBack: boolean
@@ -147,7 +147,8 @@ export class StepRunner {
     const backupMs = backupWaitMs(runbook)
     if (backupMs > 0)
       await progress.step(`Wait ${formatMs(backupMs)} for a backup of the marker keys`, () => pause(backupMs, signal))
-    const main: Branch = { progress, signal, rollingBack: false, followsFault: false, ...this.#last }
+    using _recoveries = announceRecoveries(this.#context, () => this.faults, this.countedAreas)
+    const main: Branch = { signal, rollingBack: false, followsFault: false, ...this.#last }
     this.#last = main
     const leaves = methodLeaves(runbook)
     for (const [index, step] of runbook.method.entries()) {
@@ -164,8 +165,8 @@ export class StepRunner {
    * @param lost aborted when the world lock is lost
    */
   async rollback(lost: AbortSignal = new AbortController().signal): Promise<readonly Failure[]> {
-    const { runbook, progress, collector, hosts } = this.#context
-    const branch: Branch = { ...this.#last, progress, signal: lost, rollingBack: true, followsFault: false }
+    const { runbook, collector, hosts } = this.#context
+    const branch: Branch = { ...this.#last, signal: lost, rollingBack: true, followsFault: false }
     const failures: Failure[] = []
     for (const leaf of rollbackLeaves(runbook)) {
       // After the loss of a host, skip the steps that would only wait for it.
@@ -190,12 +191,10 @@ export class StepRunner {
     const stopping = new AbortController()
     const signal = AbortSignal.any([main.signal, stopping.signal])
     const copies = branches.map((): Branch => ({ ...main, signal }))
-    await runBranches(
-      main.progress,
-      branches.map((leaves, index) => async (progress) => {
-        const own = Object.assign(copies[index] ?? { ...main, signal }, { progress })
+    await Promise.all(
+      branches.map(async (leaves, index) => {
         try {
-          for (const leaf of leaves) await this.#perform(leaf, own)
+          for (const leaf of leaves) await this.#perform(leaf, copies[index]!)
         } catch (error) {
           failures.push(error)
           if (error instanceof Interrupted) stopping.abort(error)
@@ -215,7 +214,7 @@ export class StepRunner {
 
   /** @throws StepFailed, Interrupted */
   async #perform(leaf: LeafStep, branch: Branch): Promise<void> {
-    const { watcher, collector, redact } = this.#context
+    const { watcher, collector, redact, progress, runbook } = this.#context
     const { at } = leaf
     const step = redactStep(leaf.step, redact)
     const skipped = step.skipped ?? this.#skippedHeal(step)
@@ -227,18 +226,18 @@ export class StepRunner {
     watcher.began(at)
     const [load] = collector.loads
     const latestSample = () => collector.samples.findLast(belongsTo(load.dataSet.name))
-    // A changing status line would overwrite the approval prompt.
-    const readStatus =
-      step.manual === undefined ? trackStepStatus(step, load, collector.clock, latestSample) : undefined
+    const leaves = branch.rollingBack ? rollbackLeaves(runbook) : methodLeaves(runbook)
+    const position = `step ${leaves.findIndex((other) => other.at === at) + 1}/${leaves.length}`
+    const readStatus = trackStepStatus(step, position, load, collector.clock, latestSample)
+    if (step.notes !== undefined && skipped === undefined) progress.announce?.(`${title}: ${step.notes}`)
     try {
-      await branch.progress.step(
+      await progress.step(
         skipped === undefined ? title : `${title} (skipped)`,
         async (note) => {
           const noteBoth: Note = (text) => {
             note(text)
             watcher.noted(at, text)
           }
-          if (step.notes !== undefined) note(step.notes)
           if (skipped !== undefined) noteBoth(`skipped: ${skipped}`)
           else if (await this.#isRedundant(leaf, branch, noteBoth)) action = null
           else await this.#do(leaf, branch, noteBoth)

@@ -9,6 +9,7 @@ import { fail, type Outcome, pass, unknown } from '../rule.ts'
 import { atMostMs, objective } from './objective.ts'
 import { noRecovery } from './recovery.ts'
 
+export const noLoss = 'no acknowledged write lost'
 const noStore = 'not measured: the workload does not write'
 
 export const rpo = objective({
@@ -16,7 +17,7 @@ export const rpo = objective({
   summary: 'In every store, the longest window of lost acknowledged writes is within the limit. `0` allows no loss.',
   remedy: 'Replicate synchronously, and promote only a replica that has every acknowledged write.',
   excusedBy: [],
-  target: (limitMs) => (limitMs === 0 ? 'no acknowledged write lost' : atMostMs(limitMs)),
+  target: (limitMs) => (limitMs === 0 ? noLoss : atMostMs(limitMs)),
   judge({ stores }, limitMs) {
     const names = Object.keys(stores)
     const losses = Object.values(stores)

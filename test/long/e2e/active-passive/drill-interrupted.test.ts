@@ -110,7 +110,7 @@ describe('a drill that ends early', () => {
 
   for (const [phase, at] of [
     ['the steady state', /❯ Hold for 1\.00 s/],
-    ['a fault', /✔ Fault: container-kill/],
+    ['a fault', /• Fault: container-kill/],
     ['healing', /❯ Heal dead/],
     ['the final reads', /❯ Final reads/],
   ] as const)
@@ -127,12 +127,12 @@ describe('a drill that ends early', () => {
 
   test('by Ctrl-C heals its faults, reports that the world is still up, and has an unknown verdict', async () => {
     const { exitCode, stdout, stderr } = await runAndInterrupt(run('scratch.yaml'), {
-      at: /✔ Fault: container-kill/,
+      at: /• Fault: container-kill/,
       by: 'SIGINT',
     })
     assert.equal(exitCode, 2, stderr)
     assert.match(stderr, /SIGINT: rolling back and healing the injected faults/)
-    assert.match(stdout, /UNKNOWN .*\n.*Ended early +interrupted by SIGINT/)
+    assert.match(stdout, /UNKNOWN [^]*ended early +interrupted by SIGINT/)
     assert.match(
       stderr,
       new RegExp(
@@ -146,7 +146,7 @@ describe('a drill that ends early', () => {
     const { exitCode, stderr } = await runAndInterrupt(
       [...run('branches.yaml'), '--json', '--junit', join(folder, 'all.xml')],
       {
-        at: /✔ Fault: container-kill/,
+        at: /• Fault: container-kill/,
         by: 'SIGINT',
       },
     )
@@ -175,7 +175,7 @@ describe('a drill that ends early', () => {
   test('by an abort condition fails, rolls back, reads the stores and names the condition', async () => {
     const { exitCode, stdout, stderr } = await firedrill(...run('silenced.yaml'))
     assert.equal(exitCode, 1, stderr)
-    assert.match(stdout, /FAIL .*\n.*Ended early +abort condition: no-acks-for: no write was acked for/)
+    assert.match(stdout, /FAIL [^]*ended early +abort condition: no-acks-for: no write was acked for/)
     const journal = await latestJournal()
     assert.equal(statusOf(journal, 'abort-conditions'), 'fail')
     assert.equal(statusOf(journal, 'rollback'), 'pass')

@@ -41,7 +41,7 @@ void test('a random drill passes, Ctrl-C heals the next one, and an existing wor
       lines.push(line)
       passed ||= line.startsWith('run 1: ')
       // Signal only once, although more fault lines may follow. A second SIGINT would exit without healing.
-      if (passed && !interrupted && line.startsWith('✔ Fault: ')) interrupted = child.kill('SIGINT')
+      if (passed && !interrupted && line.startsWith('• Fault: ')) interrupted = child.kill('SIGINT')
     })
   const [exitCode] = await ended
   const output = lines.join('\n')
@@ -52,7 +52,7 @@ void test('a random drill passes, Ctrl-C heals the next one, and an existing wor
   if (unknown === undefined) assert.match(output, /^run 1: pass in /m)
   else assertPassed(await readJournal(unknown))
   assert.match(output, /SIGINT: healing the injected faults/)
-  assert.match(output, /^✔ Heal and end the load /m)
+  assert.match(output, /^• Heal and end the load /m)
   const counted = /^1 of 3 runs in .*: 0 with violations, (\d) unknown$/m.exec(output)?.[1]
   assert.equal(counted, unknown === undefined ? '0' : '1', output)
   assert.ok(

@@ -53,7 +53,7 @@ describe('a world that is removed', () => {
 
   test('by down leaves nothing behind, even after its drill was killed during a fault', async () => {
     const argv = ['run', join(folder, 'power-loss.yaml'), '--world', sharedWorldName, '--seed', '1']
-    await runAndInterrupt(argv, { at: /✔ Fault: power-loss/, by: 'SIGKILL' })
+    await runAndInterrupt(argv, { at: /• Fault: power-loss/, by: 'SIGKILL' })
     const { exitCode, stderr } = await firedrill('down', '--world', sharedWorldName)
     assert.equal(exitCode, 0, stderr)
     assert.equal(await countLeftoverResources(docker, sharedWorldName), countStuckNetworks(stderr), stderr)

@@ -66,7 +66,7 @@ test('a command that exceeds its time limit is killed with its children', async 
   context.after(() => firedrill('down', '--world', name))
   const method =
     "method=[{ hold: 5s }, { exec: { in: sidecar, command: 'sleep 777 & sleep 778', within: 1s } }, { hold: 5s }]"
-  const { stderr } = await firedrillWith(
+  const { stdout } = await firedrillWith(
     { MODE: 'ok' },
     'run',
     join(folder, 'every-fault.yaml'),
@@ -74,7 +74,7 @@ test('a command that exceeds its time limit is killed with its children', async 
     '--set',
     method,
   )
-  assert.match(stderr, /timed out after 1.00 s/)
+  assert.match(stdout, /timed out after 1.00 s/)
   const sidecar = (await containersOf(docker, name)).find(({ Labels }) => Labels['firedrill.service'] === 'sidecar')
   const processes = JSON.stringify(await docker.getContainer(sidecar?.Id ?? '').top())
   assert.deepEqual(processes.match(/sleep \w+/g), ['sleep infinity'])

@@ -50,5 +50,8 @@ for (const [name, variables] of [
 test('a failed pull shows its error, and the image is built', async () => {
   await forget('clock')
   const output = await obtain('clock', { FIREDRILL_REGISTRY: `${registry.address}/team`, ...registry.users.anonymous })
-  assert.match(output, /image clock: could not pull .*no basic auth credentials\); building it instead[^]*clock: built/)
+  assert.match(
+    output,
+    /image clock: could not pull .*no basic auth credentials\); building it instead[^]*images built: .*clock/,
+  )
 })

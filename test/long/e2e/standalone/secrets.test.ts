@@ -29,7 +29,7 @@ test('no secret appears in the results or in the output of a command', async (co
   await assertPrints(/exit # \*{3}/, markedShell, 'run', runbook, ...topology, '--dry-run')
   await assertPrints(/SEED: .\*{3}/, markedShell, 'up', ...topology, '--print-compose')
   const options = [...topology, ...world, '--out', drills, '--yes', '--allow-exec', '--no-dashboard']
-  await assertPrints(/report\.html/, markedShell, 'run', runbook, ...options)
+  await assertPrints(/report --open/, markedShell, 'run', runbook, ...options)
 
   // Another shell does not have the variables.
   await assertPrints(/leaked \*{3}/, {}, 'logs', 'app', ...world)

@@ -191,7 +191,7 @@ describe('a world', () => {
     const { exitCode, stdout, stderr } = await runAndInterrupt(
       // Its dashboard would wait for a Docker that never answers again.
       ['run', drill, '--world', name, '--seed', '1', '--no-dashboard'],
-      { at: /✔ Fault: container-kill/, by: () => elsewhere.disconnect() },
+      { at: /• Fault: container-kill/, by: () => elsewhere.disconnect() },
       { DOCKER_HOST: `unix://${elsewhere.path}` },
     )
     await rm(folder, { recursive: true })
@@ -200,7 +200,7 @@ describe('a world', () => {
     // Otherwise the watchdog would wait an hour for its Docker socket.
     process.kill(watchdog.holder.pid)
     assert.equal(exitCode, 2, stderr)
-    assert.match(stdout, /UNKNOWN .*\n.*Ended early +.*could not heal/)
+    assert.match(stdout, /UNKNOWN [^]*ended early +.*could not heal/)
     assert.match(stderr, /container-kill of app\.c, redis\.c is not healed; run \.\/firedrill fault heal --world/)
     const [images = ''] = globSync('drills/*-without-docker/images.json', { cwd: checkout }).toSorted().toReversed()
     assert.match(await readFile(join(checkout, images), 'utf8'), /"unread": ".*docker\.sock/)

@@ -1,0 +1,39 @@
+// Announces the RTO of a fault as soon as service is back, long before the final reads. For display only.
+import type { FaultRecord } from '#schema/journal.ts'
+import { repeat } from '#util/repeat.ts'
+import type { CountedAreas } from './isolation.ts'
+import { provisionalRtoMs } from './steadiness.ts'
+import type { StepsContext } from './steps-context.ts'
+
+/** Runs until the result is disposed. */
+export function announceRecoveries(
+  { collector, progress }: StepsContext,
+  faults: () => readonly FaultRecord[],
+  counted: CountedAreas,
+): Disposable {
+  const [load] = collector.loads
+  let announced = 0
+  return repeat({ everyMs: 1000, unref: true }, () => {
+    // An app's recovery counts from the database's return, so an RTO would be a second duration for the same outage.
+    const own = faults().filter(
+      ({ background, outside, kind }) => !background && !outside && kind !== 'database-failover',
+    )
+    const [first] = own.slice(announced)
+    const estimateNs = first && collector.clock.estimate()
+    if (!estimateNs || progress.announce === undefined) return
+    const disturbedNs = BigInt(first.firstNs)
+    const areas = counted(load.runbook.load.from, disturbedNs)
+    const unreadMs = load.readAgoMs(areas)
+    const rtoMs = provisionalRtoMs({
+      endedSince: (ns) => load.endedSince(ns),
+      hangingIn: (...span) => load.hangingIn(...span),
+      areas,
+      runbook: load.runbook,
+      nowNs: estimateNs - BigInt(Math.ceil(unreadMs * 1e6)),
+      disturbedNs,
+    })
+    if (rtoMs === null) return
+    announced = own.length
+    progress.announce(`service is back about ${(rtoMs / 1000).toFixed(1)} s after fault ${first.id} (provisional RTO)`)
+  })
+}

@@ -1,0 +1,44 @@
+// Divides the findings into doubts about this drill, and things that every such drill leaves untested.
+import type { Journal } from '#schema/journal.ts'
+import type { RuleResult } from '#schema/rules.ts'
+import { findingsOf, objectivesOf } from './rules.ts'
+
+export const untestedByFinding: Readonly<Record<string, string>> = {
+  emulated: 'a real failover (it was emulated)',
+  'writes-untested': 'writes and data loss (no write request)',
+  'one-standby': 'the other standbys (--vary target=each)',
+  'kept-dns-names': 'dead services losing their DNS names',
+  'no-probes': 'a short replication lag (no probe writes)',
+  'backup-age': 'a backup of the greatest age',
+}
+
+/** Whether the summary says this elsewhere, or it is no doubt. */
+function isRedundant({ id }: RuleResult, { dataSets, errorRate, incidents, rto, rules }: Journal): boolean {
+  if (id === 'skipped-steps' || id === 'not-covered') return true
+  if (id === 'small-sample') return errorRate?.failed === 0
+  if (dataSets !== undefined) return false
+  if (id === 'outage-on-heal') return incidents.every((own) => own.cause !== 'heal' || own.id === rto.incident)
+  if (id === 'rto-lower-bound') return rules.some((rule) => rule.id === 'rto' && rule.status === 'fail')
+  return id === 'tolerated-loss' || id === 'rpo-lower-bound'
+}
+
+export function doubtsOf(journal: Journal): readonly RuleResult[] {
+  return findingsOf(journal).filter((finding) => !(finding.id in untestedByFinding) && !isRedundant(finding, journal))
+}
+
+export function untestedIn(journal: Journal): readonly string[] {
+  const { steps, stack, rto, rpoIsLowerBound } = journal
+  const ids = findingsOf(journal).map(({ id }) => id)
+  const untested = ids.flatMap((id) => untestedByFinding[id] ?? [])
+  if (stack.isAvailabilityOnly) untested.push(untestedByFinding['writes-untested']!)
+  if (ids.includes('small-sample') && journal.errorRate?.failed === 0) untested.push('rare errors (small sample)')
+  if (rpoIsLowerBound) untested.push('the loss of unsynced data (no real disks)')
+  if (ids.includes('skipped-steps'))
+    for (const { title, kind, skipped } of steps)
+      if (skipped !== undefined && !['wait-for', 'hold', 'heal'].includes(kind))
+        untested.push(`"${title}" (${skipped})`)
+  const isolated = Object.entries(rto.areas).flatMap(([area, times]) => (times.isolated ? area : []))
+  if (isolated.length > 0 && objectivesOf(journal).every(({ id }) => id !== 'region-return'))
+    untested.push(`the return of ${isolated.join(', ')}`)
+  return [...untested, ...findingsOf(journal).flatMap(({ id, reason }) => (id === 'not-covered' ? reason : []))]
+}

@@ -1,0 +1,85 @@
+// To accept a change of the snapshots, run this file with --test-update-snapshots.
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { stripVTControlCharacters } from 'node:util'
+import { coreRules } from '#harness/rules/table.ts'
+import { type Journal, journal as journalShape } from '#schema/journal.ts'
+import { measure } from '#test/fixtures/measure.ts'
+import { plainRecord } from '#test/fixtures/plain-histories.ts'
+import { goodRecord } from '#test/fixtures/reference-histories.ts'
+import { checkout } from '#world/host/checkout.ts'
+import { untestedByFinding } from './caveats.ts'
+import { renderTerminalSummary } from './summary.ts'
+
+const recorded = (name: string): Journal =>
+  journalShape.parse(JSON.parse(readFileSync(join(checkout, 'test/golden', name, 'journal.json'), 'utf8')))
+
+const commands = { report: './firedrill report --open', rerun: './firedrill run --world demo' }
+const summarize = (journal: Journal, columns = Infinity, hasColor = false): string =>
+  renderTerminalSummary(journal, { ...commands, screen: { columns, hasColor } })
+const countRows = (journal: Journal): number => summarize(journal, 100).split('\n').length
+
+const examples = {
+  pass: recorded('active-passive'),
+  fail: recorded('patroni-loses-etcd'),
+  unknown: recorded('no-failover'),
+}
+
+for (const [name, journal] of Object.entries(examples))
+  for (const columns of [80, 120])
+    void test(`${name} at ${columns} columns`, (context) => {
+      const summary = summarize(journal, columns)
+      const file = join(import.meta.dirname, 'snapshots', `${name}-${columns}.txt`)
+      context.assert.fileSnapshot(`${summary}\n`, file, { serializers: [String] })
+      for (const line of summary.split('\n')) assert.ok(line.length <= columns, line)
+      const colored = summarize(journal, columns, true)
+      assert.notEqual(colored, summary)
+      assert.equal(stripVTControlCharacters(colored), summary)
+    })
+
+void test('a PASS has at most 8 rows, and an ordinary one has no warning', () => {
+  const ordinary = ['active-passive', 'active-active', 'cold-standby', 'etcd-permanent-loss']
+  for (const name of [...ordinary, 'sentinel-with-logs', 'multi-writer'])
+    assert.ok(countRows(recorded(name)) <= 8, name)
+  for (const name of ordinary) assert.doesNotMatch(summarize(recorded(name)), /^ {2}!/m)
+})
+
+void test('a PASS shows a loss that no objective forbids, a doubt, and the outage of a returning region', () => {
+  const summary = summarize(recorded('sentinel'))
+  assert.match(summary, /! rpo +4 acknowledged writes lost.*set rpo: 0s/)
+  assert.match(summary, /! two-primaries/)
+  assert.match(summary, /region-return +served again .* after the heal in us-east-1/)
+})
+
+void test('every cause of a missed objective is shown, with its setting', () => {
+  const record = plainRecord((ms) => (ms > 7000 && ms < 10_000 ? 'db1 lost' : 'db1'))
+  const journal = measure({ ...record, runbook: { ...record.runbook, objectives: { rpo: 0 } } })
+  const diagnosis = recorded('sentinel').incidents[0]!.diagnosis!
+  const causes = Array.from({ length: 20 }, (_, index) => ({ summary: `Cause ${index}`, setting: `s${index}` }))
+  journal.incidents[0]!.diagnosis = {
+    ...diagnosis,
+    causes: causes.map((own) => ({ ...own, topic: 'loss', evidence: null })),
+  }
+  const summary = summarize(journal, 80)
+  for (const cause of causes) assert.ok(summary.includes(`${cause.summary}. (setting: ${cause.setting})`), summary)
+})
+
+void test('an unknown verdict is shown with its reason, once', () => {
+  const interrupted = summarize(measure({ ...goodRecord(), interruption: 'SIGINT' }))
+  assert.match(interrupted, /^UNKNOWN /)
+  assert.equal(interrupted.match(/SIGINT/g)?.length, 1)
+  const incomplete = measure({ ...goodRecord(), eventErrors: ['controller.b is unreachable'] })
+  assert.match(summarize(incomplete), /\? no-false-failover +.*controller\.b is unreachable/)
+})
+
+void test('a modified file is shown first', () => {
+  const summary = renderTerminalSummary(examples.pass, { ...commands, changed: ['a was changed', 'b was changed'] })
+  assert.match(summary, /^PASS .*\n +! changed +a was changed \(and 1 more\)\n/)
+})
+
+void test('the findings that count as untested exist', () => {
+  const ids = new Set(coreRules.map(({ id }) => id))
+  for (const id of Object.keys(untestedByFinding)) assert.ok(ids.has(id), id)
+})

@@ -1,0 +1,269 @@
+// The default terminal output: what happened, why, what was not tested, and what to type next.
+import { noLoss } from '#harness/rules/objectives/loss.ts'
+import { type CaseResult, dataSetJournals, type Journal, worstVerdict } from '#schema/journal.ts'
+import { formatCount, formatMs } from '#schema/values.ts'
+import { plainScreen, type Screen } from '#world/host/terminal.ts'
+import { doubtsOf, untestedIn } from './caveats.ts'
+import { summarizeConsistency, summarizeTables } from './consistency.ts'
+import { type DiagnosisSummary, totalMs } from './diagnosis.ts'
+import { formatRestored } from './format-metrics.ts'
+import { fixesOf } from './fixes.ts'
+import { busyMachineWarning, truncate } from './format.ts'
+import { describeContainerExits } from './measurement-warnings.ts'
+import { describeAppliedSources, unappliedFacts } from './objective-sources.ts'
+import { type Level, renderRows, renderVerdict, type Row } from './rows.ts'
+import { diagnosesOf } from './sections.ts'
+import { isAppDrill, type Statement, statementsOf } from './statements.ts'
+import { summarizeSteering } from './steering.ts'
+
+/** A case, a runbook of a game day, or a run of an experiment. `error` stands for a drill that could not run. */
+export interface NamedResult {
+  readonly name: string
+  readonly status: CaseResult['status'] | 'error'
+  readonly reason?: string | undefined
+  readonly journal?: Journal | undefined
+}
+
+export interface SummaryContext {
+  /** The command that opens the report. */
+  readonly report: string
+  /** The command that repeats the drill, without a selection of cases. */
+  readonly rerun?: string | undefined
+  /** Warnings about files that were modified after the drill. */
+  readonly changed?: readonly string[]
+  readonly screen?: Screen
+}
+
+/** A PASS that is too long omits phases and tables, and gives each warning one row. */
+type Form = 'full' | 'compact'
+
+const maxPassRows = 8
+const maxPhases = 3
+const maxEvidenceLength = 45
+const maxLogLines = 3
+const maxLogLength = 160
+/** A passed objective without its own row is only named. */
+const mainObjectives = new Set(['app-recovery', 'rto', 'rpo', 'region-return'])
+
+const levelOf = ({ status }: NamedResult): Level =>
+  status === 'skipped' || status === 'not-selected' ? 'not-applicable' : status
+const rowOf = ({ id, status, text, limit }: Statement): Row => ({ level: status, label: id, text, aside: limit })
+const withLimit = ({ text, limit }: Statement): string => (limit === undefined ? text : `${text} ${limit}`)
+const unique = (rows: readonly Row[]): Row[] => [...new Map(rows.map((row) => [JSON.stringify(row), row])).values()]
+const labelFirst = (label: string, rows: readonly Row[]): Row[] =>
+  rows.map((row, index) => ({ ...row, label: index === 0 ? label : '' }))
+
+const settingOf = (setting: string | null): string | undefined =>
+  setting === null ? undefined : `(setting: ${setting})`
+
+function phaseRows({ rows }: DiagnosisSummary): readonly Row[] {
+  const durationWidth = Math.max(...rows.map(({ duration }) => duration.length))
+  const phaseWidth = Math.max(...rows.map(({ phase }) => phase.length))
+  return rows.map(({ duration, phase, setting, evidence }) => ({
+    label: '',
+    text: `${duration.padStart(durationWidth)}  ${phase.padEnd(phaseWidth)} `,
+    aside: settingOf(setting) ?? truncate(evidence, maxEvidenceLength),
+  }))
+}
+
+/** Every cause of a missed objective, in full, and the phases of an outage that was too long. */
+function causeRows(journal: Journal): readonly Row[] {
+  const diagnoses = dataSetJournals(journal).flatMap((own) => diagnosesOf(own).main)
+  const explaining = diagnoses.filter(({ explainsMiss }) => explainsMiss)
+  const { causes = [], observations = [] } = Object.groupBy(
+    explaining.flatMap(({ sentences }) => sentences),
+    ({ isCause }) => (isCause ? 'causes' : 'observations'),
+  )
+  const rowsOf = (sentences: typeof causes): readonly Row[] =>
+    unique(sentences.map(({ text, setting }) => ({ label: '', text, aside: settingOf(setting) })))
+  const outage = isAppDrill(journal) ? undefined : explaining.find(({ rows }) => rows.length > 1)
+  return [...rowsOf(causes), ...(outage ? phaseRows(outage) : []), ...(causes.length > 0 ? [] : rowsOf(observations))]
+}
+
+/** The longest phases of an outage that met its limit, if they have names and cover most of it. */
+function breakdownRows({ incidents, rto }: Journal): readonly Row[] {
+  const phases = incidents.find(({ id }) => id === rto.incident)?.diagnosis?.phases ?? []
+  const named = [...Map.groupBy(phases, ({ name }) => name)].filter(([name]) => name !== null)
+  const longest = named.toSorted(([, left], [, right]) => totalMs(right) - totalMs(left)).slice(0, maxPhases)
+  const otherMs = totalMs(phases) - totalMs(longest.flatMap(([, own]) => own))
+  if (otherMs >= totalMs(phases) / 2) return []
+  const parts = named
+    .filter((group) => longest.includes(group))
+    .map(([name, own]) => `${name} ${formatMs(totalMs(own))}`)
+  if (otherMs >= 1) parts.push(`other ${formatMs(otherMs)}`)
+  return [{ label: '', text: parts.join(' · '), style: 'dim' }]
+}
+
+/** If a heal caused the worst outage, that of the fault would otherwise not be shown. */
+function faultRtoRows(journal: Journal): readonly Row[] {
+  const { incidents, rto } = journal
+  if (incidents.find(({ id }) => id === rto.incident)?.cause !== 'heal') return []
+  return incidents.flatMap((incident, index) => {
+    const { text } = formatRestored(journal, `incidents[${index}]`, incident)
+    return incident.cause === 'fault' ? { label: 'Before heal', text: `down for ${text} (${incident.id})` } : []
+  })
+}
+
+/** Gives details of the first exit only, which often causes the others. A failed app's diagnosis already has them. */
+function exitRows(journal: Journal): readonly Row[] {
+  const [first] = describeContainerExits(journal)
+  if (first === undefined || (isAppDrill(journal) && journal.verdict === 'fail')) return []
+  const others = journal.containerExits!.slice(1).map(({ container }) => container)
+  // Prefer messages to the frames and brackets of a stack trace.
+  const messages = first.lines.filter((line) => /^[^\s}]/.test(line))
+  const log = (messages.length > 0 ? messages : first.lines).slice(-maxLogLines)
+  return [
+    {
+      level: 'warning',
+      label: 'exit',
+      text: others.length > 0 ? `${first.text}; also ${others.join(', ')}` : first.text,
+    },
+    ...log.map((line): Row => ({ label: '', text: `| ${truncate(line.trim(), maxLogLength)}`, style: 'dim' })),
+  ]
+}
+
+function doubtRows(journal: Journal): readonly Row[] {
+  const findings = doubtsOf(journal).map(({ id, reason }): Row => ({ level: 'warning', label: id, text: reason }))
+  return [...exitRows(journal), ...findings]
+}
+
+function problemRows(journal: Journal): readonly Row[] {
+  const rows = statementsOf(journal).problems.map(rowOf)
+  if (journal.interruption === null) return rows
+  const early: Row = { level: 'unknown', label: 'ended early', text: journal.interruption }
+  return journal.verdict === 'fail' ? [...rows, early] : [early, ...rows]
+}
+
+function otherRows(journal: Journal, form: Form): readonly Row[] {
+  const { main = [], minor = [] } = Object.groupBy(statementsOf(journal).others, ({ id, status }) =>
+    mainObjectives.has(id) || status !== 'pass' ? 'main' : 'minor',
+  )
+  const rows = main.flatMap((statement) => [
+    rowOf(statement),
+    ...(form === 'full' && statement.id === 'rto' ? breakdownRows(journal) : []),
+  ])
+  rows.push(...faultRtoRows(journal))
+  if (minor.length === 1) rows.push(rowOf(minor[0]!))
+  if (minor.length > 1) rows.push({ level: 'pass', label: 'also met', text: minor.map(({ id }) => id).join(', ') })
+  for (const text of summarizeConsistency(journal)) rows.push({ label: 'Consistency', text })
+  for (const text of summarizeSteering(journal)) rows.push({ label: 'Steering', text })
+  if (form === 'full') for (const [label, text] of summarizeTables(journal)) rows.push({ label, text })
+  return rows
+}
+
+function drillRows(journal: Journal, form: Form): readonly Row[] {
+  const fixes = fixesOf(journal).map((text): Row => ({ label: '', text, style: 'cyan' }))
+  return [
+    ...problemRows(journal),
+    ...labelFirst('Why', causeRows(journal)),
+    ...labelFirst('Fix', fixes),
+    ...otherRows(journal, form),
+    ...doubtRows(journal).map((row) => ({ ...row, isOneLine: form === 'compact' })),
+  ]
+}
+
+/** The first row is a summary of its own. */
+function namedRows(result: NamedResult): readonly Row[] {
+  const { name, status, reason = '', journal } = result
+  const first = { level: levelOf(result), label: name }
+  if (journal === undefined)
+    return [{ ...first, text: `${status === 'skipped' ? 'skipped' : 'did not run'}: ${reason}` }]
+  if (journal.cases !== undefined) return [{ ...first, text: countResults(journal.cases) }]
+  const inline = (row: Row): Row => ({
+    ...row,
+    level: undefined,
+    label: '',
+    text: row.label === '' || row.label === 'app-recovery' ? row.text : `${row.label}: ${row.text}`,
+    style: row.style ?? (row.level === 'fail' ? 'red' : 'yellow'),
+  })
+  const [problem, ...problems] = problemRows(journal).map(inline)
+  const doubts = doubtRows(journal).map(inline)
+  if (problem === undefined) {
+    const main = statementsOf(journal).others.filter(({ id }) => mainObjectives.has(id))
+    const text = main.map((statement) => (statement.text === noLoss ? 'no write lost' : withLimit(statement)))
+    return [{ ...first, text: text.join('; ') }, ...doubts]
+  }
+  const fixes = fixesOf(journal).map((fix): Row => ({ label: '', text: `Fix: ${fix}`, style: 'cyan' }))
+  return [{ ...problem, ...first }, ...problems, ...causeRows(journal), ...fixes, ...doubts]
+}
+
+/** The line that appears as soon as a case, a runbook or a run has ended. */
+export function renderResultLine(result: NamedResult, screen: Screen): string {
+  return renderRows(namedRows(result).slice(0, 1), screen, 13).join('\n')
+}
+
+function countResults(results: readonly NamedResult[]): string {
+  const words = { error: 'did not run', fail: 'failed', unknown: 'unknown', pass: 'passed', skipped: 'skipped' }
+  const counts = Object.entries(words).flatMap(([wanted, word]) => {
+    const { length } = results.filter(({ status }) => status === wanted)
+    return length === 0 ? [] : `${length} ${word}`
+  })
+  return counts.join(', ')
+}
+
+function scopeRows(journals: readonly Journal[]): readonly Row[] {
+  const limits = new Set(journals.flatMap(({ objectiveSources }) => describeAppliedSources(objectiveSources)))
+  const unapplied = journals.flatMap(({ objectiveSources }) => unappliedFacts(objectiveSources))
+  const cases = journals.flatMap((journal) => journal.cases ?? [])
+  const unselected = cases.filter(({ status }) => status === 'not-selected').map(({ name }) => name)
+  const measured = journals.flatMap((journal) => journal.cases?.flatMap((own) => own.journal ?? []) ?? journal)
+  const untested = new Set(measured.flatMap(untestedIn))
+  if (unselected.length > 0) untested.add(`${unselected.join(', ')} (not selected)`)
+  const rows: Row[] = [
+    { label: 'Limits', text: [...limits].join('; '), style: 'dim' },
+    { label: 'Not tested', text: [...untested].join('; ') },
+  ]
+  return [...unique(unapplied), ...rows.filter(({ text }) => text !== '')]
+}
+
+function retryRows({ verdict, cases = [] }: Journal, rerun: string | undefined): readonly Row[] {
+  if (verdict === 'pass' || rerun === undefined) return []
+  const [first, second] = cases.filter(({ status }) => status === 'fail' || status === 'unknown')
+  const text = first === undefined ? rerun : `${rerun} --case ${first.name}`
+  return [{ label: 'Retry', text, style: 'cyan', aside: second && '# or --failed' }]
+}
+
+/** Has no trailing newline. */
+export function renderTerminalSummary(journal: Journal, context: SummaryContext): string {
+  const { report, rerun, changed = [], screen = plainScreen } = context
+  const { verdict, title, cases } = journal
+  const asides = [countResults(cases ?? []), busyMachineWarning(journal) === null ? '' : 'the machine was busy']
+  const more = changed.length > 1 ? ` (and ${changed.length - 1} more)` : ''
+  const render = (results: readonly Row[]): readonly string[] => {
+    const rows: readonly Row[] = [
+      ...changed.slice(0, 1).map((text): Row => ({ level: 'error', label: 'changed', text: text + more })),
+      ...results,
+      ...scopeRows([journal]),
+      ...retryRows(journal, rerun),
+      { label: 'Report', text: report, style: 'cyan', aside: '# or --verbose' },
+    ]
+    return [...renderVerdict(verdict, title, asides.filter(Boolean).join(' · '), screen), ...renderRows(rows, screen)]
+  }
+  if (cases !== undefined)
+    return render(cases.filter(({ status }) => status !== 'not-selected').flatMap(namedRows)).join('\n')
+  const full = render(drillRows(journal, 'full'))
+  return (verdict === 'pass' && full.length > maxPassRows ? render(drillRows(journal, 'compact')) : full).join('\n')
+}
+
+/** @param reports the commands that open the reports worth reading */
+export function renderGameDaySummary(
+  runbooks: readonly NamedResult[],
+  reports: readonly string[],
+  screen: Screen = plainScreen,
+): string {
+  const results = runbooks.flatMap(
+    (runbook): NamedResult | readonly NamedResult[] =>
+      runbook.journal?.cases?.map((own) => ({ ...own, name: `${runbook.name} ${own.name}` })) ?? runbook,
+  )
+  const verdict = worstVerdict(runbooks.map(({ journal }) => journal?.verdict ?? 'error'))
+  const rows = [
+    ...results.filter(({ status }) => status !== 'not-selected').flatMap(namedRows),
+    ...scopeRows(runbooks.flatMap(({ journal }) => journal ?? [])),
+    ...labelFirst(
+      'Report',
+      reports.map((text): Row => ({ label: '', text, style: 'cyan' })),
+    ),
+  ]
+  const title = `Game day of ${formatCount(runbooks.length, 'runbook')}`
+  return [...renderVerdict(verdict, title, countResults(runbooks), screen), ...renderRows(rows, screen)].join('\n')
+}
