@@ -57,6 +57,7 @@ const refusals: readonly (readonly [string, Record<string, string>, RegExp])[] =
   ['a real database', topology(/$/, 'database: redis://:hunter2@example.com'), /topology.yaml:7:.*not a service/],
   ['an unplaced service', compose('  cache: { image: redis }'), /topology.yaml:3:.*not placed: cache/],
   ['a service placed twice', topology('[db3]', '[db3, db1]'), /topology.yaml:5:16: .*already placed in regions.east/],
+  ['a cluster without regions', topology(/regions:\n( .*\n)+/, ''), /regions: a cluster needs this key/],
   ['an unknown service', topology('[db3]', '[db33]'), /topology.yaml:5:11: .*did you mean/],
   ['host networking', compose('    network_mode: host'), /compose.yml:7:5: .*allow: \{ db3: \[host-network\]/],
   ['a privileged container', compose('    privileged: true'), /compose.yml:7:5: .*allow: \{ db3: \[privileged\]/],

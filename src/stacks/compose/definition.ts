@@ -91,6 +91,13 @@ export async function loadDefinition(
     layout,
     instances: placeInstances(file, settings, outline),
   })
+  const members = resolved.instances.filter(({ role }) => role === 'replica').map(({ service }) => service)
+  if (settings.regions === undefined && members.length > 1)
+    reject(
+      file,
+      ['regions'],
+      `a cluster needs this key, because its members (${members.join(', ')}) would all fail together. List the services of each region.`,
+    )
   const topology = {
     stack: 'compose',
     ...layout,

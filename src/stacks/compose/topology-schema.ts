@@ -74,7 +74,7 @@ function withWorkload<Workload extends z.ZodType>(workload: Workload) {
       .record(regionName, names.min(1, 'expected at least one service'))
       .refine((regions) => [1, 2, 3, 4, 5, 6, 7].includes(Object.keys(regions).length), 'expected 1 to 7 regions')
       .optional()
-      .describe('The services in each of 1 to 7 regions. By default, all services are in one place.'),
+      .describe('The services in each of 1 to 7 regions. An app with one database needs none.'),
     outside: names.default([]).describe('Services and named volumes that no delay or fault affects.'),
     jobs: names.default([]).describe('Services that run once, and must succeed before the stack is ready.'),
     dormant: names.default([]).describe('Services that run only after a `start` step.'),
