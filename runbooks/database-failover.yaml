@@ -6,27 +6,22 @@ parameters:
   downtime: { default: 5s, description: How long the database is unavailable. }
   wait: { default: 20s, description: The longest wait for the app after the database is back. }
 objectives: { app-recovery: 10s }
-load: { rate: 30/s, reads: 0.5 }
-method:
-  - restart: apps
-
-  - fault: { id: reset, kind: database-failover, mode: reset, downtime: '${downtime}' }
-  - { hold: '${wait}', until: recovered }
-  - heal: reset
-  - restart: apps
-
-  - fault: { id: silent, kind: database-failover, mode: silent, downtime: '${downtime}' }
-  - { hold: '${wait}', until: recovered }
-  - heal: silent
-  - restart: apps
-
-  - fault: { id: read-only, kind: database-failover, mode: read-only, downtime: '${downtime}' }
-    optional: true # needs a write request
-  - { hold: '${wait}', until: recovered }
-  - heal: read-only
-  - restart: apps
-
-  - fault: { id: new-address, kind: database-failover, mode: new-address, downtime: '${downtime}' }
-  - { hold: '${wait}', until: recovered }
-  - heal: new-address
-  - restart: apps
+load: { rate: 40/s, reads: 0.5 }
+cases:
+  - name: reset
+    method:
+      - fault: { id: reset, kind: database-failover, mode: reset, downtime: '${downtime}' }
+      - { hold: '${wait}', until: recovered }
+  - name: silent
+    method:
+      - fault: { id: silent, kind: database-failover, mode: silent, downtime: '${downtime}' }
+      - { hold: '${wait}', until: recovered }
+  - name: read-only
+    method:
+      - fault: { id: read-only, kind: database-failover, mode: read-only, downtime: '${downtime}' }
+        optional: true # needs a write request
+      - { hold: '${wait}', until: recovered }
+  - name: new-address
+    method:
+      - fault: { id: new-address, kind: database-failover, mode: new-address, downtime: '${downtime}' }
+      - { hold: '${wait}', until: recovered }

@@ -98,20 +98,6 @@ void describe('external Docker commands', () => {
     assert.deepEqual(after([...kill, ['app.a', 'start', 12]]).reported(), ['docker-kill of app.a 10 12'])
   })
 
-  void test("the drill's own stop explains neither other containers nor later events", () => {
-    const world = rig()
-    world.detector.registerOwnStop(['app.a'], at(5))(at(7))
-    const events = [
-      ['app.a', 'kill', 5.5],
-      ['app.b', 'kill', 5.5],
-      ['app.a', 'die', 6],
-      ['app.a', 'start', 8],
-      ['app.a', 'die', 9],
-    ] as const
-    world.observe(20, { events })
-    assert.deepEqual([world.reported(), world.died], [['docker-kill of app.b 5.5 on'], ['app.a']])
-  })
-
   void test('a stop begins with its first signal, not the final kill', () => {
     const events = [
       ['app.a', 'kill', 5],

@@ -58,7 +58,6 @@ export class InterferenceDetector {
   /** Keys of ledger entries that were removed before the drill began. */
   #before: ReadonlySet<string> | null = null
   #stackActivities: readonly PlannedActivity[] = []
-  readonly #ownActivities: PlannedActivity[] = []
   /** Events that cannot be attributed until the ledger is readable again. */
   #pending: readonly ContainerEvent[] = []
   readonly #dockerFaults: FaultRecord[] = []
@@ -99,15 +98,6 @@ export class InterferenceDetector {
   /** Registers one of the drill's own faults, in case the ledger becomes unreadable before the next snapshot. */
   registerOwnFault(entry: LedgerEntry): void {
     if (!this.#known.has(keyOf(entry))) this.#known.set(keyOf(entry), { entry, goneNs: null })
-  }
-
-  /** Registers that the drill stops these containers. Returns a function to call once they have exited. */
-  registerOwnStop(containers: readonly string[], fromNs: bigint): (toNs: bigint) => void {
-    const activity = { containers, actions: ['kill', 'die'], fromNs, toNs: null }
-    const index = this.#ownActivities.push(activity) - 1
-    return (toNs) => {
-      this.#ownActivities[index] = { ...activity, toNs }
-    }
   }
 
   /** The longest gap between two complete snapshots. */
@@ -160,7 +150,7 @@ export class InterferenceDetector {
       latestNs >= fromNs - clockToleranceNs && (toNs === null || earliestNs <= toNs + clockToleranceNs)
     const active = [...this.#known.values()].filter(({ entry, goneNs }) => overlaps(BigInt(entry.injectedNs), goneNs))
     const ofFaults = active.flatMap((each) => activitiesOf(this.#topology, each))
-    return [...this.#stackActivities, ...this.#ownActivities, ...ofFaults].some(
+    return [...this.#stackActivities, ...ofFaults].some(
       ({ containers, actions, fromNs, toNs }) =>
         containers.includes(name) && actions.includes(action) && overlaps(fromNs, toNs),
     )

@@ -198,6 +198,6 @@ export async function drillExternal(
     ...options,
     runbook,
   })
-  const { runDrill } = await import('#harness/drill/run-drill.ts')
-  return await runDrill({ ...drill, secrets, world: run.world, progress: drillProgress, signal: options.interrupted })
+  const { runCases } = await import('#harness/drill/run-cases.ts')
+  return await runCases({ ...drill, secrets, world: run.world, progress: drillProgress, signal: options.interrupted })
 }

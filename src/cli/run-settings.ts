@@ -12,6 +12,7 @@ export interface RunSettings {
   readonly set: readonly string[]
   readonly steering?: string
   readonly rate?: number
+  readonly case?: readonly string[] | undefined
   readonly allowExec?: true | undefined
 }
 
@@ -36,6 +37,9 @@ export function commandOf(loaded: LoadedRunbook, options: RunSettings, seed: num
   // State an inherited topology, because a different world may be running when the command is repeated.
   if (options.topology === undefined) argv.push(...deploymentOf(used).commandOptions(used))
   else argv.push('--topology', options.topology)
+  const { cases = [] } = loaded.runbook
+  const selected = cases.flatMap(({ name, isSelected }) => (isSelected ? name : []))
+  if (selected.length < cases.length) argv.push('--case', selected.join(','))
   argv.push('--seed', String(seed))
   if (options.allowExec === true) argv.push('--allow-exec')
   const listsOverrides = options.topology === undefined && used.overrides !== undefined

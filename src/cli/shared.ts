@@ -5,7 +5,7 @@ import { load } from '#schema/runbook-load.ts'
 import { maxSeed, parseDuration } from '#schema/values.ts'
 import { type HostConfig, loadHostConfig } from '#util/config.ts'
 import { EnvironmentError } from '#util/errors.ts'
-import { hypothesis } from '#schema/runbook.ts'
+import { hypothesis } from '#schema/runbook-conditions.ts'
 import { eraseLiveLine, printNotice } from '#world/host/progress.ts'
 
 export { printNotice }

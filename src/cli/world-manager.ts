@@ -105,8 +105,16 @@ export class WorldManager implements AsyncDisposable {
     const { runbook } = options.loaded
     const world = await this.ready(runbook.topology, runbook)
     // Dry runs and invalid runbooks do not need the database clients.
-    const { runDrill } = await import('#harness/drill/run-drill.ts')
-    return runDrill({ ...options, world, progress: drillProgress, signal: this.signal, lost: this.lock.lost })
+    const { runCases } = await import('#harness/drill/run-cases.ts')
+    const resetWorld = (): Promise<DockerWorld> => this.ready(runbook.topology)
+    return runCases({
+      ...options,
+      world,
+      resetWorld,
+      progress: drillProgress,
+      signal: this.signal,
+      lost: this.lock.lost,
+    })
   }
 
   /** False if the world does not exist or is unreachable. */

@@ -52,7 +52,7 @@ export function dataSetsOf(topology: Topology): DataSets {
   return stackOf(topology).dataSets(topology)
 }
 
-/** The services that `restart: apps` restarts. */
+/** The services that use the managed database, which a drill may restart. */
 export function appsOf(topology: Topology): readonly Service[] {
   return listServices(topology).filter(({ isApp, kind }) => isApp && kind === 'stack')
 }

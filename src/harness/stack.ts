@@ -154,6 +154,8 @@ export interface Stack<T extends Topology = Topology, Needs = Containers> extend
     dataSet: DataSet,
     options: { readonly atHome: boolean },
   ): Promise<readonly string[]>
+  /** Sends the workload's requests once from each client area, and describes those that fail. Needed if there are apps. */
+  tryWorkload?(world: RunningWorld<T> & Needs): Promise<readonly string[]>
   /**
    * Never rejects. If the stack has no primary, every running member is reported as `primary`.
    * @param sampleTimeoutMs set for a drill's samples, which are taken every second and may omit a slow member

@@ -26,6 +26,10 @@ const worldDifferences = z.object({
 })
 export type WorldDifferences = z.infer<typeof worldDifferences>
 
+/** A restart of the apps, before the load or after it. It lasted until the workload succeeded again. */
+export const appRestart = z.object({ when: z.enum(['before', 'after']), reason: z.string(), durationMs: z.number() })
+export type AppRestart = z.infer<typeof appRestart>
+
 /** A key is absent if the drill did not make that observation. */
 export const evidence = z.object({
   /** The number of processes whose clock agreed with the WAN's, and the names of the others. */
@@ -53,5 +57,6 @@ export const evidence = z.object({
   /** The final reads that failed. */
   readFailures: z.array(failure).readonly().optional(),
   permanentHealErrors: texts.optional(),
+  restarts: z.array(appRestart).readonly().optional(),
 })
 export type Evidence = z.infer<typeof evidence>

@@ -3,6 +3,7 @@ import { z } from 'zod'
 import { objectiveSource } from './objective-source.ts'
 import { failoverEvidence } from './database-failover.ts'
 import { diagnosis, logSource, roleChange } from './diagnosis.ts'
+import { appRestart } from './evidence.ts'
 import { entryName, operatorCommands } from './names.ts'
 import { consistency, resultTable } from './consistency.ts'
 import { ruleResult } from './rules.ts'
@@ -412,6 +413,7 @@ const dataSetJournal = z.object({
   wanBytes: count,
   faults: z.array(faultRecord),
   steps: z.array(stepRecord),
+  restarts: z.array(appRestart).readonly().default([]),
   /** Lost writes by store name. `id` is the key if the final read has no IDs, or `KEY TYPE VALUE`. `region` is null for the first store. */
   lost: z.record(z.string(), z.array(z.object({ id: z.string(), region: regionName.nullable() }))),
   /** Keys of writes that were reported as rejected but exist in the final primary. */

@@ -24,3 +24,5 @@ export interface Span {
 export function spanSince(originNs: bigint, { fromNs, toNs }: Record<'fromNs' | 'toNs', string | bigint>): Span {
   return { fromMs: sinceMs(originNs, fromNs), toMs: sinceMs(originNs, toNs) }
 }
+
+export const isWithin = (atMs: number, { fromMs, toMs }: Span): boolean => atMs >= fromMs && atMs < toMs

@@ -70,6 +70,12 @@ export function mayDisturb(step: SingleStep): boolean {
   return (step.fault ?? step.action ?? step.exec ?? step.http ?? step.manual ?? trafficCommandOf(step)) !== undefined
 }
 
+/** The first of the method's faults and commands if all of them are skipped, so that it would test nothing. */
+export function findSkippedDisturbance(runbook: Runbook): LeafStep | undefined {
+  const disturbances = methodLeaves(runbook).filter(({ step }) => mayDisturb(step) && step.manual === undefined)
+  return disturbances.every(({ step }) => step.skipped !== undefined) ? disturbances[0] : undefined
+}
+
 /** The shell commands of a `command` fault; undefined for any other step. */
 export function faultCommandsOf({ fault }: SingleStep): Record<'inject' | 'heal', string> | undefined {
   return fault?.kind === 'command' ? { inject: String(fault['inject']), heal: String(fault['heal']) } : undefined

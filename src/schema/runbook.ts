@@ -6,16 +6,15 @@ import { messageAnomalyKinds } from './delivery.ts'
 import { anyText, lineOfText, nonEmptyText, operatorCommands } from './names.ts'
 import { objectiveSource } from './objective-source.ts'
 import { regionName, regionNameRule } from './sites.ts'
-import { execSpec, httpSpec, probeSpec, startSpec } from './custom-steps.ts'
+import { execSpec, httpSpec, startSpec } from './custom-steps.ts'
 import { shiftSpec, trafficKinds, trafficRegion } from './steering/commands.ts'
 import type { Topology } from './topology.ts'
+import { abortConditions, hypothesis } from './runbook-conditions.ts'
 import { areaList, load } from './runbook-load.ts'
 import {
   clientTimeoutMs,
-  durationPattern,
   durationText as duration,
   durationWithin,
-  parseDuration,
   positiveDurationText as someTime,
 } from './values.ts'
 import { anyFault, type FaultSpec } from './faults.ts'
@@ -139,7 +138,7 @@ const notesKey = nonEmptyText
 export const maxSteps = 1000
 
 export const commandKinds = ['action', 'exec', 'http', ...trafficKinds] as const
-const singleKinds = ['hold', 'fault', 'wait-for', 'manual', 'heal', 'restart', 'start', ...commandKinds] as const
+const singleKinds = ['hold', 'fault', 'wait-for', 'manual', 'heal', 'start', ...commandKinds] as const
 export const stepKinds = [...singleKinds, 'parallel'] as const
 
 /** A rollback cannot inject faults or wait for a person. */
@@ -161,13 +160,10 @@ const rollbackKeys = {
 const singleKeys = {
   ...rollbackKeys,
   fault: anyFault.optional(),
-  restart: z.literal('apps').optional().meta({
-    description:
-      'Restart the services that use the managed database, and wait until service is steady. This period is not measured.',
-  }),
   start: startSpec.optional().meta({ description: 'Start a dormant service, and wait until it is healthy.' }),
   until: z.literal('recovered').optional().meta({
-    description: 'End a `hold` early once service has recovered, but not before the time of `app-recovery` has passed.',
+    description:
+      'End a `hold` early once service has recovered, or once it is certain that an app has missed `app-recovery`.',
   }),
   manual: nonEmptyText.optional().describe('An instruction or a question that a person confirms or declines.'),
   expect: expectation
@@ -225,8 +221,7 @@ const fileKeys = {
   except: nonEmptyText.optional().meta({ description: 'Include the step on every stack except this one.' }),
 }
 
-/** The `method` of a runbook file. The caller supplies the schema of a fault, because stacks add their own kinds. */
-export function methodSchema(faultSchema: z.ZodType<FaultSpec>) {
+function methodSchema(faultSchema: z.ZodType<FaultSpec>) {
   const fault = faultSchema
     .meta({ id: 'fault' })
     .optional()
@@ -243,9 +238,30 @@ export function methodSchema(faultSchema: z.ZodType<FaultSpec>) {
     .optional()
     .meta({ description: 'Run steps several times. The round number is appended to the id of each fault.' })
   const fileStep = stepOf({ ...repeatedStep.shape, repeat: repeatKey }, [...stepKinds, 'repeat'])
-  return stepList(fileStep).meta({ description: 'The steps to run, in order.' })
+  return stepList(fileStep).meta({ id: 'method' })
 }
-export type FileStep = RunbookFile['method'][number]
+export type FileStep = z.infer<ReturnType<typeof methodSchema>>[number]
+
+const maxCases = 200
+const caseName = z
+  .string()
+  .regex(/^[a-z0-9][a-z0-9-]{0,59}$/, 'expected a name of up to 60 lower-case letters, digits and dashes')
+
+/** The keys of a runbook file that have steps. The caller supplies the schema of a fault, because stacks add kinds. */
+export function stepsShape(faultSchema: z.ZodType<FaultSpec>) {
+  const method = methodSchema(faultSchema)
+  const fileCase = z.strictObject({
+    name: caseName.meta({ description: 'The name in the results, and for `--case`.' }),
+    method: method.meta({ description: "The case's steps, in order." }),
+  })
+  return {
+    method: method.optional().meta({ description: 'The steps to run, in order. Required unless there are `cases`.' }),
+    cases: z.array(fileCase).min(1).max(maxCases, `expected at most ${maxCases} cases`).optional().meta({
+      description:
+        'Named lists of steps that run one after another in one world. Each starts from a healthy state, is followed by the `rollback`, and has its own verdict.',
+    }),
+  }
+}
 
 const lowerBound = z
   .string({ error: 'expected a bound such as ">= 1"' })
@@ -319,92 +335,6 @@ export const appRecoveryLimitMs = (stated: Objectives): number => stated['app-re
 /** This objective applies to every region that returns. Its default leaves time for the region's processes to start. */
 export const regionReturnLimitMs = (stated: Objectives): number =>
   stated['region-return'] ?? Math.max(60_000, stated.rto ?? 0)
-
-/** Parses a percentage without dividing: in floating point 99.9 / 100 exceeds 0.999, so 999 of 1000 would fail. */
-const percent = (text: string): number => Number(`${/[\d.]+/.exec(text)?.[0]}e-2`)
-/** Milliseconds. */
-const latencyLimit = z
-  .number()
-  .int('expected whole milliseconds')
-  .min(1, 'expected at least 1ms')
-  .max(600_000, 'expected at most 10m')
-
-export const hypothesis = z.strictObject({
-  /** A fraction 0..1, from text such as ">= 99.9%". */
-  'success-rate': z
-    .string({ error: 'expected a bound such as ">= 99.9%"' })
-    .regex(/^>= ?\d+(\.\d+)? ?%$/, 'expected a bound such as ">= 99.9%"')
-    .transform(percent)
-    .pipe(z.number().positive('expected a success rate above 0%').max(1, 'expected at most ">= 100%"'))
-    .meta({ description: 'Minimum percentage of successful operations, such as `">= 99.9%"`.' }),
-  /** Milliseconds, from text such as "<= 500ms". */
-  p99: z
-    .string({ error: 'expected a bound such as "<= 500ms"' })
-    .regex(new RegExp(`^<= ?${durationPattern}$`), 'expected a bound such as "<= 500ms"')
-    .transform((text) => parseDuration(text.slice(2).trim()))
-    .pipe(latencyLimit)
-    .meta({ description: 'Maximum 99th percentile latency, such as `"<= 500ms"`.' }),
-})
-
-const windowMessage = 'expected a window of 1s to 24h'
-const hasValidWindow = ({ forMs }: { readonly forMs: number }): boolean =>
-  forMs >= 1000 && duration.safeParse(`${forMs}ms`).success
-
-/** Each condition is evaluated continuously, and any of them ends the method. */
-export const abortConditions = z
-  .strictObject({
-    'success-rate': z
-      .string({ error: 'expected a limit such as "< 50% for 20s"' })
-      .regex(new RegExp(`^< ?\\d+(\\.\\d+)?% for ${durationPattern}$`), 'expected a limit such as "< 50% for 20s"')
-      .transform((text) => ({ text, below: percent(text), forMs: lastDuration(text) }))
-      .refine(({ below }) => below > 0 && below <= 1, 'expected a success rate above 0% and at most 100%')
-      .refine(hasValidWindow, windowMessage)
-      .optional()
-      .meta({
-        description:
-          'Abort if the success rate of any client area is below a limit over a window, such as `"< 50% for 20s"`.',
-      }),
-    p99: z
-      .string({ error: 'expected a limit such as "> 2s for 10s"' })
-      .regex(new RegExp(`^> ?${durationPattern} for ${durationPattern}$`), 'expected a limit such as "> 2s for 10s"')
-      .transform((text) => {
-        const [limit = ''] = text.slice(1).trim().split(' ')
-        return { text, aboveMs: parseDuration(limit), forMs: lastDuration(text) }
-      })
-      .refine(({ aboveMs }) => latencyLimit.safeParse(aboveMs).success, 'expected whole milliseconds from 1ms to 10m')
-      .refine(hasValidWindow, windowMessage)
-      .optional()
-      .meta({
-        description:
-          'Abort if the 99th percentile latency of any client area is above a limit over a window, such as `"> 2s for 10s"`.',
-      }),
-    'no-acks-for': someTime
-      .optional()
-      .meta({ description: 'Abort if no write is acknowledged for this duration, such as `60s`.' }),
-    epochs: z
-      .string({ error: 'expected a limit such as "> 3"' })
-      .regex(/^> ?\d+$/, 'expected a limit such as "> 3"')
-      .transform((text) => Number(text.slice(1)))
-      .pipe(z.number().max(1e6, 'expected at most "> 1000000"'))
-      .optional()
-      .meta({
-        description: 'Abort if the number of new epochs (failovers and switchovers) exceeds a limit, such as `"> 3"`.',
-      }),
-    probes: z
-      .array(probeSpec)
-      .min(1)
-      .max(10)
-      .optional()
-      .meta({ description: 'Abort if an HTTP or Prometheus probe fails.' }),
-  })
-  .refine((value) => Object.keys(value).length > 0, {
-    message: 'expected at least one of success-rate, p99, no-acks-for, epochs, probes',
-  })
-export type AbortConditions = z.infer<typeof abortConditions>
-
-function lastDuration(text: string): number {
-  return parseDuration(text.split(' ').at(-1) ?? '')
-}
 
 export const parameterName = /^[a-z][a-z0-9-]*$/
 
@@ -489,7 +419,7 @@ export const runbookFile = z.strictObject({
     description:
       'Limits that are checked continuously. If one is exceeded, the drill stops, rolls back, heals all faults and fails.',
   }),
-  method: methodSchema(anyFault),
+  ...stepsShape(anyFault),
   rollback: z
     .array(stepOf({ ...rollbackKeys, ...fileKeys }, rollbackKinds))
     .default([])
@@ -504,7 +434,22 @@ export const runbook = runbookFile.omit({ stacks: true }).extend({
   isWatch: z.literal(true).optional(),
   objectiveSources: z.array(objectiveSource).optional(),
   'steady-state-hypothesis': hypothesis,
+  /** With cases, the steps of all of them. */
   method: stepList(step),
+  /** `skipped` is the reason why the stack cannot run a case. */
+  cases: z
+    .array(
+      z.object({
+        name: caseName,
+        firstStep: z.int(),
+        stepCount: z.int(),
+        isSelected: z.boolean(),
+        skipped: z.string().optional(),
+      }),
+    )
+    .optional(),
+  /** Set if this is one case of a runbook. */
+  case: z.object({ name: caseName, otherFailoverModes: z.array(z.string()) }).optional(),
   rollback: z.array(stepOf({ ...rollbackKeys, ...loadedKeys }, rollbackKinds)).default([]),
 })
 export type Runbook<T extends Topology = Topology> = Omit<z.infer<typeof runbook>, 'topology'> & { topology: T }

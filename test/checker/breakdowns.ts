@@ -37,12 +37,8 @@ export function firstBreakdown(drill: Drill, incidents: readonly IncidentMetrics
     const operations = judged.filter((op) => !op.isSporadic && !isExcluded(op, drill.isolations, names))
     const begins = [
       drill.load.from,
-      ...incidents.map(({ cause, horizons, isolated }) =>
-        Math.min(
-          horizons.get(name) ?? Infinity,
-          isolated.get(name)?.to ?? Infinity,
-          drill.restarts.find(({ to }) => to > cause.t0)?.from ?? Infinity,
-        ),
+      ...incidents.map(({ horizons, isolated }) =>
+        Math.min(horizons.get(name) ?? Infinity, isolated.get(name)?.to ?? Infinity),
       ),
     ]
     const ends = [...incidents.map(({ cause }) => cause.t0), drill.load.to]

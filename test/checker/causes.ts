@@ -115,7 +115,7 @@ export function causesOf(
   loadEnd: number,
   operations: readonly Op[],
   withEffects = (causes: readonly Cause[]) => causes,
-  lost: readonly Ack[] = [],
+  { acks, lost }: Record<'acks' | 'lost', readonly Ack[]> = { acks: [], lost: [] },
 ): readonly Cause[] {
   const origin = BigInt(record.originNs)
   const thresholds = thresholdsOf(record)
@@ -140,7 +140,11 @@ export function causesOf(
   const noticed = scripts.filter(({ t0, end }) => {
     const limit = Math.min(end + inEffectNs, ...limits.filter((at) => at > t0))
     const isExplained = (sent: number) => certain.some((other) => sent >= other.t0 - inEffectNs && sent <= other.end)
-    if (lost.some(({ sent }) => sent >= t0 && sent < limit && !isExplained(sent))) return true
+    const kept = acks
+      .filter((ack) => ack.done < limit && !lost.includes(ack))
+      .sort((one, other) => one.done - other.done)
+    const followedUntil = (kept.at(-1)?.sent ?? -Infinity) - 1e9
+    if (lost.some(({ sent, done }) => sent >= t0 && done < followedUntil && !isExplained(sent))) return true
     const isolated = new Set(
       record.faults
         .filter((fault) => nanoseconds(fault.firstNs, origin) <= t0 && healOf(fault, origin) > t0)

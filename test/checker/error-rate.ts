@@ -1,7 +1,7 @@
 // Computes the error rate of the sample that follows the drill's last change.
 import { healOf } from './causes.ts'
 import { nanoseconds } from './files.ts'
-import { type Drill, judgedRounds } from './incidents.ts'
+import type { Drill } from './incidents.ts'
 import { isExcluded } from './isolation.ts'
 import { firstStretch } from './restored.ts'
 
@@ -36,11 +36,6 @@ export function wilsonInterval(failed: number, operations: number): Pick<ErrorRa
 
 /** Returns null for an empty sample. */
 export function errorRateOf(drill: Drill): ErrorRate | null {
-  const rates = judgedRounds(drill).flatMap((round) => rateInRound(round) ?? [])
-  return rates.sort((left, right) => right.failed / right.operations - left.failed / left.operations)[0] ?? null
-}
-
-function rateInRound(drill: Drill): ErrorRate | null {
   const { judged, isolations, thresholds, load } = drill
   const t0 = lastChange(drill)
   const served = [...judged].filter(

@@ -32,7 +32,9 @@ export async function checkEveryDrill(
     .sort()
   const checked: DrillCheckResult[] = []
   for (const folder of folders) {
-    if (!isWanted(await headOf(folder))) continue
+    const head = await headOf(folder)
+    // Each case has a folder of its own.
+    if ('cases' in head || !isWanted(head)) continue
     const result = await checkFolder(folder).catch((error: unknown) => ({ differences: [String(error)] }))
     checked.push({ folder, differences: result.differences })
   }

@@ -7,7 +7,6 @@ import { firstInterruption } from './interruption.ts'
 import { isolationsIn, type Isolation } from './isolation.ts'
 import { outcomeTime, firstWriteLowerBound, computeRecovery, type RecoveryResult, type Thresholds } from './restored.ts'
 import { untilAllSucceeded } from './stuck.ts'
-import { isIntendedIn, roundOf } from './restarts.ts'
 
 const maxDisturbedRatio = 0.1
 /** Client lateness up to this long is tolerated even above `maxDisturbedRatio`. */
@@ -25,33 +24,12 @@ export interface Drill {
   /** The operations of `areas` that are not excluded. */
   readonly counted: readonly Op[]
   readonly isolations: readonly Isolation[]
-  readonly restarts: readonly Span[]
   /** As collected, sorted by area and sequence number. */
   readonly operations: readonly Op[]
   readonly acks: readonly Ack[]
   readonly causes: readonly Cause[]
   /** Identities of the lost writes. */
   readonly lostIds: ReadonlySet<string>
-}
-
-/** The drill as if the round that contains this time were its whole load. */
-export function inRound(drill: Drill, at: number): Drill {
-  if (drill.restarts.length === 0) return drill
-  const load = roundOf(drill.restarts, drill.load, at)
-  const inside = (all: readonly Op[]): readonly Op[] => all.filter((op) => isIntendedIn(load, op))
-  return {
-    ...drill,
-    load,
-    counted: inside(drill.counted),
-    causes: drill.causes.filter(({ t0 }) => t0 <= load.to),
-    judged: new Map([...drill.judged].map(([name, all]) => [name, inside(all)])),
-    areas: new Map([...drill.areas].map(([name, area]) => [name, { ...area, operations: inside(area.operations) }])),
-  }
-}
-
-export function judgedRounds(drill: Drill): readonly Drill[] {
-  if (drill.restarts.length === 0 || drill.causes.length === 0) return [inRound(drill, drill.load.to)]
-  return drill.causes.map(({ t0 }) => inRound(drill, t0))
 }
 
 /** A duration and its uncertainty, in ns. */

@@ -16,7 +16,6 @@ void test('the checker imports no product code', () => {
     'causes',
     'effects',
     'outages',
-    'restarts',
     'restored',
     'stuck',
     'sporadic',

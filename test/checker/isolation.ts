@@ -24,7 +24,6 @@ interface Observed {
   readonly thresholds: Thresholds
   readonly loadEnd: number
   readonly causes: readonly Record<'t0', number>[]
-  readonly restarts: readonly Span[]
 }
 
 function cutsOf(record: RecordFile, loaded: readonly string[]): readonly Cut[] {
@@ -40,7 +39,7 @@ function cutsOf(record: RecordFile, loaded: readonly string[]): readonly Cut[] {
   })
 }
 
-/** @param next the start of the next cause, restart or isolation of the area */
+/** @param next the start of the next cause or isolation of the area */
 function isolationOf(cut: Cut, next: number, { judged, thresholds, loadEnd }: Observed): Isolation {
   const { heal: t0, due } = cut
   const horizon = Math.min(next, loadEnd)
@@ -67,7 +66,6 @@ export function isolationsOf(record: RecordFile, observed: Observed): readonly I
   return cuts.map((cut) => {
     const next = Math.min(
       ...observed.causes.map(({ t0 }) => t0).filter((t0) => t0 > cut.heal),
-      ...observed.restarts.filter(({ to }) => to > cut.heal).map(({ from }) => from),
       ...cuts.filter(({ area, heal }) => area === cut.area && heal > cut.heal).map(({ from }) => from),
     )
     return isolationOf(cut, Math.max(cut.heal, next), observed)

@@ -8,8 +8,6 @@ import { collectArea, collectUnplanned } from './collected.ts'
 import { hasEpochs, isAck, nanoseconds, stepsByPath, type Ack, type DrillFiles, type Op } from './files.ts'
 import {
   lacksFinalRead,
-  inRound,
-  judgedRounds,
   computeIncidentMetrics,
   gapWithUncertainty,
   type Drill,
@@ -36,7 +34,6 @@ import { isExcluded, isolationsOf } from './isolation.ts'
 import { withEffects, withScriptEffects } from './effects.ts'
 import { watchCauses } from './outages.ts'
 import { thresholdsOf } from './restored.ts'
-import { isIntendedIn, restartPeriods } from './restarts.ts'
 
 /** Counts and times in ms, by metric name. Null means unknown or not measured. */
 export interface CheckerMetrics {
@@ -121,36 +118,29 @@ export function indexDrill(files: DrillFiles): Drill {
     : withScriptEffects(
         files,
         relevant(operations),
-        causesOf(
-          files,
-          load.to,
-          relevant(operations),
-          (certain) => withEffects(files, relevant(operations), certain),
+        causesOf(files, load.to, relevant(operations), (certain) => withEffects(files, relevant(operations), certain), {
+          acks,
           lost,
-        ),
+        }),
       )
   const voided = new Set<Op>(voidWrites(attribute(files, lost, acks, causes), causes))
   for (const ack of acksInRestorePeriods(record, acks, causes)) voided.add(ack)
   const asService = (op: Op): Op => (voided.has(op) ? { ...op, outcome: 'unknown', isVoid: true } : op)
-  const restarts = restartPeriods(record, operations)
-  const isMeasured = (op: Op): boolean => restarts.every((period) => !isIntendedIn(period, op))
   for (const [name, area] of areas)
     areas.set(name, {
       ...area,
-      operations: relevant(area.operations)
-        .filter(isMeasured)
-        .map((op) => asService(op)),
+      operations: relevant(area.operations).map((op) => asService(op)),
     })
   const thresholds = thresholdsOf(record)
   const judged = new Map(
     [...areas].map(([name, area]) => [name, judgedOperations({ files, causes, thresholds }, area.operations)]),
   )
-  const isolations = isolationsOf(record, { judged, thresholds, loadEnd: load.to, causes, restarts })
+  const isolations = isolationsOf(record, { judged, thresholds, loadEnd: load.to, causes })
   const names = [...areas.keys()]
   const counted = [...areas.values()].flatMap((area) =>
     area.operations.filter((op) => !isExcluded(op, isolations, names)),
   )
-  return { files, load, thresholds, areas, judged, operations, counted, isolations, restarts, acks, causes, lostIds }
+  return { files, load, thresholds, areas, judged, operations, counted, isolations, acks, causes, lostIds }
 }
 
 /** Identifies an incident by cause and start time, such as `incident fault@12000000`. */
@@ -303,9 +293,7 @@ export function errorRateValues(rate: ReturnType<typeof errorRateOf>): Values {
 }
 
 function outageValues(drill: Drill): Values {
-  const [gap = null] = judgedRounds(drill)
-    .flatMap(({ counted, load }) => longestGap(counted, load, load.to) ?? [])
-    .sort((left, right) => right.to - right.from - (left.to - left.from))
+  const gap = longestGap(drill.counted, drill.load, drill.load.to)
   const known = gap === null ? null : gapWithUncertainty(drill, gap)
   return {
     'outage.longestMs': known === null ? null : ms(known.to - known.from),
@@ -362,7 +350,7 @@ function lostObjects({ acks, files: { finalReads, record } }: Drill): readonly s
 export function computeCheckerMetrics(files: DrillFiles): CheckerMetrics {
   const drill = indexDrill(files)
   const isComplete = [...drill.areas.values()].every(({ missing }) => missing === 0)
-  const incidents = drill.causes.map((cause) => computeIncidentMetrics(inRound(drill, cause.t0), cause))
+  const incidents = drill.causes.map((cause) => computeIncidentMetrics(drill, cause))
   const loss = lossValues(drill, isComplete && files.shared?.isPartial !== true && !isReadFromCache(files))
   const acked = ackValues(drill, isComplete)
   const { delivered, appliedTwice } = duplicates(files.finalReads, files.record.runbook.topology)

@@ -195,7 +195,7 @@ const appExamples: Examples = {
     isUnknown(
       'the heal came before the limit',
       withObjectives(emulatedFailover([['down', 10, 30]]), { 'app-recovery': '60s' }),
-      'hold longer',
+      'hold for longer',
     ),
     isUnknown(
       'the return was not verified',

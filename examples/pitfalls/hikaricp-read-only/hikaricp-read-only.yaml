@@ -2,8 +2,5 @@ title: Make the app's connections read-only
 objectives: { app-recovery: 5s }
 load: { rate: 20/s, reads: 0.5 }
 method:
-  - hold: 3s
   - fault: { id: failover, kind: database-failover, mode: read-only, downtime: 2s }
   - { hold: 12s, until: recovered }
-  - heal: failover
-  - restart: apps

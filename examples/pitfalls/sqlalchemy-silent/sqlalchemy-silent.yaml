@@ -2,8 +2,5 @@ title: Silence the app's connections
 objectives: { app-recovery: 8s }
 load: { rate: 20/s, reads: 0.5 }
 method:
-  - hold: 3s
   - fault: { id: failover, kind: database-failover, mode: silent, downtime: 2s }
   - { hold: 16s, until: recovered }
-  - heal: failover
-  - restart: apps

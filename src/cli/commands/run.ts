@@ -27,6 +27,7 @@ import type { Topology } from '#schema/topology.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { RunbookInvalid } from '#harness/runbook/problems.ts'
 import { defaultRunbooks, topologyName } from '#harness/runbook/project.ts'
+import { addCaseOptions, applyCaseOptions, type CaseOptions } from '../case-options.ts'
 import { checkIntendedStack } from '../intended-stack.ts'
 import { canPrompt, promptYesNo } from '../prompt.ts'
 import { readExistingTopology } from '../existing-topology.ts'
@@ -57,7 +58,7 @@ import {
 import { commandOf, setsSites, settingsOf } from '../run-settings.ts'
 import { matchRunbooks, type TopologySelection } from '../match-runbooks.ts'
 
-interface RunOptions extends ExperimentOptions, RecreateOptions {
+interface RunOptions extends ExperimentOptions, RecreateOptions, CaseOptions {
   readonly all?: true
   readonly approveInDashboard?: true
   readonly operator?: string
@@ -98,7 +99,7 @@ export function registerRun(program: Command): void {
       '\nExit codes: 0 pass, 1 fail, 2 unknown, 3 usage or environment error.\nWith several runbooks, 3 takes precedence over 1, and 1 over 2.',
     )
   addObjectiveHints(command)
-  addRecreateOption(addTopologyFile(command))
+  addRecreateOption(addTopologyFile(addCaseOptions(command)))
   addGateOptions(addExperimentOptions(command.optionsGroup('Experiments:'))).action(run)
 }
 
@@ -119,8 +120,8 @@ async function run(stated: readonly string[], options: RunOptions, command: Comm
   const names = stated.length > 0 || options.all === true ? stated : await defaultRunbooks(options.topology)
   const present = await findInheritedTopology(options)
   if (isExperiment(options)) {
-    if ((options.all ?? options.approveInDashboard) !== undefined)
-      throw new EnvironmentError('an experiment does not support --all or --approve-in-dashboard; remove it')
+    if ((options.all ?? options.failed ?? options.approveInDashboard) !== undefined)
+      throw new EnvironmentError('an experiment does not support --all, --failed or --approve-in-dashboard; remove it')
     const plan = await planFromRunOptions(names, options, present)
     checkIntendedStack(
       plan.trials.flatMap(({ variant, loaded }) => (variant.topology === undefined ? loaded : [])),
@@ -146,7 +147,7 @@ async function run(stated: readonly string[], options: RunOptions, command: Comm
   // If Docker had to be started, an existing world only becomes visible now.
   const started = present === null ? await findInheritedTopology(options) : null
   if (started !== null) runbooks = await loadAll(names, options, started)
-  if (options.all !== true && names.length === 1 && runbooks[0] !== undefined) {
+  if (options.all !== true && runbooks.length === 1 && runbooks[0] !== undefined) {
     const typed = ['./firedrill', ...withoutCaseSelection(command.parent!.args)]
     const rerun = redactCommand(typed, runbookRedactor(runbooks[0].runbook))
     return printResult(await drillIn(manager, runbooks[0], opening), options, rerun)
@@ -226,7 +227,7 @@ async function loadAll(
   if (problems.length > 0) throw new RunbookInvalid(problems)
   // Refuse a command that cannot be displayed before a world is created or a request is sent.
   for (const { runbook } of valid) redactRunbook(runbook, runbookRedactor(runbook))
-  return valid
+  return applyCaseOptions(valid, options)
 }
 
 /** Returns the runbooks that fit the topology and should pass, and prints those that it skips. */

@@ -1,11 +1,10 @@
 // Separates the log lines of an incident from those of normal operation, and matches patterns against them.
 import type { MeasurementContext } from '#harness/measure/incidents/context.ts'
-import { faultSpans } from '#harness/measure/history/fault-spans.ts'
+import { faultSpans, lateHealMs } from '#harness/measure/history/fault-spans.ts'
 import type { Evidence } from '#schema/diagnosis.ts'
 import type { LogPattern } from '#schema/log-patterns.ts'
 import { templateOf } from '#schema/log-template.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
-import { isWithin } from '#harness/measure/history/restarts.ts'
 
 /** A line from the startup is routine only if its service logs it in this many different seconds. */
 const minRoutineSeconds = 5
@@ -52,16 +51,16 @@ export function cutOffSites({ record }: MeasurementContext): (site: string | und
  * @param normalUntilMs the start of the first incident
  */
 export function classifyLogs(context: MeasurementContext, normalUntilMs: number): readonly Line[] {
-  const { record, load, restarts } = context
+  const { record, load } = context
   const sources = new Map(record.logSources.map((source) => [source.service, source]))
   const members = new Set(record.samples.flatMap((sample) => sample.members ?? []).map(({ service }) => service))
   const isCutOff = cutOffSites(context)
-  const isRestarting = (atMs: number): boolean => restarts.some((restart) => isWithin(atMs, restart))
+  const untilMs = lateHealMs(record)
   const lines = record.logs.flatMap(({ atNs, service, text: raw }) => {
     const atMs = sinceMs(record.originNs, atNs)
     const source = sources.get(service)
     if (source?.isTestbed || isCutOff(source?.site, atMs)) return []
-    if (atMs > normalUntilMs && isRestarting(atMs)) return []
+    if (atMs >= untilMs) return []
     const text = messageOf(raw)
     return { atMs, service, text, raw, template: templateOf(text), isMember: members.has(service) }
   })
@@ -74,10 +73,8 @@ export function classifyLogs(context: MeasurementContext, normalUntilMs: number)
       const last = alike.findLast(({ atMs }) => atMs < normalUntilMs)
       if (last && (last.atMs >= load.fromMs || countSeconds(alike) >= minRoutineSeconds)) routine.add(template)
     }
-    // The start of the load and a restart cause new lines of their own.
-    const novel = [...kinds.values()]
-      .map((alike) => alike[0]!)
-      .filter(({ atMs }) => atMs > load.fromMs + 1000 && !isRestarting(atMs))
+    // The start of the load causes new lines of its own.
+    const novel = [...kinds.values()].map((alike) => alike[0]!).filter(({ atMs }) => atMs > load.fromMs + 1000)
     const isNoisyBefore = !members.has(service) && countSeconds(novel.filter(({ atMs }) => atMs < normalUntilMs)) > 1
     if (isNoisyBefore || countSeconds(novel) * 1000 > maxNoveltyRatio * (load.toMs - load.fromMs)) noisy.add(service)
   }

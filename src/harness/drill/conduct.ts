@@ -1,6 +1,7 @@
 // Runs the part of a drill that is under load: the method, the abort conditions, the rollback and the cleanup.
 import { lostRegionsOf } from '#chaos/affected-regions.ts'
 import type { Evidence, Failure } from '#schema/evidence.ts'
+import type { FaultRecord } from '#schema/journal.ts'
 import type { Runbook } from '#schema/runbook.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { noOverrides } from '#schema/steering/commands.ts'
@@ -61,16 +62,24 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
         return note('skipped: another command has locked the world')
       }
       if (interruptions.length === 0) await steps.survivors.readNow()
-      // A heal step may have failed with the same error.
-      for (const error of await steps.liveFaults.healRest(note))
-        if (!interruptions.some((reason) => reason.endsWith(error))) interruptions.push(error)
+      const failover = interruptions.length === 0 ? steps.liveFaults.failover : undefined
+      const heal = async (isKept?: (fault: FaultRecord) => boolean): Promise<void> => {
+        // A heal step may have failed with the same error.
+        for (const error of await steps.liveFaults.healRest(note, isKept))
+          if (!interruptions.some((reason) => reason.endsWith(error))) interruptions.push(error)
+      }
+      await heal(({ permanent, id }) => permanent === true || id === failover?.id)
       await steps.waitForCommands()
       try {
         if (interruptions.length === 0) Object.assign(evidence, await steps.waitForSample(note))
       } catch (error) {
         interruptions.push(describeInterruption(error))
       }
-      await endLoad(run)
+      try {
+        await endLoad(run)
+      } finally {
+        if (failover !== undefined) await heal()
+      }
       // Only now, so that the returning traffic is not measured.
       await steps.syncTraffic(note, noOverrides)
       for (const { reason } of collector.loads.flatMap(({ result }) => Object.values(result?.areas ?? {})))
@@ -87,7 +96,7 @@ export async function returnLostRegions({ options, steps }: ExecutionContext): P
   if (!steps.faults.some(({ permanent }) => permanent)) return {}
   if (options.lost?.aborted === true) return { unmonitoredMs: await steps.liveFaults.stop() }
   const permanentHealErrors = await options.progress.step('Heal the permanent faults', (note) =>
-    steps.liveFaults.healRest(note, true),
+    steps.liveFaults.healRest(note, () => false),
   )
   return { permanentHealErrors, unmonitoredMs: await steps.liveFaults.stop() }
 }

@@ -9,6 +9,7 @@ import { type AwaitedEvent, parameterValues, type Runbook, type SingleStep } fro
 import { formatExactMs } from '#schema/values.ts'
 import { branchesOf, faultCommandsOf, type LeafStep, methodLeaves, rollbackLeaves } from '#schema/runbook-steps.ts'
 import { formatExactPercent } from '#harness/report/format-metrics.ts'
+import { casesOf, type RunbookCase } from '#harness/runbook/cases.ts'
 import { durationOf } from '#harness/runbook/duration.ts'
 import { titleOf } from '#harness/runbook/titles.ts'
 import { describeTopology } from '#harness/runbook/describe-topology.ts'
@@ -63,7 +64,6 @@ function commandsOf(step: SingleStep): readonly string[] {
 
 function detailsOf(topology: Topology, step: SingleStep): readonly string[] {
   if (step.skipped !== undefined) return [`skipped: ${step.skipped}`]
-  if (step.restart !== undefined) return [`restarts ${appsOf(topology).map(targetName).join(', ')}; not measured`]
   const custom = step.exec ?? step.http
   if (custom !== undefined) {
     const required = Object.entries({ ...(step.http && { status: '2xx' }), ...custom.expect }).map(([name, value]) =>
@@ -83,6 +83,7 @@ function detailsOf(topology: Topology, step: SingleStep): readonly string[] {
         .map((name) => withoutImplicitRegion(topology, name))
         .join(', ')}`,
       `${describeFaultDuration(step.fault)}${step.fault.background ? '; in the background' : ''}`,
+      ...(fault.kind === 'database-failover' ? [`may restart: ${appsOf(topology).map(targetName).join(', ')}`] : []),
     ]
   }
   if (step['wait-for'] !== undefined) {
@@ -124,6 +125,13 @@ function methodLines({ topology, method }: Runbook): readonly string[] {
     const notes = step.notes === undefined ? [] : [`      notes: ${step.notes}`]
     return [`  ${label} In parallel:`, ...notes, ...branches]
   })
+}
+
+function caseLines({ name, isSelected, skipped, runbook }: RunbookCase): readonly string[] {
+  if (!isSelected) return ['', `case ${name}: not selected`]
+  return skipped === undefined
+    ? ['', `case ${name}`, ...methodLines(runbook)]
+    : ['', `case ${name}: skipped: ${skipped}`]
 }
 
 function rollbackLines(runbook: Runbook): readonly string[] {
@@ -181,11 +189,9 @@ export function renderPlan(
     ...(parameterLines.length === 0 ? [] : ['', 'parameters (override with --set name=value)', ...parameterLines]),
     ...(access.length === 0 ? [] : ['', 'mounts and internet access', ...access.map((line) => `  ${line}`)]),
     ...(sent.length === 0 ? [] : ['', 'sent from this machine', ...sent.map((line) => `  ${line}`)]),
+    ...(runbook.cases === undefined ? ['', 'method', ...methodLines(runbook)] : casesOf(runbook).flatMap(caseLines)),
     '',
-    'method',
-    ...methodLines(runbook),
-    '',
-    'rollback (always runs)',
+    `rollback (always runs${runbook.cases === undefined ? '' : ', after each case'})`,
     ...rollbackLines(runbook),
     '',
     row(

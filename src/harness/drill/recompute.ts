@@ -2,18 +2,25 @@
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
-import type { Environment, Journal } from '#schema/journal.ts'
+import type { CaseResult, Environment, Journal } from '#schema/journal.ts'
 import { EnvironmentError, messageOf } from '#util/errors.ts'
 import { journalText } from '#harness/record/drill-folder.ts'
-import { checkManifest, type IntegrityResult } from '#harness/record/drill-manifest.ts'
+import { caseFolder, checkManifest, type IntegrityResult } from '#harness/record/drill-manifest.ts'
 import { firedrillVersion } from '#harness/record/environment.ts'
+import { journalOfCases } from '#harness/journal/cases.ts'
 import { computeJournal } from '#harness/journal/journal.ts'
 import { diagnoseWithProducts } from '#harness/products/products.ts'
 import { parseRecord } from '#harness/record/record-files.ts'
 import { stackOf } from '#harness/registry.ts'
 import { type DrillRecord, splitByDataSet } from '#harness/measure/record.ts'
 import { diffJournalResults } from '#harness/report/differences.ts'
-import { findDrill, operationsOf, readObservations, requireRegularFiles } from '#harness/report/past-drill.ts'
+import {
+  findDrill,
+  operationsOf,
+  readJournal,
+  readObservations,
+  requireRegularFiles,
+} from '#harness/report/past-drill.ts'
 import { findSeedMismatches } from './seed-mismatches.ts'
 
 export interface RecomputedDrill {
@@ -32,26 +39,47 @@ export interface RecomputedDrill {
  */
 export async function recomputeDrill(drillsFolder: string, drill: string | undefined): Promise<RecomputedDrill> {
   const folder = await findDrill(drillsFolder, drill)
-  const missing = ['record.json', 'final-reads.json'].filter((name) => !existsSync(join(folder, name)))
-  if (missing.length > 0)
-    throw new EnvironmentError(
-      `${basename(folder)} has no ${missing.join(' and no ')}, so it cannot be recomputed. Run the drill again`,
-    )
   await requireRegularFiles(folder)
   const integrity = await checkManifest(folder)
-  const record = await readRecord(folder)
-  const journal = computeJournal(record, stackOf(record.runbook.topology), diagnoseWithProducts)
+  const { journal, seedMismatches } = await (existsSync(join(folder, 'cases')) ? measureCases : measureRecord)(folder)
   // Messages may be reworded between versions. The manifest still detects any edit to the stored text.
   const mismatches = diffJournalResults(await readFile(join(folder, 'journal.json'), 'utf8'), journalText(journal))
   const different =
     mismatches.length === 0
       ? []
-      : [...otherVersion(record.environment?.firedrill, await firedrillVersion()), ...mismatches]
+      : [...otherVersion(journal.environment?.firedrill, await firedrillVersion()), ...mismatches]
+  return { folder, journal, integrity, different, seedMismatches }
+}
+
+type Measured = Pick<RecomputedDrill, 'journal' | 'seedMismatches'>
+
+/** The stored journal supplies only the list of cases, and the reasons why some did not run. */
+async function measureCases(folder: string): Promise<Measured> {
+  const { drill, cases = [] } = await readJournal(folder)
+  const seedMismatches: string[] = []
+  const results = await Array.fromAsync(cases, async (stored): Promise<CaseResult> => {
+    const { name, journal: storedJournal } = stored
+    if (storedJournal === undefined && !existsSync(join(caseFolder(folder, name), 'record.json'))) return stored
+    const { journal, seedMismatches: own } = await measureRecord(caseFolder(folder, name))
+    seedMismatches.push(...own.map((text) => `${name}: ${text}`))
+    return { name, status: journal.verdict, journal }
+  })
+  return { journal: journalOfCases(drill, results), seedMismatches }
+}
+
+async function measureRecord(folder: string): Promise<Measured> {
+  const missing = ['record.json', 'final-reads.json'].filter((name) => !existsSync(join(folder, name)))
+  if (missing.length > 0)
+    throw new EnvironmentError(
+      `${basename(folder)} has no ${missing.join(' and no ')}, so it cannot be recomputed. Run the drill again`,
+    )
+  const record = await readRecord(folder)
+  const journal = computeJournal(record, stackOf(record.runbook.topology), diagnoseWithProducts)
   const dataSets = splitByDataSet(record)
   const seedMismatches = dataSets.flatMap((own) =>
     findSeedMismatches(own).map((text) => (dataSets.length === 1 ? text : `${own.dataSet}: ${text}`)),
   )
-  return { folder, journal, integrity, different, seedMismatches }
+  return { journal, seedMismatches }
 }
 
 type Version = Environment['firedrill']

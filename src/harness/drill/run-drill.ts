@@ -9,7 +9,7 @@ import {
   type SharedRecord,
   splitByDataSet,
 } from '#harness/measure/record.ts'
-import type { Evidence, Failure } from '#schema/evidence.ts'
+import type { AppRestart, Evidence, Failure } from '#schema/evidence.ts'
 import { allDataSetRows } from '#harness/report/data-set-rows.ts'
 import type { FaultRecord, Journal, Stall } from '#schema/journal.ts'
 import type { Runbook } from '#schema/runbook.ts'
@@ -53,6 +53,8 @@ import {
   returnLostRegions,
 } from './conduct.ts'
 import { recordLeftoverState } from './reset/leftover-state.ts'
+import { restartApps } from './reset/restart-apps.ts'
+import { findDamage, needsEmptyDnsCache } from './steps/app-failover.ts'
 import { type ConfirmPrompt, LiveDrillFile } from './live-drill.ts'
 import { AbortWatch, type AbortWatchOptions } from './monitors/abort-watch.ts'
 import type { DataSetLoad, LoadPart } from './collect/data-set-load.ts'
@@ -92,6 +94,18 @@ export interface DrillOptions {
   readonly signal: AbortSignal
   /** Aborted, together with `signal`, when the world lock is lost. The drill then leaves faults and load untouched. */
   readonly lost?: AbortSignal | undefined
+  /** Set if the drill is one case of a runbook. `restarts` have prepared the world for it. */
+  readonly case?: {
+    readonly restarts: readonly AppRestart[]
+    readonly createPlace: (neededBytes: number) => Promise<DrillPlace>
+  }
+}
+
+export interface DrillPlace {
+  readonly folder: DrillFolder
+  /** The unique prefix of the drill's keys and ledger IDs. */
+  readonly drill: string
+  readonly hadLeftoverState: boolean
 }
 
 export interface DrillResult {
@@ -135,10 +149,9 @@ export async function runDrill(options: DrillOptions): Promise<DrillResult> {
   const parts = before.dataSets.map(({ dataSet }, index) => loadPartOf(dataSet, index, runbook, options.seed))
   const count = parts.reduce((sum, part) => sum + expectedOperations(part.runbook.load, durationOf(runbook).minMs), 0)
   const bytes = recordBaseBytes + Math.ceil(count) * operationBytes
-  const folder = await createDrillFolder(options.drillsFolder, drillName(loaded.name, startedAt), bytes)
-  const drill = basename(folder.path)
+  const { folder, drill, hadLeftoverState } = await (options.case?.createPlace(bytes) ??
+    createPlace(options, startedAt, bytes))
   if (hasContainers(world)) await world.storeSecrets(findRunbookSecrets(loaded.runbook))
-  const hadLeftoverState = await recordLeftoverState(world, runbook)
   const { atNs: originNs, wallMs: originWallMs } = await world.wan.readClocks()
   const live = new LiveDrillFile({
     world: world.name,
@@ -182,7 +195,8 @@ export async function runDrill(options: DrillOptions): Promise<DrillResult> {
     samples: collector.samples,
     ...(await collectLogs({ world, redact, originNs, originWallMs, endNs, changesNs })),
   }
-  const dataSets = dataSetRecordsOf(run, outcome, before.clocks)
+  const restarts = [...before.restarts, ...(outcome.evidence.restarts ?? [])]
+  const dataSets = dataSetRecordsOf(run, outcome, { clocks: before.clocks, restarts })
   const journal = await progress
     .step('Write the report', (note) => writeResults(run, shared, dataSets, before.porcupine, note))
     .catch(async (error: unknown) => {
@@ -197,13 +211,28 @@ export async function runDrill(options: DrillOptions): Promise<DrillResult> {
   return { journal, folder: folder.path }
 }
 
+async function createPlace(
+  { world, loaded, drillsFolder }: DrillOptions,
+  now: Date,
+  bytes: number,
+): Promise<DrillPlace> {
+  const folder = await createDrillFolder(drillsFolder, drillName(loaded.name, now), bytes)
+  return { folder, drill: basename(folder.path), hadLeftoverState: await recordLeftoverState(world, loaded.runbook) }
+}
+
 /** Compiles Porcupine first, so that the build disturbs no measurement and cannot fail after the drill. */
-async function getReady({ world, loaded, progress, signal }: DrillOptions) {
+async function getReady(options: DrillOptions) {
+  const { world, loaded, progress, signal } = options
   const needsPorcupine = loaded.runbook.load.workload === 'register' && hasContainers(world)
   const building = needsPorcupine ? world.prepareJob('porcupine', signal) : undefined
   const porcupine = await building?.finally(() => throwIfInterrupted(signal))
   const title = `Check that the ${world.topology.external ? 'system' : 'world'} is healthy`
-  return { porcupine, ...(await progress.step(title, (note) => runPreflight(world, loaded, note, signal))) }
+  const baseline = await progress.step(title, (note) => runPreflight(world, loaded, note, signal))
+  const restarts = [...(options.case?.restarts ?? [])]
+  // Last, because a health check can take as long as a cached address lasts.
+  if (needsEmptyDnsCache(loaded.runbook))
+    restarts.push(...(await restartApps(options, 'before', 'its DNS cache must be empty')))
+  return { porcupine, restarts, ...baseline }
 }
 
 function describeRemainingFaults({ steps, options: { world } }: Run): string {
@@ -313,7 +342,7 @@ interface Outcome extends ExecutionResult {
   readonly finalStates: readonly InspectedState[]
 }
 
-function dataSetRecordsOf(run: Run, outcome: Outcome, clocks: Evidence['clocks']): readonly DataSetRecord[] {
+function dataSetRecordsOf(run: Run, outcome: Outcome, evidence: Evidence): readonly DataSetRecord[] {
   const { collector, steps, baselines, abortWatches } = run
   return collector.loads.map(({ dataSet, runbook, seed, result, markers }, index) => {
     const finalState = outcome.finalStates[index] ?? unread
@@ -334,7 +363,7 @@ function dataSetRecordsOf(run: Run, outcome: Outcome, clocks: Evidence['clocks']
       eventErrors: collector.eventErrors.filter(belongsTo(dataSet.name)).map(({ reason }) => reason),
       evidence: {
         ...outcome.evidence,
-        clocks,
+        ...evidence,
         abort: abortWatches[index]!.evidence,
         world: finalState.world,
         readFailures: finalState.readFailures,
@@ -391,8 +420,19 @@ async function performOnHosts(run: Run): Promise<Outcome> {
 }
 
 async function perform(run: Run): Promise<Outcome> {
-  const outcome = await inspectDataSets(run, await conductWatched(run))
+  const conducted = await conductWatched(run)
+  const restarts = await restartDamagedApps(run)
+  const outcome = await inspectDataSets(run, { ...conducted, evidence: { ...conducted.evidence, restarts } })
   return { ...outcome, evidence: { ...outcome.evidence, ...(await returnLostRegions(run)) } }
+}
+
+/** Never rejects: the final checks report an app that is still down. */
+async function restartDamagedApps({ options, collector, steps, signal }: Run): Promise<readonly AppRestart[]> {
+  const failover = steps.faults.findLast(({ databaseBackNs }) => databaseBackNs !== undefined)
+  // A permanent fault is still being monitored, so a restart would count as interference.
+  if (failover === undefined || signal.aborted || steps.faults.some(({ permanent }) => permanent)) return []
+  const damage = await findDamage(options.world, collector.events, failover)
+  return damage === null ? [] : restartApps({ ...options, signal }, 'after', damage).catch(() => [])
 }
 
 async function inspectDataSets(run: Run, conducted: Omit<Outcome, 'finalStates'>): Promise<Outcome> {

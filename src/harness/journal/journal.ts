@@ -8,11 +8,10 @@ import type { Rule } from '#harness/rules/rule.ts'
 import { applyRules } from '#harness/rules/table.ts'
 import type { Diagnosis } from '#schema/diagnosis.ts'
 import { exitCodes, type Journal } from '#schema/journal.ts'
-import { resultOf } from '#schema/rules.ts'
 import { withDataSets } from './data-sets.ts'
 import { internalMetrics, journalMetrics, reportDetails } from './metrics.ts'
 import { Reasons } from './reasons.ts'
-import { failoverTables, queueTables } from './tables.ts'
+import { queueTables } from './tables.ts'
 
 /** The members of `Stack` that contribute to a journal. */
 interface StackJudgment {
@@ -54,12 +53,7 @@ function journalOf(drill: Drill, stack: StackJudgment): Journal {
     dataSet: record.dataSet,
     rules,
     ...journalMetrics(drill, reasons),
-    tables: [
-      ...failoverTables(record.runbook, resultOf({ rules }, 'app-recovery')),
-      ...queueTables(context),
-      ...(record.tables ?? []),
-      ...(analysis.tables ?? []),
-    ],
+    tables: [...queueTables(context), ...(record.tables ?? []), ...(analysis.tables ?? [])],
     ...internalMetrics(analysis.metrics, reasons),
     unknown: reasons.unknown,
     unverified: reasons.unverified,

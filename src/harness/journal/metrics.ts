@@ -21,8 +21,8 @@ import { errorRateOf, finalWatchOf } from '#harness/measure/metrics/error-rate.t
 import type { CutOff } from '#harness/measure/uncertainty/cut-off.ts'
 import { clientMetrics } from '#harness/measure/metrics/clients.ts'
 import type { InternalMetrics } from '#harness/measure/analysis.ts'
+import { lateHealMs } from '#harness/measure/history/fault-spans.ts'
 import { exitsOf } from '#harness/measure/history/exits.ts'
-import { isWithin } from '#harness/measure/history/restarts.ts'
 import type { MeasurementContext } from '#harness/measure/incidents/context.ts'
 import { faultsKeepingUnsyncedData } from '#harness/measure/metrics/unsynced-data.ts'
 
@@ -204,6 +204,8 @@ export function reportDetails(metrics: Drill, reasons: Reasons) {
     wanBytes: record.wanBytes,
     faults: [...record.faults],
     steps: record.steps.map(({ action: _action, ...step }) => step),
+    restarts: record.evidence.restarts ?? [],
+    ...(record.runbook.case && { case: record.runbook.case.name }),
     lost: Object.fromEntries(losses.map(({ name, listed }) => [name, listed])),
     rejectedButPresent: [...(context.appliedRejections ?? [])],
     command: record.command,
@@ -222,10 +224,10 @@ function requestsOf({ account, missing }: History, reasons: Reasons): Journal['r
   return { ok: count('ok'), failed: count('failed'), unknown: count('unknown') }
 }
 
-function containerExitsOf({ record, restarts }: MeasurementContext): Pick<Journal, 'containerExits'> {
+function containerExitsOf({ record }: MeasurementContext): Pick<Journal, 'containerExits'> {
   const exits = new Map<string, NonNullable<Journal['containerExits']>[number]>()
   for (const exit of exitsOf(record)) {
-    if (restarts.some(({ heal }) => isWithin(sinceMs(record.originNs, exit.atNs), heal))) continue
+    if (sinceMs(record.originNs, exit.atNs) >= lateHealMs(record)) continue
     const first = exits.get(exit.container) ?? { ...exit, count: 0 }
     exits.set(exit.container, { ...first, count: first.count + 1 })
   }
@@ -264,7 +266,7 @@ export function journalMetrics(metrics: Drill, reasons: Reasons) {
     ackedWrites: context.acks.length,
     clients: clientMetrics(context),
     errorRate: errorRateOf(metrics.sample),
-    finalWatch: finalWatchOf(context),
+    ...(context.record.evidence.finalWait && { finalWatch: finalWatchOf(context) }),
     requests: requestsOf(context, reasons),
     incidents: incidents.map((each, index) => incidentOf(metrics, each, `incidents[${index}]`, reasons)),
     collection: collectionOf(account, record.originNs),

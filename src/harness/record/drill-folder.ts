@@ -95,9 +95,10 @@ function textOf(lines: readonly unknown[]): string {
 /**
  * Creates `<drillsFolder>/<name>/`, or `<name>-2` and so on if another drill began in the same second, and points `latest` at it.
  * @param neededBytes estimated size of the results
+ * @returns its path
  * @throws EnvironmentError if the folder is not writable or has too little free space
  */
-export async function createDrillFolder(drillsFolder: string, name: string, neededBytes = 0): Promise<DrillFolder> {
+export async function reserveDrillFolder(drillsFolder: string, name: string, neededBytes = 0): Promise<string> {
   try {
     await createResultsFolder(drillsFolder)
     const { bavail, bsize } = await statfs(drillsFolder)
@@ -105,13 +106,23 @@ export async function createDrillFolder(drillsFolder: string, name: string, need
       throw new Error(`${formatMegabytes(bavail * bsize)} are free, and ${formatMegabytes(neededBytes)} are needed`)
     const drill = await createUniqueFolder(drillsFolder, name)
     await linkLatest(drillsFolder, drill)
-    return await openDrillFolder(join(drillsFolder, drill))
+    return join(drillsFolder, drill)
   } catch (error) {
-    throw new EnvironmentError(
-      `cannot record the drill in ${drillsFolder}: ${(error as Error).message}. Free disk space or make the folder writable (check with df -h and ls -ld), then try again`,
-      { cause: error },
-    )
+    throw cannotRecord(drillsFolder, error)
   }
+}
+
+function cannotRecord(folder: string, cause: unknown): EnvironmentError {
+  return new EnvironmentError(
+    `cannot record the drill in ${folder}: ${messageOf(cause)}. Free disk space or make the folder writable (check with df -h and ls -ld), then try again`,
+    { cause },
+  )
+}
+
+/** Reserves a folder and opens its files. @throws EnvironmentError */
+export async function createDrillFolder(drillsFolder: string, name: string, neededBytes = 0): Promise<DrillFolder> {
+  const path = await reserveDrillFolder(drillsFolder, name, neededBytes)
+  return openDrillFolder(path).catch((error: unknown) => Promise.reject(cannotRecord(drillsFolder, error)))
 }
 
 /** Keeps the results out of Git, because they quote logs. A folder that also has other files gets no `.gitignore`. */

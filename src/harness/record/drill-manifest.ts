@@ -25,8 +25,19 @@ const isEvidence = (name: string): boolean => evidence.includes(name) || /^linea
 const fileSum = z.object({ sha256: z.string(), bytes: z.number(), lines: z.number() })
 type FileSum = z.infer<typeof fileSum>
 /** Rejects paths outside the drill's folder. */
-const fileName = z.string().refine((name) => isEvidence(name) || /^exports\/\w[\w.-]*$/.test(name))
+const fileName = z
+  .string()
+  .refine((name) => isEvidence(name) || /^(exports\/\w[\w.-]*|cases\/\w[\w.-]*\/manifest\.json)$/.test(name))
 const manifestFile = z.object({ schemaVersion: z.literal(1), files: z.record(fileName, fileSum) })
+
+/** The folder of a case's record, within that of its drill. */
+export const caseFolder = (folder: string, name: string): string => join(folder, 'cases', name)
+
+/** The cases of a drill that were recorded completely. */
+async function listCases(folder: string): Promise<readonly string[]> {
+  const names = existsSync(join(folder, 'cases')) ? await readdir(join(folder, 'cases')) : []
+  return names.filter((name) => existsSync(join(caseFolder(folder, name), 'manifest.json')))
+}
 
 export async function checksumFile(file: string): Promise<FileSum> {
   const hash = createHash('sha256')
@@ -43,7 +54,11 @@ export async function checksumFile(file: string): Promise<FileSum> {
 
 export async function writeManifest(folder: string): Promise<void> {
   const exported = existsSync(join(folder, 'exports')) ? await readdir(join(folder, 'exports')) : []
-  const present = [...(await readdir(folder)).filter(isEvidence), ...exported.map((name) => `exports/${name}`)].sort()
+  const present = [
+    ...(await readdir(folder)).filter(isEvidence),
+    ...exported.map((name) => `exports/${name}`),
+    ...(await listCases(folder)).map((name) => `cases/${name}/manifest.json`),
+  ].sort()
   const sums = await Promise.all(present.map(async (name) => [name, await checksumFile(join(folder, name))] as const))
   const manifest = { schemaVersion: 1, files: Object.fromEntries(sums) }
   await writeFile(join(folder, 'manifest.json'), `${JSON.stringify(manifest, null, 2)}\n`)
@@ -82,5 +97,8 @@ export async function checkManifest(folder: string): Promise<IntegrityResult> {
     }),
   )
   const unpinned = unlisted.map((name) => `${name} is not listed in manifest.json, so it cannot be verified`)
-  return { manifestSha256, changed: [...unpinned, ...actual.filter((each) => each !== null)] }
+  const changed = [...unpinned, ...actual.filter((each) => each !== null)]
+  for (const name of await listCases(folder))
+    changed.push(...(await checkManifest(caseFolder(folder, name))).changed.map((text) => `cases/${name}/${text}`))
+  return { manifestSha256, changed }
 }

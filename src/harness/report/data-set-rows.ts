@@ -18,7 +18,7 @@ function firstWriteIn(own: Journal): FormattedMetric {
   return formatMetric(own, 'rto.firstWriteMs', firstWriteMs, (value) => formatFirstWriteTime(value, own.rto))
 }
 
-function resultsOf(own: Journal): Record<'firstWrite' | 'restored' | 'lost', FormattedMetric> {
+export function resultsOf(own: Journal): Record<'firstWrite' | 'restored' | 'lost', FormattedMetric> {
   return {
     firstWrite: firstWriteIn(own),
     restored: formatRestored(own, 'rto', own.rto, true),

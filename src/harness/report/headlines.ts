@@ -36,3 +36,9 @@ export function rpoHeadline(journal: Journal): Headline {
   }
   return { value: losses.some(({ path }) => journal.unverified?.[path]) ? `${count} (unverified)` : count, detail }
 }
+
+/** Names the case and the data set that the metrics describe, if the drill has several; such as ` (silent)`. */
+export function scopeOf({ case: name, dataSet, dataSets }: Journal): string {
+  const parts = [name, dataSets && dataSet].filter((part) => part !== undefined)
+  return parts.length === 0 ? '' : ` (${parts.join(', ')})`
+}

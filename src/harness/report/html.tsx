@@ -1,7 +1,7 @@
 // Renders report.html: the results, the diagnosis and the timeline on the first screen, and the other sections folded.
 import type { ComponentChild } from 'preact'
 import type { Journal } from '#schema/journal.ts'
-import { type Headline, rpoHeadline, rtoHeadline } from './headlines.ts'
+import { type Headline, rpoHeadline, rtoHeadline, scopeOf } from './headlines.ts'
 import { lossTables } from './losses.ts'
 import type { ReportInput } from './report-input.ts'
 import { describeFaults } from './results.ts'
@@ -14,7 +14,7 @@ import { steeringViews } from './ui/recovery-curves.tsx'
 import { timelineView } from './ui/timeline.tsx'
 
 const maxIncidents = 200
-const firstScreen = ['diagnosis', 'results', 'data-sets']
+const firstScreen = ['diagnosis', 'cases', 'results', 'data-sets']
 
 function headerView(journal: Journal): ComponentChild {
   const { verdict, title, stack, startedAt } = journal
@@ -31,7 +31,7 @@ function headerView(journal: Journal): ComponentChild {
 }
 
 function headlinesView(journal: Journal): ComponentChild {
-  const scope = journal.dataSets === undefined ? '' : ` (${journal.dataSet})`
+  const scope = scopeOf(journal)
   const item = (name: string, { value, detail }: Headline): ComponentChild => (
     <div>
       <dt>{name + scope}</dt>

@@ -1,6 +1,8 @@
-// Renders junit.xml: one suite per drill, with a test case for each rule that applies (also per incident) and each skipped step.
-import type { Journal } from '#schema/journal.ts'
+// Renders junit.xml: one suite per drill, with a test case for each of its cases. Without cases, there is one for each
+// rule that applies (also per incident) and each skipped step.
+import type { CaseResult, Journal } from '#schema/journal.ts'
 import type { RuleResult } from '#schema/rules.ts'
+import { caseJournals, describeCase } from './cases.ts'
 import { resultLines } from './consistency.ts'
 import { describeContainerExits } from './measurement-warnings.ts'
 import { checksOf, findingsOf, objectivesOf, separatePartsOf } from './rules.ts'
@@ -10,6 +12,7 @@ interface Case {
   readonly name: string
   readonly outcome: 'passed' | 'failed' | 'unknown' | 'skipped'
   readonly message: string
+  readonly durationMs?: number | undefined
 }
 
 /** Test cases of one drill, which may have been rejected before it ran. */
@@ -49,20 +52,43 @@ function casesOf(result: RuleResult): readonly Case[] {
   return [caseOf(name, result), ...separatePartsOf(result).map((part) => caseOf(`${name}: ${part.subject}`, part))]
 }
 
-export function suiteOf(whole: Journal, options: SummaryOptions): Suite {
-  const journal = journalForSummary(whole, options)
-  const cases: readonly Case[] = [
+function testCaseOf(result: CaseResult): Case {
+  const { name, status, journal } = result
+  const outcome = status === 'skipped' || status === 'not-selected' ? 'skipped' : outcomes[status]
+  return { name, outcome, message: describeCase(result), durationMs: journal?.durationMs }
+}
+
+function ruleCasesOf(journal: Journal): readonly Case[] {
+  return [
     ...[...objectivesOf(journal), ...checksOf(journal), ...findingsOf(journal)].flatMap(casesOf),
     ...journal.steps.flatMap(({ at, title, skipped }): Case[] =>
       skipped === undefined ? [] : [{ name: `${at}: ${title}`, outcome: 'skipped', message: skipped }],
     ),
   ]
-  const { drill, runbook, startedAt, durationMs } = journal
+}
+
+function outputOf(journal: Journal): readonly string[] {
   const exits = describeContainerExits(journal).flatMap(({ text, lines }) => [
     text,
     ...lines.map((line) => `| ${line}`),
   ])
-  return { name: drill, className: runbook, startedAt, durationMs, cases, output: [...exits, ...resultLines(journal)] }
+  return [...exits, ...resultLines(journal)]
+}
+
+export function suiteOf(whole: Journal, options: SummaryOptions): Suite {
+  const journal = journalForSummary(whole, options)
+  const journals = caseJournals(journal)
+  const cases = journal.cases
+    ? [...journal.cases.map(testCaseOf), ...findingsOf(journal).flatMap(casesOf)]
+    : ruleCasesOf(journal)
+  return {
+    name: journal.drill,
+    className: journal.runbook,
+    startedAt: journals[0]!.startedAt,
+    durationMs: journals.reduce((sum, { durationMs }) => sum + durationMs, 0),
+    cases,
+    output: journals.flatMap(outputOf),
+  }
 }
 
 /** The suite of a drill that produced no journal. */
@@ -103,7 +129,8 @@ function countsOf(suites: readonly Suite[]): string {
 
 function suiteLines(suite: Suite): readonly string[] {
   const lines = suite.cases.map((each) => {
-    const open = `    <testcase classname="${escapeXml(suite.className)}" name="${escapeXml(each.name)}"`
+    const time = each.durationMs === undefined ? '' : ` time="${(each.durationMs / 1000).toFixed(3)}"`
+    const open = `    <testcase classname="${escapeXml(suite.className)}" name="${escapeXml(each.name)}"${time}`
     if (each.outcome === 'passed') return `${open}/>`
     // Report an unknown result as a JUnit error, to distinguish it from a failure.
     const element = { failed: 'failure', unknown: 'error', skipped: 'skipped' }[each.outcome]

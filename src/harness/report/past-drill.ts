@@ -1,14 +1,15 @@
 // Loads a stored drill to print its results or regenerate its reports.
 import { existsSync } from 'node:fs'
-import { readdir, readFile, realpath } from 'node:fs/promises'
-import { join } from 'node:path'
+import { readdir, readFile, realpath, writeFile } from 'node:fs/promises'
+import { basename, join } from 'node:path'
 import { logLine } from '#schema/diagnosis.ts'
 import { type Journal, journal as journalShape } from '#schema/journal.ts'
 import { operation, type Operation } from '#schema/operation.ts'
 import { sample } from '#schema/sample.ts'
 import { timelineEvent } from '#schema/timeline.ts'
 import { EnvironmentError, firstIssue } from '#util/errors.ts'
-import { checkManifest, type IntegrityResult } from '#harness/record/drill-manifest.ts'
+import { journalText } from '#harness/record/drill-folder.ts'
+import { caseFolder, checkManifest, type IntegrityResult, writeManifest } from '#harness/record/drill-manifest.ts'
 import { sortByTime } from '#schema/nanoseconds.ts'
 import type { RecordLines } from '#harness/record/record-files.ts'
 import { readLines } from './read-lines.ts'
@@ -46,7 +47,7 @@ export async function findDrill(drillsFolder: string, drill: string | undefined)
 }
 
 /** Files that firedrill reads or writes. Other files in the folder are ignored. */
-const drillFilePattern = /^(.+\.(json|ndjson|html)|report\.md|junit\.xml|exports)$/i
+const drillFilePattern = /^(.+\.(json|ndjson|html)|report\.md|junit\.xml|exports|cases)$/i
 
 /**
  * The folder may be untrusted: a symbolic link could expose or overwrite any file, and reading a device may never end.
@@ -54,9 +55,13 @@ const drillFilePattern = /^(.+\.(json|ndjson|html)|report\.md|junit\.xml|exports
  */
 export async function requireRegularFiles(folder: string): Promise<void> {
   const entries = (await readdir(folder, { withFileTypes: true })).filter(({ name }) => drillFilePattern.test(name))
-  const exported = entries.find((each) => each.name === 'exports' && each.isDirectory())
-  const inside = exported === undefined ? [] : await readdir(join(folder, 'exports'), { withFileTypes: true })
-  const odd = [...entries, ...inside].find((each) => each !== exported && !each.isFile())
+  const subfolders = entries.filter((entry) => ['exports', 'cases'].includes(entry.name) && entry.isDirectory())
+  const inside = await Promise.all(subfolders.map(({ name }) => readdir(join(folder, name), { withFileTypes: true })))
+  const cases = inside.flat().filter((entry) => basename(entry.parentPath) === 'cases' && entry.isDirectory())
+  for (const { name } of cases) await requireRegularFiles(caseFolder(folder, name))
+  const odd = [...entries, ...inside.flat()].find(
+    (entry) => ![...subfolders, ...cases].includes(entry) && !entry.isFile(),
+  )
   if (odd === undefined) return
   const fileType = odd.isSymbolicLink() ? 'a link' : odd.isDirectory() ? 'a folder' : 'a pipe or a device'
   throw new EnvironmentError(
@@ -80,6 +85,22 @@ export async function readJournal(folder: string): Promise<Journal> {
   }
 }
 
+/** The report of a drill with cases has the timeline of the worst one. */
+async function rewriteReports(folder: string, journal: Journal, options: SummaryOptions): Promise<IntegrityResult> {
+  const integrity = await checkManifest(folder)
+  const source = journal.cases === undefined ? folder : caseFolder(folder, journal.case!)
+  const data = { journal, integrity, ...(await readObservations(source)) }
+  await writeReport(folder, data, () => operationsOf(source), options)
+  return integrity
+}
+
+/** Completes the folder of a drill whose cases have been saved. */
+export async function saveCombinedResults(folder: string, journal: Journal): Promise<void> {
+  await writeFile(join(folder, 'journal.json'), journalText(journal))
+  await writeManifest(folder)
+  await rewriteReports(folder, journal, {})
+}
+
 export interface PastDrill {
   readonly journal: Journal
   readonly folder: string
@@ -94,12 +115,7 @@ export async function reportDrill(
 ): Promise<PastDrill> {
   const folder = await findDrill(drillsFolder, drill)
   const journal = await readJournal(folder)
-  const integrity = await checkManifest(folder)
-  await writeReport(
-    folder,
-    { journal, integrity, ...(await readObservations(folder)) },
-    () => operationsOf(folder),
-    options,
-  )
-  return { journal, folder, integrity }
+  for (const own of journal.cases ?? [])
+    if (own.journal !== undefined) await rewriteReports(caseFolder(folder, own.name), own.journal, options)
+  return { journal, folder, integrity: await rewriteReports(folder, journal, options) }
 }

@@ -1,6 +1,7 @@
 // The one list of sections that the terminal, Markdown and HTML reports render.
 import type { Incident, Journal } from '#schema/journal.ts'
 import { describeTopology } from '#harness/runbook/describe-topology.ts'
+import { caseJournals, casesTable } from './cases.ts'
 import { resultSections } from './consistency.ts'
 import type { Fact, ReportTable, Section } from './content.ts'
 import { dataSetsTable } from './data-set-rows.ts'
@@ -14,7 +15,6 @@ import { collectionTable, warningsOf } from './measurement-warnings.ts'
 import { faultsTable, metricFacts } from './results.ts'
 import { partsTable, passedChecksFacts, resultFacts, rulesTable } from './rules.ts'
 
-/** One for each mode of the runbook database-failover. */
 const maxMainDiagnoses = 4
 const maxLostWrites = 10
 
@@ -51,7 +51,12 @@ const tableSection = (id: string, table: ReportTable): Section => ({ id, title: 
 
 /** @param changed warnings about files that were modified after the drill */
 export function sectionsOf(journal: Journal, changed: readonly string[], maxIncidents = 20): readonly Section[] {
-  const { main, others } = diagnosesOf(journal)
+  const { others } = diagnosesOf(journal)
+  const main = caseJournals(journal).flatMap((own) =>
+    diagnosesOf(own).main.map((summary) =>
+      journal.cases === undefined ? summary : { ...summary, heading: `${own.case}: ${summary.heading}` },
+    ),
+  )
   const lost = lostIds(journal).slice(0, maxLostWrites).join(', ')
   const areas = areasTable(journal, journal.incidents.slice(0, maxIncidents))
   const world = describeTopology(journal.topology, journal.stack.summary)
@@ -73,6 +78,7 @@ export function sectionsOf(journal: Journal, changed: readonly string[], maxInci
         ...warningsOf(journal, changed),
       ],
     },
+    tableSection('cases', casesTable(journal)),
     { id: 'diagnosis', title: 'Diagnosis', diagnoses: main },
     tableSection('data-sets', dataSetsTable(journal)),
     { id: 'metrics', title: 'Metrics', facts: metricFacts(journal) },

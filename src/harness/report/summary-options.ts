@@ -32,9 +32,10 @@ function withoutEvidence(diagnosis: Diagnosis): Diagnosis {
 /** Also applies the options to log lines and the clients' errors. */
 export function journalForSummary(journal: Journal, options: SummaryOptions): Journal {
   if (options.quoteLogs) return journal
-  const { incidents, containerExits, ...rest } = forSummary(journal, options)
+  const { incidents, containerExits, cases, ...rest } = forSummary(journal, options)
   return {
     ...rest,
+    cases: cases?.map((own) => ({ ...own, journal: own.journal && journalForSummary(own.journal, options) })),
     incidents: incidents.map(({ diagnosis, ...incident }) => ({
       ...incident,
       diagnosis: diagnosis && withoutEvidence(diagnosis),

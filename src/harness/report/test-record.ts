@@ -3,8 +3,9 @@ import type { IntegrityResult } from '#harness/record/drill-manifest.ts'
 import type { Journal, StepRecord } from '#schema/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { formatMs } from '#schema/values.ts'
+import { caseJournals } from './cases.ts'
 import type { Fact, ReportTable, Section } from './content.ts'
-import { type Headline, rpoHeadline, rtoHeadline } from './headlines.ts'
+import { type Headline, rpoHeadline, rtoHeadline, scopeOf } from './headlines.ts'
 import { findingFacts, passedChecksFacts, resultFacts } from './rules.ts'
 
 /** Formats an offset on the drill's monotonic clock as `2026-12-30 12:00:00`, in UTC. That clock stops during a suspend. */
@@ -28,7 +29,12 @@ function stepsTable(journal: Journal): ReportTable {
     const took = { text: formatMs(sinceMs(BigInt(step.fromNs), step.toNs)), why: null }
     return [step.title, timeOf(step.fromNs), timeOf(step.toNs), took, stepResult(step)]
   })
-  return { title: 'Steps', note: 'Times in UTC', columns: ['step', 'start', 'end', 'took', 'result'], rows }
+  return {
+    title: journal.case === undefined ? 'Steps' : `Steps of ${journal.case}`,
+    note: 'Times in UTC',
+    columns: ['step', 'start', 'end', 'took', 'result'],
+    rows,
+  }
 }
 
 function checksumFact({ manifestSha256, changed }: IntegrityResult): Fact {
@@ -45,14 +51,16 @@ function headlineText({ value, detail }: Headline): string {
 
 export function testRecord(journal: Journal, integrity: IntegrityResult): Section {
   const { verdict, environment, stack } = journal
-  const scope = journal.dataSets === undefined ? '' : ` (${journal.dataSet})`
+  const scope = scopeOf(journal)
+  const journals = caseJournals(journal)
+  const [first, last] = [journals[0]!, journals.at(-1)!]
   const findings = findingFacts(journal)
   const facts: Fact[] = [
     { label: 'test', text: `${journal.title} (${journal.drill})` },
     { label: 'environment', text: environment?.name ?? 'not named' },
     { label: 'system', text: journal.topology.external ? stack.summary : `${stack.label}; ${stack.summary}` },
     { label: 'operator', text: environment?.operator ?? 'not recorded' },
-    { label: 'period', text: `${wallTime(journal, 0)} to ${wallTime(journal, journal.durationMs)} UTC` },
+    { label: 'period', text: `${wallTime(first, 0)} to ${wallTime(last, last.durationMs)} UTC` },
     { label: 'verdict', text: verdict.toUpperCase(), level: verdict },
     { label: `recovery time${scope}`, text: headlineText(rtoHeadline(journal)) },
     { label: `data loss${scope}`, text: headlineText(rpoHeadline(journal)) },
@@ -61,5 +69,5 @@ export function testRecord(journal: Journal, integrity: IntegrityResult): Sectio
     ...(findings.length > 0 ? findings : [{ label: 'findings', text: 'none' }]),
     checksumFact(integrity),
   ]
-  return { id: 'record', title: 'Test record', facts, tables: [stepsTable(journal)] }
+  return { id: 'record', title: 'Test record', facts, tables: journals.map(stepsTable) }
 }

@@ -3,6 +3,7 @@
 import { formatTiming } from '#harness/measure/format.ts'
 import { countsTowardsRto, failoverOf, restoreSteps } from '#harness/measure/incidents/causes.ts'
 import { stableRecoveryMs } from '#harness/measure/incidents/service.ts'
+import { lateHealMs } from '#harness/measure/history/fault-spans.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import { areasAbove, errorRateOf, formatErrorRate } from '#harness/measure/metrics/error-rate.ts'
 import { compareSurvivorReads } from '#harness/measure/metrics/loss.ts'
@@ -203,13 +204,13 @@ const coverageFindings = [
     summary: 'No optional step that would have tested something is skipped.',
     remedy: 'The list of steps in the report gives the reason.',
     find({ context: { record } }) {
-      // Waits, heals, restarts and the failback only follow up on other steps.
+      // Waits, heals and the failback only follow up on other steps.
       const failbacks = methodLeaves(record.runbook).flatMap(({ at, step }) =>
         step.action?.kind === 'failback' ? at : [],
       )
       return record.steps
         .filter(({ at }) => at.startsWith('method') && !failbacks.includes(at))
-        .filter(({ kind }) => !['wait-for', 'hold', 'heal', 'restart'].includes(kind))
+        .filter(({ kind }) => !['wait-for', 'hold', 'heal'].includes(kind))
         .flatMap(({ title, skipped }) => (skipped === undefined ? [] : `The step "${title}" was skipped.`))
     },
   }),
@@ -249,15 +250,15 @@ const sampleFindings = [
     summary:
       'The sample passes a stage, or the 95 % interval of its error rate lies on one side of the limit. No area has a doubtful rate.',
     remedy: 'Raise `load.sample`, or watch for longer after the recovery.',
-    find({ context: { record, thresholds, restarts }, sample }) {
+    find({ context: { record, thresholds }, sample }) {
       const limit = 1 - thresholds.successRate
       const messages = areasAbove(sample, limit)
         .filter(({ rate }) => rate.low <= limit)
         .map(({ area, rate }) => `In ${area}, ${formatErrorRate(rate)}, which may exceed the limit.`)
       const overall = errorRateOf(sample)
       const remedy = record.runbook.isWatch ? 'watch for longer after the recovery' : 'raise load.sample'
-      // A restart ends the sample, whatever its size.
-      if (overall === null || restarts.length > 0) return messages
+      // The drill takes no full sample of an app that has missed `app-recovery`.
+      if (overall === null || (lateHealMs(record) < Infinity && !record.evidence.finalWait)) return messages
       if (!passesStage(overall.failed, overall.operations, limit) && overall.low < limit && limit < overall.high)
         messages.unshift(`The error rate's interval includes its limit. To narrow it, ${remedy}.`)
       return messages

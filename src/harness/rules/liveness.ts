@@ -2,7 +2,6 @@
 import { formatMoment, formatTiming } from '#harness/measure/format.ts'
 import { endsInOutage, noisyAreas } from '#harness/measure/incidents/breakdowns.ts'
 import { failoverOf } from '#harness/measure/incidents/causes.ts'
-import { roundAt } from '#harness/measure/incidents/context.ts'
 import { windowMs } from '#harness/measure/incidents/service.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import { areasAbove, errorRateOf, formatErrorRate } from '#harness/measure/metrics/error-rate.ts'
@@ -116,8 +115,7 @@ function incidentsThatHadTime({ context: { record }, incidents }: Drill): readon
 /** Returns null if the incident's outage has ended. */
 function findLastingOutage({ context }: Drill, { cause, areas, firstWrite, cutOff }: MeasuredIncident): Outcome | null {
   const { rto } = context.record.runbook.objectives
-  const round = roundAt(context, cause.t0Ms)
-  const overdue: Miss = { kind: 'outage', fromMs: cause.t0Ms + (rto ?? 0), toMs: round.load.toMs }
+  const overdue: Miss = { kind: 'outage', fromMs: cause.t0Ms + (rto ?? 0), toMs: context.load.toMs }
   const hasSilentGroup = (area: Area): boolean =>
     context.services.get(area)?.runs.some(({ nextMs }) => nextMs === Infinity) === true
   const isUnconfirmed = (area: Area): boolean =>
@@ -126,7 +124,7 @@ function findLastingOutage({ context }: Drill, { cause, areas, firstWrite, cutOf
 
   const unrecovered = [...areas].filter(([, own]) => own.restored.ongoingOutageMs !== null && own.isolation === null)
   const names = unrecovered.map(([area]) => area)
-  if (names.some((area) => endsInOutage(round, area) && !isUnconfirmed(area))) {
+  if (names.some((area) => endsInOutage(context, area) && !isUnconfirmed(area))) {
     const worst = worstOf(unrecovered.map(([, own]) => own.restored))!
     return fail(`${formatTiming(worst)} (${names.join(', ')})`, [overdue])
   }
@@ -139,7 +137,7 @@ function findLastingOutage({ context }: Drill, { cause, areas, firstWrite, cutOf
   }
   // Writes that the client withheld until the end do not show whether the service had recovered.
   const isWithheld = context.operations.findLast(({ kind }) => kind === 'write')?.shed === true
-  const triedMs = (round.writes().sent.at(-1)?.sentMs ?? cause.t0Ms) - cause.t0Ms
+  const triedMs = (context.writes().sent.at(-1)?.sentMs ?? cause.t0Ms) - cause.t0Ms
   if (isWithheld && triedMs <= (rto ?? Infinity)) return unknown('the load client sent no more writes')
   if (withoutAckMs === 0) return null
   const reason = `no write was acked again for ${formatMs(withoutAckMs)}`

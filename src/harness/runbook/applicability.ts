@@ -63,8 +63,6 @@ function* unexercisedBySteps(runbook: Runbook): Generator<Inapplicable> {
     yield* missingFor(['app-recovery'], runbook, 'a database-failover fault')
   if (!leaves.some(({ step }) => mayReturn(runbook, step)))
     yield* missingFor(['region-return'], runbook, 'a healed fault that stops or cuts off one of several regions')
-  if (leaves.some(({ step }) => step.restart !== undefined))
-    yield* missingFor(['longest-gap'], runbook, 'continuous service', 'Remove the restart steps')
   if (runbook.load.reads === 1 && !describeStack(runbook.topology).isAvailabilityOnly)
     yield* missingFor(writeObjectives, runbook, 'a load that writes', 'Set load.reads below 1')
   if (runbook.load.reads === 0)

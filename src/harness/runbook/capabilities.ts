@@ -125,11 +125,11 @@ export function capabilityProblems(runbook: Runbook): readonly Problem[] {
   const { topology, load } = runbook
   const { workloads: writable, hasEpochs, isAvailabilityOnly } = describeStack(topology)
   const workloads = isAvailabilityOnly ? ['set'] : writable
-  const restart = allLeaves(runbook).find(({ step }) => step.restart !== undefined)
-  if (restart !== undefined && appsOf(topology).length === 0) {
+  const failover = allLeaves(runbook).find(({ step }) => step.fault?.kind === 'database-failover' && !step.skipped)
+  if (failover !== undefined && appsOf(topology).length === 0) {
     const message =
       'this runbook needs an app with a managed database. Set "database" in a compose topology, or run firedrill init beside your compose file.'
-    return [{ path: restart.path, message }]
+    return [{ path: failover.path, message }]
   }
   const problems = allLeaves(runbook).flatMap(({ path, step }): Problem[] => {
     const found = step.skipped === undefined ? unsupportedInStep(topology, step) : null

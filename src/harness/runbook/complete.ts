@@ -12,7 +12,7 @@ import {
 import type { Topology } from '#schema/topology.ts'
 import { expansionLimit, maxExpandedLength } from '#schema/values.ts'
 import { unsupportedInStep } from './capabilities.ts'
-import { mapLeaves, type Path } from '#schema/runbook-steps.ts'
+import { findSkippedDisturbance, mapLeaves, type Path } from '#schema/runbook-steps.ts'
 import { applyLimits, type LimitContext, type LimitedRunbook } from './objectives.ts'
 import type { Problem } from './problems.ts'
 
@@ -23,11 +23,8 @@ const faultIdsIn = (steps: readonly FileStep[]): readonly string[] =>
 const roundsOf = (times: number): readonly number[] => Array.from({ length: times }, (_, index) => index + 1)
 
 /** The problems that prevent `completeRunbook`. */
-export function completionProblems(
-  { method, rollback, stacks }: RunbookFile,
-  { stack, regions }: Topology,
-): readonly Problem[] {
-  const needed = stacks[stack]?.['region-count'] ?? regions.length
+export function completionProblems(file: RunbookFile, { stack, regions }: Topology): readonly Problem[] {
+  const needed = file.stacks[stack]?.['region-count'] ?? regions.length
   if (needed !== regions.length)
     return [
       {
@@ -35,6 +32,39 @@ export function completionProblems(
         message: `the runbook requires ${needed} regions, but the topology has ${regions.length}. Choose another topology.`,
       },
     ]
+  if (file.method === undefined && file.cases === undefined)
+    return [{ path: [], message: 'the runbook has no steps. Add "method", or "cases" with a method for each.' }]
+  if (file.method !== undefined && file.cases !== undefined)
+    return [
+      {
+        path: ['method'],
+        atKey: true,
+        message: 'a runbook has either cases or a method. Move these steps into a case.',
+      },
+    ]
+  const repeatedNames = (file.cases ?? []).flatMap(({ name }, index, cases) =>
+    cases.findIndex((other) => other.name === name) === index
+      ? []
+      : { path: ['cases', index, 'name'], message: `another case already has the name ${name}. Choose a unique name.` },
+  )
+  return [...repeatedNames, ...methodsOf(file).flatMap((method) => repeatProblems(method, file.rollback))]
+}
+
+interface StepList {
+  readonly path: Path
+  readonly steps: readonly FileStep[]
+}
+
+/** The method of each case, or else the runbook's own. */
+function methodsOf({ method = [], cases }: RunbookFile): readonly StepList[] {
+  if (cases === undefined) return [{ path: ['method'], steps: method }]
+  return cases.map((own, index) => ({ path: ['cases', index, 'method'], steps: own.method }))
+}
+
+function repeatProblems(
+  { path: methodPath, steps: method }: StepList,
+  rollback: readonly FileStep[],
+): readonly Problem[] {
   const rounds = new Map(
     method
       .toReversed()
@@ -45,13 +75,13 @@ export function completionProblems(
   )
   if (heals > maxSteps)
     return [
-      { path: ['method'], message: `the heals of repeated faults add up to ${heals} steps. Use at most ${maxSteps}.` },
+      { path: methodPath, message: `the heals of repeated faults add up to ${heals} steps. Use at most ${maxSteps}.` },
     ]
   let total = 0
   let length = 0
   return method.flatMap(({ repeat }, index) => {
     if (repeat === undefined) return []
-    const path = ['method', index, 'repeat']
+    const path = [...methodPath, index, 'repeat']
     total += repeat.times * leavesOf(repeat.steps).length
     if (total > maxSteps)
       return [{ path: [...path, 'times'], message: `the repeats add up to ${total} steps. Use at most ${maxSteps}.` }]
@@ -68,16 +98,15 @@ export function completionProblems(
 
 /** Returns each step with its path in the file. Outside a repeat, a heal of one of its faults covers every round. */
 function unroll(
-  file: RunbookFile,
-  block: 'method' | 'rollback',
+  { path: listPath, steps }: StepList,
+  method: readonly FileStep[],
 ): readonly { readonly step: FileStep; readonly path: Path }[] {
-  const steps: readonly FileStep[] = file[block]
   return steps.flatMap((step, index): ReturnType<typeof unroll> => {
     const { repeat, heal = '' } = step
-    const path = [block, index]
+    const path = [...listPath, index]
     if (repeat === undefined) {
-      const source = file.method.find((each) => faultIdsIn(each.repeat?.steps ?? []).includes(heal))?.repeat
-      if (source === undefined || faultIdsIn(file.method).includes(heal)) return [{ step, path }]
+      const source = method.find((each) => faultIdsIn(each.repeat?.steps ?? []).includes(heal))?.repeat
+      if (source === undefined || faultIdsIn(method).includes(heal)) return [{ step, path }]
       return roundsOf(source.times).map((round) => ({ step: { ...step, heal: `${heal}-${round}` }, path }))
     }
     const ids = faultIdsIn(repeat.steps)
@@ -94,12 +123,11 @@ function unroll(
   })
 }
 
-/** A skipped fault leaves no recovery to wait for, and no reason to restart the apps after its heal. */
+/** A skipped fault leaves no recovery to wait for. */
 function skipFollowUps(method: readonly Step[]): Step[] {
   return method.map((step, index) => {
-    const { skipped, fault, heal } = method[index - 1] ?? {}
-    const isFollowUp = (fault && step.until) ?? (heal && step.restart)
-    return skipped !== undefined && isFollowUp ? { ...step, skipped } : step
+    const { skipped, fault } = method[index - 1] ?? {}
+    return skipped !== undefined && fault && step.until ? { ...step, skipped } : step
   })
 }
 
@@ -113,7 +141,7 @@ export function completeRunbook(
   stated: StatedDefaults,
   context: LimitContext,
 ): LimitedRunbook & { readonly pathInFile: (path: Path) => Path } {
-  const { stacks, ...shared } = file
+  const { stacks, cases, ...shared } = file
   const { defaults } = describeStack(topology)
   const within = { ...defaults.within, ...stacks[topology.stack]?.within, ...stated.within }
   const skippedFaults = new Map<string | undefined, string>()
@@ -130,16 +158,32 @@ export function completeRunbook(
     if (step.fault !== undefined) skippedFaults.set(step.fault.id, skipped)
     return { ...full, skipped }
   }
-  const unrolled = { method: unroll(file, 'method'), rollback: unroll(file, 'rollback') }
+  const lists = methodsOf(file)
+  const methods = lists.map((list) => unroll(list, list.steps))
+  const allSteps = lists.flatMap(({ steps }) => steps)
+  const unrolled = { method: methods.flat(), rollback: unroll({ path: ['rollback'], steps: file.rollback }, allSteps) }
+  const completed = methods.map((steps) => {
+    // Another case may use the same IDs.
+    skippedFaults.clear()
+    return skipFollowUps(steps.map(({ step }) => completeStep(step)))
+  })
   const runbook: Runbook = {
     ...shared,
     topology,
     load: describeStack(topology).isAvailabilityOnly ? { ...file.load, reads: 1 } : file.load,
     'steady-state-hypothesis': defaults['steady-state-hypothesis'],
     objectives: {},
-    method: skipFollowUps(unrolled.method.map(({ step }) => completeStep(step))),
+    method: completed.flat(),
     rollback: unrolled.rollback.map(({ step }) => completeStep(step)),
   }
+  if (cases !== undefined)
+    runbook.cases = completed.map((method, index) => ({
+      name: cases[index]!.name,
+      firstStep: completed.slice(0, index).flat().length,
+      stepCount: method.length,
+      isSelected: true,
+      skipped: findSkippedDisturbance({ ...runbook, method })?.step.skipped,
+    }))
   const pathInFile = (path: Path): Path => {
     const [block, index, ...rest] = path
     const origin = block === 'method' || block === 'rollback' ? unrolled[block][Number(index)] : undefined

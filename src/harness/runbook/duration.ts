@@ -1,12 +1,12 @@
 // Lower and upper bounds on the duration of runbook steps.
 import type { Runbook, Step } from '#schema/runbook.ts'
 import { methodLeaves } from '#schema/runbook-steps.ts'
+import { runbooksToRun } from './cases.ts'
 
-/** The drill's timeouts for healing, operator commands, the initial steady state, a restart, injection and final checks. */
+/** The drill's timeouts for healing, operator commands, the initial steady state, injection and final checks. */
 const maxHealMs = 60_000
 const maxCommandMs = 60_000
 const maxSteadyMs = 30_000
-const maxRestartMs = 120_000
 const maxInjectMs = 15_000
 const maxFinalChecksMs = 90_000 + 30_000
 
@@ -25,7 +25,6 @@ function totalMs(steps: readonly Step[], msOf: (step: Step) => number): number {
 
 function longestMs(step: Step): number {
   if (step.fault !== undefined) return maxInjectMs
-  if (step.restart !== undefined) return maxRestartMs
   if (step.heal !== undefined) return maxHealMs
   if (step.action?.wait === true) return maxCommandMs
   return step.hold ?? (step['wait-for'] ?? step.exec ?? step.http ?? step.start)?.within ?? 0
@@ -46,9 +45,10 @@ export function backupWaitMs(runbook: Runbook): number {
 
 /** How long the whole drill takes, from the first operation to the verdict, without the time for approvals. */
 export function durationOf(runbook: Runbook): { readonly minMs: number; readonly maxMs: number } {
-  const steps = [{ hold: backupWaitMs(runbook) }, ...runbook.method, ...runbook.rollback]
+  const drills = runbooksToRun(runbook)
+  const steps = drills.flatMap((own) => [{ hold: backupWaitMs(own) }, ...own.method, ...own.rollback])
   return {
     minMs: totalMs(steps, ({ hold = 0, until }) => (until === undefined ? hold : 0)),
-    maxMs: maxSteadyMs + totalMs(steps, longestMs) + maxFinalChecksMs,
+    maxMs: totalMs(steps, longestMs) + drills.length * (maxSteadyMs + maxFinalChecksMs),
   }
 }

@@ -4,7 +4,7 @@ import { shellQuote } from '#util/shell-quote.ts'
 import { RunbookInvalid } from './problems.ts'
 
 const kinds = [
-  { name: 'runbook', keys: ['method', 'title'], usage: 'To run it, type: ./firedrill run' },
+  { name: 'runbook', keys: ['method', 'cases', 'title'], usage: 'To run it, type: ./firedrill run' },
   {
     name: 'topology',
     keys: ['compose', 'external', 'regions', 'stack', 'pattern'],

@@ -1,6 +1,6 @@
 // Generates the runbook JSON Schema for editors from the zod schema.
 import { z } from 'zod'
-import { methodSchema, runbookFile } from '#schema/runbook.ts'
+import { runbookFile, stepsShape } from '#schema/runbook.ts'
 import { faultSchema } from '#chaos/fault-schema.ts'
 import { configurableStacks } from './topology-file.ts'
 import { isMapping } from './read-yaml.ts'
@@ -41,7 +41,7 @@ function isDeclaration(key: string, value: unknown): boolean {
 export function runbookSchema(): string {
   const topologies = [...configurableStacks().values()]
   const topology = z.union(topologies).optional().meta({ description: runbookFile.shape.topology.description })
-  const plain = z.toJSONSchema(runbookFile.extend({ topology, method: methodSchema(faultSchema()) }), {
+  const plain = z.toJSONSchema(runbookFile.extend({ topology, ...stepsShape(faultSchema()) }), {
     io: 'input',
     target: 'draft-7',
   })

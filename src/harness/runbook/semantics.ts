@@ -10,10 +10,10 @@ import { faultOf } from '#chaos/library.ts'
 import { messageOf } from '#util/errors.ts'
 import {
   allLeaves,
+  findSkippedDisturbance,
   type LeafStep,
   mapSteps,
   mayDisturb,
-  methodLeaves,
   type Path,
   precedes,
 } from '#schema/runbook-steps.ts'
@@ -22,6 +22,7 @@ import { claimOn } from '#schema/claims.ts'
 import { loadFromAreas } from '#schema/data-set.ts'
 import { conflictWithStack } from '#chaos/conflicts.ts'
 import { applicabilityProblems } from './applicability.ts'
+import { casesOf } from './cases.ts'
 import { unsupportedInFault } from './capabilities.ts'
 import { measurabilityProblems } from './measurability.ts'
 import type { Problem } from './problems.ts'
@@ -39,7 +40,19 @@ interface Permissions {
 }
 
 /** Assumes that all names in the runbook are valid, and that the stack supports every step that is not skipped. */
-export function semanticProblems(loaded: Runbook, permissions: Permissions): readonly Problem[] {
+export function semanticProblems(runbook: Runbook, permissions: Permissions): readonly Problem[] {
+  if (runbook.cases === undefined) return methodProblems(runbook, permissions)
+  const ofCases = casesOf(runbook)
+    .filter(({ skipped }) => skipped === undefined)
+    .flatMap((own) =>
+      methodProblems(own.runbook, permissions).map((problem) => ({ ...problem, path: own.pathInWhole(problem.path) })),
+    )
+  // An objective is valid if any case exercises it. The cases share the problems of the load and the rollback.
+  const problems = [...allSkippedProblems(runbook), ...applicabilityProblems(runbook), ...ofCases]
+  return [...new Map(problems.map((problem) => [JSON.stringify(problem), problem])).values()]
+}
+
+function methodProblems(loaded: Runbook, permissions: Permissions): readonly Problem[] {
   const unlessSkipped = (step: SingleStep): SingleStep => (step.skipped === undefined ? step : {})
   const runbook = {
     ...loaded,
@@ -52,7 +65,6 @@ export function semanticProblems(loaded: Runbook, permissions: Permissions): rea
     ...(permissions.allowExec === true ? [] : requestProblems(runbook)),
     ...allSkippedProblems(loaded),
     ...idProblems(leaves),
-    ...restartProblems(leaves),
     ...restoreProblems(runbook),
     ...misfitProblems(leaves, runbook.topology),
     ...uncausedStepProblems(leaves, runbook),
@@ -62,9 +74,8 @@ export function semanticProblems(loaded: Runbook, permissions: Permissions): rea
 }
 
 function allSkippedProblems(runbook: Runbook): readonly Problem[] {
-  const disturbances = methodLeaves(runbook).filter(({ step }) => mayDisturb(step) && step.manual === undefined)
-  const [first] = disturbances
-  if (first === undefined || disturbances.some(({ step }) => step.skipped === undefined)) return []
+  const first = findSkippedDisturbance(runbook)
+  if (first === undefined) return []
   const message = `${first.step.skipped}, so the drill would test nothing. Add a fault that the stack supports.`
   return [{ path: first.path, message }]
 }
@@ -214,20 +225,6 @@ function* idProblems(leaves: readonly LeafStep[]): Generator<Problem> {
     if (healed.has(heal) && path[0] !== 'rollback')
       yield { path, message: `${heal} is already healed. Remove this step.` }
     healed.add(heal)
-  }
-}
-
-/** Rejects the restarts that would hide the effect of a fault. */
-function* restartProblems(leaves: readonly LeafStep[]): Generator<Problem> {
-  const failovers = new Set<string>()
-  for (const { path, step } of leaves) {
-    if (step.fault?.kind === 'database-failover') failovers.add(step.fault.id)
-    if (step.heal !== undefined) failovers.delete(step.heal)
-    if (step.restart === undefined) continue
-    if (path.includes('parallel'))
-      yield { path, message: 'nothing is measured during a restart. Move it out of the parallel step.' }
-    for (const id of failovers)
-      yield { path, message: `this restart would hide the connections that ${id} broke. Add "heal: ${id}" before it.` }
   }
 }
 

@@ -27,6 +27,7 @@ export function selectStack(document: Document, stack: string, isShipped = false
     if (!isMap(node)) return []
     return [
       ...['only', 'except'].flatMap((key) => unknown([...path, key], node.get(key))),
+      ...selectSteps([...path, 'method']),
       ...selectSteps([...path, 'parallel']),
       ...selectSteps([...path, 'repeat', 'steps']),
     ]
@@ -42,6 +43,7 @@ export function selectStack(document: Document, stack: string, isShipped = false
   return [
     ...(isMap(stacks) ? stacks.items : []).flatMap(({ key }) => unknown(['stacks', String(key)], String(key))),
     ...selectSteps(['method']),
+    ...selectSteps(['cases']),
     ...selectSteps(['rollback']),
   ]
 }

@@ -6,7 +6,7 @@ import { z } from 'zod'
 import { describeStack, stackOf } from '#harness/registry.ts'
 import { areasOf } from '#schema/layout.ts'
 import { toPrintable, truncate } from '#schema/names.ts'
-import { methodSchema, type Runbook, runbookDefaultsShape, runbookFile } from '#schema/runbook.ts'
+import { stepsShape, type Runbook, runbookDefaultsShape, runbookFile } from '#schema/runbook.ts'
 import { type Topology, type TopologySettings, withoutSwarm } from '#schema/topology.ts'
 import { didYouMean } from '#util/did-you-mean.ts'
 import { memoize } from '#util/memoize.ts'
@@ -27,6 +27,7 @@ import { formatLocation, sortByLocation } from './locations.ts'
 import { formatProblem, maxReportedProblems, type Problem, problemsOf, RunbookInvalid } from './problems.ts'
 import { isMapping, parseValueOrText, readText, readYaml, toPlain } from './read-yaml.ts'
 import { withSiteProblems } from './site-names.ts'
+import { selectCases } from './cases.ts'
 import { capabilityProblems } from './capabilities.ts'
 import { completeRunbook, completionProblems } from './complete.ts'
 import { refuseOtherStacks, selectStack } from './stack-variants.ts'
@@ -63,6 +64,8 @@ export interface ValidateOptions {
   readonly canApprove: boolean
   /** `--allow-exec`: permit commands on the host, and requests that can change an external system. */
   readonly allowExec?: boolean | undefined
+  /** The names of the cases to run. Default: all. */
+  readonly cases?: readonly string[] | undefined
   /** The command that generated the runbook. */
   readonly generatedBy?: string
 }
@@ -175,8 +178,10 @@ async function parseSource(source: Source, options: ValidateOptions): Promise<Lo
     set = set.filter((option) => !setsTopology(option))
   }
   const parsed = parseWithLocations(source, { ...options, topology, set }, options.topology)
-  if (!lacksDisks(parsed.runbook)) return { name, file: drill?.label ?? toPrintable(file), isNamed, ...parsed }
-  return parseSource(source, { ...options, set: [...options.set, `topology.disks=${defaultDiskSize}`] })
+  if (lacksDisks(parsed.runbook))
+    return parseSource(source, { ...options, set: [...options.set, `topology.disks=${defaultDiskSize}`] })
+  const runbook = options.cases === undefined ? parsed.runbook : selectCases(parsed.runbook, options.cases, name)
+  return { name, file: drill?.label ?? toPrintable(file), isNamed, ...parsed, runbook }
 }
 
 function lacksDisks(runbook: Runbook): boolean {
@@ -314,7 +319,7 @@ interface CheckedRunbook {
 }
 
 const runbookSchemaFor = memoize((fault: z.ZodType<FaultSpec>) =>
-  memoize((topology: z.ZodType<Topology>) => runbookFile.extend({ topology, method: methodSchema(fault) })),
+  memoize((topology: z.ZodType<Topology>) => runbookFile.extend({ topology, ...stepsShape(fault) })),
 )
 
 /** Stops at the first stage that finds a problem. @param whole null if the runbook's `topology` block applies */

@@ -85,5 +85,6 @@ export const composeStack: Stack<ComposeTopology> = {
   faults: [databaseFailover, composeClockSkew],
   commands: addCommands,
   problems: findProblems,
+  tryWorkload: async (world) => (await verifyWorkload(world, { withSetup: false })).map(({ message }) => message),
   roles: async (world) => ({ members: await readMembers(world) }),
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { abortConditions } from '#schema/runbook.ts'
+import { abortConditions } from '#schema/runbook-conditions.ts'
 import type { ClientOperation } from '#harness/measure/history/operations.ts'
 import { ns, toOperation, write } from '#test/fixtures/histories.ts'
 import { na } from '#test/fixtures/layouts.ts'

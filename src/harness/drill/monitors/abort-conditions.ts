@@ -2,7 +2,7 @@
 import { type ClientOperation, isAcked, toClientOperation } from '#harness/measure/history/operations.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import type { ProbeSpec } from '#schema/custom-steps.ts'
-import type { AbortConditions } from '#schema/runbook.ts'
+import type { AbortConditions } from '#schema/runbook-conditions.ts'
 import type { Area } from '#schema/sites.ts'
 import type { TimelineEvent } from '#schema/timeline.ts'
 import { formatMs } from '#schema/values.ts'

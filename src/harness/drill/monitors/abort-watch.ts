@@ -2,7 +2,7 @@
 import timers from 'node:timers/promises'
 import type { ProbeSpec } from '#schema/custom-steps.ts'
 import type { Evidence, Failure } from '#schema/evidence.ts'
-import type { AbortConditions } from '#schema/runbook.ts'
+import type { AbortConditions } from '#schema/runbook-conditions.ts'
 import { type AbortTrigger, type AbortView, describeProbe, findAbortTrigger } from './abort-conditions.ts'
 import { repeat } from '#util/repeat.ts'
 

@@ -34,6 +34,7 @@ export interface Baseline {
 }
 
 const samplePollMs = 500
+const minBaselineMs = 2000
 
 type Unmet = Promise<readonly string[]>
 
@@ -128,6 +129,12 @@ export class AwaitedEvents {
     return checks[event]
   }
 
+  /** The load must run for a while before the first disturbance, so that pools are open and there are writes to lose. */
+  async missingForBaseline(): Unmet {
+    const loadedMs = sinceMs(this.#collector.loads[0].fromNs, (await this.#collector.clock.now()).atNs)
+    return loadedMs < minBaselineMs ? [`${formatMs(minBaselineMs)} of load`] : this.missingForSteadyState(null)
+  }
+
   async missingForSteadyState(disturbedNs: bigint | null, conditions = unmetSteadyStateConditions): Unmet {
     // Read the time first. Catching up takes seconds when hosts are down, and misses operations completed meanwhile.
     const { atNs: nowNs } = await this.#collector.clock.now()
@@ -146,7 +153,7 @@ export class AwaitedEvents {
 
   /** Does not fail after `withinMs`, because the measurement judges the recovery. */
   async holdUntilRecovered(withinMs: number, signal: AbortSignal, note: Note): Promise<void> {
-    // Even if requests succeed, the app has this long to give up its broken connections.
+    // Without evidence from its sockets, an app may need this long to meet a broken connection.
     const minMs = Math.min(withinMs, appRecoveryLimitMs(this.#collector.loads[0].runbook.objectives))
     await pause(minMs, signal)
     const poll = () => this.#afterEffect(0n, () => this.missingForSteadyState(null, unmetRecoveryConditions))
@@ -155,16 +162,20 @@ export class AwaitedEvents {
   }
 
   /** Waits until every area has recovered from the last change and the error rate has been sampled. */
-  async waitForSample(changesNs: readonly bigint[], signal: AbortSignal, note: Note): Promise<Evidence> {
+  async waitForSample(
+    changesNs: readonly bigint[],
+    signal: AbortSignal,
+    note: Note,
+    minMs = minWatchMs,
+  ): Promise<Evidence> {
     const [{ runbook }] = this.#collector.loads
-    // The errors of a restarted app are no evidence about its recovery.
-    if (expectsFinalOutage(runbook) || runbook.method.at(-1)?.restart !== undefined) return {}
+    if (expectsFinalOutage(runbook)) return {}
     const sinceNs = changesNs.reduce((latest, ns) => (ns > latest ? ns : latest))
     const { atNs: fromNs } = await this.#collector.clock.now()
     const watchedMs = sinceMs(this.#resyncedNs > sinceNs ? this.#resyncedNs : sinceNs, fromNs)
-    if (watchedMs < minWatchMs) {
-      note(`watching for ${formatMs(minWatchMs)} after the last change`)
-      await pause(minWatchMs - watchedMs, signal)
+    if (watchedMs < minMs) {
+      note(`watching for ${formatMs(minMs)} after the last change`)
+      await pause(minMs - watchedMs, signal)
     }
     const sampleMs = sampleDurationMs(runbook, this.#counted(runbook.load.from).length)
     const withinMs = sampleMs + waitLimitMs(runbook.topology, 'steady', 0)

@@ -16,7 +16,7 @@ import { renewIntervalMs } from '#schema/fault-lease.ts'
 import type { ContainerEvent } from '#schema/fault-status.ts'
 import { InterferenceDetector } from '#chaos/watchdog/interference.ts'
 import { FaultMonitor } from '#chaos/watchdog/fault-monitor.ts'
-import { messageOf, refuseExternal } from '#util/errors.ts'
+import { messageOf } from '#util/errors.ts'
 import type { Redact } from '#util/secrets.ts'
 import { withTimeout } from '#util/wait.ts'
 import { truncate } from '#harness/report/format.ts'
@@ -27,7 +27,6 @@ import type { HostWatch } from '../monitors/host-watch.ts'
 import type { IsolatingFault } from './isolation.ts'
 import type { Note } from '../progress.ts'
 import type { Collector } from '../collect/collector.ts'
-import { appsOf } from '#harness/registry.ts'
 
 interface LiveFault {
   readonly entry: LedgerEntry
@@ -43,8 +42,6 @@ type FaultIdentity = Pick<
 >
 
 const returnEveryMs = 1000
-/** An app that ignores SIGTERM, or waits for hung requests, would take Docker's default of 10 s at every restart. */
-const restartGraceSeconds = 2
 const exitLog = { searchedLines: 500, maxLines: 10, maxLineLength: 300, timeoutMs: 5000 }
 
 export interface LiveFaultsContext {
@@ -264,32 +261,31 @@ export class LiveFaults {
     }
   }
 
-  /** Restarts the apps, including any that has crashed, without reporting that as an external fault. */
-  async restartApps(note: Note): Promise<void> {
+  /** The emulated failover that has been proven and is still active, if any. */
+  get failover(): FaultRecord | undefined {
+    return this.records.findLast(({ databaseBackNs, healedNs }) => databaseBackNs !== undefined && healedNs === null)
+  }
+
+  /** Reads the evidence that would be recorded if the fault were healed now. */
+  async preview(id: string): Promise<Partial<FaultRecord>> {
     const { world } = this.#context
-    if (!hasContainers(world)) refuseExternal('a restart step')
-    const apps = appsOf(world.topology)
-    note(`restarting ${apps.map(({ service }) => service).join(', ')}`)
-    const stopped = this.#outside.registerOwnStop(apps.map(targetName), await world.wan.clockNs())
-    try {
-      await world.stop(apps, restartGraceSeconds)
-      stopped(await world.wan.clockNs())
-    } finally {
-      await world.start(apps, 'normal')
-    }
+    const { entry } = this.#faults.find(({ record }) => record.id === id)!
+    return (await faultOfWorld(world, entry.kind).observe?.(world, entry, 'ending')) ?? {}
   }
 
   isKnown(id: string): boolean {
     return [...this.#faults.map(({ record }) => record), ...this.#context.hosts.faults].some((each) => each.id === id)
   }
 
-  /** Heals all remaining faults, newest first but concurrently, as one may wait for another. @returns error messages */
-  async healRest(note: Note, includesPermanent = false): Promise<readonly string[]> {
+  /**
+   * Heals the remaining faults, newest first but concurrently, as one may wait for another.
+   * @param isKept selects the faults that stay active
+   * @returns error messages
+   */
+  async healRest(note: Note, isKept = (fault: FaultRecord) => fault.permanent === true): Promise<readonly string[]> {
     await this.#context.hosts.poll()
     for (const { id } of this.#context.hosts.faults) await this.#context.hosts.heal(id, note)
-    const left = this.#faults
-      .filter(({ record }) => record.healedNs === null && (includesPermanent || !record.permanent))
-      .toReversed()
+    const left = this.#faults.filter(({ record }) => record.healedNs === null && !isKept(record)).toReversed()
     const errors: string[] = []
     await Promise.all(
       left.map(async (fault) => {

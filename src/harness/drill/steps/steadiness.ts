@@ -101,6 +101,30 @@ export function provisionalRtoMs(input: SteadyStateInput): number | null {
   return Number.isFinite(rtoMs) ? rtoMs : null
 }
 
+/**
+ * Like `unmetRecoveryConditions`, for a database that was back at `disturbedNs`. Errors must have stopped for only as
+ * long as they had lingered since then.
+ */
+export function unmetAppRecoveryConditions(input: SteadyStateInput): readonly string[] {
+  const backMs = sinceMs(input.nowNs, input.disturbedNs!)
+  const failing = input.areas.flatMap((area) => {
+    const { service, sporadic } = serviceSince(input, area, backMs)
+    const lastBadMs = Math.max(backMs, ...[...service.bad(), ...sporadic].map(({ intendedMs }) => intendedMs))
+    const quietMs = Math.max(Math.min(lastBadMs - backMs, maxConfirmationMs), hangThresholdMs(input.runbook))
+    return lastBadMs + quietMs + inFlightMs > 0 ? `${area}: requests have not succeeded for long enough` : []
+  })
+  return failing.length > 0 ? failing : unmetSteadyStateConditions(input)
+}
+
+/** Returns a message for each area in which an outage lasted beyond `disturbedNs`. A single error is no outage. */
+export function describeOutagesSince(input: SteadyStateInput): readonly string[] {
+  const dueMs = sinceMs(input.nowNs, input.disturbedNs!)
+  return input.areas.flatMap((area) => {
+    const failures = serviceSince(input, area, dueMs).service.bad()
+    return failures.filter(({ intendedMs }) => intendedMs > dueMs).length > 1 ? `${area}: requests still fail` : []
+  })
+}
+
 /** The time that `areas` client areas need for a full error-rate sample, on average. */
 export function sampleDurationMs(runbook: Runbook, areas: number): number {
   return (1000 * sampleSize(runbook, areas)) / lowestRate(runbook, areas)

@@ -27,6 +27,7 @@ import { commandKind, healAftermathMs } from '#harness/measure/incidents/causes.
 import type { OperatorCommand } from '#harness/stack.ts'
 import { canChangeState } from '#schema/external.ts'
 import { belongsTo } from '#schema/data-set.ts'
+import { FailoverWaits } from './app-failover.ts'
 import { AwaitedEvents, type Baseline } from './awaited-events.ts'
 import {
   createTargetScopes,
@@ -96,6 +97,7 @@ export class StepRunner {
   readonly scopeOf: ReturnType<typeof createTargetScopes>
   readonly #context: StepsContext
   readonly #events: AwaitedEvents
+  readonly #failoverWaits: FailoverWaits
   /** When each command or custom step was sent. The steady-state check before it takes seconds. */
   readonly #startedNs = new Map<string, bigint>()
   readonly #commands = new Map<string, Pick<ExecutedStep, 'command' | 'traffic' | 'confirmedBy'>>()
@@ -117,12 +119,17 @@ export class StepRunner {
     this.survivors = new SurvivorReader(world, collector, () => this.faults)
     this.countedAreas = trackIsolation(context.runbook, collector.loads[0], () => this.liveFaults.isolating)
     this.#events = new AwaitedEvents(world, collector, this.countedAreas)
+    this.#failoverWaits = new FailoverWaits(collector, this.#events, this.liveFaults)
     const before = { epochs: context.epochsBefore, primaries: [], atNs: 0n }
     this.#last = { before, disturbedNs: 0n, isUnsettled: false }
   }
 
   get faults(): readonly FaultRecord[] {
     return this.liveFaults.records
+  }
+
+  get #waits(): AwaitedEvents | FailoverWaits {
+    return this.liveFaults.failover === undefined ? this.#events : this.#failoverWaits
   }
 
   /** The executed steps for one data set, by start time. A command that did not apply to it has `action: null`. */
@@ -307,7 +314,7 @@ export class StepRunner {
     const faults = this.liveFaults.isolating.filter(({ areas, background }) => !background || areas.length > 0)
     const commands = [...this.#taken.values()].filter((step) => commandKind(step) ?? step.confirmedBy)
     const ends = [...faults.map(({ endNs }) => endNs ?? this.#last.disturbedNs), ...commands.map(({ toNs }) => toNs)]
-    return ends.length === 0 ? {} : this.#events.waitForSample(ends.map(BigInt), this.#context.signal, note)
+    return ends.length === 0 ? {} : this.#waits.waitForSample(ends.map(BigInt), this.#context.signal, note)
   }
 
   /** Updates agents that were down during a traffic step, or replaces the overrides. Requires an earlier traffic step. */
@@ -350,9 +357,8 @@ export class StepRunner {
     await this.survivors.beforeStep(leaf, this.#context)
     if (step.hold !== undefined) {
       if (step.until === undefined) await pause(step.hold, branch.signal)
-      else await this.#events.holdUntilRecovered(step.hold, branch.signal, note)
+      else await this.#waits.holdUntilRecovered(step.hold, branch.signal, note)
     }
-    if (step.restart !== undefined) await this.#restart(branch, note)
     if (step.fault !== undefined) await this.#inject(at, step.fault, branch, note)
     if (step['wait-for'] !== undefined)
       await this.#waitFor(step['wait-for'].event, step['wait-for'].within, branch, note)
@@ -366,13 +372,6 @@ export class StepRunner {
       branch.isUnsettled = false
       if (branch.rollingBack && !this.liveFaults.isKnown(step.heal)) note('skipped: the fault was not injected')
     }
-  }
-
-  async #restart(branch: Branch, note: Note): Promise<void> {
-    const { world, collector } = this.#context
-    await this.liveFaults.restartApps(note)
-    branch.disturbedNs = await collector.note('restart', 'the apps were restarted')
-    await this.#waitFor('steady', waitLimitMs(world.topology, 'steady', steadyWithinMs), branch, note)
   }
 
   async #runManual(at: string, instruction: string, branch: Branch, note: Note): Promise<void> {
@@ -392,7 +391,7 @@ export class StepRunner {
     const { world, collector } = this.#context
     if (this.#firstDisturbedNs === null && !branch.rollingBack) {
       const withinMs = waitLimitMs(world.topology, 'steady', steadyWithinMs)
-      const missing = await waitUntil(() => this.#events.missingForSteadyState(null), withinMs, branch.signal, note)
+      const missing = await waitUntil(() => this.#events.missingForBaseline(), withinMs, branch.signal, note)
       if (missing.length > 0) throw new StepFailed(`no steady state before the first fault: ${missing.join('; ')}`)
       this.#firstDisturbedNs ??= (await collector.clock.now()).atNs
     }

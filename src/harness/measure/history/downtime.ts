@@ -1,9 +1,8 @@
 // Evidence about an app's reads during and after an emulated database failover.
 import type { FaultRecord } from '#schema/journal.ts'
-import { type Span, spanSince } from '#schema/nanoseconds.ts'
+import { isWithin, type Span, spanSince } from '#schema/nanoseconds.ts'
 import type { DrillRecord } from '../record.ts'
 import type { ClientOperation } from './operations.ts'
-import { isWithin } from './restarts.ts'
 
 type History = Readonly<{ record: DrillRecord; operations: readonly ClientOperation[] }>
 

@@ -49,3 +49,9 @@ export function faultEnds(record: DrillRecord): readonly FaultEnd[] {
     return [{ fault, fromMs, toMs: Math.max(fromMs, fault.healedNs === null ? fromMs : at(fault.healedNs)) }]
   })
 }
+
+/** When an emulated failover was healed after the load; Infinity if none was. The apps' reaction to that is no evidence. */
+export function lateHealMs({ faults, load, originNs }: DrillRecord): number {
+  const healNs = faults.findLast(({ kind }) => kind === 'database-failover')?.healBeganNs ?? null
+  return healNs !== null && load !== null && BigInt(healNs) >= load.toNs ? sinceMs(originNs, healNs) : Infinity
+}

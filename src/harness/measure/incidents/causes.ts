@@ -16,6 +16,9 @@ import { findOutages } from './found-outages.ts'
 /** Recovery work continues for this long after a heal: containers start and replicas catch up. */
 export const healAftermathMs = 30_000
 
+/** Writes from different areas can reach a replica in another order than they were sent. */
+const maxReorderingMs = 1000
+
 export interface Cause {
   readonly id: string
   readonly kind: IncidentCause
@@ -128,18 +131,22 @@ export function restoreSteps({ runbook, steps }: DrillRecord): readonly Executed
 }
 
 /** An `exec` or `http` step may only inspect the world, so it is a cause only if clients noticed it or there is no other. */
-function scriptCauses({ record, operations, lost }: History, others: readonly Cause[]): readonly Cause[] {
+function scriptCauses({ record, operations, acks, lost }: History, others: readonly Cause[]): readonly Cause[] {
   const { p99 } = record.runbook['steady-state-hypothesis']
   const restores = restoreSteps(record)
   const scripts = stepCauses(record, (step) => isScript(step) && !restores.includes(step))
   const changes = [...[...others, ...scripts].map(({ t0Ms }) => t0Ms), ...faultEnds(record).map(({ fromMs }) => fromMs)]
   const bad = operations.filter((each) => !each.shed && isBadOperation(each, p99))
+  const gone = new Set(lost)
   const unexplainedLosses = (lost ?? []).filter(({ sentMs }) =>
     others.every(({ t0Ms, endMs }) => sentMs < t0Ms - healAftermathMs || sentMs > endMs),
   )
   const noticed = scripts.filter(({ t0Ms, endMs }) => {
     const untilMs = Math.min(endMs + healAftermathMs, ...changes.filter((at) => at > t0Ms))
-    if (unexplainedLosses.some(({ sentMs }) => sentMs >= t0Ms && sentMs < untilMs)) return true
+    // A later failover loses only the last writes, so it does not explain a loss that other writes have followed.
+    const lastKeptMs = acks.findLast((ack) => ack.doneMs < untilMs && !gone.has(ack))?.sentMs ?? -Infinity
+    if (unexplainedLosses.some(({ sentMs, doneMs }) => sentMs >= t0Ms && doneMs < lastKeptMs - maxReorderingMs))
+      return true
     const active = faultSpans(record, true).filter(({ fromMs, toMs }) => fromMs <= t0Ms && t0Ms < toMs)
     const isolated = new Set(active.flatMap(({ fault }) => fault.isolatedAreas))
     return bad.some((each) => !isolated.has(each.area) && each.intendedMs >= t0Ms && outcomeTimeMs(each, p99) < untilMs)

@@ -10,7 +10,6 @@ import { faultEnds, faultSpans } from '../history/fault-spans.ts'
 import { isExcluded, type Isolation, isolationsOf } from './isolation.ts'
 import { attributeLoss, type LossByCause, voidWrites, writesBeforeRestore } from './lost-writes.ts'
 import { type Thresholds, thresholdsOf } from './service.ts'
-import { isWithin, type Restart, restartsOf } from '../history/restarts.ts'
 
 /** The writes of one or all client areas. Void writes have the outcome `unknown`. */
 export interface Writes {
@@ -47,8 +46,7 @@ export interface MeasurementContext extends History {
   /** Sorted by scheduled time. Void writes are bad. Excludes shed ones. */
   readonly probes: readonly ClientOperation[]
   readonly isolations: readonly Isolation[]
-  readonly restarts: readonly Restart[]
-  /** False for the operations of an isolated area, and for those during a restart. */
+  /** False for the operations of an isolated area. */
   readonly isCounted: (operation: ClientOperation) => boolean
   /** All writes of one area, or the counted writes of all areas. */
   readonly writes: (area?: Area) => Writes
@@ -119,10 +117,8 @@ export function createMeasurementContext(history: History): MeasurementContext {
   const lostByCause = attributeLoss(history, causes, history.lost ?? [])
   const voided = new Set([...voidWrites(lostByCause, causes), ...writesBeforeRestore(history, causes)])
   const asServed = serviceOutcomes(history, causes, voided)
-  const restarts = restartsOf(record, [...account.operations, ...account.probes])
-  const isMeasured = ({ intendedMs }: ClientOperation): boolean => !restarts.some((span) => isWithin(intendedMs, span))
-  const served = operations.filter(isMeasured).map(asServed)
-  const probes = account.probes.filter((probe) => probe.shed !== true && isMeasured(probe)).map(asServed)
+  const served = operations.map(asServed)
+  const probes = account.probes.filter((probe) => probe.shed !== true).map(asServed)
   probes.sort((left, right) => left.intendedMs - right.intendedMs)
   const areas = [...account.areas.keys()]
   const tried = (area: Area, all = served) => all.filter((each) => each.area === area && each.shed !== true)
@@ -133,9 +129,8 @@ export function createMeasurementContext(history: History): MeasurementContext {
   const services = new Map(
     areas.map((area) => [area, observeService(tried(area), record.runbook, record.stack.hasEpochs, causes, waitedOut)]),
   )
-  const isolations = isolationsOf(history, services, causes, restarts)
-  const isCounted = (operation: ClientOperation): boolean =>
-    isMeasured(operation) && !isExcluded(isolations, areas, operation)
+  const isolations = isolationsOf(history, services, causes)
+  const isCounted = (operation: ClientOperation): boolean => !isExcluded(isolations, areas, operation)
   const withProbes = [...served, ...probes]
   const allWrites = writesOf(withProbes.filter(isCounted))
   const writesByArea = new Map(areas.map((area) => [area, writesOf(tried(area, withProbes))]))
@@ -148,29 +143,8 @@ export function createMeasurementContext(history: History): MeasurementContext {
     services,
     probes,
     isolations,
-    restarts,
     isCounted,
     writes: (area) => (area === undefined ? allWrites : (writesByArea.get(area) ?? writesOf([]))),
     epochs: epochStarts(history),
   }
-}
-
-/** Limits the load to the round between two restarts that contains `atMs`, so that a restart never counts as a recovery. */
-export function roundAt(context: MeasurementContext, atMs: number): MeasurementContext {
-  const { restarts, load, writes } = context
-  if (restarts.length === 0) return context
-  const previous = restarts.findLast(({ toMs }) => toMs <= atMs)
-  const next = restarts.find(({ toMs }) => toMs > atMs)
-  const round = { fromMs: previous?.toMs ?? load.fromMs, toMs: Math.max(atMs, next?.fromMs ?? load.toMs) }
-  return {
-    ...context,
-    load: round,
-    writes: (area) => writesOf(writes(area).sent.filter(({ intendedMs }) => isWithin(intendedMs, round))),
-  }
-}
-
-/** The rounds that contain a fault or a command; without one, the last round. */
-export function roundsOf(context: MeasurementContext): readonly MeasurementContext[] {
-  const times = context.causes.length > 0 ? context.causes.map(({ t0Ms }) => t0Ms) : [context.load.toMs]
-  return [...new Set(times.map((atMs) => roundAt(context, atMs)))]
 }

@@ -7,7 +7,6 @@ import { regionReturnLimitMs } from '#schema/runbook.ts'
 import type { History } from '../history/history.ts'
 import type { ClientOperation } from '../history/operations.ts'
 import { faultSpans } from '../history/fault-spans.ts'
-import type { Restart } from '../history/restarts.ts'
 import { type Timing, unrecoveredTiming } from '../timing.ts'
 import type { AreaService } from './area-service.ts'
 import { type Cause, specOf } from './causes.ts'
@@ -23,7 +22,7 @@ export interface Isolation extends Span {
   readonly isBlackout: boolean
   /** The time from the heal to the area's return; a lower bound if no return was observed. */
   readonly afterHeal: Timing
-  /** The next fault, command or restart began before the area had returned. */
+  /** The next fault or command began before the area had returned. */
   readonly isSuperseded: boolean
   /** The same, followed beyond other faults and commands, which would split one long outage into two short ones. */
   readonly eventual: Pick<Isolation, 'afterHeal' | 'isSuperseded'>
@@ -50,7 +49,7 @@ function findReturn(
   return back
 }
 
-/** @param nextMs the start of the next fault, command or restart, whose incident the area then shares; or Infinity */
+/** @param nextMs the start of the next fault or command, whose incident the area then shares; or Infinity */
 function observeReturn(
   { record, load }: History,
   service: ServiceHistory,
@@ -74,7 +73,6 @@ export function isolationsOf(
   history: History,
   services: ReadonlyMap<Area, AreaService>,
   causes: readonly Cause[],
-  restarts: readonly Restart[],
 ): readonly Isolation[] {
   const { record } = history
   const cuts = faultSpans(record, true).flatMap(({ fault, fromMs, toMs }) => {
@@ -88,7 +86,6 @@ export function isolationsOf(
     const observeUntil = (others: readonly Cause[]) => {
       const startsMs = [
         ...others.filter(({ t0Ms }) => t0Ms > healMs).map(({ t0Ms }) => t0Ms),
-        ...restarts.filter(({ toMs }) => toMs > healMs).map(({ fromMs }) => fromMs),
         ...cuts.filter((other) => other.area === area && other.healMs > healMs).map(({ fromMs }) => fromMs),
       ]
       return observeReturn(history, services.get(area)!.service, cut, Math.max(healMs, Math.min(...startsMs)))

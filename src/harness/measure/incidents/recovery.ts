@@ -6,7 +6,7 @@ import { missingIn } from '../history/collection.ts'
 import { type AckedWrite, isAcked, isBadOperation, outcomeTimeMs } from '../history/operations.ts'
 import { firstAfter } from '../sorted.ts'
 import type { Cause } from './causes.ts'
-import { type MeasurementContext, roundAt } from './context.ts'
+import type { MeasurementContext } from './context.ts'
 import { firstWrite, type FirstWrite, incidentScope, type IncidentScope } from './first-write.ts'
 import { type Isolation, isolationIn } from './isolation.ts'
 import { type HealthyPeriod, restoredTiming, type ServiceHistory, stableRecoveryMs, windowMs } from './service.ts'
@@ -162,7 +162,7 @@ export interface ObservedArea {
 export interface ObservedIncident {
   readonly cause: Cause
   readonly scope: IncidentScope
-  /** Start of the next cause or restart, or the end of the load. */
+  /** Start of the next cause, or the end of the load. */
   readonly untilMs: number
   /** The latest horizon of the areas that are not isolated. */
   readonly horizonMs: number
@@ -173,9 +173,8 @@ export function countedAreas<Each extends ObservedArea>(areas: ReadonlyMap<Area,
   return [...areas.values()].filter(({ isolation }) => isolation === null)
 }
 
-export function observeIncident(whole: MeasurementContext, cause: Cause): ObservedIncident {
+export function observeIncident(context: MeasurementContext, cause: Cause): ObservedIncident {
   const { t0Ms } = cause
-  const context = roundAt(whole, t0Ms)
   const { load, account, isolations, causes } = context
   const scope = incidentScope(context, cause)
   const observed = mapAreas(context.services, ({ service, runs }, area) => {

@@ -6,7 +6,7 @@ import { sampleSize } from '#harness/runbook/load-sample.ts'
 import { sinceMs, type Span } from '#schema/nanoseconds.ts'
 import type { ClientOperation } from '../history/operations.ts'
 import type { AreaService } from '../incidents/area-service.ts'
-import { type MeasurementContext, roundsOf } from '../incidents/context.ts'
+import type { MeasurementContext } from '../incidents/context.ts'
 
 /** The last `size` operations of the span, counting each area from its first return to service in it. */
 export function takeSample(areas: readonly AreaService[], span: Span, size: number): readonly ClientOperation[] {
@@ -39,7 +39,7 @@ export function finalWatchOf(context: MeasurementContext): Journal['finalWatch']
 }
 
 /** The sample after the last change, from the areas that are not isolated at the end. */
-function sampleOfRound(context: MeasurementContext): readonly ClientOperation[] {
+export function finalSample(context: MeasurementContext): readonly ClientOperation[] {
   const { record, load, isolations, services, isCounted } = context
   const fromMs = lastChangeMs(context)
   const isolated = new Set(isolations.filter(({ toMs }) => toMs >= load.toMs).map(({ area }) => area))
@@ -47,15 +47,6 @@ function sampleOfRound(context: MeasurementContext): readonly ClientOperation[] 
   const sample = takeSample(areas, { fromMs, toMs: load.toMs }, sampleSize(record.runbook, areas.length))
   // The errors of an area that has not yet returned count towards the time of its return.
   return sample.filter((operation) => operation.outcome === 'ok' || isCounted(operation))
-}
-
-/** The first sample with the highest error rate among the rounds between restarts. */
-export function finalSample(context: MeasurementContext): readonly ClientOperation[] {
-  const ratioOf = (sample: readonly ClientOperation[]): number => errorRateOf(sample)!.failed / sample.length
-  const samples = roundsOf(context)
-    .map(sampleOfRound)
-    .filter(({ length }) => length > 0)
-  return samples.toSorted((left, right) => ratioOf(right) - ratioOf(left))[0] ?? []
 }
 
 /** The bounds are the 95 % Wilson score interval (Wilson 1927). Null for an empty sample. */

@@ -4,7 +4,7 @@ import type { Span } from '#schema/nanoseconds.ts'
 import { type Timing, unknownTiming, unrecoveredTiming } from '../timing.ts'
 import type { History } from '../history/history.ts'
 import { type AckedWrite, type ClientOperation, failuresIn } from '../history/operations.ts'
-import { type MeasurementContext, roundAt, roundsOf } from '../incidents/context.ts'
+import type { MeasurementContext } from '../incidents/context.ts'
 import type { Incidents } from '../incidents/incidents.ts'
 import { firstWriteOf, mapAreas, type ObservedArea, type ObservedIncident } from '../incidents/recovery.ts'
 import { type Gap, longestGap } from './gaps.ts'
@@ -87,13 +87,12 @@ function countStaleReads({ operations, acks }: History): number {
 }
 
 export function computeMetrics({ context, incidents }: Incidents): PlainMetrics {
-  const { operations, isCounted } = context
-  const gaps = roundsOf(context).flatMap(({ writes, load }) => longestGap(writes(), load.fromMs, load.toMs, true) ?? [])
+  const { operations, isCounted, writes, load } = context
   const failed = operations.filter((each) => each.outcome !== 'ok' && isCounted(each))
   return {
     context,
-    incidents: incidents.map((each) => measureIncident(roundAt(context, each.cause.t0Ms), each, failed)),
-    gapSpan: gaps.toSorted((left, right) => right.timing.ms! - left.timing.ms!)[0] ?? null,
+    incidents: incidents.map((each) => measureIncident(context, each, failed)),
+    gapSpan: longestGap(writes(), load.fromMs, load.toMs, true),
     losses: measureLoss(context),
     sample: finalSample(context),
     split: splitBrain(context),

@@ -78,7 +78,9 @@ export function findCutOff(context: MeasurementContext, incident: PlainIncident,
   } = incident
   const cleanupMs = Math.min(...cleanupTimes(record).filter((atMs) => atMs > t0Ms))
   const relief = firstRelief(record, t0Ms)
-  const endMs = Math.min(cleanupMs, relief?.atMs ?? Infinity)
+  const isEmulated = failoverOf(record, incident.cause) !== undefined
+  // An emulated failover is healed after the load, but only requests can confirm a recovery.
+  const endMs = Math.min(cleanupMs, relief?.atMs ?? Infinity, isEmulated ? context.load.toMs : Infinity)
   const hasResumed = firstAck !== null && firstAck.doneMs < endMs
   // A request that hangs until the heal is still good if it meets the latency bound, so service can seem restored before the heal.
   const isServed = hasResumed && !hangsUntil(context, firstAck.doneMs, endMs)
@@ -92,7 +94,6 @@ export function findCutOff(context: MeasurementContext, incident: PlainIncident,
       ? restored.ms !== 0 && gapSpan !== null && gapSpan.fromMs < endMs && gapSpan.toMs >= endMs
       : !hasResumed
   const hasNewEpoch = hasResumed && firstAck.epoch !== null
-  const isEmulated = failoverOf(record, incident.cause) !== undefined
   const hasFailedOver = hasNewEpoch || isEmulated || promotionTimes(record).some((atMs) => atMs > t0Ms && atMs < endMs)
   const hasGivenUp = timeoutsOf(record, 'failover-complete').some((atMs) => atMs > t0Ms && atMs <= untilMs)
   const reason = (isDown: boolean): string | null => {

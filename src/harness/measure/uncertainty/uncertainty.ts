@@ -7,7 +7,7 @@ import { countOrLowerBound, type MeasuredCount } from '#schema/counts.ts'
 import { type Timing, unknownTiming, widenBounds, widenLowerBound, worstOf } from '../timing.ts'
 import { missingIn } from '../history/collection.ts'
 import type { History } from '../history/history.ts'
-import { type MeasurementContext, roundAt } from '../incidents/context.ts'
+import type { MeasurementContext } from '../incidents/context.ts'
 import type { Isolation } from '../incidents/isolation.ts'
 import { countedAreas, mapAreas, type ObservedArea } from '../incidents/recovery.ts'
 import type { LossReport } from '../metrics/loss.ts'
@@ -161,7 +161,7 @@ export function addUncertainty(plain: PlainMetrics): DrillMetrics {
   const { context, incidents, gapSpan, losses } = plain
   return {
     ...plain,
-    incidents: incidents.map((each) => adjustIncident(roundAt(context, each.cause.t0Ms), each)),
+    incidents: incidents.map((each) => adjustIncident(context, each)),
     returns: returnsOf(context),
     gap: unlessUnverified(context, adjust(context, gapTime(gapSpan, context.load), 0)),
     stores: Object.fromEntries(losses.map((each) => [each.name, adjustLoss(context, each, each.loss)])),

@@ -2,13 +2,12 @@
 import { formatTiming } from '#harness/measure/format.ts'
 import { countMisses, downtimeOf, hasCachedReads } from '#harness/measure/history/downtime.ts'
 import { exitsDuring } from '#harness/measure/history/exits.ts'
-import { isWithin } from '#harness/measure/history/restarts.ts'
 import { failoverOf } from '#harness/measure/incidents/causes.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import { compareWithLimit, type Timing, widenLowerBound, worstFirst } from '#harness/measure/timing.ts'
 import type { MeasuredIncident } from '#harness/measure/uncertainty/uncertainty.ts'
 import type { FaultRecord } from '#schema/journal.ts'
-import { sinceMs } from '#schema/nanoseconds.ts'
+import { isWithin, sinceMs } from '#schema/nanoseconds.ts'
 import { appRecoveryLimitMs } from '#schema/runbook.ts'
 import { emulatedFailovers } from '#schema/runbook-steps.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
@@ -81,7 +80,7 @@ function judgeFailover(drill: Drill, failover: Failover): Outcome {
   }
   if (misses.length > 0) return fail(details.join('; '), misses)
   if (timing.unknown !== null) return unknown(time)
-  if (timing.highMs === Infinity) return unknown(`${time}; hold longer before the heal, without "until"`)
+  if (timing.highMs === Infinity) return unknown(`${time}; hold for longer, without "until"`)
   const doubt = findDoubt(drill, failover, timing.highMs)
   if (doubt !== null) return unknown(doubt)
   return comparison === 'within' ? pass(time) : unknown(time)
@@ -149,7 +148,8 @@ function findDoubt({ context }: Drill, { fault, backMs, healMs }: Failover, reco
   if (open > 0 && used === 0)
     return `the workload used none of the app's ${formatCount(open, 'open connection')}; use requests that go through its pool`
   // A last-in, first-out pool reaches its spare connections only when requests queue, as they do in the silent mode.
-  const isPoolCovered = record.faults.some((other) => other.mode === 'silent' && other.connections?.idle === 0)
+  // That case does not pass if the workload leaves any connection unused.
+  const isPoolCovered = record.runbook.case?.otherFailoverModes.includes('silent') === true
   const areIdleSpare = fault.mode === 'read-only' && idle < open && isPoolCovered
   const held = hung + connecting + active + (areIdleSpare ? 0 : idle)
   return held === 0

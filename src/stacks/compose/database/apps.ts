@@ -1,4 +1,4 @@
-// Finds the services that `restart: apps` restarts.
+// Finds the services that a drill restarts if a failover of the database has damaged them.
 import { stringsIn } from '#util/json-strings.ts'
 import type { Outline } from '../outline.ts'
 import { findInstances } from '../placement.ts'

@@ -1,7 +1,7 @@
 // Determines the fate of an app's database connections from the kernel's view of its sockets.
 import type { AppConnections, FailoverMode } from '#schema/database-failover.ts'
 
-/** Less than the wait after a restart, so that the queries of an app's startup do not count. */
+/** No more than the load that precedes a fault, so that the queries of an app's startup do not count. */
 const recentUseMs = 2000
 
 export interface AppSocket {

@@ -1,0 +1,77 @@
+// The options that choose among the cases of runbooks.
+import { existsSync } from 'node:fs'
+import { readdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import { type Command, Option } from 'commander'
+import { readJournal } from '#harness/report/past-drill.ts'
+import { caseNamesOf, requireKnownCases, selectCases } from '#harness/runbook/cases.ts'
+import type { LoadedRunbook } from '#harness/runbook/validate.ts'
+import type { Journal } from '#schema/journal.ts'
+import { slugOf } from '#schema/names.ts'
+import { EnvironmentError } from '#util/errors.ts'
+
+export interface CaseOptions {
+  readonly case?: readonly string[] | undefined
+  readonly failed?: true | undefined
+  readonly out: string
+}
+
+export function addCaseOptions(command: Command): Command {
+  const append = (text: string, names: readonly string[] = []) => [...names, ...text.split(',')]
+  return command
+    .option('-c, --case <names>', 'run only these cases, separated by commas; can be repeated', append)
+    .addOption(new Option('--failed', 'run only the cases that did not pass last time').conflicts('case'))
+}
+
+const withCases = (loaded: LoadedRunbook, names: readonly string[]): LoadedRunbook => ({
+  ...loaded,
+  runbook: selectCases(loaded.runbook, names, loaded.name),
+})
+
+/**
+ * Omits the runbooks of which nothing is selected.
+ * @throws RunbookInvalid, EnvironmentError if that leaves nothing to run
+ */
+export async function applyCaseOptions(
+  runbooks: readonly LoadedRunbook[],
+  options: CaseOptions,
+): Promise<readonly LoadedRunbook[]> {
+  if (options.failed === true) return selectFailed(runbooks, options.out)
+  const wanted = options.case
+  if (wanted === undefined) return runbooks
+  const known = new Set(runbooks.flatMap(({ runbook }) => caseNamesOf(runbook)))
+  requireKnownCases(wanted, [...known], runbooks.map(({ name }) => name).join(', '))
+  return runbooks.flatMap((loaded) => {
+    const own = caseNamesOf(loaded.runbook).filter((name) => wanted.includes(name))
+    return own.length === 0 ? [] : withCases(loaded, own)
+  })
+}
+
+/** A runbook without cases counts as one case. */
+async function selectFailed(runbooks: readonly LoadedRunbook[], drillsFolder: string) {
+  const selected: LoadedRunbook[] = []
+  const reasons: string[] = []
+  for (const loaded of runbooks) {
+    const last = await readLastJournal(drillsFolder, loaded)
+    const failed = last?.cases?.filter(({ status }) => status === 'fail' || status === 'unknown')
+    const names = caseNamesOf(loaded.runbook).filter((name) => failed?.some((result) => result.name === name))
+    if (last === undefined) reasons.push(`${drillsFolder} has no drill of ${loaded.name}`)
+    else if (last.verdict === 'pass') reasons.push(`the last drill of ${loaded.name} passed`)
+    else selected.push(names.length === 0 ? loaded : withCases(loaded, names))
+  }
+  if (selected.length > 0) return selected
+  throw new EnvironmentError(`--failed found nothing to repeat: ${reasons.join('; ')}. Run without it`)
+}
+
+/** The latest finished drill of the runbook on the same topology file. */
+async function readLastJournal(drillsFolder: string, { name, runbook }: LoadedRunbook): Promise<Journal | undefined> {
+  const folders = existsSync(drillsFolder) ? await readdir(drillsFolder) : []
+  const candidates = folders.filter(
+    (folder) => folder.includes(`Z-${slugOf(name)}`) && existsSync(join(drillsFolder, folder, 'journal.json')),
+  )
+  for (const folder of candidates.toSorted().toReversed()) {
+    const journal = await readJournal(join(drillsFolder, folder))
+    if (journal.runbook === name && journal.topology.file === runbook.topology.file) return journal
+  }
+  return undefined
+}

@@ -1,0 +1,131 @@
+// Runs the cases of a runbook one after another in one world. Each is recorded as a drill of its own, in `cases/NAME`.
+import { basename, resolve } from 'node:path'
+import { journalOfCases } from '#harness/journal/cases.ts'
+import { drillName, openDrillFolder, reserveDrillFolder } from '#harness/record/drill-folder.ts'
+import { caseFolder } from '#harness/record/drill-manifest.ts'
+import { caseResultRows } from '#harness/report/cases.ts'
+import { saveCombinedResults } from '#harness/report/past-drill.ts'
+import { casesOf, locationsInCase, type RunbookCase, willRun } from '#harness/runbook/cases.ts'
+import type { CaseResult, Journal } from '#schema/journal.ts'
+import { resultOf, withholdsPass } from '#schema/rules.ts'
+import { messageOf } from '#util/errors.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import { LiveDrillFile } from './live-drill.ts'
+import { recordLeftoverState } from './reset/leftover-state.ts'
+import { restartApps } from './reset/restart-apps.ts'
+import { type DrillOptions, type DrillPlace, type DrillResult, runDrill } from './run-drill.ts'
+
+export interface CasesOptions extends DrillOptions {
+  /** Returns the world in its initial configuration, or a new one. Without it, a case only waits for a healthy system. */
+  readonly resetWorld?: () => Promise<RunningWorld>
+}
+
+/**
+ * A runbook without cases runs as a single drill.
+ * @throws the errors of `runDrill`, if the first case cannot start
+ */
+export async function runCases(options: CasesOptions): Promise<DrillResult> {
+  const { loaded, progress } = options
+  if (loaded.runbook.cases === undefined) return runDrill(options)
+  const cases = casesOf(loaded.runbook)
+  const running = cases.filter(willRun)
+  const runner = new CaseRunner(options)
+  const results: CaseResult[] = []
+  for (const own of cases) {
+    const { name, isSelected, skipped } = own
+    let result: CaseResult = { name, status: 'not-selected' }
+    if (willRun(own)) result = await runner.run(own, running.indexOf(own) + 1, running.length)
+    else if (isSelected) result = { name, status: 'skipped', reason: skipped }
+    results.push(result)
+    if (isSelected) progress.caseEnded?.(result)
+  }
+  return runner.finish(results)
+}
+
+class CaseRunner {
+  readonly #options: CasesOptions
+  #world: RunningWorld
+  /** The whole drill's folder, and the state of the world before the first case. */
+  #whole: { readonly folder: string; readonly hadLeftoverState: boolean } | undefined
+  #previous: Journal | undefined
+  /** Once set, no further case starts. */
+  #stopReason: string | null = null
+
+  constructor(options: CasesOptions) {
+    this.#options = options
+    this.#world = options.world
+  }
+
+  async run(own: RunbookCase, position: number, count: number): Promise<CaseResult> {
+    const { loaded, progress, signal } = this.#options
+    const { name, runbook } = own
+    if (signal.aborted && this.#previous !== undefined) this.#stopReason ??= 'the drill was interrupted'
+    if (this.#stopReason !== null) return { name, status: 'unknown', reason: this.#stopReason }
+    progress.caseBegan?.(name, position, count)
+    try {
+      const restarts = await this.#restoreWorld()
+      const { journal } = await runDrill({
+        ...this.#options,
+        world: this.#world,
+        loaded: { ...loaded, runbook, ...(loaded.locations && { locations: locationsInCase(own, loaded.locations) }) },
+        case: { restarts, createPlace: (bytes) => this.#createPlace(name, position, bytes) },
+      })
+      this.#previous = journal
+      this.#stopReason = findStopReason(journal)
+      return { name, status: journal.verdict, journal }
+    } catch (error) {
+      if (this.#previous === undefined) throw error
+      this.#stopReason = this.#world.redact(messageOf(error))
+      return { name, status: 'unknown', reason: this.#stopReason }
+    }
+  }
+
+  /** Undoes what the previous case has left. The drill then verifies that the world is healthy. */
+  async #restoreWorld(): Promise<Journal['restarts']> {
+    const previous = this.#previous
+    if (previous === undefined) return []
+    const mayBeDamaged = previous.verdict !== 'pass' && previous.restarts.every(({ when }) => when !== 'after')
+    const reason = `the case ${previous.case} did not pass`
+    const restarts = mayBeDamaged ? await restartApps({ ...this.#options, world: this.#world }, 'before', reason) : []
+    this.#world = (await this.#options.resetWorld?.()) ?? this.#world
+    return restarts
+  }
+
+  async #createPlace(name: string, position: number, neededBytes: number): Promise<DrillPlace> {
+    const { drillsFolder, loaded } = this.#options
+    this.#whole ??= {
+      folder: await reserveDrillFolder(drillsFolder, drillName(loaded.name, new Date()), neededBytes),
+      hadLeftoverState: await recordLeftoverState(this.#world, loaded.runbook),
+    }
+    // The world may have been recreated.
+    if (position > 1) await recordLeftoverState(this.#world, loaded.runbook)
+    const { folder, hadLeftoverState } = this.#whole
+    const drill = `${basename(folder)}.${position}`
+    return { folder: await openDrillFolder(caseFolder(folder, name)), drill, hadLeftoverState }
+  }
+
+  async finish(results: readonly CaseResult[]): Promise<DrillResult> {
+    const { folder } = this.#whole!
+    const { loaded } = this.#options
+    const journal = journalOfCases(basename(folder), results)
+    await saveCombinedResults(folder, journal)
+    const live = new LiveDrillFile({
+      world: journal.world,
+      drill: journal.drill,
+      folder: resolve(folder),
+      runbookName: loaded.name,
+      runbook: { ...loaded.runbook, title: journal.title, method: [], rollback: [] },
+      startedAt: journal.startedAt,
+    })
+    await live.close(journal.verdict, journal.interruption, caseResultRows(journal))
+    return { journal, folder }
+  }
+}
+
+/** A failed step ends only its own case, unless the system is real. Anything that asks the drill to stop ends all. */
+function findStopReason(journal: Journal): string | null {
+  if (journal.interruption === null) return null
+  const wasDeclined = journal.steps.some(({ kind, failed }) => kind === 'manual' && failed !== null)
+  const mustStop = journal.topology.external ?? (wasDeclined || withholdsPass(resultOf(journal, 'abort-conditions')))
+  return mustStop ? `the case ${journal.case} ended early` : null
+}

@@ -1,0 +1,100 @@
+// Follows the apps through an emulated database failover. Its heal would close the connections that it broke, and so
+// repair the apps. Unless a step heals it, it therefore lasts until the load has ended.
+import { windowMs } from '#harness/measure/incidents/service.ts'
+import type { AppConnections } from '#schema/database-failover.ts'
+import type { Evidence } from '#schema/evidence.ts'
+import type { FaultRecord } from '#schema/journal.ts'
+import { emulatedFailovers } from '#schema/runbook-steps.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+import { appRecoveryLimitMs, type Runbook } from '#schema/runbook.ts'
+import type { TimelineEvent } from '#schema/timeline.ts'
+import { formatCount } from '#schema/values.ts'
+import { waitUntil } from '#util/wait.ts'
+import type { RunningWorld } from '#world/running-world.ts'
+import type { Collector } from '../collect/collector.ts'
+import type { Note } from '../progress.ts'
+import { tryWorkload } from '../reset/restart-apps.ts'
+import type { AwaitedEvents } from './awaited-events.ts'
+import type { LiveFaults } from './live-faults.ts'
+import { describeOutagesSince, unmetAppRecoveryConditions } from './steadiness.ts'
+
+/** The apps' sockets show when no broken connection is left, so they need less watching than members that return. */
+const minWatchMs = 5000
+const pollMs = 500
+/** An outage must exceed the limit by this much, so that the result is certain at any load. */
+const marginMs = 1000
+
+/** An older DNS cache could expire during the fault by chance. */
+export function needsEmptyDnsCache(runbook: Runbook): boolean {
+  return emulatedFailovers(runbook).some(({ fault, skipped }) => fault!['mode'] === 'new-address' && !skipped)
+}
+
+/** Null if the apps hold no connection from before the failover. */
+function describeHeldConnections(connections: AppConnections | undefined): string | null {
+  if (connections === undefined) return 'the connections could not be counted'
+  const count = connections.hung + connections.connecting + connections.active + connections.idle
+  return count === 0 ? null : `${formatCount(count, 'broken connection')} remained`
+}
+
+function describeExit(events: readonly TimelineEvent[], { firstNs }: FaultRecord): string | null {
+  const exit = events.find(({ kind, atNs }) => kind === 'container-died' && BigInt(atNs) >= BigInt(firstNs))
+  return exit === undefined ? null : `${String(exit.detail?.['container'])} exited`
+}
+
+/** Replaces two waits of `AwaitedEvents` while an emulated failover is active. It never judges the result. */
+export class FailoverWaits {
+  readonly #collector: Collector
+  readonly #events: AwaitedEvents
+  readonly #faults: LiveFaults
+  #hasGivenUp = false
+
+  constructor(collector: Collector, events: AwaitedEvents, faults: LiveFaults) {
+    this.#collector = collector
+    this.#events = events
+    this.#faults = faults
+  }
+
+  /** Waits until the result of `app-recovery` is decided, but at most `withinMs`. @throws Interrupted */
+  async holdUntilRecovered(withinMs: number, signal: AbortSignal, note: Note): Promise<void> {
+    const failover = this.#faults.failover!
+    const { objectives, load } = this.#collector.loads[0].runbook
+    const limitMs = appRecoveryLimitMs(objectives)
+    const backNs = BigInt(failover.databaseBackNs!)
+    const elapsedMs = async (): Promise<number> => sinceMs(backNs, (await this.#collector.clock.now()).atNs)
+    const poll = async (): Promise<readonly string[]> => {
+      const unmet = await this.#events.missingForSteadyState(backNs, unmetAppRecoveryConditions)
+      // Even if requests succeed, the apps have until the limit to give up their broken connections.
+      if (unmet.length > 0 || (await elapsedMs()) >= limitMs) return unmet
+      const evidence = await this.#faults.preview(failover.id).catch(() => undefined)
+      const held = describeHeldConnections(evidence?.connections)
+      return held === null ? [] : [held]
+    }
+    const isMissed = async (): Promise<boolean> => {
+      if (describeExit(this.#collector.events, failover) !== null) return (await elapsedMs()) > windowMs
+      if ((await elapsedMs()) < limitMs + marginMs + load.timeout) return false
+      const dueNs = backNs + BigInt(Math.round((limitMs + marginMs) * 1e6))
+      return (await this.#events.missingForSteadyState(dueNs, describeOutagesSince)).length > 0
+    }
+    const unmet = await waitUntil(poll, withinMs, signal, note, pollMs, isMissed)
+    this.#hasGivenUp = unmet.length > 0
+    note(this.#hasGivenUp ? `not recovered: ${unmet.join('; ')}` : 'requests succeed')
+  }
+
+  /** Apps that have not recovered would never complete the sample. */
+  async waitForSample(changesNs: readonly bigint[], signal: AbortSignal, note: Note): Promise<Evidence> {
+    if (this.#hasGivenUp) return {}
+    const backNs = BigInt(this.#faults.failover!.databaseBackNs!)
+    const isOnlyChange = changesNs.length === 1
+    return this.#events.waitForSample([...changesNs, backNs], signal, note, isOnlyChange ? minWatchMs : undefined)
+  }
+}
+
+/** Why the apps need a restart before they can serve the final reads or another drill; null if they do not. */
+export async function findDamage(
+  world: RunningWorld,
+  events: readonly TimelineEvent[],
+  failover: FaultRecord,
+): Promise<string | null> {
+  const damage = describeExit(events, failover) ?? describeHeldConnections(failover.connections)
+  return damage ?? ((await tryWorkload(world)).length > 0 ? 'requests still failed' : null)
+}

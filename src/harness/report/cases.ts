@@ -1,0 +1,41 @@
+// The results of a drill's cases, shared by the terminal, HTML, Markdown and JUnit reports.
+import type { CaseResult, Journal } from '#schema/journal.ts'
+import { withholdsPass } from '#schema/rules.ts'
+import type { ReportTable } from './content.ts'
+import { resultsOf } from './data-set-rows.ts'
+import { objectivesOf } from './rules.ts'
+
+/** The journals of the cases that ran; the journal itself if it has no cases. */
+export function caseJournals(whole: Journal): readonly Journal[] {
+  return whole.cases?.flatMap(({ journal }) => journal ?? []) ?? [whole]
+}
+
+/** The rules that kept a case from passing, the objectives that it met, or the reason why it did not run. */
+export function describeCase({ status, reason, journal }: CaseResult): string {
+  if (journal === undefined) return status === 'not-selected' ? 'not selected' : `not run: ${reason}`
+  const met = objectivesOf(journal).filter((result) => result.status === 'pass')
+  const results = status === 'pass' ? met : journal.rules.filter(withholdsPass)
+  return results.map((result) => `${result.id}: ${result.reason}`).join('; ')
+}
+
+/** The dashboard's results. */
+export function caseResultRows(whole: Journal) {
+  return caseJournals(whole).map((own) => ({ name: own.case!, ...resultsOf(own) }))
+}
+
+/** Has no rows if the drill has no cases. */
+export function casesTable(whole: Journal): ReportTable {
+  const rows = (whole.cases ?? []).map((result) => {
+    const { name, status, journal } = result
+    const verdict = status === 'skipped' || status === 'not-selected' ? 'not tested' : { status }
+    if (journal === undefined) return [name, verdict, '', '', describeCase(result)]
+    const { restored, lost } = resultsOf(journal)
+    return [{ text: name, href: `cases/${name}/report.html` }, verdict, restored, lost, describeCase(result)]
+  })
+  return {
+    title: 'Cases',
+    note: `Each case started from a healthy state. The metrics in this report are those of ${whole.case}.`,
+    columns: ['case', 'result', 'restored', 'lost', 'details'],
+    rows,
+  }
+}

@@ -1,0 +1,42 @@
+// Runs two cases on an app that crashes in the first. The second must not inherit the damage.
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { journal as journalShape } from '#schema/journal.ts'
+import { resultOf } from '#schema/rules.ts'
+import { firedrill } from '#test/rigs/firedrill.ts'
+import { testWorldName } from '#test/rigs/world-name.ts'
+
+const world = testWorldName('cases')
+const stack = ['--topology', 'test/fixtures/broken-app/topology.yaml', '--set', 'topology.environment.DEFECT=crash']
+const run = (...options: string[]) => firedrill('run', 'database-failover', ...stack, '--world', world, ...options)
+
+void test('each case has its own verdict, and only a damaged app is restarted', async (context) => {
+  context.after(() => firedrill('down', '--world', world))
+  const { stdout, stderr, exitCode } = await run(
+    '--case',
+    'reset,read-only',
+    '--rate',
+    '20',
+    '--no-dashboard',
+    '--json',
+  )
+  assert.equal(exitCode, 1, stderr)
+  const { drill, cases = [] } = journalShape.parse(JSON.parse(stdout))
+  const [reset, , readOnly] = cases.map(({ journal }) => journal)
+  assert.deepEqual(
+    cases.map(({ status }) => status),
+    ['fail', 'not-selected', 'pass', 'not-selected'],
+    stdout,
+  )
+  assert.match(resultOf(reset!, 'app-recovery').reason, /app\.local exited/)
+  assert.match(reset!.incidents[0]?.diagnosis?.causes[0]?.evidence?.text ?? '', /Error: /i)
+  assert.partialDeepStrictEqual(reset!.restarts, [{ when: 'after', reason: 'app.local exited' }])
+  assert.deepEqual(readOnly!.restarts, [])
+  assert.equal(reset!.rpo['database']?.lostCount, 0)
+
+  assert.match(readFileSync(join('drills', drill, 'junit.xml'), 'utf8'), /name="reset"[^>]*><failure /)
+  assert.equal((await firedrill('report', drill, '--recompute')).exitCode, 0)
+  assert.match((await run('--failed', '--dry-run')).stdout, /case reset\n.*case read-only: not selected/s)
+})
