@@ -37,7 +37,7 @@ test('run and validate use the chosen drills, and then gamedays/', async (contex
   enterProject(context, twoDrills, { 'gamedays/ours.yaml': ownRunbook })
   const plans = await output('run --dry-run')
   assert.deepEqual(plans.match(/[\w-]+(?=\): dry run)/g), ['database-failover', 'strict', 'ours'])
-  assert.doesNotMatch(plans, / local|db\.local/)
+  assert.doesNotMatch(plans, /local/)
   assert.match(await output('validate'), /\ndrills.strict in firedrill.yaml is valid\ngamedays\/ours.yaml is valid\n$/)
 })
 
@@ -65,6 +65,13 @@ test("of a drill's objective and the topology's, the stricter applies", async (c
   assert.match(plan, /overridden: rto 20.00 s from firedrill.yaml: 15.00 s applies/)
 })
 
+test('a drill selects cases, and --case replaces that selection', async (context) => {
+  enterProject(context, 'drills: { database-failover: { cases: [reset, silent] } }')
+  const selected = async (line: string) => (await output(line)).match(/(?<=^case )[\w-]+$/gm)
+  assert.deepEqual(await selected('run --dry-run'), ['reset', 'silent'])
+  assert.deepEqual(await selected('run --dry-run --case read-only'), ['read-only'])
+})
+
 test('list, the dashboard and the command that repeats a drill know its name', async (context) => {
   enterProject(context, twoDrills)
   assert.match(await output('list'), /^database-failover .*\nstrict .*\(drills.strict in firedrill.yaml\)\n/)
@@ -86,6 +93,8 @@ for (const [drills, expected] of [
   ['\n  database-failover: { objectives: { mttr: 1s } }', /5:38: .*did you mean "rto"/],
   ['\n  database-failover: { objectives: { linearizable: true } }', /5:52: .*does not apply to the set workload/],
   ['\n  database-failover: { load: { workload: queue } }', /5:42: .*does not support the queue workload/],
+  ['\n  database-failover: { cases: [rest] }', /5:31: .*did you mean "reset".*silent, read-only/],
+  ['\n  database-failover: { modes: [reset] }', /5:24: .*did you mean "cases"/],
   ['\n  kafka-loss:', /5:3: drills.kafka-loss: runbooks\/kafka-loss.yaml:\d+/],
   ['\n  ours: { runbook: database-failover }', /5:3: .*gamedays\/ours.yaml has the same name/],
   ['{ database-failover: {} }\nobjectives: { rto: 1ms }', /5:20: objectives.rto: 1 ms is too short/],

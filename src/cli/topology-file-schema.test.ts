@@ -43,7 +43,7 @@ workload:
 objectives: { rpo: 0s }
 drills:
   region-loss:
-  database-failover: { downtime: 10s, load: { rate: 20/s } }
+  database-failover: { downtime: 10s, cases: [reset, silent], load: { rate: 20/s } }
   slow: { runbook: database-failover, objectives: { app-recovery: 2s } }
 `
 const external = "external: { check: { get: 'https://app.example' } }\nmax-rate: 20/s\n"
@@ -60,6 +60,8 @@ for (const [valid, from, to] of [
   [app, 'rate: 20/s', 'rate: 20'],
   [app, 'runbook: database-failover, ', ''],
   [app, 'app-recovery: 2s', 'recovery: 2s'],
+  [app, 'silent', 'quiet'],
+  [app, 'region-loss:', 'region-loss: { cases: [reset] }'],
   [app, 'slow:', 'Slow:'],
   [external, 'max-rate', 'regions'],
   [external, 'check', 'command'],

@@ -15,6 +15,7 @@ import { checkout } from '#world/host/checkout.ts'
 interface BuiltInRunbook extends Partial<Pick<RunbookFile, 'parameters'>> {
   readonly title: string
   readonly topology?: object
+  readonly cases?: readonly { readonly name: string }[]
 }
 
 function parameterSchema(declared: RunbookFile['parameters'][string]): z.ZodType {
@@ -29,9 +30,13 @@ async function drillSchemas(): Promise<ReadonlyMap<string, z.ZodType>> {
   const schemas = new Map<string, z.ZodType>()
   for (const name of (await shippedRunbooks()).toSorted()) {
     const text = await readText(join(checkout, 'runbooks', `${name}.yaml`))
-    const { title, topology = {}, parameters = {} }: BuiltInRunbook = parse(text)
+    const { title, topology = {}, parameters = {}, cases }: BuiltInRunbook = parse(text)
     if (Object.keys(topology).some((key) => key !== 'disks')) continue
-    const shape: Record<string, z.ZodType> = { ...drillKeys }
+    const shape: Record<string, z.ZodType> = { objectives: drillKeys.objectives, load: drillKeys.load }
+    if (cases !== undefined) {
+      const caseName = z.enum(cases.map((declared) => declared.name))
+      shape['cases'] = z.array(caseName).min(1).optional().meta({ description: drillKeys.cases.description })
+    }
     for (const [key, declared] of Object.entries(parameters)) shape[key] = parameterSchema(declared)
     shape['runbook'] = z.literal(name).optional().meta({ description: drillKeys.runbook.description })
     schemas.set(name, z.strictObject(shape).meta({ id: name, description: title }))

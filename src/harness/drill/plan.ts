@@ -62,6 +62,10 @@ function commandsOf(step: SingleStep): readonly string[] {
   return lines.length === 1 && titleOf(step).endsWith(lines[0]!.slice('command'.length)) ? [] : lines
 }
 
+function describeTargets(topology: Topology, targets: readonly string[]): string {
+  return targets.map((target) => withoutImplicitRegion(topology, target)).join(', ')
+}
+
 function detailsOf(topology: Topology, step: SingleStep): readonly string[] {
   if (step.skipped !== undefined) return [`skipped: ${step.skipped}`]
   const custom = step.exec ?? step.http
@@ -79,11 +83,11 @@ function detailsOf(topology: Topology, step: SingleStep): readonly string[] {
         ? [`target: resolved at injection, for example ${withoutImplicitRegion(topology, fault.target)}`]
         : []),
       `effect: ${handler.describe?.(topology, fault) ?? handler.summary}`,
-      `affects: ${touchedBy(topology, fault)
-        .map((name) => withoutImplicitRegion(topology, name))
-        .join(', ')}`,
+      `affects: ${describeTargets(topology, touchedBy(topology, fault))}`,
       `${describeFaultDuration(step.fault)}${step.fault.background ? '; in the background' : ''}`,
-      ...(fault.kind === 'database-failover' ? [`may restart: ${appsOf(topology).map(targetName).join(', ')}`] : []),
+      ...(fault.kind === 'database-failover'
+        ? [`may restart: ${describeTargets(topology, appsOf(topology).map(targetName))}`]
+        : []),
     ]
   }
   if (step['wait-for'] !== undefined) {

@@ -6,8 +6,9 @@ import { z } from 'zod'
 import { toPrintable } from '#schema/names.ts'
 import { load } from '#schema/runbook-load.ts'
 import { formatPath, type Path } from '#schema/runbook-steps.ts'
-import { objectives } from '#schema/runbook.ts'
+import { objectives, type Runbook } from '#schema/runbook.ts'
 import { didYouMean } from '#util/did-you-mean.ts'
+import { selectCases } from './cases.ts'
 import type { LimitOrigins } from './limit-origins.ts'
 import { shippedNames } from './option-file.ts'
 import { declaredNames, setParameter } from './parameters.ts'
@@ -29,6 +30,7 @@ export const drillKeys = {
     .meta({ id: 'drill-load' })
     .optional()
     .describe("Changes to the runbook's load, such as `{ rate: 20/s }`."),
+  cases: z.array(z.string()).min(1).optional().describe('The cases to run. By default, all.'),
 }
 
 export const drillName = z
@@ -43,13 +45,16 @@ export const drillsSetting = z
   .optional()
   .describe('The built-in runbooks that `firedrill run` runs, each with its parameters, objectives, load and cases.')
 
+type StatedDrill = Readonly<{ runbook?: string; cases?: readonly string[] }>
+
 export interface ChosenDrill {
   readonly name: string
   /** The name of a built-in runbook. */
   readonly runbook: string
   /** As the output shows it, such as `drills.quick in firedrill.yaml`. */
   readonly label: string
-  /** As written. */
+  readonly cases: readonly string[] | undefined
+  /** The other keys, as written. */
   readonly settings: Readonly<Record<string, unknown>>
   /** @param problem with a path relative to the drill */
   describe(problem: Problem): string
@@ -72,12 +77,12 @@ export async function readChosenDrills(topologyFile: string | undefined): Promis
   const malformed = file.schemaProblems(z.object({ drills: drillsSetting }))
   if (malformed.length > 0) throw new RunbookInvalid(malformed.map((problem) => file.describe(problem)))
   const shipped = await shippedNames({ folder: 'runbooks' })
-  return Object.entries(stated as Record<string, { readonly runbook?: string } | null>).map(([name, entry]) => {
-    const { runbook = name, ...settings } = entry ?? {}
+  return Object.entries(stated as Record<string, StatedDrill | null>).map(([name, entry]) => {
+    const { runbook = name, cases, ...settings } = entry ?? {}
     const describe = (problem: Problem): string =>
       file.describe({ ...problem, path: ['drills', name, ...problem.path] })
     const label = `drills.${name} in ${toPrintable(relative('.', file.path))}`
-    if (shipped.includes(runbook)) return { name, runbook, label, settings, describe }
+    if (shipped.includes(runbook)) return { name, runbook, label, cases, settings, describe }
     const message = `there is no built-in runbook "${runbook}"${didYouMean(runbook, shipped)}. Name one of "./firedrill list" under "runbook".`
     throw new RunbookInvalid([
       describe({ path: runbook === name ? [] : ['runbook'], message, atKey: runbook === name }),
@@ -122,6 +127,17 @@ export function applyDrill(document: Document, drill: ChosenDrill, origins: Limi
       applyParameter(document, drill, key, stated)
       origins.noteSetting(`parameters.${key}`, origin)
     }
+}
+
+/** @throws RunbookInvalid */
+export function withCasesOf(drill: ChosenDrill | undefined, runbook: Runbook): Runbook {
+  if (drill?.cases === undefined) return runbook
+  try {
+    return selectCases(runbook, drill.cases, drill.runbook)
+  } catch (error) {
+    if (!(error instanceof RunbookInvalid)) throw error
+    throw new RunbookInvalid(error.problems.map((message) => drill.describe({ path: ['cases'], message })))
+  }
 }
 
 /**

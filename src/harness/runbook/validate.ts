@@ -48,7 +48,14 @@ import { overrideLink, setsTopology } from './topology-overrides.ts'
 import { refuseOtherFile } from './file-kind.ts'
 import { shippedNames } from './option-file.ts'
 import { projectRunbooks } from './project.ts'
-import { applyDrill, type ChosenDrill, describeInDrill, readChosenDrills, readTopologyFile } from './chosen-drills.ts'
+import {
+  applyDrill,
+  type ChosenDrill,
+  describeInDrill,
+  readChosenDrills,
+  readTopologyFile,
+  withCasesOf,
+} from './chosen-drills.ts'
 import type { SourceFile } from './source-file.ts'
 import { LimitOrigins } from './limit-origins.ts'
 import type { LimitContext } from './objectives.ts'
@@ -180,7 +187,8 @@ async function parseSource(source: Source, options: ValidateOptions): Promise<Lo
   const parsed = parseWithLocations(source, { ...options, topology, set }, options.topology)
   if (lacksDisks(parsed.runbook))
     return parseSource(source, { ...options, set: [...options.set, `topology.disks=${defaultDiskSize}`] })
-  const runbook = options.cases === undefined ? parsed.runbook : selectCases(parsed.runbook, options.cases, name)
+  const chosen = withCasesOf(drill, parsed.runbook)
+  const runbook = options.cases === undefined ? chosen : selectCases(chosen, options.cases, name)
   return { name, file: drill?.label ?? toPrintable(file), isNamed, ...parsed, runbook }
 }
 
