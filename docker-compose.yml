@@ -16,7 +16,7 @@ x-container: &container
 
 x-settings: &settings
   FIREDRILL_WORLD: default
-  FIREDRILL_TOPOLOGY: '{"stack":"reference","pattern":"active-passive","steering":"glb","commit":"quorum","regions":["a","b","c"],"areas":{"na":"a","eu":"b","ap":"c"},"witness":null,"home":"a","more-data-sets":{},"backups":false,"attachments":false,"failover-region":"most-wal","app":null,"max-loss":5000,"accept-data-loss":false,"fence-path":"in-band","stream-ahead":true}'
+  FIREDRILL_TOPOLOGY: '{"stack":"reference","pattern":"active-passive","steering":"glb","commit":"quorum","regions":["a","b","c"],"areas":{"na":"a","eu":"b","ap":"c"},"witness":null,"home":"a","more-data-sets":{},"backups":false,"attachments":false,"clocks":false,"failover-region":"most-wal","app":null,"max-loss":5000,"accept-data-loss":false,"fence-path":"in-band","stream-ahead":true}'
   FIREDRILL_LOG_LEVEL: '${FIREDRILL_LOG_LEVEL:-info}'
   NO_PROXY: '*'
   no_proxy: '*'
@@ -36,8 +36,6 @@ x-origins: &origins
   FIREDRILL_ORIGINS: '{"hosts":{"a":"gate.a","b":"gate.b","c":"gate.c"},"dataSets":[{"name":"orders","home":"a","regions":["a","b","c"],"port":8080}],"healthUrl":null,"timeoutMs":2900}'
 
 x-nets: &nets { FIREDRILL_NETS: '198.18.0,198.18.1,198.18.2,198.18.3,198.18.4,198.18.5' }
-
-x-clock: &clock { LD_PRELOAD: /opt/firedrill-clock/skew.so }
 
 x-wal-sysctls: &wal-sysctls
   net.ipv4.tcp_slow_start_after_idle: '0'
@@ -249,7 +247,7 @@ services:
     image: 'firedrill-etcd:latest'
     cpu_shares: 4096
     environment:
-      <<: [ *settings, *node-tuning, *nets, *clock ]
+      <<: [ *settings, *node-tuning, *nets ]
       FIREDRILL_SITE: a
       FIREDRILL_REGIONS: 'a,b,c'
       FIREDRILL_WITNESS: ''
@@ -270,7 +268,7 @@ services:
     shm_size: '128m'
     cap_add: [ CHOWN, DAC_OVERRIDE, FOWNER, KILL, NET_ADMIN, SETGID, SETUID ]
     sysctls: *wal-sysctls
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: a }
+    environment: { <<: [ *settings, *node-tuning, *nets ], FIREDRILL_SITE: a }
     extra_hosts: *hosts-a
     dns: [ '198.18.0.15' ]
     mac_address: '02:fd:00:00:00:02'
@@ -282,8 +280,8 @@ services:
     <<: *container
     image: 'firedrill-services:latest'
     cpu_shares: 4096
-    command: [ node, orchestrator/controller/main.ts ]
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: a }
+    command: [ node, orchestrator/controller/main.cjs ]
+    environment: { <<: [ *settings, *node-tuning, *nets ], FIREDRILL_SITE: a }
     extra_hosts: *hosts-a
     dns: [ '198.18.0.15' ]
     mac_address: '02:fd:00:00:00:06'
@@ -295,7 +293,7 @@ services:
     <<: *container
     image: 'firedrill-redis:latest'
     cpu_shares: 2700
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: a }
+    environment: { <<: [ *settings, *node-tuning, *nets ], FIREDRILL_SITE: a }
     extra_hosts: *hosts-a
     dns: [ '198.18.0.15' ]
     mac_address: '02:fd:00:00:00:03'
@@ -307,9 +305,9 @@ services:
     <<: *container
     image: 'firedrill-services:latest'
     cpu_shares: 4096
-    command: [ node, '--max-semi-space-size=4', services/shop/main.ts ]
+    command: [ node, '--max-semi-space-size=4', services/shop/main.cjs ]
     environment:
-      <<: [ *settings, *node-tuning, *nets, *clock ]
+      <<: [ *settings, *node-tuning, *nets ]
       FIREDRILL_SITE: a
       PORT: '8080'
       PGHOST: postgres.a
@@ -327,8 +325,8 @@ services:
     <<: *container
     image: 'firedrill-services:latest'
     cpu_shares: 8192
-    command: [ node, '--max-semi-space-size=4', services/gate/main.ts ]
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: a }
+    command: [ node, '--max-semi-space-size=4', services/gate/main.cjs ]
+    environment: { <<: [ *settings, *node-tuning, *nets ], FIREDRILL_SITE: a }
     extra_hosts: *hosts-a
     dns: [ '198.18.0.15' ]
     mac_address: '02:fd:00:00:00:09'
@@ -340,8 +338,8 @@ services:
     <<: *container
     image: 'firedrill-services:latest'
     cpu_shares: 512
-    command: [ node, services/bridge/main.ts ]
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: a }
+    command: [ node, services/bridge/main.cjs ]
+    environment: { <<: [ *settings, *node-tuning, *nets ], FIREDRILL_SITE: a }
     extra_hosts: *hosts-a
     dns: [ '198.18.0.15' ]
     mac_address: '02:fd:00:00:00:07'
@@ -354,7 +352,7 @@ services:
     mem_limit: '1024m'
     image: 'firedrill-kafka:latest'
     cpu_shares: 512
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: a }
+    environment: { <<: [ *settings, *node-tuning, *nets ], FIREDRILL_SITE: a }
     extra_hosts: *hosts-a
     dns: [ '198.18.0.15' ]
     mac_address: '02:fd:00:00:00:04'
@@ -367,7 +365,7 @@ services:
     image: 'firedrill-etcd:latest'
     cpu_shares: 4096
     environment:
-      <<: [ *settings, *node-tuning, *nets, *clock ]
+      <<: [ *settings, *node-tuning, *nets ]
       FIREDRILL_SITE: b
       FIREDRILL_REGIONS: 'a,b,c'
       FIREDRILL_WITNESS: ''
@@ -388,7 +386,7 @@ services:
     shm_size: '128m'
     cap_add: [ CHOWN, DAC_OVERRIDE, FOWNER, KILL, NET_ADMIN, SETGID, SETUID ]
     sysctls: *wal-sysctls
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: b }
+    environment: { <<: [ *settings, *node-tuning, *nets ], FIREDRILL_SITE: b }
     extra_hosts: *hosts-b
     dns: [ '198.18.1.31' ]
     mac_address: '02:fd:00:00:00:12'
@@ -400,8 +398,8 @@ services:
     <<: *container
     image: 'firedrill-services:latest'
     cpu_shares: 4096
-    command: [ node, orchestrator/controller/main.ts ]
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: b }
+    command: [ node, orchestrator/controller/main.cjs ]
+    environment: { <<: [ *settings, *node-tuning, *nets ], FIREDRILL_SITE: b }
     extra_hosts: *hosts-b
     dns: [ '198.18.1.31' ]
     mac_address: '02:fd:00:00:00:16'
@@ -413,7 +411,7 @@ services:
     <<: *container
     image: 'firedrill-redis:latest'
     cpu_shares: 2700
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: b }
+    environment: { <<: [ *settings, *node-tuning, *nets ], FIREDRILL_SITE: b }
     extra_hosts: *hosts-b
     dns: [ '198.18.1.31' ]
     mac_address: '02:fd:00:00:00:13'
@@ -425,9 +423,9 @@ services:
     <<: *container
     image: 'firedrill-services:latest'
     cpu_shares: 4096
-    command: [ node, '--max-semi-space-size=4', services/shop/main.ts ]
+    command: [ node, '--max-semi-space-size=4', services/shop/main.cjs ]
     environment:
-      <<: [ *settings, *node-tuning, *nets, *clock ]
+      <<: [ *settings, *node-tuning, *nets ]
       FIREDRILL_SITE: b
       PORT: '8080'
       PGHOST: postgres.b
@@ -445,8 +443,8 @@ services:
     <<: *container
     image: 'firedrill-services:latest'
     cpu_shares: 8192
-    command: [ node, '--max-semi-space-size=4', services/gate/main.ts ]
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: b }
+    command: [ node, '--max-semi-space-size=4', services/gate/main.cjs ]
+    environment: { <<: [ *settings, *node-tuning, *nets ], FIREDRILL_SITE: b }
     extra_hosts: *hosts-b
     dns: [ '198.18.1.31' ]
     mac_address: '02:fd:00:00:00:19'
@@ -458,8 +456,8 @@ services:
     <<: *container
     image: 'firedrill-services:latest'
     cpu_shares: 512
-    command: [ node, services/bridge/main.ts ]
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: b }
+    command: [ node, services/bridge/main.cjs ]
+    environment: { <<: [ *settings, *node-tuning, *nets ], FIREDRILL_SITE: b }
     extra_hosts: *hosts-b
     dns: [ '198.18.1.31' ]
     mac_address: '02:fd:00:00:00:17'
@@ -472,7 +470,7 @@ services:
     mem_limit: '1024m'
     image: 'firedrill-kafka:latest'
     cpu_shares: 512
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: b }
+    environment: { <<: [ *settings, *node-tuning, *nets ], FIREDRILL_SITE: b }
     extra_hosts: *hosts-b
     dns: [ '198.18.1.31' ]
     mac_address: '02:fd:00:00:00:14'
@@ -485,7 +483,7 @@ services:
     image: 'firedrill-etcd:latest'
     cpu_shares: 4096
     environment:
-      <<: [ *settings, *node-tuning, *nets, *clock ]
+      <<: [ *settings, *node-tuning, *nets ]
       FIREDRILL_SITE: c
       FIREDRILL_REGIONS: 'a,b,c'
       FIREDRILL_WITNESS: ''
@@ -506,7 +504,7 @@ services:
     shm_size: '128m'
     cap_add: [ CHOWN, DAC_OVERRIDE, FOWNER, KILL, NET_ADMIN, SETGID, SETUID ]
     sysctls: *wal-sysctls
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: c }
+    environment: { <<: [ *settings, *node-tuning, *nets ], FIREDRILL_SITE: c }
     extra_hosts: *hosts-c
     dns: [ '198.18.2.47' ]
     mac_address: '02:fd:00:00:00:22'
@@ -518,8 +516,8 @@ services:
     <<: *container
     image: 'firedrill-services:latest'
     cpu_shares: 4096
-    command: [ node, orchestrator/controller/main.ts ]
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: c }
+    command: [ node, orchestrator/controller/main.cjs ]
+    environment: { <<: [ *settings, *node-tuning, *nets ], FIREDRILL_SITE: c }
     extra_hosts: *hosts-c
     dns: [ '198.18.2.47' ]
     mac_address: '02:fd:00:00:00:26'
@@ -531,7 +529,7 @@ services:
     <<: *container
     image: 'firedrill-redis:latest'
     cpu_shares: 2700
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: c }
+    environment: { <<: [ *settings, *node-tuning, *nets ], FIREDRILL_SITE: c }
     extra_hosts: *hosts-c
     dns: [ '198.18.2.47' ]
     mac_address: '02:fd:00:00:00:23'
@@ -543,9 +541,9 @@ services:
     <<: *container
     image: 'firedrill-services:latest'
     cpu_shares: 4096
-    command: [ node, '--max-semi-space-size=4', services/shop/main.ts ]
+    command: [ node, '--max-semi-space-size=4', services/shop/main.cjs ]
     environment:
-      <<: [ *settings, *node-tuning, *nets, *clock ]
+      <<: [ *settings, *node-tuning, *nets ]
       FIREDRILL_SITE: c
       PORT: '8080'
       PGHOST: postgres.c
@@ -563,8 +561,8 @@ services:
     <<: *container
     image: 'firedrill-services:latest'
     cpu_shares: 8192
-    command: [ node, '--max-semi-space-size=4', services/gate/main.ts ]
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: c }
+    command: [ node, '--max-semi-space-size=4', services/gate/main.cjs ]
+    environment: { <<: [ *settings, *node-tuning, *nets ], FIREDRILL_SITE: c }
     extra_hosts: *hosts-c
     dns: [ '198.18.2.47' ]
     mac_address: '02:fd:00:00:00:29'
@@ -576,8 +574,8 @@ services:
     <<: *container
     image: 'firedrill-services:latest'
     cpu_shares: 512
-    command: [ node, services/bridge/main.ts ]
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: c }
+    command: [ node, services/bridge/main.cjs ]
+    environment: { <<: [ *settings, *node-tuning, *nets ], FIREDRILL_SITE: c }
     extra_hosts: *hosts-c
     dns: [ '198.18.2.47' ]
     mac_address: '02:fd:00:00:00:27'
@@ -590,7 +588,7 @@ services:
     mem_limit: '1024m'
     image: 'firedrill-kafka:latest'
     cpu_shares: 512
-    environment: { <<: [ *settings, *node-tuning, *nets, *clock ], FIREDRILL_SITE: c }
+    environment: { <<: [ *settings, *node-tuning, *nets ], FIREDRILL_SITE: c }
     extra_hosts: *hosts-c
     dns: [ '198.18.2.47' ]
     mac_address: '02:fd:00:00:00:24'
@@ -603,7 +601,7 @@ services:
     mem_limit: '1g'
     image: 'firedrill-services:latest'
     cpu_shares: 4096
-    command: [ node, src/containers/client/main.ts ]
+    command: [ node, src/containers/client/main.cjs ]
     volumes: [ 'secrets:/run/firedrill:ro' ]
     environment: { <<: [ *settings, *node-tuning, *origins, *nets ], FIREDRILL_SITE: na, FIREDRILL_MODULE: services/drivers/orders/clients.ts }
     extra_hosts: *hosts-na
@@ -617,7 +615,7 @@ services:
     mem_limit: '1g'
     image: 'firedrill-services:latest'
     cpu_shares: 4096
-    command: [ node, src/containers/client/main.ts ]
+    command: [ node, src/containers/client/main.cjs ]
     volumes: [ 'secrets:/run/firedrill:ro' ]
     environment: { <<: [ *settings, *node-tuning, *origins, *nets ], FIREDRILL_SITE: eu, FIREDRILL_MODULE: services/drivers/orders/clients.ts }
     extra_hosts: *hosts-eu
@@ -631,7 +629,7 @@ services:
     mem_limit: '1g'
     image: 'firedrill-services:latest'
     cpu_shares: 4096
-    command: [ node, src/containers/client/main.ts ]
+    command: [ node, src/containers/client/main.cjs ]
     volumes: [ 'secrets:/run/firedrill:ro' ]
     environment: { <<: [ *settings, *node-tuning, *origins, *nets ], FIREDRILL_SITE: ap, FIREDRILL_MODULE: services/drivers/orders/clients.ts }
     extra_hosts: *hosts-ap
@@ -644,7 +642,7 @@ services:
     <<: *container
     image: 'firedrill-glb:latest'
     cpu_shares: 4096
-    command: [ node, src/containers/steering/glb/main.ts ]
+    command: [ node, src/containers/steering/glb/main.cjs ]
     sysctls: { net.ipv4.ip_unprivileged_port_start: '0' }
     volumes: [ 'secrets:/run/firedrill:ro' ]
     environment: { <<: [ *settings, *node-tuning, *origins, *nets ], FIREDRILL_SITE: na }
@@ -658,7 +656,7 @@ services:
     <<: *container
     image: 'firedrill-glb:latest'
     cpu_shares: 4096
-    command: [ node, src/containers/steering/glb/main.ts ]
+    command: [ node, src/containers/steering/glb/main.cjs ]
     sysctls: { net.ipv4.ip_unprivileged_port_start: '0' }
     volumes: [ 'secrets:/run/firedrill:ro' ]
     environment: { <<: [ *settings, *node-tuning, *origins, *nets ], FIREDRILL_SITE: eu }
@@ -672,7 +670,7 @@ services:
     <<: *container
     image: 'firedrill-glb:latest'
     cpu_shares: 4096
-    command: [ node, src/containers/steering/glb/main.ts ]
+    command: [ node, src/containers/steering/glb/main.cjs ]
     sysctls: { net.ipv4.ip_unprivileged_port_start: '0' }
     volumes: [ 'secrets:/run/firedrill:ro' ]
     environment: { <<: [ *settings, *node-tuning, *origins, *nets ], FIREDRILL_SITE: ap }
@@ -685,7 +683,7 @@ services:
   wan:
     <<: *container
     image: 'firedrill-services:latest'
-    command: [ node, src/containers/wan/main.ts ]
+    command: [ node, src/containers/wan/main.cjs ]
     cpu_shares: 8192
     user: root
     cap_add: [ DAC_OVERRIDE, NET_ADMIN, NET_RAW ]

@@ -14,7 +14,7 @@ import { conflictBetween } from './conflicts.ts'
 import { healFault, injectFault } from './inject.ts'
 import { parseFault } from './fault-schema.ts'
 
-const dnsTopology = referenceTopology.parse({ steering: 'dns', disks: '1GiB' })
+const dnsTopology = referenceTopology.parse({ steering: 'dns', disks: '1GiB', clocks: true })
 const spec = (id: string, options: object): FaultSpec => parseFault({ id, ...options })
 const small = spec('small', { kind: 'container-pause', target: 'controller.c' })
 const big = spec('big', { kind: 'region-freeze', target: 'region c' })

@@ -123,8 +123,6 @@ export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec, N
   readonly outlastsHeal?: true
   /** Set if the fault deletes data until it is healed. Meanwhile, a read that finds nothing counts as failed. */
   readonly deletesData?: true
-  /** Set if the fault needs real disks. A runbook that has it gets them without asking. */
-  readonly needsDisks?: true
   /** Runs the option checks that the schema cannot express. */
   validate?(topology: T, spec: Spec): readonly FaultOptionError[]
   /**
@@ -137,6 +135,8 @@ export interface FaultHandler<T extends Topology = Topology, Spec = FaultSpec, N
   readonly takesRegion?: true
   /** Returns the setting that the topology lacks, such as `backups: true`, or null. */
   missingSetting?(topology: T): string | null
+  /** The missing setting as KEY=VALUE, if a runbook with this fault gets it automatically. */
+  readonly impliedSetting?: string
   /** Links on which the fault blocks all traffic of its class, at least intermittently. Default: none. */
   cuts?(topology: T, spec: Spec): readonly Link[]
   /** An optional fault is skipped if its target is not running, and other heals do not wait for it. Default: false. */

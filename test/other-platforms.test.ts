@@ -1,14 +1,15 @@
 // Runs the launcher and `doctor` with stubs of the programs of other platforms. Nothing is installed.
 import assert from 'node:assert/strict'
-import { copyFileSync, existsSync } from 'node:fs'
-import { join } from 'node:path'
+import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
 import { test, type TestContext } from 'node:test'
-import { runProcess } from '#util/child-process.ts'
+import { type ProcessResult, runProcess } from '#util/child-process.ts'
 import { loadHostConfig } from '#util/config.ts'
 import { stubPrograms } from '#test/fixtures/stub-programs.ts'
 import { firedrillWith } from '#test/rigs/firedrill.ts'
 import { ensureCompose } from '#world/docker/compose.ts'
 import { checkout } from '#world/host/checkout.ts'
+import { dockerPackages } from '#world/host/platform.ts'
 
 const uname = (system: string, cpu: string): string => `[ "$1" = -s ] && echo ${system} || echo ${cpu}`
 const npm = (platform: string): string =>
@@ -50,6 +51,65 @@ test("on WSL, the launcher refuses Windows' npm", async (context) => {
 test('the launcher quotes a broken npm, and installs nothing over it as root', async (context) => {
   const output = await launch(context, { id: 'echo 0', npm: 'echo "exec: node: not found" >&2; exit 127' })
   assert.match(output, /npm does not run \(exec: node: not found\)/)
+})
+
+/** Calls a function of the launcher, with stubs for some of the machine's files. */
+async function callLauncher(folder: string, call: string): Promise<ProcessResult> {
+  const functions = readFileSync(join(checkout, 'firedrill'), 'utf8').match(/^\w+\(\) [{(]\n[^]*?^[})]$/gm) ?? []
+  const script = functions
+    .join('\n')
+    .replaceAll(/\/etc\/os-release|\/var\/run\/docker\.sock/g, (path) => `./${basename(path)}`)
+  writeFileSync(join(folder, 'grep'), '#!/bin/sh\nPATH=/usr/bin:/bin exec grep "$@"\n', { mode: 0o755 })
+  const environment = { PATH: folder, HOME: folder, root: checkout }
+  return runProcess(['/bin/sh', '-c', `${script}\n${call}`], { cwd: folder, environment })
+}
+
+for (const osRelease of [
+  'ID=debian\nVERSION_ID=12',
+  'ID=debian\nVERSION_ID=13',
+  'ID=debian',
+  'ID=pop\nID_LIKE="ubuntu debian"',
+])
+  test(`the launcher installs the same Docker packages as the CLI: ${JSON.stringify(osRelease)}`, async (context) => {
+    const folder = stubPrograms(context, { id: 'echo 0', 'os-release': osRelease })
+    const { engine = [], compose = [] } =
+      dockerPackages({ os: 'linux', osRelease, kernel: '', hasDockerCe: false }) ?? {}
+    assert.equal((await callLauncher(folder, 'docker_packages')).stdout.trim(), [...engine, ...compose].join(' '))
+  })
+
+for (const [reason, stubs] of Object.entries({
+  'without root': { id: 'echo 1000' },
+  'beside a Docker client': { docker: '' },
+  'beside a Docker socket': { 'docker.sock': '' },
+  'on Fedora': { 'os-release': 'ID=fedora' },
+}))
+  test(`the launcher does not install Docker ${reason}`, async (context) => {
+    const folder = stubPrograms(context, { id: 'echo 0', 'os-release': 'ID=debian', ...stubs })
+    assert.partialDeepStrictEqual(await callLauncher(folder, 'docker_packages'), { stdout: '', stderr: '' })
+  })
+
+test('the launcher installs Docker only for a command that is certain to need it', async (context) => {
+  const certain = [
+    'up',
+    'test',
+    'run region-loss',
+    'run database-failover --topology examples/apps/sqlalchemy/topology.yaml',
+  ]
+  const others = [
+    '',
+    'doctor',
+    'test unit',
+    'test --help',
+    'run',
+    'run typo',
+    'run region-loss --dry-run',
+    'run region-loss --topology=examples/game-days/topology.yaml',
+  ]
+  const calls = [...certain, ...others].map((line) => `if needs_docker ${line}; then echo '${line}'; fi`)
+  const { stdout } = await callLauncher(stubPrograms(context, {}), calls.join('\n'))
+  assert.deepEqual(stdout.trimEnd().split('\n'), certain)
+  const project = stubPrograms(context, { 'firedrill.yaml': 'external: postgres://db' })
+  assert.equal((await callLauncher(project, 'needs_docker run region-loss')).exitCode, 1)
 })
 
 const withoutPlugin = { docker: 'echo "unknown flag: --short" >&2; exit 125' }

@@ -1,6 +1,6 @@
 // Faults of the real disks under a service's volumes (src/schema/disks.ts).
 import { claimOn } from '#schema/claims.ts'
-import { type Disk, type DiskState, isSpared } from '#schema/disks.ts'
+import { defaultDiskSize, type Disk, type DiskState, isSpared } from '#schema/disks.ts'
 import type { FaultSpec } from '#schema/faults.ts'
 import { includesTarget, shortName, type Target, targetName } from '#schema/service.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
@@ -53,7 +53,7 @@ function diskFault(kind: string) {
   return {
     kind,
     examples: [{ target: 'postgres.b' }],
-    needsDisks: true,
+    impliedSetting: `disks=${defaultDiskSize}`,
     ...offDisksEvidence(servicesOf),
     missingSetting: ({ disks }) => (disks === undefined ? 'real disks, such as disks: 1GiB' : null),
     impossible: findUnsuitableVolume,

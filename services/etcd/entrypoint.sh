@@ -6,7 +6,7 @@ set -eu
 : "${FIREDRILL_SITE:?not set; set it to the region of this etcd member}"
 : "${FIREDRILL_REGIONS:?not set; set it to the regions of all members, such as a,b,c}"
 # The clock shim relies on Go internals (contributing/fault-injection.md#clock-skew). If it is incompatible, only the clock-skew fault should fail.
-if ! etcd --version >/dev/null 2>&1; then
+if [ -n "${LD_PRELOAD:-}" ] && ! etcd --version >/dev/null 2>&1; then
   echo "etcd does not start with the clock shim; using the host clock, so clock-skew faults will fail" >&2
   unset LD_PRELOAD
 fi

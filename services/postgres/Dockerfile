@@ -1,8 +1,6 @@
 # Postgres 17 under its agent, with the empty cluster from which every node of every world starts.
+# Has a clock variant.
 ARG RUNTIME=firedrill-runtime
-ARG CLOCK=firedrill-clock
-FROM ${CLOCK} AS clock
-
 FROM ${RUNTIME}
 # The agent replaces Debian's cluster management (Perl), and the JIT compiler (LLVM) is turned off.
 RUN unpack-packages --without '.*perl.*|postgresql.*-common.*|libllvm.*|libz3.*|locales|libc-l10n|ucf' postgresql-17 pgbackrest \
@@ -13,11 +11,10 @@ RUN unpack-packages --without '.*perl.*|postgresql.*-common.*|libllvm.*|libz3.*|
 COPY services/postgres/postgresql.conf services/postgres/schema.sql services/postgres/make-template.sh /etc/firedrill/
 RUN setpriv --reuid=postgres --regid=postgres --init-groups sh /etc/firedrill/make-template.sh /var/lib/postgresql/template
 COPY services/postgres/standalone.sh /etc/firedrill/
-COPY --from=clock /clock /opt/firedrill-clock
 COPY src/schema /firedrill/src/schema
 COPY src/util /firedrill/src/util
 COPY src/databases/etcd/client.ts /firedrill/src/databases/etcd/
 COPY services/shared /firedrill/services/shared
 COPY orchestrator /firedrill/orchestrator
-RUN node /firedrill/build/fill-compile-cache.ts
-CMD ["node", "orchestrator/agent/main.ts"]
+RUN node build/bundle.ts orchestrator/agent/main.ts
+CMD ["node", "orchestrator/agent/main.cjs"]

@@ -116,7 +116,6 @@ export function siteComposeFile(
     origins: stack.origins,
     fragments: {
       nets,
-      clock,
       'wal-sysctls': walSysctls,
       ...hosts,
     },

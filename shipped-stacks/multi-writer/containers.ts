@@ -5,6 +5,7 @@ import type { MultiWriterTopology } from '#services/shared/multi-writer/topology
 import { type Area, ports, type Region } from '#schema/sites.ts'
 import type { Origins } from '#schema/steering/agent.ts'
 import { steeringOf } from '#schema/steering/settings.ts'
+import { withClock } from '#schema/clock-skew.ts'
 import { cpuShares } from '#schema/capacity.ts'
 import { busyNode, clock, type SiteContainer, walSysctls, withSteering } from '#services/shared/site-containers.ts'
 import { servicePorts } from '#services/shared/ports.ts'
@@ -14,7 +15,7 @@ import { maxCommitWaitMs } from './settings.ts'
 /** By service, in start order. By default, a container runs the `services` image and has a control listener. */
 type Hosts = Readonly<Record<string, Partial<SiteContainer>>>
 
-const busProcess = (name: string) => ({ command: ['node', `services/multi-writer/bus/${name}-main.ts`] })
+const busProcess = (name: string) => ({ command: ['node', `services/multi-writer/bus/${name}-main.cjs`] })
 const store = (image: 'postgres' | 'redis' | 'kafka') => ({ image, port: servicePorts[image], hasVolume: true })
 
 function regionHosts(topology: MultiWriterTopology, region: Region): Hosts {
@@ -42,7 +43,9 @@ function regionHosts(topology: MultiWriterTopology, region: Region): Hosts {
       readsKeys: 'batched',
       hasControlApi: true,
       clock: {},
-      settings: { command: [...busyNode, 'services/multi-writer/main.ts'], environment: clock },
+      image: withClock('services'),
+      hasSecrets: true,
+      settings: { command: [...busyNode, 'services/multi-writer/main.cjs'], environment: clock },
     },
     kafka: { ...store('kafka'), linkClass: 'replication', settings: { mem_limit: '1g', sysctls: walSysctls } },
     bridge: { linkClass: 'replication', ...bridges[topology.bridge] },

@@ -35,7 +35,7 @@ const defaultsWith = (cacheMs: number, movesRoute: boolean): RunbookDefaults => 
 function isRelevant(name: string, value: unknown, topology: ReferenceTopology): boolean {
   if (value == null || ['stack', 'regions', 'areas', 'witness', 'links', 'swarm'].includes(name)) return false
   if (name === 'max-loss' || name === 'accept-data-loss') return topology.commit === 'async'
-  if (name === 'backups' || name === 'attachments' || name === 'encrypted') return value === true
+  if (['backups', 'attachments', 'clocks', 'encrypted'].includes(name)) return value === true
   if (name === 'failover-region') return value !== 'most-wal'
   if (name === 'stream-ahead') return value === false
   return typeof value !== 'object' || Object.keys(value).length > 0

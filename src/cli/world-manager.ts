@@ -74,6 +74,12 @@ export class WorldManager implements AsyncDisposable {
     const { world: name, interrupted: signal } = this.#options
     await this.disconnect()
     const startWatchdog = (): Promise<void> => ensureWatchdog(this.engine, name, { injects: this.lock })
+    const wantsDashboard = this.#options.dashboard === true
+    let earlyDashboard: Promise<unknown> = Promise.resolve()
+    const onContainersStarted = (): void => {
+      // After a failure, announceDashboard tries again and reports the error.
+      if (wantsDashboard) earlyDashboard = ensureDashboard(name, hostConfig().environment).catch(() => {})
+    }
     const up = await bringUp({
       engine: this.engine,
       config: hostConfig(),
@@ -84,10 +90,11 @@ export class WorldManager implements AsyncDisposable {
       lock: this.lock,
       confirmDelete: this.#removalConfirmation(),
       startWatchdog,
+      onContainersStarted,
     })
     this.#mayDelete ||= up.created
     this.#world = up.world
-    await Promise.all([startWatchdog(), announceDashboard(name, this.#options.dashboard === true)])
+    await Promise.all([startWatchdog(), earlyDashboard.then(() => announceDashboard(name, wantsDashboard))])
     return up.world
   }
 

@@ -1,3 +1,4 @@
+// In a program's bundle, images/runtime/bundle.ts replaces this file.
 import { resolve } from 'node:path'
 
 export const sourceRoot = resolve(import.meta.dirname, '../..')

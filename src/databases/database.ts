@@ -113,7 +113,7 @@ export type OpenDatabase = (url: DatabaseUrl, options: DatabaseOptions) => Promi
 export interface EmulatedFailover {
   /** Returns a session that is not open yet. */
   connect(url: DatabaseUrl, address: DatabaseHost): Promise<FailoverSession>
-  /** A program in `folder` through which all connections pass. Its argument is the server's port. */
+  /** A program in `folder`, as bundled in the image `node`, through which all connections pass. Its argument is the server's port. */
   readonly relay?: string
   /** A client usually sends all requests over one connection, instead of a pool. */
   readonly isMultiplexed?: true

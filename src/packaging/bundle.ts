@@ -1,31 +1,14 @@
 // Bundles the code that runs on the host and in the browser into a package's dist/ folder.
 import { hash } from 'node:crypto'
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
-import { isBuiltin } from 'node:module'
 import { basename, dirname, join } from 'node:path'
-import { build, type BuildOptions, type Plugin, transform } from 'esbuild'
+import { build, type BuildOptions, transform } from 'esbuild'
+import { replaceModules, toAsyncFunction } from '#containers/images/runtime/script.ts'
 import { browserEntries, browserOptions, bundledFile } from '#harness/report/bundle.ts'
 import { checkout, entryPoints } from '#world/host/checkout.ts'
 
 /** It has a binary for each platform, so npm installs it. */
 export const nativeModule = 'fs-native-extensions'
-
-/** Dockerode's libraries for BuildKit and SSH (firedrill uses the classic builder and OpenSSH), and zod's translations. */
-const unused = /^(@grpc\/.*|protobufjs|ssh2|\.\.\/locales\/index\.js)$/
-
-/** Empties the unused modules, and loads each of Node's modules only when the code that imports it first runs. */
-const replaceModules: Plugin = {
-  name: 'replace-modules',
-  setup(plugin) {
-    plugin.onResolve({ filter: unused }, ({ path }) => ({ path, namespace: 'replaced' }))
-    plugin.onResolve({ filter: /^[a-z]/ }, ({ path, kind }) =>
-      isBuiltin(path) && kind !== 'require-call' ? { path, namespace: 'replaced' } : null,
-    )
-    plugin.onLoad({ filter: /./, namespace: 'replaced' }, ({ path }) => ({
-      contents: isBuiltin(path) ? `module.exports = process.getBuiltinModule('${path}')` : '',
-    }))
-  },
-}
 
 async function bundle(options: BuildOptions): Promise<{ readonly text: string; readonly inputs: readonly string[] }> {
   const { outputFiles, metafile } = await build({ ...options, absWorkingDir: checkout, metafile: true, write: false })
@@ -49,7 +32,6 @@ export async function bundleHostCode(root: string): Promise<readonly string[]> {
   const { text, inputs } = await bundle({
     stdin: { contents: imports.join('\n'), resolveDir: checkout },
     bundle: true,
-    // CommonJS has no top-level await.
     format: 'esm',
     define: { 'import.meta': 'importMeta' },
     platform: 'node',
@@ -60,9 +42,7 @@ export async function bundleHostCode(root: string): Promise<readonly string[]> {
   })
   // Every process reads the whole file. Names and short lines are kept for stack traces.
   const { code } = await transform(text, { minifyWhitespace: true, lineLimit: 200, legalComments: 'none' })
-  // esbuild leaves non-ASCII characters in regular expressions, which would double the text's size in memory.
-  const ascii = code.replaceAll(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`)
-  const script = `(async (require, importMeta, programName) => { 'use strict';\n${ascii}})`
+  const script = toAsyncFunction(['require', 'importMeta', 'programName'], code)
   // src/world/host/checkout.ts expects the bundle two levels below the root.
   const folder = join(root, 'dist/host')
   const file = `bundle-${hash('sha256', script).slice(0, 16)}.js`

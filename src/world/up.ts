@@ -65,6 +65,8 @@ export interface UpOptions {
   readonly confirmDelete: ((loss: string) => Promise<boolean>) | null
   /** Starts an existing world's watchdog. The world may need it to become ready. */
   readonly startWatchdog?: () => Promise<void>
+  /** Called when a new world's containers run, before the world is ready. */
+  readonly onContainersStarted?: () => void
 }
 
 export interface UpResult {
@@ -261,6 +263,7 @@ async function start(options: UpOptions, { images, stack }: WorldInputs, compose
       await composeUp({ onLine: note, ...request, signal: AbortSignal.any([signal, request?.signal ?? signal]) })
     }
     await (stack.start?.({ world: running, up, signal, note }) ?? up())
+    options.onContainersStarted?.()
   }
   const waitUntilReady = async (note: ProgressCallback): Promise<void> => {
     const signal = AbortSignal.any([options.signal, lock.lost])

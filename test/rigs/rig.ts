@@ -37,7 +37,7 @@ export type ImageName =
   | 'glb'
   | 'resolver'
   | 'anycast'
-  | 'objects'
+  | 'clock-objects'
 export type PublishedPort = number | `${number}/udp`
 
 /** Polls until the result is not null, undefined or false. @throws AssertionError on timeout */
@@ -124,7 +124,7 @@ const builds = new Map<ImageName, Promise<unknown>>()
 /** The test runner builds only the images of the default steering mode. */
 async function buildOnDemand(image: ImageName): Promise<void> {
   const build = async () => buildImages(await connectEngine(hostConfig(), printNotice), hostConfig(), [image])
-  if (['resolver', 'anycast', 'objects'].includes(image) && !builds.has(image)) builds.set(image, build())
+  if (['resolver', 'anycast', 'clock-objects'].includes(image) && !builds.has(image)) builds.set(image, build())
   await builds.get(image)
 }
 

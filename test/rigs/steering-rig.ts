@@ -117,7 +117,7 @@ export class SteeringRig implements AsyncDisposable {
     return this.start({
       image: 'services',
       octet: lastOctet(standardLayout, options.site, 1),
-      command: ['node', 'src/containers/client/main.ts'],
+      command: ['node', 'src/containers/client/main.cjs'],
       environment: { ...steeringVariables(options), FIREDRILL_MODULE: 'services/drivers/orders/clients.ts' },
       ports: [sitePorts.control],
     })

@@ -133,7 +133,7 @@ export class WanWorld implements AsyncDisposable {
       .container('services')
       .withName(`${this.#rig.name}-wan`)
       .withLabels({ 'firedrill.service': 'wan' })
-      .withCommand(['node', 'src/containers/wan/main.ts'])
+      .withCommand(['node', 'src/containers/wan/main.cjs'])
       .withEnvironment({
         ...topologyVariable({}),
         FIREDRILL_MODULE: 'services/wan/module.ts',

@@ -84,6 +84,9 @@ export const referenceTopology = z.strictObject({
   attachments: z.boolean().default(false).meta({
     description: 'Upload a 64 KiB attachment for each order to an object store that is replicated to every region.',
   }),
+  clocks: z.boolean().default(false).meta({
+    description: 'Preload the library that `clock-skew` needs. A runbook with that fault sets this automatically.',
+  }),
   'failover-region': failoverPolicy.default('most-wal').meta({
     description:
       'How to choose the new primary among the regions with the most WAL. `most-wal`: no further preference. `nearest`: closest to the clients. `capacity`: a running region that is home to the fewest data sets. A list of regions gives an explicit order of preference.',
@@ -120,6 +123,11 @@ export type ReferenceTopology = z.infer<typeof referenceTopology>
 
 export function isReference(topology: Topology): topology is ReferenceTopology {
   return topology.stack === 'reference'
+}
+
+/** Backups need the library too, to give pgBackRest the time of its object store. */
+export function hasClockLibrary({ clocks, backups }: ReferenceTopology): boolean {
+  return clocks || backups
 }
 
 /** Restricts a topology to one data set. All sites remain, but regions that do not replicate it have no stores. */

@@ -1,7 +1,8 @@
 // The services, networks and volumes of the reference stack. docker-compose.yml is the result for the default topology.
 import { areasOf, mapSites } from '#schema/layout.ts'
 import { dataSetsInRegion, dataSetsOf, portsOf } from '#services/shared/reference/data-set.ts'
-import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
+import { hasClockLibrary, type ReferenceTopology } from '#services/shared/reference/topology.ts'
+import { withClock } from '#schema/clock-skew.ts'
 import { ports, type Region } from '#schema/sites.ts'
 import type { Origins } from '#schema/steering/agent.ts'
 import { steeringOf } from '#schema/steering/settings.ts'
@@ -27,9 +28,12 @@ type Settings = SiteContainer['settings']
 const withDisk: readonly Host[] = ['postgres', 'redis', 'kafka', 'objects', 'etcd']
 const withSecrets: readonly Host[] = ['postgres', 'objects', 'controller', 'gate', 'bridge', 'client']
 
-function imageOf(host: Host): string {
-  return withDisk.includes(host) ? host : 'services'
+function imageOf(topology: ReferenceTopology, definition: ReferenceService): string {
+  const image = withDisk.includes(definition.service) ? definition.service : 'services'
+  return hasClockLibrary(topology) && definition.clock !== undefined ? withClock(image) : image
 }
+
+const clockVariables = (topology: ReferenceTopology): Record<string, string> => (hasClockLibrary(topology) ? clock : {})
 
 function appSettings(topology: ReferenceTopology, region: Region): Settings {
   const database = {
@@ -43,17 +47,18 @@ function appSettings(topology: ReferenceTopology, region: Region): Settings {
   const offsets = dataSetsInRegion(dataSetsOf(topology), region).map((dataSet) => portsOf(dataSet).app - ports.app)
   const objects = topology.attachments ? { OBJECTS: `objects.${region}` } : {}
   return {
-    command: [...busyNode, 'services/shop/main.ts'],
-    environment: { ...clock, ...environment, ...objects, DATABASES: offsets.join(',') },
+    command: [...busyNode, 'services/shop/main.cjs'],
+    environment: { ...clockVariables(topology), ...environment, ...objects, DATABASES: offsets.join(',') },
   }
 }
 
 function hostSettings(topology: ReferenceTopology, { service, site }: ReferenceService): Settings {
   if (service === 'app') return appSettings(topology, site as Region)
   if (service === 'client') return { environment: { FIREDRILL_MODULE: 'services/drivers/orders/clients.ts' } }
+  const environment = clockVariables(topology)
   const members = { FIREDRILL_REGIONS: topology.regions.join(','), FIREDRILL_WITNESS: topology.witness ?? '' }
   return {
-    gate: { command: [...busyNode, 'services/gate/main.ts'], environment: clock },
+    gate: { command: [...busyNode, 'services/gate/main.cjs'], environment },
     postgres: {
       stop_grace_period: '5s',
       shm_size: '128m',
@@ -61,15 +66,15 @@ function hostSettings(topology: ReferenceTopology, { service, site }: ReferenceS
       // The agent starts and signals Postgres as another user, manages that user's files, and tunes the route.
       cap_add: ['CHOWN', 'DAC_OVERRIDE', 'FOWNER', 'KILL', 'NET_ADMIN', 'SETGID', 'SETUID'],
       sysctls: walSysctls,
-      environment: clock,
+      environment,
     },
-    redis: { environment: clock },
-    objects: { command: [...busyNode, 'services/objects/main.ts'], sysctls: walSysctls, environment: clock },
-    kafka: { mem_limit: `${fullMemoryMiB('kafka')}m`, environment: clock },
+    redis: { environment },
+    objects: { command: [...busyNode, 'services/objects/main.cjs'], sysctls: walSysctls, environment },
+    kafka: { mem_limit: `${fullMemoryMiB('kafka')}m`, environment },
     // Once the cluster has formed, a member without data must rejoin it rather than bootstrap a new one.
-    etcd: { environment: { ...clock, ...members, FIREDRILL_ETCD: '${FIREDRILL_WORLD_STATE:-new}' } },
-    controller: { command: ['node', 'orchestrator/controller/main.ts'], environment: clock },
-    bridge: { command: ['node', 'services/bridge/main.ts'], environment: clock },
+    etcd: { environment: { ...environment, ...members, FIREDRILL_ETCD: '${FIREDRILL_WORLD_STATE:-new}' } },
+    controller: { command: ['node', 'orchestrator/controller/main.cjs'], environment },
+    bridge: { command: ['node', 'services/bridge/main.cjs'], environment },
   }[service]
 }
 
@@ -86,7 +91,7 @@ function container(topology: ReferenceTopology, definition: ReferenceService): S
   const { service } = definition
   const common = {
     ...definition,
-    image: imageOf(service),
+    image: imageOf(topology, definition),
     settings: hostSettings(topology, definition),
     hasVolume: withDisk.includes(service),
     hasSecrets: withSecrets.includes(service),

@@ -1,6 +1,6 @@
 // The fault kinds that the reference stack adds or adapts.
 import { clockSkew, type Fault, processCrashWith } from '#harness/plugin.ts'
-import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
+import { hasClockLibrary, type ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { regionOf } from '#schema/fault-target.ts'
 import { backupsDeleted, badBackup } from './backup-faults.ts'
 import { badDelete, badDeploy } from './operator-errors.ts'
@@ -20,12 +20,18 @@ const processCrash = processCrashWith<ReferenceTopology>(async (world, { service
   return (await checkPostgresRecovered(world, regionOf(world.topology, site ?? ''))) !== null
 })
 
+const referenceClockSkew: Fault<ReferenceTopology> = {
+  ...clockSkew,
+  missingSetting: (topology) => (hasClockLibrary(topology) ? null : 'clocks: true'),
+  impliedSetting: 'clocks=true',
+}
+
 export const referenceFaults: readonly Fault<ReferenceTopology>[] = [
   processCrash,
   replicationLag,
   postgresCrash,
   referenceDiskLoss,
-  clockSkew,
+  referenceClockSkew,
   redisEmpty,
   redisHang,
   kafkaLoss,

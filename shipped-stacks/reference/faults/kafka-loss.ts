@@ -1,4 +1,5 @@
 // Kills a region's Kafka broker, optionally with the loss of its disk.
+import { defaultDiskSize } from '#schema/disks.ts'
 import { z } from 'zod'
 import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
 import { copiesPartition, positionsReply } from '#services/shared/bridge.ts'
@@ -77,7 +78,7 @@ export const kafkaLoss: Fault<ReferenceTopology, typeof options> = {
     spec.data === 'lost'
       ? `${spec.target} loses all events; writes continue, events wait in the outbox, and the broker is refilled from other regions`
       : `${spec.target} is down; writes continue, and events wait in the outbox until it restarts`,
-  needsDisks: true,
+  impliedSetting: `disks=${defaultDiskSize}`,
   missingSetting: (topology) => diskLoss.missingSetting?.(topology) ?? null,
   inject: (world, entry) => (entry.detail['data'] === 'lost' ? diskLoss : brokerLoss).inject(world, entry),
 

@@ -2,7 +2,7 @@
 import { type DataSet, dataSetsOf, portsOf } from '#services/shared/reference/data-set.ts'
 import { hasObjectStores } from '#services/shared/reference/hosts.ts'
 import { patterns } from '#services/shared/reference/patterns/patterns.ts'
-import type { ReferenceTopology } from '#services/shared/reference/topology.ts'
+import { hasClockLibrary, type ReferenceTopology } from '#services/shared/reference/topology.ts'
 import type { Region } from '#schema/sites.ts'
 import type { SeededRandom } from '#util/random.ts'
 import type { FaultOpening, FuzzScript } from '#schema/fuzz.ts'
@@ -111,6 +111,10 @@ function lostStoreDisk(random: SeededRandom, topology: ReferenceTopology, isCut:
 }
 
 export function referenceScenarios(topology: ReferenceTopology): readonly FuzzScenario[] {
+  const withClocks: readonly FuzzScenario[] = [
+    { name: 'clock step forward', opening: (random) => clockStep(random, topology, '+') },
+    { name: 'clock step back', opening: (random) => clockStep(random, topology, '-') },
+  ]
   const withStores: readonly FuzzScenario[] = [
     { name: 'lost store disk', opening: (random) => lostStoreDisk(random, topology, false) },
     { name: 'lost store disk while cut off', opening: (random) => lostStoreDisk(random, topology, true) },
@@ -118,8 +122,7 @@ export function referenceScenarios(topology: ReferenceTopology): readonly FuzzSc
   return [
     { name: 'move to a dead app', script: (random) => deadApp(random, topology) },
     { name: 'blocked and back-to-back moves', script: (random) => blockedDrain(random, topology) },
-    { name: 'clock step forward', opening: (random) => clockStep(random, topology, '+') },
-    { name: 'clock step back', opening: (random) => clockStep(random, topology, '-') },
+    ...(hasClockLibrary(topology) ? withClocks : []),
     ...(hasObjectStores(topology) && topology.disks !== undefined ? withStores : []),
   ]
 }

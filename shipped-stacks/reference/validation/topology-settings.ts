@@ -148,6 +148,7 @@ export function inherit(own: TopologySettings, world: ReferenceTopology): Topolo
   const implied = settingsImpliedByPattern(world)
   const backups = world.backups && !defines('backups') && !('backups' in implied) ? { backups: true } : {}
   const attachments = world.attachments && !defines('attachments') && !defines('app') ? { attachments: true } : {}
+  const clocks = world.clocks && !defines('clocks') ? { clocks: true } : {}
   const links = defines('links') ? {} : explicitLinks(world)
   const placed = (key: 'replicas' | 'stores') => (defines(key) ? {} : explicitPlacement(key, world))
   const dataSets = isOther || 'more-data-sets' in implied ? {} : { 'more-data-sets': further, ...placed('replicas') }
@@ -159,6 +160,7 @@ export function inherit(own: TopologySettings, world: ReferenceTopology): Topolo
     ...(!defines('steering') && world.steering !== 'glb' && { steering: world.steering }),
     ...backups,
     ...attachments,
+    ...clocks,
     ...links,
     ...placed('stores'),
     ...dataSets,

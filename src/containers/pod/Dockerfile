@@ -1,5 +1,6 @@
 # A pod owns a service's network namespace and routes its traffic through the WAN. The image also supplies the tools
 # that a service's own image may lack; bash, coreutils and tar come with Debian.
+# Has a clock variant.
 ARG DEBIAN=firedrill-debian
 FROM ${DEBIAN}
 RUN unpack-packages iproute2 nftables busybox-static \

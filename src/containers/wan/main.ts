@@ -69,7 +69,7 @@ async function start(): Promise<void> {
   const extension = stack?.createExtension({ config, links, stateFolder, log })
   const ledger = new Ledger(`${stateFolder}/ledger.json`)
   const workerData: DataPlaneStart = { memory, fd }
-  const worker = new Worker(new URL('data-plane.ts', import.meta.url), { workerData })
+  const worker = new Worker(new URL('data-plane.cjs', import.meta.url), { workerData })
   worker.on('error', (error) => end(`the data plane failed: ${String(error)}`, 1))
   worker.on('exit', () => end('the data plane exited', 1))
 

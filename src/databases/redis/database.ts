@@ -39,7 +39,7 @@ export const database: Database = {
   loadDriver: async () => (await import('./driver.ts')).driver,
   failover: {
     connect: async (url, address) => (await import('./failover.ts')).connectSession(url, address),
-    relay: 'relay-main.ts',
+    relay: 'relay-main.cjs',
     isMultiplexed: true,
   },
   external: { load: async () => (await import('./external.ts')).external },

@@ -123,9 +123,9 @@ function stepProblems({ path, step }: LeafStep, topology: Topology, permissions:
   if (step.fault !== undefined) {
     problems.push(...faultProblems(topology, [...path, 'fault'], nominalTarget(topology, step.fault)))
     const fault = faultOf(topology, step.fault.kind)
-    // validate.ts adds the disks that a fault needs.
-    const setting = fault.missingSetting?.({ disks: Infinity, ...topology }) ?? null
-    if (setting !== null)
+    const setting = fault.missingSetting?.(topology) ?? null
+    // validate.ts adds an implied setting.
+    if (setting !== null && fault.impliedSetting === undefined)
       problems.push({
         path: [...path, 'fault', 'kind'],
         message: `${step.fault.kind} needs a topology with ${setting}.`,

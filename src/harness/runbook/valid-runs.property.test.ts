@@ -238,7 +238,9 @@ function strictWorld(world: FakeWorld): ContainerWorld {
 async function faultsRun(runbook: Runbook): Promise<void> {
   for (const { step } of methodLeaves(runbook)) {
     if (step.fault === undefined) continue
-    const world = strictWorld(createFakeWorld(referenceTopology.parse({ steering: runbook.topology.steering })))
+    const world = strictWorld(
+      createFakeWorld(referenceTopology.parse({ steering: runbook.topology.steering, clocks: true })),
+    )
     await injectFault(world, drillName('火'.repeat(80), new Date(0)), step.fault).catch((error: unknown) => {
       if (!(error instanceof NothingToBreak)) throw error
     })

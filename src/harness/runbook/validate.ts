@@ -60,7 +60,6 @@ import type { SourceFile } from './source-file.ts'
 import { LimitOrigins } from './limit-origins.ts'
 import type { LimitContext } from './objectives.ts'
 import { faultOf } from '#chaos/library.ts'
-import { defaultDiskSize } from '#schema/disks.ts'
 
 export interface ValidateOptions {
   /** Settings from `--topology`. They override the runbook, and `--set` overrides them. */
@@ -185,17 +184,17 @@ async function parseSource(source: Source, options: ValidateOptions): Promise<Lo
     set = set.filter((option) => !setsTopology(option))
   }
   const parsed = parseWithLocations(source, { ...options, topology, set }, options.topology)
-  if (lacksDisks(parsed.runbook))
-    return parseSource(source, { ...options, set: [...options.set, `topology.disks=${defaultDiskSize}`] })
+  const implied = findImpliedSetting(parsed.runbook)
+  if (implied !== undefined) return parseSource(source, { ...options, set: [...options.set, `topology.${implied}`] })
   const chosen = withCasesOf(drill, parsed.runbook)
   const runbook = options.cases === undefined ? chosen : selectCases(chosen, options.cases, name)
   return { name, file: drill?.label ?? toPrintable(file), isNamed, ...parsed, runbook }
 }
 
-function lacksDisks(runbook: Runbook): boolean {
+function findImpliedSetting(runbook: Runbook): string | undefined {
   const { topology } = runbook
-  if (topology.disks !== undefined) return false
-  return allLeaves(runbook).some(({ step }) => step.fault && faultOf(topology, step.fault.kind).needsDisks)
+  const faults = allLeaves(runbook).flatMap(({ step }) => (step.fault ? faultOf(topology, step.fault.kind) : []))
+  return faults.find((fault) => fault.impliedSetting && fault.missingSetting?.(topology))?.impliedSetting
 }
 
 /**

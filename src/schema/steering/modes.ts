@@ -34,12 +34,12 @@ function part(service: string, image: string, script: string, settings: ComposeE
   return { service, image, linkClass: 'app', settings: { command, ...settings } }
 }
 
-const glb = part('glb', 'glb', 'glb/main.ts', lowPorts)
-const dns: Part = { ...part('dns', 'node', 'dns/main.ts', lowPorts), linkClass: 'dns' }
-const resolver: Part = { ...part('resolver', 'resolver', 'resolver/main.ts', lowPorts), linkClass: 'dns' }
-const router = part('router', 'anycast', 'anycast/router.ts', routing)
+const glb = part('glb', 'glb', 'glb/main.cjs', lowPorts)
+const dns: Part = { ...part('dns', 'node', 'dns/main.cjs', lowPorts), linkClass: 'dns' }
+const resolver: Part = { ...part('resolver', 'resolver', 'resolver/main.cjs', lowPorts), linkClass: 'dns' }
+const router = part('router', 'anycast', 'anycast/router.cjs', routing)
 /** Docker's internal networks drop packets for foreign addresses, so the routes must be in the client's namespace. */
-const edge = { ...part('edge', 'anycast', 'anycast/edge.ts', routing), sharesNetworkWith: 'client' }
+const edge = { ...part('edge', 'anycast', 'anycast/edge.cjs', routing), sharesNetworkWith: 'client' }
 
 export const modes: Readonly<Record<SteeringMode, Mode>> = {
   glb: { area: glb, canShiftTraffic: true },

@@ -1,4 +1,5 @@
 // The topology of a compose stack, and the containers that follow from it.
+import { withClock } from '#schema/clock-skew.ts'
 import type { EmulatedFailover } from '#databases/database.ts'
 import { databaseOf } from '#databases/registry.ts'
 import { failoverPorts } from '#schema/database-failover.ts'
@@ -130,7 +131,7 @@ export function composeServices(topology: ComposeTopology): readonly Service[] {
   }))
   const services: readonly Service[] = [...instances, ...relaysOf(topology), ...clients, ...steering]
   const pods = services.flatMap(({ pod, ...owner }): readonly Service[] => {
-    const image = owner.clock === undefined ? 'pod' : 'clock-pod'
+    const image = owner.clock === undefined ? 'pod' : withClock('pod')
     return pod === podOf(owner.service)
       ? [{ ...owner, service: pod, kind: 'pod', image, port: null, isDormant: false }]
       : []

@@ -403,12 +403,17 @@ class WorldFile {
       .map((service) => [
         composeKey(service),
         {
-          ...(service.service === 'client'
-            ? { environment, volumes: [secretsMount, ...this.#pluginMounts(service)] }
-            : this.#driver(service, area)),
+          ...(service.service === 'client' ? { environment, ...this.#program(service) } : this.#driver(service, area)),
           ...this.#joinNetwork(service),
         },
       ])
+  }
+
+  /** A database plug-in is not in the client's bundle. It imports the sources, so the client must run from those too. */
+  #program(client: Service): ComposeEntry {
+    const plugins = this.#pluginMounts(client)
+    if (plugins.length === 0) return { volumes: [secretsMount] }
+    return { command: ['node', 'src/containers/client/main.ts'], volumes: [secretsMount, ...plugins] }
   }
 
   #driver(service: Service, area: Area): ComposeEntry {

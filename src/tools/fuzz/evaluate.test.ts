@@ -154,7 +154,7 @@ void test('a run is printed as one line, followed by any violations and its fold
 
 void test('coverage counts kinds, overlapping pairs, and commands during faults', () => {
   const schedules = Array.from({ length: 40 }, (_, index) =>
-    generateSchedule({ seed: 3, run: index + 1, topology: referenceTopology.parse({}) }),
+    generateSchedule({ seed: 3, run: index + 1, topology: referenceTopology.parse({ clocks: true }) }),
   )
   const coverage = coverageOf([...generators.map(({ kind }) => kind), 'clock-skew'], schedules)
   const faults = schedules.flatMap((each) => each.faults)

@@ -164,11 +164,9 @@ test('every container has minimal privileges and resource limits', () => {
     // Each Dockerfile sets a non-root user, except that of Postgres, whose agent needs root.
     assert.equal(service.user, name === 'wan' ? 'root' : undefined, name)
   }
-  for (const image of worldImages({ backups: true }).filter((each) => each !== 'postgres')) {
-    const folder =
-      { glb: 'src/containers/steering', node: 'src/containers/images', services: '.', clock: 'src/containers/images' }[
-        image
-      ] ?? 'services'
+  const images = worldImages({ backups: true }).map((image) => image.replace(/^clock-/, ''))
+  for (const image of images.filter((each) => each !== 'postgres')) {
+    const folder = { glb: 'src/containers/steering', node: 'src/containers/images', services: '.' }[image] ?? 'services'
     const users = readFileSync(join(checkout, folder, image, 'Dockerfile'), 'utf8').match(/^USER \w+$/gm)
     assert.notEqual(users?.at(-1) ?? 'USER root', 'USER root', image)
   }

@@ -34,7 +34,7 @@ export async function startCpuMonitor(
   }
   const monitor = await docker.createContainer({
     Image,
-    Cmd: ['node', 'src/containers/cpu-monitor/main.ts', cgroupFolder],
+    Cmd: ['node', 'src/containers/cpu-monitor/main.cjs', cgroupFolder],
     User: unusedUser,
     Labels: { [worldLabel]: world, [creationIdLabel]: creationId, [roleLabel]: 'job' },
     // Docker closes the input when this process dies, so the monitor cannot outlive it.

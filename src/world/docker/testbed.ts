@@ -74,7 +74,7 @@ export const wanPrivileges = {
 }
 
 const clientSettings = {
-  command: ['node', 'src/containers/client/main.ts'],
+  command: ['node', 'src/containers/client/main.cjs'],
   mem_limit: '1g',
   cpu_shares: cpuShares.client,
 }
@@ -147,7 +147,7 @@ export function worldComposeFile(
   const wan = {
     ...containerDefaults,
     image: `firedrill-node:${tag}`,
-    command: ['node', 'src/containers/wan/main.ts'],
+    command: ['node', 'src/containers/wan/main.cjs'],
     cpu_shares: cpuShares.wan,
     ...wanPrivileges,
     ports: [`\${FIREDRILL_PUBLISH:-127.0.0.1}:\${FIREDRILL_PORT:-${port ?? ''}}:${ports.gateway}`],

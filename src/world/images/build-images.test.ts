@@ -4,5 +4,9 @@ import { requiredImages } from './build-images.ts'
 
 test('a stack needs only its own images, the node image and their parents', () => {
   assert.deepEqual(requiredImages(['pod']), ['debian', 'runtime', 'node', 'pod'])
-  assert.deepEqual(requiredImages(['kafka']), ['debian', 'runtime', 'node', 'java', 'clock', 'kafka'])
+  assert.deepEqual(requiredImages(['kafka']), ['debian', 'runtime', 'node', 'java', 'kafka'])
+})
+
+test('only a clock variant needs the clock library', () => {
+  assert.deepEqual(requiredImages(['clock-pod']), ['debian', 'runtime', 'node', 'pod', 'clock', 'clock-pod'])
 })

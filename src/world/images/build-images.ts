@@ -1,6 +1,7 @@
 // Builds a world's images through the Docker API. Builds independent images in parallel and skips unchanged ones.
 import { globSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import { withClock } from '#schema/clock-skew.ts'
 import type { HostConfig } from '#util/config.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import { lastLines } from '#util/child-process.ts'
@@ -26,6 +27,17 @@ const dockerfiles = new Map(
   ).map((path) => [basename(dirname(path)), path]),
 )
 
+/** The image that each clock variant extends. */
+const variantBases = new Map<string, string>()
+for (const [name, dockerfile] of dockerfiles)
+  if (readContext(checkout, dockerfile).hasClockVariant) variantBases.set(withClock(name), name)
+for (const variant of variantBases.keys()) dockerfiles.set(variant, 'src/containers/images/clock/variant.Dockerfile')
+
+/** @param argument a build argument of the image, other than `BASE` */
+function parentOf(name: string, argument: string): string {
+  return argument === 'IMAGE' ? variantBases.get(name)! : argument.toLowerCase()
+}
+
 function contextOf(name: string): BuildContext {
   const dockerfile = dockerfiles.get(name)
   if (dockerfile === undefined) throw new Error(`there is no Dockerfile for the image ${name}`)
@@ -35,7 +47,7 @@ function contextOf(name: string): BuildContext {
 /** Adds `node`, which has the testbed, and all parent images. Parents come before their children. */
 export function requiredImages(names: readonly string[]): readonly string[] {
   const lineage = (name: string): readonly string[] => [
-    ...contextOf(name).bases.flatMap((parent) => (parent === 'BASE' ? [] : lineage(parent.toLowerCase()))),
+    ...contextOf(name).bases.flatMap((parent) => (parent === 'BASE' ? [] : lineage(parentOf(name, parent)))),
     name,
   ]
   return [...new Set(['node', ...names].flatMap(lineage))]
@@ -133,7 +145,8 @@ class ImageBuild {
   private async make(name: string, note: ProgressCallback, announce: ProgressCallback): Promise<Image> {
     const context = contextOf(name)
     const bases = context.bases.map(async (parent) => {
-      return [parent, await (parent === 'BASE' ? this.baseId(note, announce) : this.ownId(parent, note))] as const
+      const id = parent === 'BASE' ? this.baseId(note, announce) : this.ownId(parentOf(name, parent), note)
+      return [parent, await id] as const
     })
     const bringing = artifactsOf(context).map((artifact) => this.artifact(artifact, note))
     const [found] = await Promise.all([Promise.all(bases), ...bringing])
@@ -175,8 +188,7 @@ class ImageBuild {
     return this.base
   }
 
-  private async ownId(argument: string, note: ProgressCallback): Promise<string> {
-    const name = argument.toLowerCase()
+  private async ownId(name: string, note: ProgressCallback): Promise<string> {
     note(`waiting for image ${name}`)
     return (await this.image(name, note)).id
   }

@@ -13,6 +13,8 @@ export interface BuildContext {
   readonly bases: readonly string[]
   /** From a line `# Published as IMAGE`: a Docker Hub image that can replace the build. */
   readonly published?: string | undefined
+  /** From the line `# Has a clock variant.`: the image `clock-NAME` is this one with the library of `clock-skew`. */
+  readonly hasClockVariant: boolean
 }
 
 /** File in an artifact's folder with the hash of the artifact's inputs. It represents the artifact in an image's hash. */
@@ -38,7 +40,8 @@ export function readContext(root: string, dockerfile: string): BuildContext {
     for (const source of operands.slice(0, -1)) sources.add(source.replace(/^\.?\//, '').replace(/\/$/, ''))
   }
   const published = /^# Published as (\S+)$/m.exec(text)?.[1]
-  return { dockerfile, sources: [...sources].sort(), bases: [...bases], published }
+  const hasClockVariant = /^# Has a clock variant\.$/m.test(text)
+  return { dockerfile, sources: [...sources].sort(), bases: [...bases], published, hasClockVariant }
 }
 
 /** Names of the artifacts that must exist before the build. */

@@ -34,7 +34,7 @@ before(async () => {
   await removeWorld(docker, world)
   const container = await docker.createContainer({
     Image: 'firedrill-services',
-    Cmd: ['node', 'services/shop/main.ts'],
+    Cmd: ['node', 'services/shop/main.cjs'],
   })
   await container.commit({ repo: app })
   await container.remove()

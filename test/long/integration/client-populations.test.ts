@@ -77,7 +77,7 @@ async function startPlan(): Promise<void> {
 
 function startAgent(service: 'dns' | 'resolver', site: Site): Promise<RigAgent> {
   const octet = lastOctet(standardLayout, site, siteHosts.steering)
-  const command = ['node', `src/containers/steering/${service}/main.ts`]
+  const command = ['node', `src/containers/steering/${service}/main.cjs`]
   return rig.startAgent({ ...shared, image: service === 'dns' ? 'node' : service, site, octet, command, ports: [] })
 }
 

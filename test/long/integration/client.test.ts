@@ -77,7 +77,7 @@ void describe('the load client', () => {
         site,
         octet,
         steering,
-        command: ['node', `src/containers/steering/${service}/main.ts`],
+        command: ['node', `src/containers/steering/${service}/main.cjs`],
         ports: [],
       })
     }

@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { checkout } from '#world/host/checkout.ts'
 import { type ProcessResult, runProcess } from '#util/child-process.ts'
+import { stubPrograms } from '#test/fixtures/stub-programs.ts'
 
 const launcher = join(checkout, 'firedrill')
 const npmCli = join(checkout, '.firedrill', 'toolchain', 'node_modules', 'npm', 'bin', 'npm-cli.js')
@@ -52,6 +53,17 @@ test('the first run installs all packages in a path with spaces, ignoring the np
   assert.ok(existsSync(join(folder, 'node_modules', 'oxlint')))
   // oxlint's binary is an optional dependency.
   assert.ok(globSync(join(folder, 'node_modules', '@oxlint', '*')).length > 0)
+})
+
+test("npm run package does not use the system's Node, which may be too old", async (context) => {
+  const folder = stubPrograms(context, {
+    node: `case $1 in *.ts) exit 9 ;; esac; exec '${process.execPath}' "$@"`,
+  })
+  const environment = { ...process.env, PATH: `${folder}:${process.env['PATH']}` }
+  const argv = [process.execPath, npmCli, 'run', 'package', '--', folder] as const
+  const { exitCode, stderr } = await runProcess(argv, { cwd: checkout, environment })
+  assert.equal(exitCode, 0, stderr)
+  assert.equal(globSync(join(folder, 'firedrill-*.tgz')).length, 1)
 })
 
 test('the registry has the pinned Node package of every platform, with the expected hash', async () => {

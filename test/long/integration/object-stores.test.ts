@@ -30,7 +30,7 @@ const addressOf = (index: number): string => `${network.net}.${10 + index}`
 
 async function startStore(index: number) {
   const container = await rig
-    .container('objects')
+    .container('clock-objects')
     .withAddress(network, addressOf(index))
     .withHosts(Object.fromEntries(topology.regions.map((region, each) => [`objects.${region}`, addressOf(each)])))
     .withEnvironment(clock)

@@ -79,7 +79,7 @@ void describe('names through an area’s resolver', () => {
       image,
       site,
       octet: lastOctet(standardLayout, site, siteHosts.steering),
-      command: ['node', `src/containers/steering/${folder}/main.ts`],
+      command: ['node', `src/containers/steering/${folder}/main.cjs`],
       steering: { mode: 'dns', ttl: `${ttlS}s` },
       environment: { FIREDRILL_NETS: nets.join(',') },
       ports: ['53/udp', 53],

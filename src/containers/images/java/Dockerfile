@@ -1,4 +1,4 @@
-# The Java runtime for Kafka. As a separate image, it is built while the clock is compiled and the jars are downloaded.
+# The Java runtime for Kafka. As a separate image, it is built while the jars are downloaded.
 ARG DEBIAN=firedrill-debian
 FROM ${DEBIAN}
 RUN unpack-packages --without 'ca-certificates.*|openssl' openjdk-21-jre-headless \

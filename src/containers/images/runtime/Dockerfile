@@ -2,10 +2,8 @@
 ARG DEBIAN=firedrill-debian
 FROM ${DEBIAN}
 WORKDIR /firedrill
-ENV NODE_ENV=production NODE_COMPILE_CACHE=/firedrill/compile-cache
+ENV NODE_ENV=production
 COPY .firedrill/artifacts/runtime /firedrill
 COPY src/containers/images/runtime/package.json /firedrill/
-COPY src/containers/images/runtime/fill-compile-cache.ts /firedrill/build/
-RUN unpack-packages iproute2 \
- && ln -s /firedrill/node /usr/local/bin/ \
- && node build/fill-compile-cache.ts package.json
+COPY src/containers/images/runtime/bundle.ts src/containers/images/runtime/script.ts src/containers/images/runtime/load.cjs /firedrill/build/
+RUN unpack-packages iproute2 && ln -s /firedrill/node /usr/local/bin/

@@ -9,4 +9,4 @@ RUN unpack-packages --without 'systemd.*|libsystemd-shared' bird2 haproxy tcpdum
 COPY src/schema /firedrill/src/schema
 COPY src/util /firedrill/src/util
 COPY src/containers/steering /firedrill/src/containers/steering
-RUN node /firedrill/build/fill-compile-cache.ts
+RUN node build/bundle.ts src/containers/steering/anycast/router.ts src/containers/steering/anycast/edge.ts

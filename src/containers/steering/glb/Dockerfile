@@ -6,6 +6,6 @@ COPY src/schema /firedrill/src/schema
 COPY src/util /firedrill/src/util
 COPY src/containers/steering/agent.ts src/containers/steering/health.ts src/containers/steering/hysteresis.ts /firedrill/src/containers/steering/
 COPY src/containers/steering/glb /firedrill/src/containers/steering/glb
-RUN node /firedrill/build/fill-compile-cache.ts
+RUN node build/bundle.ts src/containers/steering/glb/main.ts
 USER nobody
-CMD ["node", "src/containers/steering/glb/main.ts"]
+CMD ["node", "src/containers/steering/glb/main.cjs"]

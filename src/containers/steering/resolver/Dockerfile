@@ -8,6 +8,6 @@ RUN unpack-packages --without 'libpython.*-(stdlib|minimal)' unbound bind9-dnsut
 COPY src/schema /firedrill/src/schema
 COPY src/util /firedrill/src/util
 COPY src/containers/steering /firedrill/src/containers/steering
-RUN node /firedrill/build/fill-compile-cache.ts
+RUN node build/bundle.ts src/containers/steering/resolver/main.ts
 USER nobody
-CMD ["node", "src/containers/steering/resolver/main.ts"]
+CMD ["node", "src/containers/steering/resolver/main.cjs"]

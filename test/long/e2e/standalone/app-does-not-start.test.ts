@@ -13,7 +13,7 @@ import { checkout } from '#world/host/checkout.ts'
 const world = testWorldName('start')
 const app = `${world}-app`
 const start = `if [ $PGHOST = postgres.b ] && [ -e /tmp/server.pid ]; then echo a server is running already; exit 1; fi
-touch /tmp/server.pid; exec node services/shop/main.ts`
+touch /tmp/server.pid; exec node services/shop/main.cjs`
 
 before(async () => {
   const container = await docker.createContainer({ Image: 'firedrill-services', Cmd: ['sh', '-c', start] })

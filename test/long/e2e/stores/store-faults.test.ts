@@ -27,7 +27,7 @@ describe('store faults', () => {
   const placed: string[] = []
 
   before(async () => {
-    world = await acquireSharedWorld('--set', 'disks=1GiB')
+    world = await acquireSharedWorld('--set', 'disks=1GiB', '--set', 'clocks=true')
   })
   after(releaseSharedWorld)
 

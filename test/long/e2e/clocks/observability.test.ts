@@ -39,7 +39,7 @@ suite('a monitored world', () => {
   let folder: string
 
   before(async () => {
-    await acquireSharedWorld()
+    await acquireSharedWorld('--set', 'clocks=true')
     folder = await mkdtemp(join(tmpdir(), 'firedrill-observed-'))
   })
 

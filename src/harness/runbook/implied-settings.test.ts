@@ -3,6 +3,8 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { writeProject } from '#test/fixtures/compose-project.ts'
+import { requiredImages } from '#world/images/build-images.ts'
+import { imagesOf } from '#world/registry.ts'
 import { loadTopology } from './topology-file.ts'
 import { loadRunbook } from './validate.ts'
 
@@ -23,4 +25,11 @@ void test('a runbook gets real disks if it asks for them or has a disk fault', a
     assert.equal(await disksOf('blackout', 'topology.disks=2GiB'), 2 ** 31)
     await assert.rejects(disksOf('blackout', 'topology.hosts=auto'), /need a single Docker host/)
   }
+})
+
+void test('a world has the clock library only if its runbook skews a clock', async () => {
+  const imagesFor = async (name: string) =>
+    requiredImages(imagesOf((await loadRunbook(name, { set: [], canApprove: true })).runbook.topology))
+  assert.equal((await imagesFor('region-loss')).includes('clock'), false)
+  assert.ok((await imagesFor('clock-skew')).includes('clock-postgres'))
 })

@@ -14,7 +14,7 @@ describe('fault examples in a healthy world', () => {
   let world: DockerWorld
 
   before(async () => {
-    world = await acquireSharedWorld()
+    world = await acquireSharedWorld('--set', 'clocks=true')
   })
   beforeEach(() => waitUntilHealthy(world))
   after(releaseSharedWorld)
