@@ -5,7 +5,7 @@ on:
 permissions:
   contents: read
 jobs:
-  default:
+  ci:
     strategy:
       fail-fast: false
       matrix:
@@ -22,8 +22,8 @@ jobs:
       - name: Check formatting, types and lint rules
         run: npm run check
       # Tests install packages and switch users.
-      - name: Run the default suite as root
-        run: sudo env "PATH=$PATH" CI=true ./firedrill test
+      - name: Run the quick suite and the rest as root
+        run: sudo env "PATH=$PATH" CI=true .ci/run
       - name: Make the drill records and logs readable
         if: failure()
         run: sudo chown -R "$USER" .

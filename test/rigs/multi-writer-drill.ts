@@ -4,7 +4,7 @@ import { assertPassed } from './assert-passed.ts'
 import { acquireSharedWorld, sharedWorldName as world } from './take-world.ts'
 import { firedrill } from './firedrill.ts'
 
-/** Uses DNS steering, because the other drills of the default suite cover the load balancer. */
+/** Uses DNS steering, because the other drills in CI cover the load balancer. */
 export async function acquireMultiWriterWorld(): Promise<void> {
   await acquireSharedWorld('--topology', 'multi-writer', '--set', 'topology.steering={ mode: dns, ttl: 2s }')
 }

@@ -7,41 +7,64 @@ import { connectEngine } from '#world/docker/docker-engine.ts'
 import { buildImages } from '#world/images/build-images.ts'
 import { removeWorld } from '#world/down.ts'
 import { listWorlds } from '#world/docker/world-containers.ts'
-import { createInterruptSignal, hostConfig, printNotice } from '#cli/shared.ts'
-import { runTestGroups, type TestGroup } from './test-runner.ts'
-import { planTests, selectShard, suiteNames, type TestPlan } from './test-plan.ts'
+import { createInterruptSignal, hostConfig, print, printNotice } from '#cli/shared.ts'
+import { type RunnerOptions, runTestGroups, type TestGroup } from './test-runner.ts'
+import {
+  describeLeftOut,
+  generatesCases,
+  planTests,
+  selectShard,
+  suiteNames,
+  type TestPlan,
+  worldOf,
+} from './test-plan.ts'
 import { shippedImages } from './shipped-images.ts'
-
-/** These tests generate many cases, and would take twice as long if their coverage were measured. */
-const generatesCases = (file: string): boolean =>
-  /^test\/property\/|(\.property|checker\/agreement|earned-pass|runbook\/mutations|fuzz\/schedule)\.test\.ts$/.test(
-    file,
-  )
 
 /** Three small compose stacks fit on two cores. Two larger worlds would distort each other's drills. */
 const concurrencyOf = (files: readonly string[]): number => (files[0]?.startsWith('test/e2e/compose/') ? 3 : 1)
 
+type UnitGroups = Readonly<Record<'plain' | 'generated', TestGroup>>
+
+export interface TestOptions {
+  readonly shard?: string
+  /** See `RunnerOptions.totalsFile`. */
+  readonly totals?: string
+}
+
 /** Runs test files, folders or suites. Returns whether every test passed. */
-export function runTests(names: readonly string[], shard?: string): Promise<boolean> {
+export async function runTests(names: readonly string[], { shard, totals }: TestOptions): Promise<boolean> {
   const selectors = names.map((name) => (suiteNames.includes(name) ? name : relative(checkout, name)))
+  if (selectors.length === 0) selectors.push('quick')
   const files = globSync('**/*.test.ts', { cwd: checkout, exclude: ['**/node_modules', 'drills'] })
-  const whole = planTests(selectors.length === 0 ? ['default'] : selectors, files)
+  const whole = planTests(selectors, files)
   const plan = shard === undefined ? whole : selectShard(whole, shard)
   const needsDocker = plan.integration.length + plan.worlds.length > 0
   // The coverage of only some unit tests would be misleading, and the larger suites have no time to measure it.
   const coverage = !needsDocker && plan.unit.length === planTests(['unit'], files).unit.length
-  const unit = [
-    { files: plan.unit.filter((file) => !generatesCases(file)), concurrency: 2, batched: true, coverage },
-    { files: plan.unit.filter(generatesCases), concurrency: 2, batched: true },
-  ]
-  return needsDocker ? withImages(unit, plan, shard !== undefined) : runTestGroups(unit, checkout)
+  const unit: UnitGroups = {
+    plain: {
+      name: 'unit',
+      files: plan.unit.filter((file) => !generatesCases(file)),
+      concurrency: 2,
+      batched: true,
+      coverage,
+    },
+    // Measuring their coverage would double their time.
+    generated: { name: 'generated cases', files: plan.unit.filter(generatesCases), concurrency: 2, batched: true },
+  }
+  const options = { isShard: shard !== undefined, totalsFile: totals }
+  const passed = await (needsDocker
+    ? withImages(unit, plan, options)
+    : runTestGroups([unit.plain, unit.generated], checkout, options))
+  if (selectors.join() === 'quick') print(`\n${describeLeftOut(files)}`)
+  return passed
 }
 
 /** Sets up Docker and builds images while the tests that do not need them run. */
 async function withImages(
-  unit: readonly TestGroup[],
+  { plain, generated }: UnitGroups,
   { integration, worlds, final }: TestPlan,
-  isShard: boolean,
+  options: RunnerOptions,
 ): Promise<boolean> {
   const config = hostConfig()
   const connecting = connectEngine(config, printNotice)
@@ -49,10 +72,14 @@ async function withImages(
   const interrupted = createInterruptSignal('stopping the tests and removing their worlds')
   const unbuilt = new AbortController()
   const signal = AbortSignal.any([interrupted, unbuilt.signal])
-  const build = (backups: boolean): Promise<unknown> =>
-    connecting
-      .then((engine) => buildImages(engine, config, [...shippedImages(backups), 'disks', 'porcupine'], signal))
-      .catch((error: unknown) => unbuilt.abort(error))
+  const images = [...shippedImages(false), 'disks']
+  // A world builds the images that it lacks, but an integration test does not.
+  if (integration.length > 0) images.push('clock', 'porcupine')
+  // The object store takes minutes to compile, which a large run can do beside its unit tests.
+  if (integration.length > 0 && worlds.length > 0) images.push(...shippedImages(true))
+  const building = connecting
+    .then((engine) => buildImages(engine, config, images, signal))
+    .catch((error: unknown) => unbuilt.abort(error))
   const removeWorlds = async (): Promise<void> => {
     // A failure to connect is reported through `unbuilt`.
     const engine = await connecting.catch(() => null)
@@ -60,19 +87,21 @@ async function withImages(
     for (const world of await listWorlds(engine.docker))
       if (new RegExp(`^test-.*-${run}[0-9a-z]{3}(-|$)`).test(world)) await removeWorld(engine.docker, world)
   }
-  const commonImages = build(false)
-  // Only worlds need the object store, which takes minutes to compile.
-  const buildRest = (): Promise<unknown> =>
-    integration.length > 0 && worlds.length > 0 ? commonImages.then(() => build(true)) : commonImages
-  // On a terminal, its progress display would overwrite the results of the unit tests.
-  const earlyBuild = process.stderr.isTTY ? null : buildRest()
   try {
     const groups = [
-      ...unit.map((group) => ({ ...group, beside: () => commonImages })),
-      { files: integration, concurrency: 3, beside: () => earlyBuild ?? buildRest() },
-      ...[...worlds, final].map((files) => ({ files, concurrency: concurrencyOf(files) })),
+      // Integration tests mostly wait, and leave the CPU to these.
+      { ...generated, inBackground: true },
+      { ...plain, beside: () => building },
+      { name: 'integration', files: integration, concurrency: 3 },
+      ...worlds.map((files) => ({
+        name: `world ${worldOf(files[0]!)}`,
+        files,
+        concurrency: concurrencyOf(files),
+        needsIdleMachine: true,
+      })),
+      { name: 'independent checker', files: final, concurrency: 1 },
     ]
-    const passed = await runTestGroups(groups, checkout, { signal, run, isShard, afterGroup: removeWorlds })
+    const passed = await runTestGroups(groups, checkout, { ...options, signal, run, afterGroup: removeWorlds })
     unbuilt.signal.throwIfAborted()
     return passed
   } finally {

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
+import { globSync } from 'node:fs'
 import { test } from 'node:test'
-import { planTests, selectShard } from './test-plan.ts'
+import { checkout } from '#world/host/checkout.ts'
+import { describeLeftOut, planTests, selectShard, worldOf } from './test-plan.ts'
 
 const unit = 'src/world/up.test.ts'
 const integration = 'test/integration/wan.test.ts'
@@ -12,7 +14,7 @@ const final = ['test/every-drill.test.ts']
 const files = [unit, integration, longIntegration, cold, longCold, warm, ...final]
 
 for (const [selectors, expected] of [
-  [['default'], { unit: [unit], integration: [integration], worlds: [[cold], [warm]], final }],
+  [['ci'], { unit: [unit], integration: [integration], worlds: [[cold], [warm]], final }],
   [['full'], { unit: [unit], integration: [longIntegration, integration], worlds: [[longCold, cold], [warm]], final }],
   [['long'], { integration: [longIntegration], worlds: [[longCold]], final }],
   [['e2e'], { worlds: [[cold], [warm]], final }],
@@ -44,4 +46,32 @@ void test('rejects a malformed or empty shard', () => {
   const plan = planTests(['unit'], files)
   for (const shard of ['0/2', '3/2', '1', '1/2/3', '']) assert.throws(() => selectShard(plan, shard), /invalid --shard/)
   assert.throws(() => selectShard(plan, '2/2'), /shard 2\/2 has no tests/)
+})
+
+const realFiles = globSync('**/*.test.ts', { cwd: checkout, exclude: ['**/node_modules', 'drills'] })
+
+function filesOf(suite: string): readonly string[] {
+  const plan = planTests([suite], realFiles)
+  return [...plan.unit, ...plan.integration, ...plan.worlds.flat()]
+}
+
+void test('the two levels of CI run every file outside test/long exactly once, and each checks its drills', () => {
+  const expected = realFiles.filter((file) => !file.startsWith('test/long/') && !final.includes(file))
+  assert.deepEqual([...filesOf('quick'), ...filesOf('rest')].toSorted(), expected.toSorted())
+  for (const level of ['quick', 'rest']) assert.deepEqual(planTests([level], realFiles).final, final)
+})
+
+void test('no shared world is started by both levels', () => {
+  const [quick, rest] = ['quick', 'rest'].map(
+    (level) => new Set(planTests([level], realFiles).worlds.flat().map(worldOf)),
+  )
+  // Each file in compose/ has its own world.
+  assert.deepEqual([...quick!.intersection(rest!)], ['compose'])
+})
+
+void test('the quick suite has the recorded drills and four real ones, and names what it lacks', () => {
+  const drills = ['active-passive/region-loss', 'compose/sqlalchemy-read-only', 'compose/database-plugin']
+  for (const file of ['test/golden.test.ts', ...drills.map((drill) => `test/e2e/${drill}.test.ts`)])
+    assert.ok(filesOf('quick').includes(file), file)
+  assert.match(describeLeftOut(realFiles), /\d+ integration test files\n.*patroni.*\n.*\.\/firedrill test rest/)
 })

@@ -19,8 +19,23 @@ const slowest = /\/(agent|agent-rebuild|two-drivers|watchdog|relay|bridge)\.test
 const isLong = (file: string): boolean => file.startsWith('test/long/')
 const kindOf = (file: string): string => /^test\/(?:long\/)?(integration|e2e)\//.exec(file)?.[1] ?? 'unit'
 
+/** The unit tests that generate many cases. They take most of the unit tests' time. */
+export const generatesCases = (file: string): boolean =>
+  /^test\/(property|consistency)\/|(\.property|checker\/agreement|earned-pass|\/mutations|\/simulator|fuzz\/schedule|fuzz-profile|soak\/generate)\.test\.ts$/.test(
+    file,
+  )
+
+/** Four drills: `region-loss` on the reference stack, an app that is broken and then fixed, and a cache that loses writes. */
+const quickWorlds = /^test\/e2e\/(active-passive\/|compose\/(sqlalchemy-read-only|database-plugin|smoke)\.)/
+
+function isQuick(file: string): boolean {
+  return kindOf(file) === 'unit' ? !isLong(file) && !generatesCases(file) : quickWorlds.test(file)
+}
+
 const suites = new Map<string, (file: string) => boolean>([
-  ['default', (file) => !isLong(file)],
+  ['quick', isQuick],
+  ['rest', (file) => !isLong(file) && !isQuick(file)],
+  ['ci', (file) => !isLong(file)],
   ['unit', (file) => !isLong(file) && kindOf(file) === 'unit'],
   ['integration', (file) => !isLong(file) && kindOf(file) === 'integration'],
   ['e2e', (file) => !isLong(file) && kindOf(file) === 'e2e'],
@@ -52,7 +67,21 @@ export function planTests(selectors: readonly string[], files: readonly string[]
   }
 }
 
-function worldOf(file: string): string {
+/** Tells the user of the quick suite which tests it lacks. */
+export function describeLeftOut(files: readonly string[]): string {
+  const { unit, integration, worlds } = planTests(['rest'], files)
+  const names = worlds.flat().map((file) => basename(file, '.test.ts'))
+  return [
+    'This was the quick suite. It left out:',
+    `  ${unit.length} unit test files that generate many cases`,
+    `  ${integration.length} integration test files`,
+    `  ${names.length} end-to-end test files: ${names.join(', ')}`,
+    'Run them with ./firedrill test rest, or both levels with .ci/run.',
+    `The nightly suite has ${files.filter(isLong).length} more files: ./firedrill test long`,
+  ].join('\n')
+}
+
+export function worldOf(file: string): string {
   const folder = basename(dirname(file))
   return folder === 'standalone' ? file : folder
 }

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { cp, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import { type ProcessResult, runProcess } from '#util/child-process.ts'
+import { checkout } from '#world/host/checkout.ts'
 
 let folder = ''
 before(async () => {
@@ -39,7 +40,7 @@ async function runLimited(
   coverage = false,
 ): Promise<ProcessResult> {
   const runner = pathToFileURL(join(import.meta.dirname, 'test-runner.ts')).href
-  const wanted = groups.map((files) => ({ files, concurrency: 1, batched, coverage }))
+  const wanted = groups.map((files) => ({ name: 'some', files, concurrency: 1, batched, coverage }))
   const program = join(folder, 'program.mjs')
   await writeFile(
     program,
@@ -52,14 +53,14 @@ process.exitCode = (await runTestGroups(${JSON.stringify(wanted)}, '${folder}', 
 void test('sums the totals of all groups', async () => {
   const { exitCode, stdout } = await runGroups(['two.test.mjs'], [], ['two.test.mjs'])
   assert.equal(exitCode, 0, stdout)
-  assert.match(stdout, /^ℹ slowest files:\nℹ +[\d.]+ s {2}two\.test\.mjs\nℹ tests /m)
+  assert.match(stdout, /^ℹ slowest files:\n(ℹ +[\d.]+ s {2}two\.test\.mjs\n){2}ℹ tests /m)
   assert.match(stdout, /ℹ tests 4\nℹ suites 0\nℹ pass 2\nℹ fail 0\nℹ cancelled 0\nℹ skipped 2\nℹ todo 0\nℹ duration_ms/)
   assert.equal(stdout.match(/^ℹ tests /gm)?.length, 1)
 })
 
 void test('repeats each failure and its message before the totals', async () => {
   const { stdout } = await runGroups(['bad.test.mjs'], ['two.test.mjs'])
-  assert.match(stdout, /^ℹ failed: breaks \(bad\.test\.mjs\): broken on purpose\nℹ slowest files:$/m)
+  assert.match(stdout, /^ℹ failed: breaks \(bad\.test\.mjs\): broken on purpose\nℹ groups:$/m)
 })
 
 void test('truncates the middle of a long failure message', async () => {
@@ -128,6 +129,57 @@ await runTestGroups([{ files: ['marks.test.mjs'], concurrency: 1, beside }, { fi
   )
   const { stdout } = await runProcess(['env', '-u', 'NODE_TEST_CONTEXT', process.execPath, program])
   assert.match(stdout, /^work has ended\n✔ marks[^]*✔ one/)
+})
+
+/** @param calls the groups and options of consecutive calls of the runner */
+async function runProgram(
+  ...calls: readonly (readonly [groups: readonly object[], options: object])[]
+): Promise<string> {
+  const runner = pathToFileURL(join(import.meta.dirname, 'test-runner.ts')).href
+  const script = `import { runTestGroups } from '${runner}'
+for (const [groups, options] of ${JSON.stringify(calls)}) console.log('passed:', await runTestGroups(groups, '${folder}', options))`
+  const program = join(folder, 'calls.mjs')
+  await writeFile(program, script)
+  return (await runProcess(['env', '-u', 'NODE_TEST_CONTEXT', process.execPath, program])).stdout
+}
+
+void test('a background group runs beside the next one at a low priority, but not beside a drill', async () => {
+  const head = `import assert from 'node:assert/strict'\nimport fs from 'node:fs'\nimport { test } from 'node:test'\n`
+  const bodies = {
+    background: `test('background', async () => {
+      while (!fs.existsSync('started')) await new Promise((resolve) => setTimeout(resolve, 20))
+      assert.equal(process.getBuiltinModule('os').getPriority(), 19)
+      fs.mkdirSync('ended')
+      assert.fail('planted')
+    })`,
+    next: `test('next', () => fs.mkdirSync('started'))`,
+    drill: `test('drill', () => assert.ok(fs.existsSync('ended')))`,
+  }
+  for (const [name, body] of Object.entries(bodies)) await writeFile(join(folder, `${name}.mjs`), head + body)
+  const group = (name: string) => ({ name, files: [`${name}.mjs`], concurrency: 1 })
+  const background = { ...group('background'), batched: true, inBackground: true }
+  const stdout = await runProgram([[background, group('next'), { ...group('drill'), needsIdleMachine: true }], {}])
+  assert.match(stdout, /✔ next[^]*✔ drill[^]*failed: background.*planted[^]*ℹ pass 2\nℹ fail 1\n[^]*passed: false/)
+})
+
+void test('runs that share a file add up their totals, failures and times', async () => {
+  const options = { totalsFile: join(folder, 'totals.json') }
+  const level = (name: string) => [[{ name, files: [`${name}.test.mjs`], concurrency: 1 }], options] as const
+  const [, second = ''] = (await runProgram(level('bad'), level('two'))).split('passed: false')
+  assert.match(second, /ℹ failed: breaks .*\nℹ groups:\nℹ +[\d.]+ s {2}bad\nℹ +[\d.]+ s {2}two\n/)
+  assert.match(second, /ℹ tests 3\nℹ suites 0\nℹ pass 1\nℹ fail 1\n/)
+})
+
+void test('.ci/run runs the second level whatever the first did, and fails if either failed', async () => {
+  await cp(join(checkout, '.ci/run'), join(folder, '.ci/run'))
+  const launcher = '#!/bin/sh\necho "$@"\ncase $2 in rest) exit "$REST" ;; *) exit "$QUICK" ;; esac\n'
+  await writeFile(join(folder, 'firedrill'), launcher, { mode: 0o755 })
+  for (const [quick, rest, expected] of ['000', '101', '011', '303'].map((codes) => codes.split(''))) {
+    const environment = { ...process.env, QUICK: quick, REST: rest }
+    const { exitCode, stdout } = await runProcess([join(folder, '.ci/run')], { environment })
+    assert.equal(String(exitCode), expected)
+    assert.match(stdout, /^test --totals (\S+)\ntest rest --totals \1\n$/)
+  }
 })
 
 async function runBatched(name: string, ...bodies: readonly string[]): Promise<ProcessResult> {

@@ -1,16 +1,17 @@
 // Runs groups of test files in sequence with Node's test runner, and reports them as a single run.
 import { once } from 'node:events'
-import { mkdtempDisposable, writeFile } from 'node:fs/promises'
+import { mkdtemp, mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { dirname, join, relative } from 'node:path'
+import { dirname, join } from 'node:path'
 import { Readable } from 'node:stream'
 import { run as runFiles } from 'node:test'
 import { spec, type TestEvent } from 'node:test/reporters'
 import { loadHostConfig } from '#util/config.ts'
-import { messageOf } from '#util/errors.ts'
-import { notProductCode, summarizeCoverage } from './coverage.ts'
+import { notProductCode } from './coverage.ts'
+import { Tally } from './tally.ts'
 
 export interface TestGroup {
+  readonly name: string
   readonly files: readonly string[]
   /** Number of files that run concurrently. */
   readonly concurrency: number
@@ -20,15 +21,14 @@ export interface TestGroup {
   readonly coverage?: boolean
   /** Work that starts with the group and never rejects. It may use the terminal, so results are printed after it ends. */
   readonly beside?: () => Promise<unknown>
+  /** Run a batched group at the lowest priority, beside the next groups. Its results are printed after theirs. */
+  readonly inBackground?: boolean
+  /** Wait for the groups in the background first. */
+  readonly needsIdleMachine?: boolean
 }
 
-const shownSlowFiles = 10
-/** Characters kept at each end of a long failure message. The end matters because commands print their error last. */
-const reasonEdgeLength = 400
 /** Timeout per test file, about three times the duration of the slowest file. */
 const fileTimeoutMs = 15 * 60_000
-/** Matches the totals that the runner prints after each group. */
-const total = /^(tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) ([\d.]+)$/
 
 export interface RunnerOptions {
   /** Stops the running files and skips the rest. */
@@ -39,6 +39,8 @@ export interface RunnerOptions {
   readonly isShard?: boolean
   /** Cleans up the resources that the files of a group shared. */
   readonly afterGroup?: () => Promise<void>
+  /** A file in which consecutive runs add up their results, so that the last one prints the totals of all. */
+  readonly totalsFile?: string | undefined
 }
 
 /** @returns whether every test passed. The output's last lines are the totals of all groups, and the failures. */
@@ -51,26 +53,22 @@ export async function runTestGroups(
     run = '0000',
     isShard = false,
     afterGroup = async () => {},
+    totalsFile,
   }: RunnerOptions = {},
 ): Promise<boolean> {
-  const outcome = { passed: true }
-  const output = Readable.from(eventsOf(groups, { cwd, signal, fileLimitMs, run, isShard, afterGroup }, outcome)).pipe(
-    new spec(),
-  )
+  const tally = new Tally(cwd, totalsFile)
+  const options = { cwd, signal, fileLimitMs, run, isShard, afterGroup, totalsFile }
+  const output = Readable.from(eventsOf(groups, options, tally)).pipe(new spec())
   output.pipe(process.stdout, { end: false })
   await once(output, 'end')
-  return outcome.passed
+  return tally.hasPassed && signal?.aborted !== true
 }
 
 async function* eventsOf(
   groups: readonly TestGroup[],
   { cwd, signal, fileLimitMs, run, isShard, afterGroup }: Required<RunnerOptions> & { readonly cwd: string },
-  outcome: { passed: boolean },
+  tally: Tally,
 ): AsyncGenerator<TestEvent> {
-  const totals = new Map<string, number>()
-  const seconds = new Map<string, number>()
-  const failures: string[] = []
-  const coverageLines: string[] = []
   const env = {
     ...loadHostConfig().environment,
     FIREDRILL_TESTS_SINCE: new Date().toISOString(),
@@ -80,50 +78,31 @@ async function* eventsOf(
   }
   const execArgv = ['--import', new URL('../file-limit.ts', import.meta.url).href]
   await using scratch = await mkdtempDisposable(join(tmpdir(), 'firedrill-tests-'))
-  for (const { files, concurrency, beside, batched = false, coverage = false } of groups) {
-    if (signal?.aborted === true) {
-      outcome.passed = false
-      break
-    }
-    if (files.length === 0) {
-      await beside?.()
+  const start = async (group: TestGroup): Promise<AsyncIterable<TestEvent>> => {
+    const { concurrency, coverage = false } = group
+    const files = group.batched === true ? await writeBatches(group, scratch.path) : group.files
+    const options = { files, concurrency, cwd, env, execArgv, signal, coverage, coverageExcludeGlobs: notProductCode }
+    return tally.count(group, runFiles(options))
+  }
+  const background: AsyncIterable<TestEvent>[] = []
+  for (const group of groups) {
+    if (group.needsIdleMachine === true) for (const events of background.splice(0)) yield* events
+    if (signal?.aborted === true) break
+    if (group.files.length === 0) {
+      await group.beside?.()
       continue
     }
-    const entries = batched ? await writeBatches(files, scratch.path) : files
-    const options = {
-      files: entries,
-      concurrency,
-      cwd,
-      env,
-      execArgv,
-      signal,
-      coverage,
-      coverageExcludeGlobs: notProductCode,
+    const events = await start(group)
+    if (group.inBackground === true) {
+      background.push(events)
+      continue
     }
-    const events = runFiles(options) as AsyncIterable<TestEvent>
-    await beside?.()
-    for await (const event of events) {
-      if (event.type === 'test:coverage') {
-        coverageLines.push(...summarizeCoverage(event.data.summary.files, cwd))
-        continue
-      }
-      if (event.type === 'test:summary') {
-        const { success, file, duration_ms: tookMs } = event.data
-        outcome.passed &&= success
-        if (file !== undefined && !batched) seconds.set(relative(cwd, file), tookMs / 1000)
-      }
-      if (batched && event.type === 'test:complete' && files.includes(event.data.name))
-        seconds.set(event.data.name, event.data.details.duration_ms / 1000)
-      if (event.type === 'test:fail') failures.push(...failure(event.data, cwd))
-      const [, name, count] = event.type === 'test:diagnostic' ? (total.exec(event.data.message) ?? []) : []
-      if (name === undefined) yield event
-      else totals.set(name, (totals.get(name) ?? 0) + Number(count))
-    }
+    await group.beside?.()
+    yield* events
     await afterGroup()
   }
-  // Print failures next to the totals, so that they appear in the tail of a CI log.
-  for (const line of [...coverageLines, ...failures, ...slowest(seconds)]) yield diagnostic(line)
-  for (const [name, count] of totals) yield diagnostic(`${name} ${count}`)
+  for (const events of background) yield* events
+  yield* tally.finish()
 }
 
 /** Batches by the folders of the root and of src/, except that the harness and the stacks are split by area, and the simulator runs apart. */
@@ -133,35 +112,15 @@ function batchOf(file: string): string {
   return folder.replaceAll('/', '-')
 }
 
-/** Writes one entry module per batch into `target`, because Node's runner starts a process per file. Returns their paths. */
-function writeBatches(files: readonly string[], target: string): Promise<readonly string[]> {
+/** Writes one entry module per batch into `scratch`, because Node's runner starts a process per file. Returns their paths. */
+async function writeBatches({ files, inBackground }: TestGroup, scratch: string): Promise<readonly string[]> {
+  const target = await mkdtemp(join(scratch, 'group-'))
+  const prelude = inBackground === true ? "process.getBuiltinModule('os').setPriority(19)\n" : ''
   const loader = JSON.stringify(new URL('../run-batch.ts', import.meta.url))
   const batches = [...Map.groupBy(files, batchOf)].map(async ([name, batch]) => {
     const entry = join(target, `${name}.mjs`)
-    await writeFile(entry, `import { runBatch } from ${loader}\nawait runBatch(${JSON.stringify(batch)})\n`)
+    await writeFile(entry, `import { runBatch } from ${loader}\n${prelude}await runBatch(${JSON.stringify(batch)})\n`)
     return entry
   })
   return Promise.all(batches)
-}
-
-/** Formats a test failure as one line. Skips suites, because their failed tests are reported individually. */
-function failure({ name, file, details }: Extract<TestEvent, { type: 'test:fail' }>['data'], cwd: string): string[] {
-  const { cause, failureType } = details.error as Error & { failureType?: string }
-  if (failureType === 'subtestsFailed') return []
-  const reason = messageOf(cause ?? details.error).replaceAll(/\s+/g, ' ')
-  return [`failed: ${name} (${relative(cwd, file ?? '')}): ${shortened(reason)}`]
-}
-
-function shortened(reason: string): string {
-  if (reason.length <= 2 * reasonEdgeLength) return reason
-  return `${reason.slice(0, reasonEdgeLength)} [...] ${reason.slice(-reasonEdgeLength)}`
-}
-
-function slowest(seconds: ReadonlyMap<string, number>): readonly string[] {
-  const shown = [...seconds].sort(([, left], [, right]) => right - left).slice(0, shownSlowFiles)
-  return ['slowest files:', ...shown.map(([file, took]) => `${took.toFixed(1).padStart(7)} s  ${file}`)]
-}
-
-function diagnostic(message: string): TestEvent {
-  return { type: 'test:diagnostic', data: { nesting: 0, message, level: 'info' } }
 }

@@ -205,23 +205,31 @@ void describe('a database driver', { concurrency: true }, () => {
     far.hangsOn = /^$/
     await until(async () => (await add(driver, 'key')).node === next.address)
   })
+})
 
-  void it('reports changes of role, and a replica whose link is down', async (context) => {
-    const server = await fakeRedis(context, 'slave')
-    const roles = await createRoleMonitor([{ service: 'one', url: `redis://${server.address}` }], String)
-    const events: string[] = []
-    context.after(roles.watch((kind) => events.push(kind)))
-    context.after(() => roles.close())
-    assert.partialDeepStrictEqual(await roles.read(), [
-      { service: 'one', role: 'standby', problem: 'the link to the primary is down' },
-    ])
-    const [down, up] = [{ hangsOn: /./ }, { hangsOn: /^$/ }]
-    for (const [index, change] of [{ role: 'master' }, down, up, down, { ...up, role: 'slave' }].entries()) {
-      Object.assign(server, change)
-      await until(() => events.length > index)
-    }
-    assert.deepEqual(events, ['promoted', 'member-down', 'member-up', 'member-down', 'demoted'])
-  })
+void it('reports changes of role, and a replica whose link is down', async (context) => {
+  // The clock stands still while the server is up, so that a busy machine cannot make a probe overdue.
+  let nowNs = process.hrtime.bigint()
+  context.mock.method(process.hrtime, 'bigint', () => nowNs)
+  const server = await fakeRedis(context, 'slave')
+  const roles = await createRoleMonitor([{ service: 'one', url: `redis://${server.address}` }], String)
+  context.after(() => roles.close())
+  await until(async () => (await roles.read())[0]?.role !== 'down')
+  const events: string[] = []
+  context.after(roles.watch((kind) => events.push(kind)))
+  assert.partialDeepStrictEqual(await roles.read(), [
+    { service: 'one', role: 'standby', problem: 'the link to the primary is down' },
+  ])
+  const [down, up] = [{ hangsOn: /./ }, { hangsOn: /^$/ }]
+  for (const [index, change] of [{ role: 'master' }, down, up, down, { ...up, role: 'slave' }].entries()) {
+    Object.assign(server, change)
+    await until(() => {
+      if (events.length > index) return true
+      if (index > 0) nowNs += 100_000_000n
+      return false
+    })
+  }
+  assert.deepEqual(events, ['promoted', 'member-down', 'member-up', 'member-down', 'demoted'])
 })
 
 void it('notices a demotion although failing writes use up the request limit', async (context) => {

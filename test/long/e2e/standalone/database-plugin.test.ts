@@ -1,4 +1,4 @@
-// A database from a folder outside the core. The default suite has the drill that it fails.
+// A database from a folder outside the core. The quick suite has the drill that it fails.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { assertPassed } from '#test/rigs/assert-passed.ts'
