@@ -164,8 +164,17 @@ void test('an expired fault is healed while its drill runs, and the drill can sa
   const { entry } = await injectFault(rig.world, 'a-drill', cut(1))
   await rig.watchdog.round()
   assert.deepEqual([rig.world.links, rig.world.ledger, rig.actions], [[], [], []])
-  assert.match(rig.notices.join(), /partition of region a \(a-drill\): .* \(it expired\)/)
+  assert.match(rig.logged.join(), /it expired: partition of region a \(a-drill\)/)
+  assert.deepEqual(rig.notices, [])
   assert.notEqual(await healFault(rig.world, entry), '')
+})
+
+void test('a manual fault that expires during a drill leaves a notice', async () => {
+  const rig = createRig()
+  rig.lock = by('held')
+  await injectFault(rig.world, manualDrill, cut(1))
+  await rig.watchdog.round()
+  assert.match(rig.notices.join(), /partition of region a \(manual\): .* \(it expired\)/)
 })
 
 void test('the cleanup after a dead drill runs once, with the world locked', async () => {

@@ -182,7 +182,7 @@ export class Watchdog {
   async #healExpired(world: ContainerWorld, expired: readonly LedgerEntry[]): Promise<void> {
     for (const entry of expired.filter(({ id }) => !this.#healing.has(id))) {
       const healing = healEntries(world, [entry])
-        .then((report) => this.#report(world, report, 'it expired'))
+        .then((report) => this.#report(world, report, 'it expired', { isKnown: entry.drill !== manualDrill }))
         .finally(() => this.#healing.delete(entry.id))
       this.#healing.set(entry.id, healing)
     }
@@ -271,9 +271,16 @@ export class Watchdog {
     if (needsFullCleanup) this.#unfinished = false
   }
 
-  async #report(world: ContainerWorld, { healed, left }: HealReport, why: string): Promise<void> {
+  /** A running drill knows that its own fault has expired, so the next command need not print a notice. */
+  async #report(
+    world: ContainerWorld,
+    { healed, left }: HealReport,
+    why: string,
+    { isKnown = false } = {},
+  ): Promise<void> {
     for (const sentence of healed) {
       this.#ports.log(`healed because ${why}: ${sentence}`)
+      if (isKnown) continue
       // A failure is harmless, because the message is already logged.
       await this.#ports.noteHealed(world, `${sentence} (${why})`).catch(() => {})
     }

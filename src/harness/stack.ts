@@ -53,6 +53,8 @@ export interface StackDescription {
   readonly consistencyLevels?: readonly string[] | undefined
   /** False if every member accepts writes. */
   readonly hasPrimary: boolean
+  /** The load clients connect to a database with firedrill's driver, instead of through an app or a command. */
+  readonly hasOwnClient?: boolean
   /** Values for the settings that a runbook omits. */
   readonly defaults: RunbookDefaults
 }

@@ -79,7 +79,15 @@ export const diagnosis = z.object({
   /** Contiguous, from 0 to `durationMs`. */
   phases: z.array(phase),
   /** The member that took over, and the first write acknowledged after that; null if none took over. */
-  newPrimary: z.object({ service: z.string(), atMs: z.number(), usedAtMs: z.number().nullable() }).nullable(),
+  newPrimary: z
+    .object({
+      service: z.string(),
+      atMs: z.number(),
+      usedAtMs: z.number().nullable(),
+      /** It returned with the role that it had before, which does not show that the others accepted it. */
+      isResumed: z.boolean().default(false),
+    })
+    .nullable(),
   /** Observations that explain an outage or a loss but have no duration, most important first. */
   causes: z.array(cause),
   /** In order of first occurrence. */

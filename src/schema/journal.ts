@@ -56,6 +56,8 @@ export type LossWindow = z.infer<typeof lossWindow>
 /** Data loss in one store: acknowledged writes that it lacks. */
 export const storeLoss = z.object({
   lostCount: count,
+  /** The lost writes that were probe writes, which the planned load does not include. Absent if there are none. */
+  lostProbeCount: z.int().optional(),
   /** The longest window. */
   windowMs: ms,
   /** Bounds of the RPO. Without loss, `highMs` is the resolution. Absent if the window is unknown. */

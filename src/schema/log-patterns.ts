@@ -22,11 +22,18 @@ export const logPattern = z
       .describe('Restricts the search to a situation.'),
     after: regularExpression.optional().describe('An earlier line of the same service must match this.'),
     unless: regularExpression.optional().describe('No line may match this.'),
+    'unless-between': regularExpression
+      .optional()
+      .describe('No line may match this between the last `after` line and the match.'),
     'members-only': z.boolean().optional().describe('Search only the logs of database members.'),
     'min-seconds': z.number().positive().optional().describe('The shortest possible duration of the phase.'),
     repeats: z.boolean().optional().describe('Every matching line ends a phase, as with retries.'),
   })
   .refine(({ phase, cause }) => phase !== undefined || cause !== undefined, 'expected a phase or a cause')
+  .refine(
+    (pattern) => pattern['unless-between'] === undefined || pattern.after !== undefined,
+    'expected "after" with "unless-between"',
+  )
 export type LogPattern = z.infer<typeof logPattern>
 
 export const diagnosisSettings = z.strictObject({

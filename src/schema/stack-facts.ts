@@ -27,6 +27,8 @@ export const stackFacts = z.object({
   isAvailabilityOnly: z.literal(true).optional(),
   /** Set if the final read goes through the user's app or command, instead of to a database. */
   isReadIndirectly: z.literal(true).optional(),
+  /** Set if the load clients connect to a database with firedrill's driver, instead of through an app or a command. */
+  hasOwnClient: z.literal(true).optional(),
   hasEpochs: z.boolean(),
   notCovered: z.array(z.string()).readonly(),
   /** The resources that each region and the witness declare for normal operation. Absent if a service declares nothing. */

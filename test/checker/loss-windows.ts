@@ -32,6 +32,15 @@ function partsOf(lost: readonly Ack[], rest: readonly Op[], heals: readonly numb
   return isSeparate ? [...partsOf(lost.slice(0, cut), rest, heals), ...partsOf(lost.slice(cut), rest, heals)] : [lost]
 }
 
+/** @param attempts the sending times of writes without an ack */
+function downtimeOf(attempts: readonly number[]): number {
+  const sorted = attempts.toSorted((left, right) => left - right)
+  let total = 0
+  for (let index = 1; index < sorted.length; index += 1)
+    if (sorted[index]! - sorted[index - 1]! <= 1e9) total += sorted[index]! - sorted[index - 1]!
+  return total >= 3e9 ? total : 0
+}
+
 export function windowsOf(drill: Drill, attribution: Attribution): readonly Window[] {
   const { faults, originNs } = drill.files.record
   const origin = BigInt(originNs)
@@ -55,11 +64,17 @@ export function windowsOf(drill: Drill, attribution: Attribution): readonly Wind
       const low = lossWindowOf(part, cause.t0, surviving, drill.causes)
       const earlier = rest.filter((op) => op.area === oldest.area && sentOf(op) < oldest.sent)
       const start = latest(earlier.filter((op) => sentOf(op) > cause.t0 || isAck(op)))
+      const lastAck = [...surviving, ...[...attribution.values()].flat()].reduce(
+        (max, { done }) => (done < oldest.done ? Math.max(max, done) : max),
+        -Infinity,
+      )
+      const attempts = rest.filter((op) => op.area === oldest.area && !isAck(op)).map(sentOf)
+      const down = downtimeOf(attempts.filter((sent) => sent >= start && sent > lastAck && sent < oldest.done))
       let end = oldest.done + low
       if (end === newest.done)
         end = Math.max(end, earliest(rest.filter((op) => op.area === newest.area && sentOf(op) > newest.sent)))
       const isOfHeal = heals.some(({ from, to }) => oldest.done >= from && oldest.done <= to + inEffectNs)
-      return { owner: isOfHeal ? 'heal' : cause, count: part.length, low, high: end - start }
+      return { owner: isOfHeal ? 'heal' : cause, count: part.length, low, high: end - start - down }
     })
   })
 }

@@ -47,6 +47,12 @@ registerStack({
   services: (topology) => plainStack.services(topology).map((own) => ({ ...own, isBypassed: own.service === 'db3' })),
 })
 
+registerStack({
+  ...plainStack,
+  name: 'direct',
+  describe: (topology) => ({ ...plainStack.describe(topology), hasOwnClient: true }),
+})
+
 export const findingExamples: Examples = {
   'tolerated-loss': [
     isSilent('nothing is lost'),
@@ -111,6 +117,10 @@ export const findingExamples: Examples = {
     doesNotApply('no failover is emulated', withoutWrites(good), 'no failover was emulated'),
   ],
   emulated: [isSilent('the failover is real'), warns('it is emulated', emulated, 'was emulated')],
+  'own-client': [
+    isSilent('the load goes through an app'),
+    warns('it goes to a database', withTopology(good, { stack: 'direct' }), "firedrill's own, which reconnects"),
+  ],
   'skipped-steps': [
     isSilent('a failback is skipped', skipping({ action: 'failback' })),
     isSilent('a hold is skipped', skipping({ hold: '2s' })),

@@ -13,6 +13,9 @@ patterns:
     when: no-failover
     unless: 'became leader at term|elected leader'
     cause: etcd had no quorum to elect a leader
+  - match: 'database space exceeded'
+    cause: etcd had reached its space quota, and refused writes
+    setting: --quota-backend-bytes
   # In 3.5.16, the read timeout of a peer stream has no effect, and the keepalive is fixed (client/pkg/transport).
   # Until its peers reconnect, a member can send only 4 messages per round trip, and drops the rest.
   - match: 'dropped internal Raft message.*"remote-peer-name":"pipeline","remote-peer-active":true'

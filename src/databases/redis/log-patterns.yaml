@@ -8,7 +8,10 @@ patterns:
     phase: detection
     setting: down-after-milliseconds
   # An election ends after 10 s or failover-timeout, whichever is shorter. The log does not show which.
+  # A candidate that lost against another logs the same line.
   - match: '-failover-abort-not-elected'
+    after: '\+try-failover'
+    unless-between: '\+elected-leader'
     phase: failed election
     repeats: true
   - match: '\+try-failover'

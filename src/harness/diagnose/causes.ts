@@ -3,7 +3,8 @@ import type { AckedWrite } from '#harness/measure/history/operations.ts'
 import type { Diagnosis, DiagnosisTopic } from '#schema/diagnosis.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import { evidenceOf, findMatches, type Line } from './logs.ts'
-import { linesFor, type Outage, pollLagMs, relevantLines, termsAt } from './outage.ts'
+import { linesFor, type Outage, pollLagMs, relevantLines } from './outage.ts'
+import { formatOverlap, termsAt } from '#harness/measure/metrics/roles.ts'
 import { restoreSteps } from '#harness/measure/incidents/causes.ts'
 import { exitsDuring } from '#harness/measure/history/exits.ts'
 import type { FaultRecord } from '#schema/journal.ts'
@@ -15,7 +16,12 @@ type Causes = readonly Omit<Diagnosis['causes'][number], 'topic'>[]
 /** Any failover may take this long to begin, and to reach the clients. */
 const settleMs = 3000
 const minRepeats = 3
+/** Any region may take this long to return. */
+const slowReturnMs = 10_000
 const errorWords = /error|exception|fatal|fail(?!-?over)|abort|refus|cannot|can't|unable|timed? ?out/i
+
+/** A request that was sent, and that the client or a proxy gave up waiting for. */
+const unanswered = /^(?!not sent).*(timed? ?out|deadline exceeded|status 504)/i
 
 const isError = ({ isNew, raw }: Line): boolean => isNew && errorWords.test(raw) && !/^\s/.test(raw)
 const observed = (summary: string): Causes => [{ summary, evidence: null, setting: null }]
@@ -65,9 +71,26 @@ function missingFailover(outage: Outage): Causes {
   return [{ summary, evidence: line === undefined ? null : evidenceOf(line), setting: null }]
 }
 
+/** firedrill's own driver replaces a connection that hangs, so its timeouts are those of a server. */
+function hungClients(outage: Outage, late: readonly Line[]): Causes {
+  const { context, terms, newPrimary, patterns, hasEnded } = outage
+  const former = termsAt(terms, 0).at(-1)?.service
+  if (context.stack.hasOwnClient || newPrimary === null || newPrimary.isResumed || former === undefined) return []
+  if (late.filter(({ text }) => unanswered.test(text)).length * 2 <= late.length) return []
+  // A late phase, such as the health check of a proxy, already explains the wait.
+  const phaseEnds = patterns.flatMap((pattern) =>
+    pattern.phase ? findMatches(pattern, linesFor(pattern, outage)) : [],
+  )
+  if (hasEnded && phaseEnds.some(({ atMs }) => atMs > settledMs(outage))) return []
+  return observed(
+    `Requests kept timing out after ${newPrimary.service} took over, which suggests a hung connection to ${former} in a client or a proxy`,
+  )
+}
+
 function failingClients(outage: Outage, failures: readonly Line[]): Causes {
   const { availableMs, durationMs, terms, lines } = outage
-  const primary = termsAt(terms, durationMs).at(-1)
+  const claims = termsAt(terms, durationMs)
+  const primary = claims.findLast(({ isResumed }) => !isResumed) ?? claims[0]
   const late = failures.filter(({ atMs }) => atMs > settledMs(outage))
   if (primary === undefined || durationMs - availableMs < settleMs || late.length < minRepeats) return []
   // An error that outlasts the outage did not cause it. Without an end, only its text can link it to the outage.
@@ -75,6 +98,8 @@ function failingClients(outage: Outage, failures: readonly Line[]): Causes {
     (outage.hasEnded ? lines : relevantLines(outage)).filter(({ atMs }) => atMs > availableMs),
     (alike) => alike.at(-1)!.atMs > settledMs(outage) && alike.at(-1)!.atMs < durationMs + settleMs,
   )
+  const hung = evidence === null || unanswered.test(evidence.text) ? hungClients(outage, late) : []
+  if (hung.length > 0) return hung.map((cause) => ({ ...cause, evidence }))
   if (evidence === null && availableMs > 0) return []
   return [{ summary: `Requests kept failing while ${primary.service} was primary`, evidence, setting: null }]
 }
@@ -87,12 +112,12 @@ function twoPrimaries({ terms, t0Ms }: Outage, writes: readonly AckedWrite[]) {
       const fromMs = later.isResumed ? later.fromMs - settleMs : 0
       const own = writes.filter(({ sentMs }) => sentMs - t0Ms > fromMs && sentMs - t0Ms < toMs)
       if (own.length === 0 || toMs - later.fromMs < pollLagMs) return []
-      const period = Number.isFinite(toMs) ? `for ${formatMs(toMs - later.fromMs)}` : 'until the end'
+      const period = formatOverlap({ fromMs: later.fromMs, toMs })
       const reason = later.isResumed
         ? `${later.service} returned as primary although ${earlier.service} had taken over`
         : `${earlier.service} stayed primary after ${later.service} took over`
       const summary = `Two primaries ${period}: ${reason}, and ${formatCount(own.length, 'acknowledged write')} reached only one of them`
-      return { summary, writes: own }
+      return { summary, writes: own, isEarlier: !later.isResumed && later.fromMs < 0 }
     }),
   )
 }
@@ -102,6 +127,13 @@ export function withoutRepeats(causes: Diagnosis['causes'], later: Causes): Diag
   return causes.filter(
     ({ summary }) => !summary.startsWith('Two primaries') || later.every((each) => each.summary !== summary),
   )
+}
+
+/** A member that never ran before, such as a cold standby, has not dropped out. */
+function hadDroppedOut({ roles, context }: Outage, member: string | undefined, { doneMs }: AckedWrite): boolean {
+  const { originNs } = context.record
+  const earlier = roles.filter(({ service, atNs }) => service === member && sinceMs(originNs, atNs) <= doneMs)
+  return earlier.length > 1 && earlier.at(-1)!.role === 'unreachable'
 }
 
 function lostWrites(outage: Outage, lost: readonly AckedWrite[]): Causes {
@@ -122,28 +154,36 @@ function lostWrites(outage: Outage, lost: readonly AckedWrite[]): Causes {
   if (changedMs === undefined || lost.some(({ sentMs }) => sentMs - t0Ms > changedMs))
     return observed(`${acknowledged} that the final read did not find`)
   const loss = isRestart ? `were gone when ${successor} returned` : `${successor} lacked when it took over`
-  if (pattern === undefined) return observed(`${acknowledged} that ${loss}`)
-  return [
-    { summary: `${acknowledged} that ${loss}: ${pattern.cause}`, evidence: null, setting: pattern.setting ?? null },
-  ]
+  const isStale = !isRestart && lost.filter((write) => hadDroppedOut(outage, successor, write)).length * 2 > lost.length
+  const reasons = isStale ? [`${successor} was unreachable when they were written, and returned with stale data`] : []
+  if (pattern?.cause !== undefined) reasons.push(pattern.cause)
+  const reason = reasons.length === 0 ? '' : `: ${reasons.join('. ')}`
+  return [{ summary: `${acknowledged} that ${loss}${reason}`, evidence: null, setting: pattern?.setting ?? null }]
 }
 
 /** Explains the time that the areas which this incident isolated needed after the heal. */
-function slowReturns({ context, incident, lines, patterns, t0Ms }: Outage): Causes {
-  return [...incident.areas].flatMap(([area, { isolation }]): Causes => {
-    if (isolation === null || !incident.cause.isolatedAreas.includes(area)) return []
-    const { healMs, toMs, afterHeal } = isolation
-    if (afterHeal.ms === null || afterHeal.ms < settleMs) return []
-    const delay = `Clients in ${area} needed ${formatMs(afterHeal.ms)} after the heal`
+function slowReturns({ context, returns, patterns, t0Ms, durationMs }: Outage): Causes {
+  return returns.flatMap(({ area, healMs, afterHeal, isUnawaited, lines }): Causes => {
+    const isLate = afterHeal.lowMs > regionReturnLimitMs(context.record.runbook.objectives)
+    const ms = afterHeal.ms ?? afterHeal.lowMs
+    // An area that was still down at the end has an incident of its own.
+    if (afterHeal.ms === null ? !(isUnawaited && isLate) : ms < settleMs && !isLate) return []
+    const delay = `Clients in ${area} needed ${afterHeal.ms === null ? 'more than ' : ''}${formatMs(ms)} after the heal`
     // Any region logs errors while it starts, so only the second half of the time is evidence.
-    const late = lines.filter(({ atMs }) => t0Ms + atMs > (healMs + toMs) / 2 && t0Ms + atMs < toMs)
+    const late = lines.filter(({ atMs }) => t0Ms + atMs > healMs + ms / 2)
     const known = patterns.flatMap((pattern) => {
       const { when, cause, setting = null } = pattern
       const [line] = when === 'returning' && cause !== undefined ? findMatches(pattern, late) : []
       return line === undefined ? [] : { summary: `${delay}: ${cause}`, evidence: evidenceOf(line), setting }
     })
-    if (known.length > 0 || afterHeal.ms <= regionReturnLimitMs(context.record.runbook.objectives)) return known
-    return [{ summary: delay, evidence: repeatedError(late, () => true), setting: null }]
+    if (known.length > 0) return known
+    const error = isLate ? repeatedError(late, () => true) : null
+    if (error !== null) return [{ summary: delay, evidence: error, setting: null }]
+    const last = relevantLines({ context, lines: late }).findLast(({ atMs }) => t0Ms + atMs > healMs + ms - settleMs)
+    const isLongestOutage = ms > Math.max(slowReturnMs, durationMs)
+    if (last !== undefined && afterHeal.ms !== null && (isLate || isLongestOutage))
+      return [{ summary: `${delay}, until shortly after this line`, evidence: evidenceOf(last), setting: null }]
+    return isLate ? observed(delay) : []
   })
 }
 
@@ -185,7 +225,10 @@ export function causesOf(outage: Outage, failures: readonly Line[], split: reado
   const ownLost = new Set(lost)
   const isOwn = (write: AckedWrite): boolean => ownLost.has(write) || (write.doneMs >= t0Ms && write.doneMs < untilMs)
   const disputed = [...new Set([...split, ...(context.lost ?? [])])]
-  const rivalries = twoPrimaries(outage, disputed).filter(({ writes }) => writes.some(isOwn))
+  // The incident in which a second primary took over has already reported it.
+  const rivalries = twoPrimaries(outage, disputed).filter(({ writes, isEarlier }) =>
+    writes.some((write) => (isEarlier ? ownLost.has(write) : isOwn(write))),
+  )
   const explained = new Set(rivalries.flatMap(({ writes }) => writes))
   const otherLost = lost.filter((write) => !explained.has(write))
   const known = patternCauses(outage, failures)

@@ -1,16 +1,23 @@
 // Handmade logs for situations that the recorded drills in test/golden/ lack.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { DrillRecord } from '#harness/measure/record.ts'
+import { diagnosesOf } from '#harness/report/sections.ts'
+import type { Journal } from '#schema/journal.ts'
+import { resultOf } from '#schema/rules.ts'
 import { diagnosisSettings } from '#schema/log-patterns.ts'
 import { sortByTime } from '#schema/nanoseconds.ts'
 import { goodRecord, ns } from '#test/fixtures/histories.ts'
 import { measure } from '#test/fixtures/measure.ts'
-import { europe, plainRecord, promotedAt, us } from '#test/fixtures/plain-histories.ts'
+import { europe, type Fate, plainRecord, promotedAt, us } from '#test/fixtures/plain-histories.ts'
 
 type Log = readonly (readonly [seconds: number, service: string, text: string])[]
 
 /** Times are in seconds from the fault, which cuts db1 off until 30 s. */
-function drill(log: Log, { promoted = 25, served = 25.5, returned = 0, settings = {}, isFenced = true } = {}) {
+function drill(
+  log: Log,
+  { promoted = 25, served = 25.5, returned = 0, settings = {}, isFenced = true, reason = 'timeout' } = {},
+) {
   const record = plainRecord((sentMs, isLocal) => {
     if (sentMs < 10_000) return 'db1'
     if (!isFenced && isLocal && sentMs < 40_000) return 'db1 lost'
@@ -25,7 +32,7 @@ function drill(log: Log, { promoted = 25, served = 25.5, returned = 0, settings 
   const journal = measure({
     ...record,
     runbook: { ...record.runbook, topology },
-    operations: record.operations.map((sent) => ({ ...sent, reason: sent.outcome === 'ok' ? null : 'timeout' })),
+    operations: record.operations.map((sent) => ({ ...sent, reason: sent.outcome === 'ok' ? null : reason })),
     samples: [{ ...goodRecord().samples[0]!, atNs: ns(0), nodes: {}, members: [...members] }],
     events: [promotedAt(10_000 + 1000 * promoted)],
     logs: sortByTime(log.map(([seconds, service, text]) => ({ atNs: ns(10_000 + 1000 * seconds), service, text }))),
@@ -67,7 +74,7 @@ void test('a split vote shows both timers, apart from the time until clients use
     [10, 'failed election', null],
     [10, 'wait for retry', 'failover-timeout'],
   ])
-  assert.deepEqual(newPrimary, { service: 'db2', atMs: 25_001, usedAtMs: 25_552 })
+  assert.deepEqual(newPrimary, { service: 'db2', atMs: 25_001, usedAtMs: 25_552, isResumed: false })
   assert.partialDeepStrictEqual(errors, [{ reason: 'timeout', count: 510 }])
 })
 
@@ -122,7 +129,7 @@ void test('an error is a cause only if it continues after the promotion and ends
   const causes = (from: number, to: number, text: string) =>
     drill(
       everySecond(from, to, 'app', () => text),
-      { promoted: 5 },
+      { promoted: 5, reason: 'status 500' },
     ).causes
   const readOnly = "You can't write against a read only replica."
   assert.match(causes(1, 25, readOnly)[0]!.summary, /sent to a replica/)
@@ -181,4 +188,96 @@ void test('a slow return is explained by a line from its second half', () => {
   const causesAt = (seconds: number) => drill([[seconds, 'db1', dropped]], { returned: 47 }).causes
   assert.match(causesAt(42)[0]!.summary, /^Clients in us-east-1 needed 1[67]\.\d+ s after the heal: etcd's peers/)
   assert.deepEqual(causesAt(33), [])
+})
+
+void test('a candidate that loses against another is no failed election', () => {
+  const { waits } = drill([...splitVote, [5.2, 'sentinel3', '+elected-leader master']])
+  assert.deepEqual(waits, [
+    [5, 'detection', 'down-after-milliseconds'],
+    [20, 'wait for retry', 'failover-timeout'],
+  ])
+})
+
+void test('a return that is the longest outage quotes the line that ended it, without patterns', () => {
+  const log: Log = [[46.5, 'db1', 'Detected another leader with higher term']]
+  const causesAt = (returned: number) => drill(log, { promoted: 5, served: 5.5, returned }).causes
+  assert.partialDeepStrictEqual(causesAt(47), [{ topic: 'return', evidence: { text: log[0]![2] } }])
+  assert.deepEqual(causesAt(36), [])
+})
+
+type RoleEvents = readonly (readonly [seconds: number, kind: string, service: 'db1' | 'db2'])[]
+
+/** Times are in seconds from the start. db1 begins as the primary, and is cut off from 10 s to 40 s. */
+function recordWithRoles(fate: Fate, events: RoleEvents, reason = 'timeout'): DrillRecord {
+  const record = plainRecord(fate)
+  const regions = { db1: us, db2: europe }
+  const members = [
+    { service: 'db1', region: us, role: 'primary' },
+    { service: 'db2', region: europe, role: 'standby' },
+  ] as const
+  return {
+    ...record,
+    operations: record.operations.map((sent) => ({ ...sent, reason: sent.outcome === 'ok' ? null : reason })),
+    samples: [{ ...goodRecord().samples[0]!, atNs: ns(0), nodes: {}, members: [...members] }],
+    events: events.map(([seconds, kind, service]) => ({
+      ...promotedAt(1000 * seconds),
+      kind,
+      detail: { service, region: regions[service] },
+    })),
+  }
+}
+
+function textOf(journal: Journal): string {
+  const { main, others } = diagnosesOf(journal)
+  return [...main, ...others]
+    .flatMap(({ rows, sentences }) => [...rows.map(({ phase }) => phase), ...sentences.map(({ text }) => text)])
+    .join('\n')
+}
+
+void test('without patterns, a former primary that returns with stale data explains the loss, and clients are not blamed', () => {
+  const fate: Fate = (ms) => {
+    if (ms < 10_000) return ms < 2000 ? 'db1' : 'db2 lost'
+    return ms < 25_000 ? 'timeout' : 'db1'
+  }
+  const events: RoleEvents = [
+    [1.9, 'member-down', 'db1'],
+    [2, 'promoted', 'db2'],
+    [10.1, 'member-down', 'db2'],
+    [14, 'member-up', 'db1'],
+  ]
+  const text = textOf(measure(recordWithRoles(fate, events)))
+  assert.match(text, /db1 lacked when it took over: db1 was unreachable when they were written/)
+  assert.match(text, /db1 returned with its old role/)
+  assert.doesNotMatch(text, /reconnection/)
+})
+
+const neverServed: Fate = (ms) => (ms < 10_000 ? 'db1' : 'timeout')
+const oldPrimaryReturns: RoleEvents = [
+  [10.1, 'member-down', 'db1'],
+  [15, 'promoted', 'db2'],
+  [41, 'member-up', 'db1'],
+]
+
+void test('timeouts after a takeover suggest a hung connection, and neither the heal nor the old primary is blamed', () => {
+  const journal = measure(recordWithRoles(neverServed, oldPrimaryReturns))
+  assert.match(textOf(journal), /after db2 took over, which suggests a hung connection to db1/)
+  assert.doesNotMatch(textOf(journal), /while db1 was primary/)
+  assert.match(journal.incidents[1]!.title, /^service stayed down after cut healed/)
+  assert.equal(resultOf(journal, 'outage-on-heal').status, 'pass')
+})
+
+void test('requests that are refused or never sent are no hung connection', () => {
+  for (const reason of ['status 500', 'not sent: timeout'])
+    assert.doesNotMatch(textOf(measure(recordWithRoles(neverServed, oldPrimaryReturns, reason))), /hung/)
+})
+
+void test('an outage with a known cause has no unexplained row', () => {
+  const record = recordWithRoles(
+    (ms) => (ms < 10_000 || ms > 25_000 ? 'db1' : 'timeout'),
+    [],
+    'etcdserver: mvcc: database space exceeded',
+  )
+  const text = textOf(measure(record))
+  assert.match(text, /etcd had reached its space quota/)
+  assert.doesNotMatch(text, /unexplained/)
 })

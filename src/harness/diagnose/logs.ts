@@ -95,5 +95,9 @@ export function findMatches(pattern: LogPattern, lines: readonly Line[]): readon
   if (found.length === 0 || (pattern.unless !== undefined && matching(pattern.unless).length > 0)) return []
   if (pattern.after === undefined) return found
   const earlier = Map.groupBy(matching(pattern.after), ({ service }) => service)
-  return found.filter(({ service, atMs }) => (earlier.get(service)?.[0]?.atMs ?? Infinity) <= atMs)
+  const objections = pattern['unless-between'] === undefined ? [] : matching(pattern['unless-between'])
+  return found.filter(({ service, atMs }) => {
+    const start = earlier.get(service)?.findLast((line) => line.atMs <= atMs)
+    return start !== undefined && !objections.some((line) => line.atMs >= start.atMs && line.atMs <= atMs)
+  })
 }

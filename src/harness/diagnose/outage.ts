@@ -1,25 +1,18 @@
 // The course of one incident: how long it lasted, when the database had a primary, and when clients used it.
 import { faultSpans } from '#harness/measure/history/fault-spans.ts'
 import type { MeasurementContext } from '#harness/measure/incidents/context.ts'
-import type { MeasuredIncident } from '#harness/measure/uncertainty/uncertainty.ts'
+import type { MeasuredIncident, RegionReturn } from '#harness/measure/uncertainty/uncertainty.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import type { Diagnosis, PhaseEnd, RoleChange } from '#schema/diagnosis.ts'
 import type { LogPattern } from '#schema/log-patterns.ts'
-import { sinceMs, type Span } from '#schema/nanoseconds.ts'
-import { cutOffSites, type Line } from './logs.ts'
+import { type Term, termsAt, termsOf } from '#harness/measure/metrics/roles.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
+import { cutOffSites, findMatches, type Line } from './logs.ts'
 import { failoverOf } from '#harness/measure/incidents/causes.ts'
 import type { FaultRecord } from '#schema/journal.ts'
 
 /** Roles are polled, so a change may be observed this much later. */
 export const pollLagMs = 1500
-
-/** A period in which a member claimed to be primary. */
-export interface Term extends Span {
-  readonly service: string
-  readonly region: string
-  /** The member was also primary before it became unreachable. */
-  readonly isResumed: boolean
-}
 
 /** The observations of the whole drill, with the times of `lines` in ms from its origin. */
 export interface Observations extends Drill {
@@ -28,7 +21,7 @@ export interface Observations extends Drill {
   readonly patterns: readonly LogPattern[]
 }
 
-/** Except for `t0Ms` and within `context` and `incident`, times are in ms from t0. */
+/** Except for `t0Ms` and within `context`, `incident` and `roles`, and for `healMs`, times are in ms from t0. */
 export interface Outage extends Pick<Diagnosis, 'durationMs' | 'newPrimary'> {
   readonly context: MeasurementContext
   readonly incident: MeasuredIncident
@@ -38,6 +31,9 @@ export interface Outage extends Pick<Diagnosis, 'durationMs' | 'newPrimary'> {
   /** From t0 until the outage has ended and the next incident begins. */
   readonly lines: readonly Line[]
   readonly terms: readonly Term[]
+  readonly roles: readonly RoleChange[]
+  /** The returns of the areas that this incident isolated, each with the lines from its heal on. */
+  readonly returns: readonly (RegionReturn & { readonly lines: readonly Line[] })[]
   readonly stackPhases: readonly PhaseEnd[]
   /** The time from which the database had a reachable primary; Infinity if none was observed. */
   readonly availableMs: number
@@ -45,20 +41,6 @@ export interface Outage extends Pick<Diagnosis, 'durationMs' | 'newPrimary'> {
   readonly failover?: FaultRecord
   /** If no member took over and writes were still down when the fault or the load ended, that time. */
   readonly stuckUntilMs: number | null
-}
-
-function termsOf(roles: readonly RoleChange[], t0Ns: bigint): readonly Term[] {
-  return roles.flatMap(({ atNs, service, region, role }, index) => {
-    if (role !== 'primary') return []
-    const next = roles.slice(index + 1).find((change) => change.service === service)
-    const last = roles.slice(0, index).findLast((change) => change.service === service && change.role !== 'unreachable')
-    const toMs = next === undefined ? Infinity : sinceMs(t0Ns, next.atNs)
-    return { service, region, fromMs: sinceMs(t0Ns, atNs), toMs, isResumed: last?.role === 'primary' }
-  })
-}
-
-export function termsAt(terms: readonly Term[], atMs: number): readonly Term[] {
-  return terms.filter(({ fromMs, toMs }) => fromMs <= atMs && atMs < toMs)
 }
 
 /** A member that returns with its old role takes over only if no other has. */
@@ -76,14 +58,29 @@ function newPrimaryOf(
   if (firstAck !== null) {
     const usedAtMs = firstAck.doneMs - t0Ms
     const used = findTakeover(terms, usedAtMs)
-    if (used !== undefined) return { service: used.service, atMs: Math.min(used.fromMs, usedAtMs), usedAtMs }
+    if (used !== undefined)
+      return { service: used.service, atMs: Math.min(used.fromMs, usedAtMs), usedAtMs, isResumed: used.isResumed }
   }
   const term = findTakeover(terms, durationMs)
   if (term === undefined) return null
-  const { service, fromMs } = term
+  const { service, fromMs, isResumed } = term
   const others = new Set(terms.map((other) => other.service).filter((name) => name !== service))
   const ack = context.writes().acks.find(({ doneMs, node }) => doneMs - t0Ms >= fromMs && !others.has(node ?? ''))
-  return { service, atMs: fromMs, usedAtMs: ack === undefined ? null : ack.doneMs - t0Ms }
+  return { service, atMs: fromMs, usedAtMs: ack === undefined ? null : ack.doneMs - t0Ms, isResumed }
+}
+
+/** A member that returns with its old role is not yet the cluster's primary while the logs show a failover in progress. */
+function acceptedMs(
+  { atMs, usedAtMs }: NonNullable<Diagnosis['newPrimary']>,
+  patterns: readonly LogPattern[],
+  lines: readonly Line[],
+  durationMs: number,
+): number {
+  const untilUse = lines.filter((line) => line.atMs <= (usedAtMs ?? durationMs))
+  const steps = patterns
+    .filter(({ phase, when }) => phase !== undefined && when === undefined)
+    .flatMap((pattern) => findMatches(pattern, untilUse).at(pattern.repeats ? -1 : 0) ?? [])
+  return Math.max(atMs, ...steps.map((line) => line.atMs))
 }
 
 /** Without a measured outage, as in a smooth switchover, the time to explain is that until the first write. */
@@ -93,17 +90,17 @@ function durationOf({ restored, firstWrite, firstAck }: MeasuredIncident): numbe
 }
 
 export function observeOutage(observations: Observations, incident: MeasuredIncident): Outage {
-  const { context, analysis, patterns } = observations
+  const { context, analysis, patterns, roles } = observations
   const { cause, firstAck, restored, untilMs } = incident
   const { t0Ms } = cause
   const durationMs = durationOf(incident)
-  const terms = termsOf(observations.roles, cause.t0Ns)
+  const terms = termsOf(roles, cause.t0Ns)
   const stackPhases = analysis.phases?.get(cause.id) ?? []
   let newPrimary = newPrimaryOf(context, incident, terms, durationMs)
   if (stackPhases.length > 0 && firstAck !== null) {
     const usedAtMs = firstAck.doneMs - t0Ms
     const service = newPrimary?.service ?? firstAck.node ?? 'A standby'
-    newPrimary = { service, atMs: Math.min(stackPhases.at(-1)!.atMs, usedAtMs), usedAtMs }
+    newPrimary = { service, atMs: Math.min(stackPhases.at(-1)!.atMs, usedAtMs), usedAtMs, isResumed: false }
   }
 
   const isCutOff = cutOffSites(context)
@@ -119,9 +116,18 @@ export function observeOutage(observations: Observations, incident: MeasuredInci
     (newPrimary?.atMs ?? Infinity) > limitMs &&
     !context.writes().ackMs.some((atMs) => atMs - t0Ms > Math.max(limitMs / 2, limitMs - 2000) && atMs - t0Ms < limitMs)
 
-  const lines = observations.lines
-    .filter(({ atMs }) => atMs >= t0Ms && atMs <= Math.max(untilMs, t0Ms + durationMs))
-    .map((line) => ({ ...line, atMs: line.atMs - t0Ms }))
+  const linesBetween = (fromMs: number, toMs: number): readonly Line[] =>
+    observations.lines
+      .filter(({ atMs }) => atMs >= fromMs && atMs <= toMs)
+      .map((line) => ({ ...line, atMs: line.atMs - t0Ms }))
+  const lines = linesBetween(t0Ms, Math.max(untilMs, t0Ms + durationMs))
+  const faults = faultSpans(context.record).filter(({ fromMs }) => fromMs >= t0Ms && fromMs <= cause.lastMs)
+  const returns = observations.returns
+    .filter(
+      ({ faultId, area }) => cause.isolatedAreas.includes(area) && faults.some(({ fault }) => fault.id === faultId),
+    )
+    .map((own) => ({ ...own, lines: linesBetween(own.healMs, own.healMs + (own.afterHeal.ms ?? own.afterHeal.lowMs)) }))
+  const primaryMs = newPrimary?.isResumed ? acceptedMs(newPrimary, patterns, lines, durationMs) : newPrimary?.atMs
   const outage = {
     context,
     incident,
@@ -131,9 +137,11 @@ export function observeOutage(observations: Observations, incident: MeasuredInci
     hasEnded,
     lines,
     terms,
+    roles,
+    returns,
     stackPhases,
     newPrimary,
-    availableMs: newPrimary?.atMs ?? (keptPrimary ? 0 : Infinity),
+    availableMs: primaryMs ?? (keptPrimary ? 0 : Infinity),
     stuckUntilMs: isStuck ? limitMs : null,
   }
   const failover = failoverOf(context.record, cause)
@@ -146,7 +154,7 @@ const failoverWords =
   /fail(ing |ed |-)?over|switch-?over|(pro|de)mot(e|ing|ion)|\belect(ed|ion)|leader|primary|master|standby|replicas?\b|quorum|\b(lease|fenc|(re)?rout(e|ing))|read.?only|upstream|ready to accept/i
 
 /** Selects the new lines that name a member or use the vocabulary of failovers. */
-export function relevantLines({ context, lines }: Outage): readonly Line[] {
+export function relevantLines({ context, lines }: Pick<Outage, 'context' | 'lines'>): readonly Line[] {
   const members = new Set(
     context.record.samples.flatMap((sample) => sample.members ?? []).map(({ service }) => service),
   )

@@ -1,6 +1,7 @@
 // Divides an outage into contiguous phases. Each ends at a log line, a role change or an event of the drill.
 import type { Evidence, Phase, PhaseEnd } from '#schema/diagnosis.ts'
 import { restoreSteps } from '#harness/measure/incidents/causes.ts'
+import { termsAt } from '#harness/measure/metrics/roles.ts'
 import { type Span, spanSince } from '#schema/nanoseconds.ts'
 import { evidenceOf, findMatches, type Line } from './logs.ts'
 import { linesFor, type Outage, pollLagMs, relevantLines } from './outage.ts'
@@ -66,6 +67,12 @@ function emulatedBoundaries({ availableMs, durationMs, hasEnded }: Outage): read
   ]
 }
 
+/** A former primary returned in the place of another, and no line shows when the cluster accepted it. */
+function isAcceptanceUnknown({ newPrimary, terms, availableMs }: Outage): boolean {
+  if (!newPrimary?.isResumed || availableMs > newPrimary.atMs) return false
+  return termsAt(terms, 0).some(({ service }) => service !== newPrimary.service)
+}
+
 function boundariesOf(outage: Outage): readonly Boundary[] {
   if (outage.failover !== undefined) return emulatedBoundaries(outage)
   const { stackPhases, newPrimary, durationMs, hasEnded } = outage
@@ -75,15 +82,22 @@ function boundariesOf(outage: Outage): readonly Boundary[] {
   if (known.length === 0) known = [...patternBoundaries(outage)]
   const all = [...known, ...interventions(outage)]
   if (newPrimary !== null) {
-    const { atMs, service } = newPrimary
+    const { atMs, service, isResumed } = newPrimary
+    const text = isResumed ? 'returned as primary' : 'became primary'
     const isExplained = known.some((boundary) => boundary.atMs <= atMs && atMs - boundary.atMs < pollLagMs)
     // The probe can also be quicker than the log.
     const isLoggedNext = known.some((next) => !next.needsPrimary && next.atMs > atMs && next.atMs - atMs < maxLogLagMs)
-    if (!isLoggedNext)
-      all.push({ atMs, name: isExplained ? 'promotion' : null, evidence: { atMs, service, text: 'became primary' } })
+    if (!isLoggedNext) all.push({ atMs, name: isExplained ? 'promotion' : null, evidence: { atMs, service, text } })
   }
-  if (usedAtMs !== null)
-    all.push(boundaryAt({ name: 'reconnection', atMs: usedAtMs, service: 'clients', text: 'first write acknowledged' }))
+  if (usedAtMs !== null) {
+    const write = boundaryAt({
+      name: 'reconnection',
+      atMs: usedAtMs,
+      service: 'clients',
+      text: 'first write acknowledged',
+    })
+    all.push(isAcceptanceUnknown(outage) ? { ...write, name: null } : write)
+  }
   if (usedAtMs !== null && usedAtMs < durationMs && hasEnded)
     all.push(boundaryAt({ name: 'recovery', atMs: durationMs, service: 'clients', text: 'every area served again' }))
   if (!hasEnded && outage.availableMs < durationMs) {

@@ -2,7 +2,7 @@
 import type { Consistency, Linearizability } from '#schema/consistency.ts'
 import type { FaultRecord, StoreLoss } from '#schema/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
-import { formatMs } from '#schema/values.ts'
+import { formatCount, formatMs } from '#schema/values.ts'
 import type { DrillRecord } from './record.ts'
 import { resolutionOf, type Timing } from './timing.ts'
 
@@ -35,6 +35,11 @@ export function formatLossWindow({ windowMs, windowRange, windows = [] }: StoreL
   const longest = windows.toSorted((left, right) => right.lowMs - left.lowMs).slice(0, 3)
   const parts = longest.map((window) => `${window.count} in ${formatMs(window.lowMs)} at ${window.incident}`)
   return `${formatRangeMs(lowMs, highMs)} (longest of ${windows.length} windows: ${parts.join(', ')})`
+}
+
+/** Returns a suffix for a count of lost writes, which would otherwise seem too high for the rate of the load. */
+export function formatLostProbes({ lostProbeCount }: StoreLoss): string {
+  return lostProbeCount === undefined ? '' : `, including ${formatCount(lostProbeCount, 'probe write')}`
 }
 
 export function formatTally({ count, reason }: Consistency['lostUpdates']): string {

@@ -6,6 +6,7 @@ import { findingsOf, objectivesOf } from './rules.ts'
 export const untestedByFinding: Readonly<Record<string, string>> = {
   emulated: 'a real failover (it was emulated)',
   'writes-untested': 'writes and data loss (no write request)',
+  'own-client': "the RTO with your app's client (firedrill's reconnects)",
   'one-standby': 'the other standbys (--vary target=each)',
   'kept-dns-names': 'dead services losing their DNS names',
   'no-probes': 'a short replication lag (no probe writes)',

@@ -35,8 +35,14 @@ export interface DiagnosisSummary {
   readonly sentences: readonly DiagnosisSentence[]
 }
 
-export function phaseLabel({ name, evidence }: Phase): string {
-  return name ?? (evidence === null ? 'unexplained' : 'wait until')
+const hasCause = ({ causes }: Diagnosis, topic: DiagnosisTopic): boolean =>
+  causes.some((cause) => cause.topic === topic)
+
+/** The label of time that no line divides. It is not unexplained if the outage as a whole has a cause. */
+const restLabel = (diagnosis: Diagnosis): string => (hasCause(diagnosis, 'outage') ? 'remainder' : 'unexplained')
+
+export function phaseLabel({ name, evidence }: Phase, diagnosis: Diagnosis): string {
+  return name ?? (evidence === null ? restLabel(diagnosis) : 'wait until')
 }
 
 /** Omits a JSON payload after the message. */
@@ -47,7 +53,11 @@ export const totalMs = (phases: readonly Phase[]): number =>
   phases.reduce((sum, { fromMs, toMs }) => sum + toMs - fromMs, 0)
 
 /** Adds up the phases of one name. The shortest ones share the last row. */
-function rowsOf({ phases }: Diagnosis): DiagnosisRow[] {
+function rowsOf(diagnosis: Diagnosis): DiagnosisRow[] {
+  const { phases, errors } = diagnosis
+  // Such a row would only repeat the heading, above the sentences that answer it.
+  const isUndivided = phases.every(({ name, evidence }) => name === null && evidence === null)
+  if (isUndivided && (hasCause(diagnosis, 'outage') || errors.length > 0)) return []
   const groups = [...Map.groupBy(phases, (phase) => phase.name ?? phase.evidence).values()]
   // The short gaps between log lines must not add up to displace a wait.
   const weightOf = (group: readonly Phase[]): number =>
@@ -58,14 +68,14 @@ function rowsOf({ phases }: Diagnosis): DiagnosisRow[] {
     .filter((group) => !shortest.includes(group))
     .map((group) => ({
       duration: formatMs(totalMs(group)),
-      phase: phaseLabel(group[0]!),
+      phase: phaseLabel(group[0]!, diagnosis),
       evidence: quote(group[0]!.evidence),
       setting: group[0]!.setting,
       isLongest: group === ranked[0],
     }))
   if (shortest.length === 0) return rows
   const rest = phases.filter((phase) => shortest.some((group) => group.includes(phase)))
-  const byName = Map.groupBy(rest, ({ name }) => name ?? 'unexplained')
+  const byName = Map.groupBy(rest, ({ name }) => name ?? restLabel(diagnosis))
   const parts = [...byName].map(([name, own]) => `${name} ${formatMs(totalMs(own))}`)
   const duration = formatMs(totalMs(rest))
   return [...rows, { duration, phase: 'other', evidence: parts.join(', '), setting: null, isLongest: false }]
@@ -73,9 +83,11 @@ function rowsOf({ phases }: Diagnosis): DiagnosisRow[] {
 
 function describeTakeover({ newPrimary }: Diagnosis): string[] {
   if (newPrimary === null) return []
-  const { service, atMs, usedAtMs } = newPrimary
-  const use = usedAtMs === null ? 'clients did not use it' : `clients used it ${formatMs(usedAtMs - atMs)} later`
-  return [`${service} was primary after ${formatMs(atMs)}; ${use}.`]
+  const { service, atMs, usedAtMs, isResumed } = newPrimary
+  const role = isResumed ? 'returned with its old role as primary' : 'was primary'
+  const use =
+    usedAtMs === null ? 'but acknowledged no write' : `and acknowledged a write ${formatMs(usedAtMs - atMs)} later`
+  return [`${service} ${role} after ${formatMs(atMs)}, ${use}.`]
 }
 
 function describeErrors({ errors }: Diagnosis): string[] {
@@ -111,7 +123,9 @@ function missedTopics({ rules, rto, incidents }: Journal, { id }: Incident): rea
 export function summarizeDiagnosis(journal: Journal, incident: Incident): readonly DiagnosisSummary[] {
   const { diagnosis } = incident
   if (diagnosis === null) return []
-  const missed = missedTopics(journal, incident)
+  const missed = [...missedTopics(journal, incident)]
+  // A write that is acknowledged and then lost is no service, so a loss can be the only reason for an outage.
+  if (missed.includes('outage') && !hasCause(diagnosis, 'outage') && diagnosis.errors.length === 0) missed.push('loss')
   const headings = {
     outage: headingOf(incident),
     loss: 'Why were writes lost?',
@@ -131,8 +145,6 @@ export function summarizeDiagnosis(journal: Journal, incident: Incident): readon
       for (const text of [...describeTakeover(diagnosis), ...describeErrors(diagnosis)])
         sentences.push({ text, setting: null, isCause: false })
     if (rows.length + sentences.length === 0) return []
-    // A write that is acknowledged and then lost is no service, so a loss can also be the reason for an outage.
-    const explainsMiss = missed.includes(topic) || (topic === 'loss' && missed.includes('outage'))
-    return { topic, explainsMiss, heading: headings[topic] + suffix, rows, sentences }
+    return { topic, explainsMiss: missed.includes(topic), heading: headings[topic] + suffix, rows, sentences }
   })
 }

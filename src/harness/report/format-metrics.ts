@@ -1,6 +1,6 @@
 // Formats metrics for all reports: a value with its uncertainty, or `unknown` with the reason.
 import type { AreaRto, Incident, Journal, StoreLoss } from '#schema/journal.ts'
-import { formatLossWindow, formatRangeMs } from '#harness/measure/format.ts'
+import { formatLossWindow, formatLostProbes, formatRangeMs } from '#harness/measure/format.ts'
 import { formatMs } from '#schema/values.ts'
 import { metricLabel } from './metric-names.ts'
 
@@ -163,7 +163,7 @@ function lossText(journal: Journal, loss: NamedLoss): string {
   const { name: store, label, lostCount, windowMs } = loss
   const window = formatMetric(journal, `rpo.${store}.windowMs`, windowMs, () => formatLossWindow(loss)).text
   const format = (count: number): string =>
-    count === 0 || lostCount === null ? `${count} lost` : `${count} lost, window ${window}`
+    count === 0 || lostCount === null ? `${count} lost` : `${count} lost${formatLostProbes(loss)}, window ${window}`
   return `${label} ${formatMetric(journal, `rpo.${store}.lostCount`, lostCount, format).text}`
 }
 

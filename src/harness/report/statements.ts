@@ -1,5 +1,5 @@
 // States the results of one drill or case in plain words, each outage with one duration.
-import { formatLossWindow } from '#harness/measure/format.ts'
+import { formatLossWindow, formatLostProbes } from '#harness/measure/format.ts'
 import { countsTowardsRto } from '#harness/measure/incidents/causes.ts'
 import { noLoss } from '#harness/rules/objectives/loss.ts'
 import { dataSetJournals, type Journal } from '#schema/journal.ts'
@@ -62,7 +62,7 @@ function describeLoss(journal: Journal): string {
     if (loss.lostCount === null) return `${store}lost writes ${text}: ${why}`
     if (loss.lostCount === 0) return []
     const window = loss.windowMs === null ? '' : `, spanning ${formatLossWindow(loss)}`
-    return `${store}${formatCount(loss.lostCount, 'acknowledged write')} lost${window}`
+    return `${store}${formatCount(loss.lostCount, 'acknowledged write')} lost${window}${formatLostProbes(loss)}`
   })
   const isUnverified = losses.some(({ name }) => journal.unverified?.[`rpo.${name}.lostCount`])
   return `${parts.join('; ') || noLoss}${isUnverified ? ' (unverified)' : ''}${conflictCaveat(journal)}`

@@ -66,6 +66,14 @@ void test('every cause of a missed objective is shown, with its setting', () => 
   for (const cause of causes) assert.ok(summary.includes(`${cause.summary}. (setting: ${cause.setting})`), summary)
 })
 
+void test('the promotion of a stale server explains the loss, and blames no election', () => {
+  const summary = summarize(recorded('stale-primary'))
+  assert.match(summary, /190 acknowledged writes lost, spanning 10\.59-11\.07 s, including 33 probe writes/)
+  assert.match(summary, /Why +redis3 acknowledged 190 writes that redis1 lacked.*returned with stale data/)
+  assert.match(summary, /Not tested +the RTO with your app's client/)
+  assert.doesNotMatch(summary, /election/)
+})
+
 void test('an unknown verdict is shown with its reason, once', () => {
   const interrupted = summarize(measure({ ...goodRecord(), interruption: 'SIGINT' }))
   assert.match(interrupted, /^UNKNOWN /)

@@ -64,7 +64,7 @@ export function lanesOf(input: ReportInput, [startS, endS]: Range): Lane[] {
     (diagnosis?.phases ?? []).map((phase) => ({
       range: [secondsOf(t0.ns, phase.fromMs), secondsOf(t0.ns, phase.toMs)],
       kind: phase.name === null ? 'unnamed' : 'phase',
-      text: phase.name ?? `${phaseLabel(phase)} ${phase.evidence?.text ?? ''}`,
+      text: phase.name ?? `${phaseLabel(phase, diagnosis!)} ${phase.evidence?.text ?? ''}`,
     }))
   const commands = journal.steps
     .filter((step) => commandKinds.some((kind) => kind === step.kind) && step.skipped === undefined)

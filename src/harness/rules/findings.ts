@@ -122,7 +122,7 @@ const availabilityFindings = [
     remedy: 'Keep a returning member from forcing an election, or from receiving requests before it is ready.',
     find: ({ incidents }) =>
       incidents.flatMap(({ cause, restored }) =>
-        cause.kind === 'heal' ? `The ${cause.title}: ${formatTiming(restored)}.` : [],
+        cause.kind === 'heal' && !cause.hasStayedDown ? `The ${cause.title}: ${formatTiming(restored)}.` : [],
       ),
   }),
   finding({
@@ -197,6 +197,15 @@ const coverageFindings = [
     find: (drill) =>
       needsEmulation(drill) === null
         ? "The database's own failover was emulated, so its real duration and data loss were not tested."
+        : null,
+  }),
+  finding({
+    id: 'own-client',
+    summary: 'The RTO includes the time that your client needs to reconnect.',
+    remedy: 'Send the workload through your app.',
+    find: ({ context }) =>
+      context.stack.hasOwnClient && context.causes.length > 0
+        ? "Your app's client was not tested: the RTO is that of firedrill's own, which reconnects automatically."
         : null,
   }),
   finding({

@@ -1,4 +1,5 @@
 // The compose stack: whatever a user's compose file runs, spread over regions by a topology file.
+import { findScheme } from '#databases/registry.ts'
 import { type Stack, steeringProblems } from '#harness/plugin.ts'
 import { modeOf } from '#schema/steering/settings.ts'
 import { singleDataSet } from '#schema/data-set.ts'
@@ -79,6 +80,7 @@ export const composeStack: Stack<ComposeTopology> = {
     workloads: topology.driver === 'check' ? [] : topology.workloads,
     consistencyLevels: topology.consistencyLevels,
     hasPrimary: topology.roleProbe !== 'none',
+    hasOwnClient: findScheme(topology.driver) !== undefined,
     defaults: topology.defaults,
   }),
   dataSets: (topology) => singleDataSet(dataSetName, topology),

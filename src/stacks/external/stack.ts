@@ -36,6 +36,7 @@ export const externalStack: Stack<ExternalTopology, unknown> = {
     consistencyLevels: findScheme(external.driver)?.database.consistencyLevels ?? [],
     // The servers behind an endpoint are not known.
     hasPrimary: false,
+    hasOwnClient: findScheme(external.driver) !== undefined,
     defaults,
   }),
   faults: [commandFault],

@@ -218,7 +218,13 @@ function noiseIn(
   return isNoisy && bursts.length >= minBursts ? { all: all.length, failed, slow } : null
 }
 
-function causeOf(fromMs: number, areas: ReadonlySet<Area>, isFromStart: boolean, suspects: CandidateCauses): Cause {
+function causeOf(
+  { isolations }: MeasurementContext,
+  fromMs: number,
+  areas: ReadonlySet<Area>,
+  isFromStart: boolean,
+  suspects: CandidateCauses,
+): Cause {
   const { originNs } = suspects
   const { end, during } = suspectAt(fromMs, suspects)
   const where = [...areas].join(', ')
@@ -234,6 +240,14 @@ function causeOf(fromMs: number, areas: ReadonlySet<Area>, isFromStart: boolean,
             `while ${during.fault.id} was active`,
           ] as const)
         : (['unexplained', 'unexplained', 'without a fault or an operator command'] as const)
+  // Only an area without a single healthy period after the heal has an isolation that ends at the heal.
+  const unserved = isolations.filter(
+    ({ fault, afterHeal, toMs, healMs }) => fault === end?.fault && afterHeal.ms === null && toMs === healMs,
+  )
+  if (end !== undefined && areas.isSubsetOf(new Set(unserved.map(({ area }) => area)))) {
+    const title = `service stayed down after ${end.fault.id} healed (${where})`
+    return { ...observedCause(originNs, fromMs, { id, kind, title }), hasStayedDown: true }
+  }
   const problem = isFromStart ? 'service was down from the start of the load' : `service went down ${why}`
   return observedCause(originNs, fromMs, { id, kind, title: `${problem} (${where})` })
 }
@@ -264,13 +278,13 @@ export function breakdownIncidents(
         toMs,
         isFromStart,
         areas,
-        incident: observeIncident(context, causeOf(fromMs, areas, isFromStart, suspects)),
+        incident: observeIncident(context, causeOf(context, fromMs, areas, isFromStart, suspects)),
       })
     }
   }
   // Rebuild the cause now that all affected areas are known. Its start time is unchanged.
   return merged.map(({ incident, areas, isFromStart }) => ({
     ...incident,
-    cause: causeOf(incident.cause.t0Ms, areas, isFromStart, suspects),
+    cause: causeOf(context, incident.cause.t0Ms, areas, isFromStart, suspects),
   }))
 }

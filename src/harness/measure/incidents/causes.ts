@@ -38,6 +38,8 @@ export interface Cause {
   readonly requestedNs?: string
   /** Set for a `command` fault or a script on an external system that had no effect on clients. */
   readonly hasNoEffect?: true
+  /** Set for a breakdown in areas that had not been served since their isolation, so the heal did not cause it. */
+  readonly hasStayedDown?: true
   /** Set if a watch saw only a change of server. Its t0 is the first operation that the new server answered. */
   readonly isTakeover?: true | undefined
 }

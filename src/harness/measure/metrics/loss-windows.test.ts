@@ -44,6 +44,27 @@ void test('two single losses are two windows, but a sparse or stalled loss is on
   assert.deepEqual(windowsOf(plainRecord(stalled)), [['fault', 30]])
 })
 
+/** The range of the RPO in seconds, if db2 serves from 9 s until the fault and loses all of its writes. */
+function rangeAfter(earlier: Fate): readonly number[] {
+  const record = plainRecord((ms, isLocal) => {
+    if (ms < 9000) return ms < 1000 ? 'db1' : earlier(ms, isLocal)
+    return ms < 10_000 ? 'db2 lost' : 'db1'
+  })
+  const { lowMs, highMs } = measure(record).rpo['database']!.windowRange!
+  return [Math.round(lowMs / 1000), Math.round(highMs! / 1000)]
+}
+
+void test('the upper bound omits an earlier outage, unless a write was acked in it', () => {
+  assert.deepEqual(
+    rangeAfter(() => 'timeout'),
+    [1, 1],
+  )
+  assert.deepEqual(
+    rangeAfter((ms) => (ms < 1100 ? 'db1 lost' : 'timeout')),
+    [9, 9],
+  )
+})
+
 void test('an objective inside the range of the RPO is unknown', () => {
   const record = losing((ms) => between(ms, 9000, 9900))
   assert.deepEqual(
@@ -85,6 +106,16 @@ void test('probe writes narrow the resolution of the RPO', () => {
   ).rpo['database']!
   assert.equal(lostCount, 0)
   assert.ok(windowRange!.highMs! <= 21, `the resolution is ${windowRange?.highMs} ms`)
+})
+
+void test('the RPO says how many lost writes were probe writes', () => {
+  const journal = modelledDrill(
+    failover(({ atMs, kind }) => (kind === 'write' && between(atMs, 4000, 5000) ? { result: 'lost' } : {})),
+    { objectives: { rpo: '0s' } },
+  )
+  const { lostCount, lostProbeCount = 0 } = journal.rpo['database']!
+  assert.ok(lostProbeCount > 0 && lostProbeCount < lostCount!)
+  assert.match(resultOf(journal, 'rpo').reason, new RegExp(`lost, including ${lostProbeCount} probe writes, `))
 })
 
 void test('a failover script does not divide the loss before and after its fault', () => {

@@ -7,6 +7,8 @@ import type { MeasurementContext } from '../incidents/context.ts'
 
 /** A loss has stopped only if writes show that for at least this long. */
 const minPauseMs = 3000
+/** Two unsuccessful writes show that service was down between them only if they are at most this far apart. */
+const maxAttemptGapMs = 1000
 
 /** Splits only at a pause that is long in relation to the loss, so that a sparse but continuous loss stays whole. */
 function split(
@@ -28,16 +30,36 @@ function split(
   return [lost.slice(0, at), lost.slice(at)].flatMap((part) => split(part, others, heals))
 }
 
+/** The length of an outage that directly preceded the oldest lost ack. Nothing was acked in it, so nothing was lost. */
+function precedingOutageMs(
+  { acks }: MeasurementContext,
+  oldest: AckedWrite,
+  previous: ClientOperation,
+  others: readonly ClientOperation[],
+): number {
+  const lastAckMs = acks.findLast(({ doneMs }) => doneMs < oldest.doneMs)?.doneMs ?? -Infinity
+  const attemptsMs = others
+    .filter((write) => write.area === oldest.area && !isAcked(write))
+    .map(({ sentMs }) => sentMs)
+    .filter((sentMs) => sentMs > lastAckMs && sentMs >= previous.sentMs && sentMs < oldest.doneMs)
+  const outageMs = attemptsMs
+    .map((sentMs, index) => sentMs - (attemptsMs[index - 1] ?? sentMs))
+    .filter((gapMs) => gapMs <= maxAttemptGapMs)
+    .reduce((sum, gapMs) => sum + gapMs, 0)
+  return outageMs < minPauseMs ? 0 : outageMs
+}
+
 /**
  * @param lost not empty, and sorted by completion time
  * @param others the writes that survived or were not acked, sorted by send time
  */
 export function lossWindows(
-  { causes, record }: MeasurementContext,
+  context: MeasurementContext,
   { id, t0Ms }: Cause,
   lost: readonly AckedWrite[],
   others: readonly ClientOperation[],
 ): readonly LossWindow[] {
+  const { causes, record } = context
   const heals = faultEnds(record).filter(({ fault, fromMs }) => !fault.background && fromMs > t0Ms)
   return split(lost, others, heals).map((part) => {
     const [oldest, newest] = [part[0]!, part.at(-1)!]
@@ -57,7 +79,10 @@ export function lossWindows(
       incident: heal === undefined ? id : `heal-of-${heal.fault.id}`,
       count: part.length,
       lowMs: endMs - oldest.doneMs,
-      highMs: previous === undefined || latestMs === Infinity ? null : latestMs - previous.sentMs,
+      highMs:
+        previous === undefined || latestMs === Infinity
+          ? null
+          : latestMs - previous.sentMs - precedingOutageMs(context, oldest, previous, others),
     }
   })
 }

@@ -49,7 +49,8 @@ function summarize(context: MeasurementContext, groups: LossByCause | null): Pic
   const loss = { ...totalOf(windows), windows }
   if (lost.size === 0) loss.windowRange.highMs = resolutionOf(context, others)
   if (lostMarkers.length > 0) loss.windowRange.highMs = null
-  return { loss, byIncident }
+  const lostProbeCount = account.probes.filter((probe) => lost.has(probe)).length
+  return { loss: lostProbeCount === 0 ? loss : { ...loss, lostProbeCount }, byIncident }
 }
 
 function primaryLoss(context: MeasurementContext, { name, label }: Store): LossReport {

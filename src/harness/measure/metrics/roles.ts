@@ -48,6 +48,32 @@ export function roleChangesOf({ events, samples, stack }: DrillRecord): readonly
   return changes
 }
 
+/** A period in which a member claimed to be primary. */
+export interface Term extends Span {
+  readonly service: string
+  readonly region: string
+  /** The member was also primary before it became unreachable. */
+  readonly isResumed: boolean
+}
+
+export function termsOf(roles: readonly RoleChange[], zeroNs: bigint): readonly Term[] {
+  return roles.flatMap(({ atNs, service, region, role }, index) => {
+    if (role !== 'primary') return []
+    const next = roles.slice(index + 1).find((change) => change.service === service)
+    const last = roles.slice(0, index).findLast((change) => change.service === service && change.role !== 'unreachable')
+    const toMs = next === undefined ? Infinity : sinceMs(zeroNs, next.atNs)
+    return { service, region, fromMs: sinceMs(zeroNs, atNs), toMs, isResumed: last?.role === 'primary' }
+  })
+}
+
+export function termsAt(terms: readonly Term[], atMs: number): readonly Term[] {
+  return terms.filter(({ fromMs, toMs }) => fromMs <= atMs && atMs < toMs)
+}
+
+export function formatOverlap({ fromMs, toMs }: Span): string {
+  return Number.isFinite(toMs) ? `for ${formatMs(toMs - fromMs)}` : 'until the end'
+}
+
 /** The runs of samples in which several members claimed the primary role. */
 export function rivalPeriods({
   record,
@@ -70,15 +96,23 @@ export function rivalPeriods({
   return periods
 }
 
-/** Returns a sentence for each of the `rivalPeriods`. */
+/** Returns a sentence for each of the `rivalPeriods`, with the more precise times of the members' terms. */
 export function describeRivalPrimaries(history: History): readonly string[] {
   const { record, load } = history
   const fault = record.faults.find(({ background, outside }) => !background && !outside)
   const zeroMs = fault === undefined ? load.fromMs : sinceMs(record.originNs, fault.firstNs)
   const origin = fault === undefined ? 'into the load' : `after fault ${fault.id}`
-  return rivalPeriods(history).map(({ primaries, fromMs, toMs }) => {
-    const from = formatMs(fromMs - zeroMs)
-    const period = fromMs === toMs ? `in one sample, ${from}` : `from ${from} to ${formatMs(toMs - zeroMs)}`
-    return `${primaries.join(' and ')} each claimed to be primary ${period} ${origin}.`
+  const terms = termsOf(roleChangesOf(record), record.originNs)
+  const sentences = rivalPeriods(history).map(({ primaries, ...sampled }) => {
+    const own = termsAt(terms, (sampled.fromMs + sampled.toMs) / 2).filter(({ service }) => primaries.includes(service))
+    const overlap = {
+      fromMs: Math.max(...own.map(({ fromMs }) => fromMs)),
+      toMs: Math.min(...own.map(({ toMs }) => toMs)),
+    }
+    // A sample can race with the event that ends a term.
+    const period = own.length === primaries.length ? overlap : sampled
+    const length = period.fromMs === period.toMs ? 'in one sample' : formatOverlap(period)
+    return `${primaries.join(' and ')} each claimed to be primary ${length}, from ${formatMs(period.fromMs - zeroMs)} ${origin}.`
   })
+  return [...new Set(sentences)]
 }

@@ -1,5 +1,5 @@
 // The objectives for acknowledged writes that were lost. Nothing excuses a loss.
-import { formatLossWindow } from '#harness/measure/format.ts'
+import { formatLossWindow, formatLostProbes } from '#harness/measure/format.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import { compareWithLimit, measuredTiming } from '#harness/measure/timing.ts'
 import type { StoreLossMetrics } from '#harness/measure/uncertainty/uncertainty.ts'
@@ -47,7 +47,7 @@ function judgeStore(loss: StoreLossMetrics, limitMs: number): Outcome {
   }
   // Without an upper bound, writes from before the load were lost.
   if (lostCount === 0 && windowRange?.highMs !== null) return pass('0')
-  const text = `${lostCount} lost, ${formatLossWindow(loss)}`
+  const text = `${lostCount} lost${formatLostProbes(loss)}, ${formatLossWindow(loss)}`
   const window = measuredTiming(windowMs ?? 0, windowRange?.lowMs, windowRange?.highMs ?? Infinity)
   const comparison = compareWithLimit(window, limitMs)
   if (isForbidden || comparison === 'above') return fail(text)
