@@ -1,170 +1,24 @@
-// Runs whole drills on a stack without epochs. Its database and clients are simulated on the fake WAN's clock.
+// Runs whole drills on a simulated stack without epochs.
 import assert from 'node:assert/strict'
-import { randomUUID } from 'node:crypto'
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
-import { MockAgent } from 'undici'
 import type { Failure } from '#schema/evidence.ts'
 import { type LoadedRunbook, parseRunbook } from '#harness/runbook/validate.ts'
-import type { Stack } from '#harness/stack.ts'
-import { dataSetsOf, registerStack, stackOf } from '#harness/registry.ts'
-import { areasOf } from '#schema/layout.ts'
-import { type LoadPlan, type Operation, operation } from '#schema/operation.ts'
-import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
-import { arrivals } from '#util/arrivals.ts'
-import { FakeHost, withRemoteHost } from '#test/fixtures/fake-host.ts'
-import { createFakeWorld } from '#test/fixtures/fake-world.ts'
-import { plainRecord } from '#test/fixtures/plain-histories.ts'
-import { plainStack, plainTopology } from '#test/fixtures/plain-stack.ts'
+import { registerStack, stackOf } from '#harness/registry.ts'
+import { FakeHost } from '#test/fixtures/fake-host.ts'
+import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import { liveFolder } from '#world/host/checkout.ts'
-import { redactor } from '#util/secrets.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 import { maintenanceFlag } from '#test/fixtures/maintenance-flag.ts'
-import type { Topology } from '#schema/topology.ts'
-import type { Area } from '#schema/sites.ts'
 import { renderPlan } from './plan.ts'
 import { type DrillOptions, runDrill } from './run-drill.ts'
 import { recomputeDrill } from './recompute.ts'
 import { checksOf, findingsOf, objectivesOf, problemsOf } from '#harness/report/rules.ts'
 import { resultOf } from '#schema/rules.ts'
 import { statusOf } from '#test/fixtures/results.ts'
-
-const topology = { ...plainTopology, stack: 'simulated' }
-const areas = areasOf(topology)
-const adapters = new WeakMap<
-  ContainerWorld,
-  Required<Pick<Stack, 'problems' | 'roles' | 'findWrites' | 'beginDrill'>>
->()
-registerStack({
-  ...plainStack,
-  name: topology.stack,
-  dataSets: (own) => {
-    if (!('isSplit' in own)) return plainStack.dataSets(own)
-    return [
-      { name: 'first', topology: own, controlPort: 9000, areas: areas.slice(1) },
-      { name: 'second', topology: own, controlPort: 9100, areas: areas.slice(0, 1) },
-    ]
-  },
-  problems: (world, ...rest) => adapters.get(world)!.problems(world, ...rest),
-  roles: (world, ...rest) => adapters.get(world)!.roles(world, ...rest),
-  findWrites: (world, ...rest) => adapters.get(world)!.findWrites(world, ...rest),
-  beginDrill: (world, ...rest) => adapters.get(world)!.beginDrill(world, ...rest),
-})
-
-function load(fields: object, own = topology): LoadedRunbook {
-  const hypothesis = { 'success-rate': '>= 95%', p99: '<= 1s' }
-  const parsed = referenceRunbookSchema.parse({
-    title: 'A drill',
-    load: { rate: '15/s', reads: 0, from: areas },
-    'steady-state-hypothesis': hypothesis,
-    ...fields,
-  })
-  const locations = { 'method[1]': 'drill.yaml:7:5' }
-  return { name: 'drill', locations, runbook: { ...parsed, topology: own } } as unknown as LoadedRunbook
-}
-
-/** A partition cuts off db1, which keeps acknowledging its own area's writes and loses them. `promote` promotes db2. */
-function simulate(own: Topology, claimants: string[], host?: FakeHost, readStores = (): readonly Failure[] => []) {
-  const fake = createFakeWorld(host ? withRemoteHost(own) : own)
-  const portOf = (area: Area) => dataSetsOf(own).find((dataSet) => dataSet.areas.includes(area))!.controlPort
-  const plans = new Map<string, LoadPlan>()
-  const isCut = (): boolean => fake.links.length > 0 || host?.isSilent === true
-  const [stored, lost] = [new Set<string>(), new Set<string>()]
-  const log: Operation[] = []
-  const state = { plan: null as LoadPlan | null, untilNs: null as bigint | null, doneNs: 0n }
-  fake.wanState.tickNs = 100_000_000n
-  fake.wanState.onTick = (nowNs) => {
-    const { plan, untilNs, doneNs } = state
-    state.doneNs = untilNs ?? nowNs
-    if (plan === null) return
-    for (const area of areas)
-      for (const { seq, offsetNs } of arrivals(topology, plans.get(`client.${area}:${portOf(area)}`)!, area)) {
-        const atNs = BigInt(plan.startNs) + offsetNs
-        if (atNs >= state.doneNs) break
-        if (atNs < doneNs) continue
-        const key = `${plan.drill}-${area}-${seq}`
-        const store = isCut() && area === areas[0] ? lost : !isCut() || claimants.includes('db2') ? stored : null
-        store?.add(key)
-        const times = { intendedNs: `${atNs}`, startedNs: `${atNs}`, sentNs: `${atNs}`, doneNs: `${atNs + 1000n}` }
-        const empty = { status: null, id: null, node: null, epoch: null, reason: null }
-        log.push(
-          operation.parse({ area, seq, kind: 'write', key, outcome: store ? 'ok' : 'failed', ...times, ...empty }),
-        )
-      }
-  }
-  const promote = (): string => {
-    claimants.splice(0, Infinity, ...(isCut() ? ['db1'] : []), 'db2')
-    return 'promoted with stack-s3cret'
-  }
-  const logOf = (host: string): readonly Operation[] => log.filter(({ area }) => host === `client.${area}`)
-  const tunnels = new MockAgent()
-  tunnels.disableNetConnect()
-  for (const area of areas)
-    tunnels
-      .get(`http://client.${area}:${portOf(area)}`)
-      .intercept({ path: /operations/ })
-      .reply(({ path }) => {
-        const own = logOf(`client.${area}`)
-        const headers = { 'x-run': 'run', 'x-first': '0', 'x-next': `${own.length}`, 'x-end': `${own.length}` }
-        const data = own
-          .slice(Number(path.split('=')[1]))
-          .map((each) => JSON.stringify(each))
-          .join('\n')
-        return { statusCode: 200, data, responseOptions: { headers } }
-      })
-      .persist()
-  const api = tunnels.get('http://db1.us-east-1:8008')
-  api
-    .intercept({ path: '/switchover', method: 'POST', headers: { authorization: 'Bearer http-s3cret' } })
-    .reply(200, promote)
-  api.intercept({ path: '/metrics' }).reply(200, 'lag_total 99\nlag{to="a b"} 1\nlag{to="c"} 7 1700000000\n').persist()
-  api
-    .intercept({ path: '/api/v1/query?query=up' })
-    .reply(200, { data: { result: [{ value: [1, '0'] }] } })
-    .persist()
-  const control: ContainerWorld['gateway']['control'] = async (host, { method, port, path, body, reply }) => {
-    if (path === '/markers') {
-      stored.add(`marker-${host}`)
-      return reply.parse([{ ...plainRecord().operations[0], key: `marker-${host}` }])
-    }
-    if (method === 'POST' && path === '/load') {
-      state.plan = body as LoadPlan
-      plans.set(`${host}:${port}`, state.plan)
-    }
-    if (path === '/load/end') state.untilNs = BigInt((body as { untilNs: string }).untilNs)
-    if (state.untilNs !== null) fake.wanState.onTick?.(state.untilNs)
-    const done = logOf(host).length
-    const running = state.plan !== null && state.untilNs === null
-    return reply.parse({ running, planned: done, done, inFlight: 0, run: 'run', drill: state.plan?.drill })
-  }
-  const local: ContainerWorld = {
-    ...fake,
-    name: `test-${randomUUID().slice(0, 8)}`,
-    redact: redactor(['stack-s3cret', 'redis']),
-    gateway: { ...fake.gateway, tunnels, control },
-    exec: async (target, argv) =>
-      argv[0] === 'promote' ? { exitCode: 0, stdout: promote(), stderr: '' } : fake.exec(target, argv),
-  }
-  const world = host?.attach(local) ?? local
-  const members = topology.regions.map((site, index) => ({ site, service: `db${index + 1}` }))
-  adapters.set(world, {
-    problems: async () => (isCut() ? ['db1 is cut off'] : []),
-    roles: async () => ({
-      members: members.map((each) => ({ ...each, role: claimants.includes(each.service) ? 'primary' : 'standby' })),
-    }),
-    findWrites: async (_world, _dataSet, regions) =>
-      isCut() && !regions.includes(topology.home) ? [...stored] : [...stored, ...lost],
-    beginDrill:
-      async () =>
-      async ({ lostRegions }) => {
-        assert.deepEqual(lostRegions, fake.ledger.some(({ kind }) => kind === 'power-loss') ? [topology.home] : [])
-        return { finalReads: { primary: { keys: stored }, derived: {} }, readFailures: readStores() }
-      },
-  })
-  return { world, fake, lost }
-}
+import { load, simulate, topology } from '#test/fixtures/simulated-world.ts'
 
 async function drill(
   fields: object,

@@ -34,7 +34,7 @@ export function casesTable(whole: Journal): ReportTable {
   })
   return {
     title: 'Cases',
-    note: `Each case started from a healthy state. The metrics in this report are those of ${whole.case}.`,
+    note: `Each case started from a healthy state. The metrics and the timeline in this report are those of ${whole.case}.`,
     columns: ['case', 'result', 'restored', 'lost', 'details'],
     rows,
   }

@@ -52,7 +52,10 @@ const tableSection = (id: string, table: ReportTable): Section => ({ id, title: 
 /** @param changed warnings about files that were modified after the drill */
 export function sectionsOf(journal: Journal, changed: readonly string[], maxIncidents = 20): readonly Section[] {
   const { others } = diagnosesOf(journal)
-  const main = caseJournals(journal).flatMap((own) =>
+  const worstFirst = caseJournals(journal).toSorted(
+    (left, right) => Number(right.case === journal.case) - Number(left.case === journal.case),
+  )
+  const main = worstFirst.flatMap((own) =>
     diagnosesOf(own).main.map((summary) =>
       journal.cases === undefined ? summary : { ...summary, heading: `${own.case}: ${summary.heading}` },
     ),
