@@ -46,6 +46,15 @@ void test('a PASS has at most 8 rows, and an ordinary one has no warning', () =>
   for (const name of ordinary) assert.doesNotMatch(summarize(recorded(name)), /^ {2}!/m)
 })
 
+void test('a PASS with a loss, a doubt and a long list of untested things still has at most 8 rows', () => {
+  const journal = recorded('sentinel-with-logs')
+  const { objectiveSources } = recorded('stale-primary')
+  const rules = journal.rules.map((rule) =>
+    rule.id in untestedByFinding ? { ...rule, status: 'warning' as const } : rule,
+  )
+  assert.equal(countRows({ ...journal, rules, objectiveSources }), 8)
+})
+
 void test('a PASS shows a loss that no objective forbids, a doubt, and the outage of a returning region', () => {
   const summary = summarize(recorded('sentinel'))
   assert.match(summary, /! rpo +4 acknowledged writes lost.*set rpo: 0s/)

@@ -229,11 +229,10 @@ export function renderTerminalSummary(journal: Journal, context: SummaryContext)
   const { verdict, title, cases } = journal
   const asides = [countResults(cases ?? []), busyMachineWarning(journal) === null ? '' : 'the machine was busy']
   const more = changed.length > 1 ? ` (and ${changed.length - 1} more)` : ''
-  const render = (results: readonly Row[]): readonly string[] => {
+  const render = (results: readonly Row[], style: Pick<Row, 'isOneLine'> = {}): readonly string[] => {
     const rows: readonly Row[] = [
       ...changed.slice(0, 1).map((text): Row => ({ level: 'error', label: 'changed', text: text + more })),
-      ...results,
-      ...scopeRows([journal]),
+      ...[...results, ...scopeRows([journal])].map((row) => ({ ...row, ...style })),
       ...retryRows(journal, rerun),
       { label: 'Report', text: report, style: 'cyan', aside: '# or --verbose' },
     ]
@@ -242,7 +241,9 @@ export function renderTerminalSummary(journal: Journal, context: SummaryContext)
   if (cases !== undefined)
     return render(cases.filter(({ status }) => status !== 'not-selected').flatMap(namedRows)).join('\n')
   const full = render(drillRows(journal, 'full'))
-  return (verdict === 'pass' && full.length > maxPassRows ? render(drillRows(journal, 'compact')) : full).join('\n')
+  if (verdict !== 'pass' || full.length <= maxPassRows) return full.join('\n')
+  const compact = drillRows(journal, 'compact')
+  return render(compact, render(compact).length > maxPassRows ? { isOneLine: true } : {}).join('\n')
 }
 
 /** @param reports the commands that open the reports worth reading */
