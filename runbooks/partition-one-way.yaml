@@ -11,7 +11,7 @@ stacks:
     within: { failover-complete: 45s }
 load: { rate: 50/s, reads: 0.5 }
 method:
-  - hold: 10s
+  - hold: 2s
   - fault: { id: deaf, kind: partition, target: primary -> others }
   - wait-for: { event: failover-complete }
     optional: true
@@ -22,6 +22,3 @@ method:
   - wait-for: { event: resynced }
   - action: failback
     optional: true
-  - hold: 10s
-  - wait-for: { event: steady }
-    except: reference

@@ -10,7 +10,7 @@ parameters:
 objectives: { from-topology: true }
 load: { rate: 50/s, reads: 0.5 }
 method:
-  - hold: 10s
+  - hold: 2s
   - fault: { id: cut, kind: partition, target: region of primary, for: '${duration}' }
   - wait-for: { event: failover-complete, within: 25s }
     only: reference

@@ -6,7 +6,7 @@ tags: [any-stack]
 objectives: { from-topology: true }
 load: { rate: 50/s, reads: 0.5 }
 method:
-  - hold: 15s
+  - hold: 2s
   - fault: { id: frozen, kind: region-freeze, target: region of primary }
   - wait-for: { event: failover-complete }
     optional: true
@@ -16,6 +16,3 @@ method:
   - wait-for: { event: resynced }
   - action: failback
     optional: true
-  - hold: 10s
-  - wait-for: { event: steady }
-    except: reference

@@ -6,7 +6,7 @@ tags: [any-stack]
 objectives: { from-topology: true }
 load: { rate: 50/s, reads: 0.5 }
 method:
-  - hold: 10s
+  - hold: 2s
   - fault: { id: outage, kind: power-loss, target: region of primary, permanent: true }
   - wait-for: { event: failover-complete }
     optional: true

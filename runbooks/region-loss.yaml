@@ -6,16 +6,13 @@ tags: [any-stack]
 objectives: { from-topology: true }
 load: { rate: 50/s, reads: 0.5 }
 method:
-  - hold: 5s
+  - hold: 2s
   - fault: { id: outage, kind: power-loss, target: region of primary }
   - wait-for: { event: failover-complete }
     optional: true
   - wait-for: { event: steady }
-  - hold: 7s
+  - { hold: 7s, until: recovered }
   - heal: outage
   - wait-for: { event: resynced }
   - action: failback
     optional: true
-  - hold: 7s
-  - wait-for: { event: steady }
-    except: reference

@@ -9,7 +9,7 @@ stacks:
     objectives: { rto: 8s, rto-first-write: 5s, rpo: 0s, failback-failed: 0 }
 load: { rate: 50/s, reads: 0.5 }
 method:
-  - hold: 15s
+  - hold: 2s
   - fault: { id: cut, kind: partition, target: region of primary, clients: stay }
   - wait-for: { event: failover-complete }
     optional: true
@@ -20,6 +20,3 @@ method:
   - wait-for: { event: resynced }
   - action: failback
     optional: true
-  - hold: 10s
-  - wait-for: { event: steady }
-    except: reference

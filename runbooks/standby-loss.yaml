@@ -10,13 +10,10 @@ stacks:
     objectives: { rpo: 0s }
 load: { rate: 50/s, reads: 0.5 }
 method:
-  - hold: 10s
+  - hold: 2s
   - fault: { id: outage, kind: power-loss, target: region of a standby }
   - hold: 20s
   - wait-for: { event: steady }
     except: reference
   - heal: outage
   - wait-for: { event: resynced }
-  - hold: 10s
-  - wait-for: { event: steady }
-    except: reference

@@ -53,7 +53,10 @@ export interface StackDescription {
   readonly consistencyLevels?: readonly string[] | undefined
   /** False if every member accepts writes. */
   readonly hasPrimary: boolean
-  /** The load clients connect to a database with firedrill's driver, instead of through an app or a command. */
+  /**
+   * The load clients connect to a database with firedrill's driver, instead of through an app or a command.
+   * Absent for a stack that brings its own app.
+   */
   readonly hasOwnClient?: boolean
   /** Values for the settings that a runbook omits. */
   readonly defaults: RunbookDefaults

@@ -163,7 +163,7 @@ const singleKeys = {
   start: startSpec.optional().meta({ description: 'Start a dormant service, and wait until it is healthy.' }),
   until: z.literal('recovered').optional().meta({
     description:
-      'End a `hold` early once service has recovered, or once it is certain that an app has missed `app-recovery`.',
+      "End a `hold` early once service has recovered, or once it is certain that an app has missed `app-recovery`. Unless an emulated failover or a cluster's `failover-complete` precedes it, it lasts at least as long as `app-recovery` allows.",
   }),
   manual: nonEmptyText.optional().describe('An instruction or a question that a person confirms or declines.'),
   expect: expectation

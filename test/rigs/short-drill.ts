@@ -9,7 +9,6 @@ export const shortDrill: readonly string[] = [
   'load.sample=100',
   'steady-state-hypothesis.p99=<= 2s',
   'objectives={ rpo: 0s }',
-  'method[0].hold=5s',
   'method[4].hold=5s',
 ]
 

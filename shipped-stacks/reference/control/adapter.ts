@@ -14,7 +14,7 @@ import { lsnToBigInt } from '#services/shared/reference/epoch.ts'
 import { type ReferenceTopology, topologyForDataSet } from '#services/shared/reference/topology.ts'
 import type { Sample } from '#schema/sample.ts'
 import type { Region } from '#schema/sites.ts'
-import { includesTarget } from '#schema/service.ts'
+import { includesTarget, type Target } from '#schema/service.ts'
 import { areasUsing } from '#services/shared/reference/users.ts'
 import type { Operation } from '#schema/operation.ts'
 import { describeNearlyFullStores, readWorldCapacity } from './capacity.ts'
@@ -66,9 +66,18 @@ export async function findProblems(
   return unmet.length > 0 ? unmet : steeringProblems(world, await servingRegions(world))
 }
 
+/** A request to one of these containers would only time out. */
+async function listStopped(world: ReferenceWorld): Promise<readonly Target[]> {
+  return (await world.containers().catch(() => [])).filter(({ state }) => state !== 'running')
+}
+
 export async function readEpoch(world: ReferenceWorld, dataSet: DataSet): Promise<EpochState | null> {
   const view = viewFor(world, dataSet)
-  const [controllers, writableRegions] = await Promise.all([readControllersView(view), readWritableRegions(view)])
+  const stopped = await listStopped(world)
+  const [controllers, writableRegions] = await Promise.all([
+    readControllersView(view, stopped),
+    readWritableRegions(view, stopped),
+  ])
   const record = currentEpoch(controllers)
   return record && { epoch: record.epoch, region: record.primary, isActive: record.state === 'active', writableRegions }
 }
@@ -117,9 +126,8 @@ async function readNodes(view: DataSetView, regions: readonly Region[], timeoutM
 export async function readRoles(world: ReferenceWorld, dataSet: DataSet, sampleTimeoutMs?: number): Promise<Roles> {
   const view = viewFor(world, dataSet)
   const members = view.dataSet.replicas.map((site) => ({ site, service: 'postgres' }))
-  // A request to a stopped container would delay the next fault until it times out. Samples delay nothing.
-  const containers = sampleTimeoutMs === undefined ? await world.containers().catch(() => []) : []
-  const stopped = containers.filter(({ state }) => state !== 'running')
+  // A sample delays nothing, so it need not ask Docker.
+  const stopped = sampleTimeoutMs === undefined ? await listStopped(world) : []
   const running = members.filter((member) => !includesTarget(stopped, member)).map(({ site }) => site)
   const nodes = await readNodes(view, running, sampleTimeoutMs ?? queryTimeoutMs)
   const epoch = Math.max(0, ...Object.values(nodes).map((node) => (node.role === 'primary' ? (node.epoch ?? 0) : 0)))

@@ -8,7 +8,7 @@ import type { RegionHost } from '#services/shared/reference/host-numbers.ts'
 import { regionsWith } from '#services/shared/reference/hosts.ts'
 import type { Region } from '#schema/sites.ts'
 import { type DerivedStore, derivedStores, stores } from '#services/shared/reference/stores.ts'
-import { includesTarget } from '#schema/service.ts'
+import { includesTarget, type Target } from '#schema/service.ts'
 import { latestJobPerRegion, regionsAtStandbySize } from '#services/shared/reference/provisioner.ts'
 import { type AgentStatus, agentStatus } from '#services/shared/reference/agent.ts'
 import { type ControllerStatus, controllerStatus } from '#services/shared/reference/controller.ts'
@@ -94,11 +94,18 @@ export async function unmetArchiveConditions(view: DataSetView, primary: Region)
   return [...new Set(missing.flat())]
 }
 
-/** Enough to determine the epoch and the primary. Never rejects: a controller that does not respond in time is null. */
-export async function readControllersView(view: DataSetView): Promise<ControllersView> {
-  const statuses = electorateOf(view.topology).map(
-    async (region) => [region, await queryController(view, region, timeoutMs).catch(() => null)] as const,
-  )
+/**
+ * Enough to determine the epoch and the primary. Never rejects: a controller that does not respond in time is null.
+ * @param stopped containers to skip
+ */
+export async function readControllersView(
+  view: DataSetView,
+  stopped: readonly Target[] = [],
+): Promise<ControllersView> {
+  const statuses = electorateOf(view.topology).map(async (site) => {
+    if (includesTarget(stopped, { site, service: 'controller' })) return [site, null] as const
+    return [site, await queryController(view, site, timeoutMs).catch(() => null)] as const
+  })
   return { controllers: Object.fromEntries(await Promise.all(statuses)) }
 }
 
@@ -106,10 +113,12 @@ async function isGateReady({ world, dataSet }: DataSetView, region: Region, path
   return (await world.gateway.get(`gate.${region}`, portsOf(dataSet).app, path, timeoutMs)).status === 200
 }
 
-/** Never rejects. */
-export async function readWritableRegions(view: DataSetView): Promise<readonly Region[]> {
+/** Never rejects. @param stopped containers to skip */
+export async function readWritableRegions(view: DataSetView, stopped: readonly Target[]): Promise<readonly Region[]> {
   const { dormant } = await sizesOf(view)
-  const awake = view.dataSet.replicas.filter((site) => !includesTarget(dormant, { site, service: 'gate' }))
+  const awake = view.dataSet.replicas.filter(
+    (site) => !includesTarget([...dormant, ...stopped], { site, service: 'gate' }),
+  )
   const ready = await Promise.all(awake.map((site) => isGateReady(view, site, '/readyz?for=writes').catch(() => false)))
   return awake.filter((_, index) => ready[index])
 }

@@ -169,12 +169,15 @@ export async function runDrill(options: DrillOptions): Promise<DrillResult> {
     await live.close(null, describeInterruption(error))
     throw error
   })
-  const carried = await readWanTraffic(world).catch(() => null)
-  const environment = await describeEnvironment(world, options.operator).catch(() => null)
-  const hosts = collector.hostClocks.summarize(world)
-  if (environment && hosts) environment.hosts = hosts
   const { atNs: endNs } = await collector.clock.now()
   const changesNs = run.steps.faults.flatMap(({ firstNs, healBeganNs }) => [firstNs, healBeganNs ?? firstNs])
+  const [carried, environment, logs] = await Promise.all([
+    readWanTraffic(world).catch(() => null),
+    describeEnvironment(world, options.operator).catch(() => null),
+    collectLogs({ world, redact, originNs, originWallMs, endNs, changesNs }),
+  ])
+  const hosts = collector.hostClocks.summarize(world)
+  if (environment && hosts) environment.hosts = hosts
   const shared: SharedRecord = {
     drill,
     runbookName: loaded.name,
@@ -193,7 +196,7 @@ export async function runDrill(options: DrillOptions): Promise<DrillResult> {
     operations: collector.loads.flatMap(({ operations }) => operations),
     events: collector.events,
     samples: collector.samples,
-    ...(await collectLogs({ world, redact, originNs, originWallMs, endNs, changesNs })),
+    ...logs,
   }
   const restarts = [...before.restarts, ...(outcome.evidence.restarts ?? [])]
   const dataSets = dataSetRecordsOf(run, outcome, { clocks: before.clocks, restarts })

@@ -37,7 +37,9 @@ void test('exactly the runbooks tagged any-stack run on another stack, with or w
     for (const { name, runbook } of valid) {
       assert.deepEqual(runbook.objectives, name === 'blackout' ? { rto: 120_000, rpo: 0 } : { rto: 120_000 })
       assert.deepEqual(runbook.topology, world)
-      assert.deepEqual(runbook.method.at(-1), { 'wait-for': { event: 'steady', within: 120_000 } })
+      // After any other fault, the drill itself waits for a steady state.
+      if (runbook.method.every(({ fault }) => fault?.background !== false))
+        assert.deepEqual(runbook.method.at(-1), { 'wait-for': { event: 'steady', within: 120_000 } })
     }
   }
 })

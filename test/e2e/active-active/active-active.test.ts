@@ -6,10 +6,7 @@ import { firedrill } from '#test/rigs/firedrill.ts'
 import { assertRto, partitionAt, shortDrill } from '#test/rigs/short-drill.ts'
 import { releaseSharedWorld, sharedWorldName as world, acquireSharedWorld } from '#test/rigs/take-world.ts'
 
-const settings = [...shortDrill, partitionAt(1), 'load.rate=15/s', 'method[8].hold=3s'].flatMap((each) => [
-  '--set',
-  each,
-])
+const settings = [...shortDrill, partitionAt(1), 'load.rate=15/s'].flatMap((each) => ['--set', each])
 
 before(() => acquireSharedWorld('--set', 'topology.pattern=active-active'))
 after(releaseSharedWorld)

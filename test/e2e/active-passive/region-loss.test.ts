@@ -12,11 +12,7 @@ import { firedrill } from '#test/rigs/firedrill.ts'
 import { assertRto, shortDrill } from '#test/rigs/short-drill.ts'
 import { releaseSharedWorld, sharedWorldName, acquireSharedWorld } from '#test/rigs/take-world.ts'
 
-const settings = [
-  ...shortDrill,
-  // Wait for the steady state instead of a fixed time, because a slow machine recovers late.
-  'method[8]={ wait-for: { event: steady, within: 60s } }',
-].flatMap((each) => ['--set', each])
+const settings = shortDrill.flatMap((each) => ['--set', each])
 
 before(async () => {
   await acquireSharedWorld()

@@ -96,8 +96,7 @@ export class Collector {
     this.#stopping.abort()
     await this.#running
     await this.cpuWait.stop()
-    await this.cpuWait.fetch(this.#sinceNs)
-    await this.#sample()
+    await this.sampleCpuWait()
     this.#machine.stop()
     const giveUpAtMs = performance.now() + timeoutMs
     const errors = [...this.#eventReaders].map(async ([{ host, isRequired, dataSet }, reader]) => {
@@ -115,10 +114,20 @@ export class Collector {
     for (const reader of this.#operationReaders) reader.forget(ns)
   }
 
-  /** Fetches everything that the clients and the stack recorded before this call. */
+  /** Fetches the operations that the clients recorded before this call. */
   async catchUp(): Promise<void> {
-    const readers = [...this.#operationReaders, ...this.#eventReaders.values()]
-    await Promise.all(readers.map((reader) => reader.read().catch(() => {})))
+    await Promise.allSettled(this.#operationReaders.map((reader) => reader.read()))
+  }
+
+  /** Fetches the events that the stack recorded before this call. This takes seconds if a host is down. */
+  async catchUpOnEvents(): Promise<void> {
+    await Promise.allSettled([...this.#eventReaders.values()].map((reader) => reader.read()))
+  }
+
+  /** Adds a sample with the CPU waits until now. */
+  async sampleCpuWait(): Promise<void> {
+    await this.cpuWait.fetch(this.#sinceNs)
+    await this.#sample()
   }
 
   /** Records a harness event. If the WAN's clock is unreachable, the time is an estimate with an error bound. */

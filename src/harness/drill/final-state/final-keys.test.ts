@@ -145,3 +145,20 @@ test('the keys that a standby lacks are recorded, and its wrong values count', a
   assert.deepEqual(await lacks('c'), { db2: ['a', 'b'] })
   assert.deepEqual(await lacks('a', ['a']), { db2: ['b', 'c'] })
 })
+
+test('a lone member is read once if it has every acked write, and otherwise until its keys are stable', async () => {
+  const readAlone = async (...rounds: string[]): Promise<readonly [string, number]> => {
+    const control = async (_host: string, { body }: { body: { member?: string } }) => {
+      if (body.member !== undefined) throw new Error('the workload has no database URL')
+      return { present: rounds.shift()!.split('') }
+    }
+    const world = { topology: { regions: ['east'] }, gateway: { control }, sleep: () => Promise.resolve() }
+    const members = [{ service: 'db', site: 'east', role: 'primary' } as Member]
+    const operations = ['a', 'b'].map((key) => ({ kind: 'write', key, outcome: 'ok', sentNs: '1' }))
+    const context = { ...oneWrite, operations } as unknown as FinalStateContext
+    const { finalReads } = await readFinalKeys(world as unknown as RunningWorld, { ...source, members }, context)
+    return [[...finalReads.primary!.keys].join(''), rounds.length]
+  }
+  assert.deepEqual(await readAlone('ab', 'ab'), ['ab', 1])
+  assert.deepEqual(await readAlone('a', 'ab', 'ab'), ['ab', 0])
+})

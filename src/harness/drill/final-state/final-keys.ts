@@ -12,6 +12,7 @@ import type { Topology } from '#schema/topology.ts'
 import { type Service, targetName } from '#schema/service.ts'
 import type { Operation } from '#schema/operation.ts'
 import { listServices } from '#world/registry.ts'
+import { haveAllMembersExited } from './recovery-wait.ts'
 
 const intervalMs = 1000
 const batchSize = 500
@@ -107,7 +108,16 @@ function mayBeSuperseded({ keys }: Reading, { events, operations }: KeyContext):
   )
 }
 
-/** Reads until two consecutive rounds agree, because a member that rejoins may still roll writes back. */
+function hasAckedWrites(reading: Reading | string | undefined, { operations }: KeyContext): boolean {
+  return (
+    typeof reading === 'object' && operations.every(({ key, outcome }) => outcome !== 'ok' || reading.keys.has(key))
+  )
+}
+
+/**
+ * Reads until two consecutive rounds agree, because a member that rejoins may still roll writes back. One round suffices
+ * if the only member has every acked write.
+ */
 async function readUntilStable(
   world: RunningWorld,
   { regions, members, ...source }: Required<KeySource> & { readonly regions: readonly Region[] },
@@ -123,6 +133,11 @@ async function readUntilStable(
   let errors: readonly string[] = []
   await context.progress.step('Final reads', async (note) => {
     let latest = await readAll()
+    const isAlone = world.topology.regions.length === 1 && members.length === 1 && world.topology.external === undefined
+    if (isAlone && members[0]!.role === 'primary' && hasAckedWrites(latest[0], context)) {
+      stable = latest.filter((reading) => typeof reading === 'object')
+      if (!differ(stable) && stable.every(({ diverged }) => diverged.length === 0)) return
+    }
     const poll = async (): Promise<readonly string[]> => {
       await world.sleep(intervalMs)
       const previous = latest
@@ -218,7 +233,8 @@ export async function readKeysBack(world: RunningWorld, dataSet: DataSet, contex
   const [reader] = keyReadersOf(dataSet.topology)
   if (reader === undefined) throw new Error('the stack needs either beginDrill or a service with readsKeys')
   const members = describeStack(dataSet.topology).hasPrimary ? (await readRoles(world, dataSet)).members : []
-  return readFinalKeys(world, { service: reader.service, port: dataSet.controlPort, members }, context)
+  const withinMs = (await haveAllMembersExited(world, dataSet)) ? 0 : undefined
+  return readFinalKeys(world, { service: reader.service, port: dataSet.controlPort, members }, context, withinMs)
 }
 
 /** Returns the keys of the writes that any of the regions has. @throws Error if one of them cannot read */

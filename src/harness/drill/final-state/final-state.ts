@@ -12,7 +12,7 @@ import type { DataSetLoad } from '../collect/data-set-load.ts'
 import { readFinalDeliveries } from './final-deliveries.ts'
 import { readFinalValues } from './final-values.ts'
 import { expectsHomePrimary } from './home-again.ts'
-import { watchRivalPrimaries } from './recovery-wait.ts'
+import { watchExitedMembers, watchRivalPrimaries } from './recovery-wait.ts'
 import type { Note } from '../progress.ts'
 import type { StepRunner } from '../steps/steps.ts'
 import { hasSeveralWriters, readPrimaries } from '../steps/primaries.ts'
@@ -131,7 +131,9 @@ async function awaitFreshWorld(
   }
   const isHealed = steps.faults.every(({ healedNs, outside }) => outside || healedNs !== null)
   const withinMs = isHealed ? waitLimitMs(topology, 'resynced', recoveryTimeoutMs) : 0
-  await waitUntil(poll, withinMs, signal, note, undefined, watchRivalPrimaries(world, dataSet))
+  const hasRivals = watchRivalPrimaries(world, dataSet)
+  const haveExited = watchExitedMembers(world, dataSet)
+  await waitUntil(poll, withinMs, signal, note, undefined, async () => (await hasRivals()) || haveExited())
   const hasSeveralPrimaries = problems.state.length > 0 && (await hasSeveralWriters(world, dataSet))
   return { ...problems, hasSeveralPrimaries }
 }

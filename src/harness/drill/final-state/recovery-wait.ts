@@ -1,11 +1,15 @@
-// Ends the wait for a healthy stack early if nothing demotes a second primary.
-import { dataSetsOf, describeStack, waitLimitMs } from '#harness/registry.ts'
+// Ends the wait for a healthy stack early if nothing demotes a second primary, or if every member has exited.
+import { dataSetsOf, describeStack, readRoles, waitLimitMs } from '#harness/registry.ts'
+import type { DataSet } from '#schema/data-set.ts'
+import { includesTarget } from '#schema/service.ts'
 import { waitUntil } from '#util/wait.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { readPrimaries } from '../steps/primaries.ts'
 
 /** Redis Sentinel needs 10 to 20 s to demote a primary that returns. */
 const demotionMs = 25_000
+/** Leaves time for a supervisor to start a container that Docker does not restart. */
+const restartMs = 10_000
 /** A health check makes several requests per region, and competes with the region that is starting. */
 const resyncPollMs = 750
 
@@ -19,6 +23,23 @@ export function watchRivalPrimaries(world: RunningWorld, dataSet = dataSetsOf(wo
     const hasRivals = ledger?.length === 0 && (await readPrimaries(world, dataSet)).length > 1
     sinceMs = hasRivals ? Math.min(sinceMs, performance.now()) : Infinity
     return performance.now() - sinceMs >= forMs
+  }
+}
+
+/** A container that Docker is about to restart has not exited. */
+export async function haveAllMembersExited(world: RunningWorld, dataSet: DataSet): Promise<boolean> {
+  const exited = (await world.containers().catch(() => [])).filter(({ state }) => state === 'exited')
+  if (exited.length === 0) return false
+  const { members } = await readRoles(world, dataSet)
+  return members.length > 0 && members.every((member) => includesTarget(exited, member))
+}
+
+/** Returns a function to poll: whether every member has exited, and nothing has started one again. */
+export function watchExitedMembers(world: RunningWorld, dataSet: DataSet) {
+  let sinceMs = Infinity
+  return async (): Promise<boolean> => {
+    sinceMs = (await haveAllMembersExited(world, dataSet)) ? Math.min(sinceMs, performance.now()) : Infinity
+    return performance.now() - sinceMs >= restartMs
   }
 }
 

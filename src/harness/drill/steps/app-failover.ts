@@ -16,7 +16,7 @@ import type { Note } from '../progress.ts'
 import { tryWorkload } from '../reset/restart-apps.ts'
 import type { AwaitedEvents } from './awaited-events.ts'
 import type { LiveFaults } from './live-faults.ts'
-import { describeOutagesSince, unmetAppRecoveryConditions } from './steadiness.ts'
+import { describeOutagesSince, unmetRecoveryConditions } from './steadiness.ts'
 
 /** The apps' sockets show when no broken connection is left, so they need less watching than members that return. */
 const minWatchMs = 5000
@@ -62,7 +62,7 @@ export class FailoverWaits {
     const backNs = BigInt(failover.databaseBackNs!)
     const elapsedMs = async (): Promise<number> => sinceMs(backNs, (await this.#collector.clock.now()).atNs)
     const poll = async (): Promise<readonly string[]> => {
-      const unmet = await this.#events.missingForSteadyState(backNs, unmetAppRecoveryConditions)
+      const unmet = await this.#events.missingForSteadyState(backNs, unmetRecoveryConditions)
       // Even if requests succeed, the apps have until the limit to give up their broken connections.
       if (unmet.length > 0 || (await elapsedMs()) >= limitMs) return unmet
       const evidence = await this.#faults.preview(failover.id).catch(() => undefined)
@@ -85,7 +85,7 @@ export class FailoverWaits {
     if (this.#hasGivenUp) return {}
     const backNs = BigInt(this.#faults.failover!.databaseBackNs!)
     const isOnlyChange = changesNs.length === 1
-    return this.#events.waitForSample([...changesNs, backNs], signal, note, isOnlyChange ? minWatchMs : undefined)
+    return this.#events.waitForSample([...changesNs, backNs], signal, note, isOnlyChange ? { minMs: minWatchMs } : {})
   }
 }
 

@@ -2,19 +2,23 @@
 import { toClientOperation } from '#harness/measure/history/operations.ts'
 import { firstEffectMs } from '#harness/measure/incidents/effects.ts'
 import { stableRecoveryMs, windowMs } from '#harness/measure/incidents/service.ts'
+import { Starvation } from '#harness/measure/uncertainty/starvation.ts'
 import { describeStack, readProblems, stackOfWorld, waitLimitMs } from '#harness/registry.ts'
 import { minWatchMs } from '#harness/runbook/load-sample.ts'
 import type { Evidence } from '#schema/evidence.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { formatMs } from '#schema/values.ts'
 import { appRecoveryLimitMs, type AwaitedEvent } from '#schema/runbook.ts'
-import { labelledConditions, pause, waitUntil } from '#util/wait.ts'
+import { messageOf } from '#util/errors.ts'
+import { Interrupted, labelledConditions, pause, waitUntil } from '#util/wait.ts'
 import { targetName } from '#schema/service.ts'
 import type { DataSet } from '#schema/data-set.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { allLeaves, expectsFinalOutage } from '#schema/runbook-steps.ts'
 import type { Collector } from '../collect/collector.ts'
+import { waitForResync } from '../final-state/recovery-wait.ts'
 import type { CountedAreas } from './isolation.ts'
+import { describeMissedLimits, type LastChange } from './missed-limit.ts'
 import type { Note } from '../progress.ts'
 import {
   sampleDurationMs,
@@ -33,8 +37,22 @@ export interface Baseline {
   readonly primaries: readonly string[]
 }
 
+/** The latest fault or command of a branch. */
+export interface Disturbance {
+  readonly before: Baseline
+  /** The time from which it was in full effect. */
+  readonly disturbedNs: bigint
+}
+
+interface Wait extends Disturbance {
+  readonly signal: AbortSignal
+  readonly note: Note
+  /** Returns null if the wait must not give up on a missed objective. */
+  readonly lastChange: () => LastChange | null
+}
+
 const samplePollMs = 500
-const minBaselineMs = 2000
+const baseline = { minMs: 2000, maxMs: 5000 }
 
 type Unmet = Promise<readonly string[]>
 
@@ -47,6 +65,8 @@ export class AwaitedEvents {
   #effectNs = 0n
   /** When the members last finished catching up. A returning member can still cause a relapse then. */
   #resyncedNs = 0n
+  /** When a wait last found a new primary. */
+  #failedOverNs = 0n
   #lastPrimaries: readonly string[] = []
 
   constructor(world: RunningWorld, collector: Collector, counted: CountedAreas) {
@@ -103,16 +123,21 @@ export class AwaitedEvents {
     let promotedNs: bigint | null = null
     const checks: Readonly<Record<AwaitedEvent, () => Unmet>> = {
       'failover-complete': async () => {
-        if (hasEpochs) return missingForNewEpoch(this.#world, dataSets, before.epochs)
+        if (hasEpochs) {
+          const unmet = await missingForNewEpoch(this.#world, dataSets, before.epochs)
+          if (unmet.length === 0) this.#failedOverNs = (await this.#collector.clock.now()).atNs
+          return unmet
+        }
         if (!hasPrimary) return this.#missingAck(disturbedNs)
         // An old primary that is cut off may still claim the role.
         if ((await this.#primaries()).every((each) => before.primaries.includes(each)))
           return [`no member has taken over from ${before.primaries.join(', ') || 'the previous primary'}`]
         promotedNs ??= (await this.#collector.clock.now()).atNs
+        this.#failedOverNs = promotedNs
         return this.#missingAck(promotedNs)
       },
       suspected: async () => {
-        await this.#collector.catchUp()
+        await this.#collector.catchUpOnEvents()
         const { events } = this.#collector
         const isSuspected = events.some(({ kind, atNs }) => kind === 'suspect' && BigInt(atNs) >= before.atNs)
         return isSuspected ? [] : ['the primary is not suspected']
@@ -129,14 +154,39 @@ export class AwaitedEvents {
     return checks[event]
   }
 
-  /** The load must run for a while before the first disturbance, so that pools are open and there are writes to lose. */
+  /** @returns why the event did not occur, or null. @throws Interrupted */
+  async waitFor(event: AwaitedEvent, withinMs: number, wait: Wait): Promise<string | null> {
+    const check = this.checkFor(event, wait.before, wait.disturbedNs)
+    const mayGiveUp = withinMs === waitLimitMs(this.#world.topology, event, 0)
+    let missed: readonly string[] = []
+    const poll = async (): Unmet => {
+      // Keep polling after an error, because the host may recover before the timeout.
+      const unmet = await check().catch((error: unknown) => {
+        if (error instanceof Interrupted) throw error
+        return [messageOf(error)]
+      })
+      if (mayGiveUp && unmet.length > 0) missed = await this.#findMissedLimits(wait.lastChange())
+      return missed.length > 0 ? [] : unmet
+    }
+    const waitForPoll = event === 'resynced' ? waitForResync.bind(null, this.#world) : waitUntil
+    const unmet = await waitForPoll(poll, withinMs, wait.signal, wait.note)
+    if (missed.length > 0) return `gave up: ${missed.join('; ')}. To wait longer, set "within"`
+    return unmet.length > 0 ? `timed out after ${formatMs(withinMs)}: ${unmet.join('; ')}` : null
+  }
+
+  /**
+   * The load must run for a while before the first disturbance, so that pools are open and there are writes to lose. If
+   * the RPO allows a lag, the marker keys need that time to replicate.
+   */
   async missingForBaseline(): Unmet {
-    const loadedMs = sinceMs(this.#collector.loads[0].fromNs, (await this.#collector.clock.now()).atNs)
-    return loadedMs < minBaselineMs ? [`${formatMs(minBaselineMs)} of load`] : this.missingForSteadyState(null)
+    const [{ fromNs, runbook }] = this.#collector.loads
+    const baselineMs = Math.min(Math.max(runbook.objectives.rpo ?? 0, baseline.minMs), baseline.maxMs)
+    const loadedMs = sinceMs(fromNs, (await this.#collector.clock.now()).atNs)
+    return loadedMs < baselineMs ? [`${formatMs(baselineMs)} of load`] : this.missingForSteadyState(null)
   }
 
   async missingForSteadyState(disturbedNs: bigint | null, conditions = unmetSteadyStateConditions): Unmet {
-    // Read the time first. Catching up takes seconds when hosts are down, and misses operations completed meanwhile.
+    // Read the time first. Catching up can take seconds, and misses operations completed meanwhile.
     const { atNs: nowNs } = await this.#collector.clock.now()
     await this.#collector.catchUp()
     return this.#collector.loads.flatMap((load) =>
@@ -152,13 +202,36 @@ export class AwaitedEvents {
   }
 
   /** Does not fail after `withinMs`, because the measurement judges the recovery. */
-  async holdUntilRecovered(withinMs: number, signal: AbortSignal, note: Note): Promise<void> {
-    // Without evidence from its sockets, an app may need this long to meet a broken connection.
-    const minMs = Math.min(withinMs, appRecoveryLimitMs(this.#collector.loads[0].runbook.objectives))
+  async holdUntilRecovered(withinMs: number, signal: AbortSignal, note: Note, disturbance: Disturbance): Promise<void> {
+    const { before, disturbedNs } = disturbance
+    const { topology } = this.#world
+    // Until a new primary has taken over, the outage may be yet to come. An app may meet a broken connection even later.
+    const isDecided = this.#failedOverNs > before.atNs && describeStack(topology).hasOwnClient !== false
+    const minMs = isDecided ? 0 : Math.min(withinMs, appRecoveryLimitMs(this.#collector.loads[0].runbook.objectives))
     await pause(minMs, signal)
-    const poll = () => this.#afterEffect(0n, () => this.missingForSteadyState(null, unmetRecoveryConditions))
+    const poll = () =>
+      this.#afterEffect(disturbedNs, async (sinceNs) => {
+        const unmet = await this.missingForSteadyState(before.atNs, unmetRecoveryConditions)
+        return unmet.length > 0 ? unmet : this.missingForSteadyState(sinceNs)
+      })
     const unmet = await waitUntil(poll, withinMs - minMs, signal, note, samplePollMs)
     note(unmet.length === 0 ? 'requests succeed' : `not recovered: ${unmet.join('; ')}`)
+  }
+
+  /** Returns a message for each area whose outage has certainly missed its objective. */
+  async #findMissedLimits(change: LastChange | null): Unmet {
+    // A drill of a real system is too costly to repeat for the exact time, and has abort conditions instead.
+    if (change === null || this.#world.topology.external) return []
+    const collector = this.#collector
+    const describe = () =>
+      this.missingForSteadyState(change.atNs, (input) => {
+        const observed = { originNs: input.nowNs, runbook: input.runbook, samples: collector.samples }
+        return describeMissedLimits(input, change, new Starvation({ ...observed, events: collector.events }))
+      })
+    if ((await describe()).length === 0) return []
+    // The latest CPU waits may still excuse the miss.
+    await collector.sampleCpuWait()
+    return describe()
   }
 
   /** Waits until every area has recovered from the last change and the error rate has been sampled. */
@@ -166,7 +239,7 @@ export class AwaitedEvents {
     changesNs: readonly bigint[],
     signal: AbortSignal,
     note: Note,
-    minMs = minWatchMs,
+    { minMs = minWatchMs, lastChange }: { minMs?: number; lastChange?: Wait['lastChange'] } = {},
   ): Promise<Evidence> {
     const [{ runbook }] = this.#collector.loads
     if (expectsFinalOutage(runbook)) return {}
@@ -180,7 +253,8 @@ export class AwaitedEvents {
     const sampleMs = sampleDurationMs(runbook, this.#counted(runbook.load.from).length)
     const withinMs = sampleMs + waitLimitMs(runbook.topology, 'steady', 0)
     const poll = () => this.missingForSteadyState(sinceNs, unmetSampleConditions)
-    let unmet = await waitUntil(poll, withinMs, signal, note, samplePollMs)
+    const isMissed = async () => (await this.#findMissedLimits(lastChange?.() ?? null)).length > 0
+    let unmet = await waitUntil(poll, withinMs, signal, note, samplePollMs, isMissed)
     if (unmet.length > 0) {
       const unsteady = await this.missingForSteadyState(sinceNs)
       // A service that has recovered in time may finish its sample.

@@ -5,6 +5,7 @@ import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
 import { toOperation, write } from '#test/fixtures/histories.ts'
 import { na } from '#test/fixtures/layouts.ts'
 import { unmetRecoveryConditions, unmetSteadyStateConditions } from './steadiness.ts'
+import '#cli/stacks.ts'
 
 const runbookWith = (p99: string) =>
   referenceRunbookSchema.parse({
@@ -78,10 +79,11 @@ void test('an area is not steady while the last request of a DNS client group, e
   assert.equal(missing(withGroup([10, 20])), '')
 })
 
-void test('a recovery needs 7 s without any error', () => {
+void test('a recovery needs as long without an error as the errors had lasted', () => {
   const failingAt = (seq: number): readonly Operation[] =>
     all.slice(0, 90).with(seq, { ...all[seq]!, outcome: 'failed' })
-  assert.equal(missing(failingAt(25)), '')
-  assert.match(missing(failingAt(25), 0, undefined, unmetRecoveryConditions), /1 failed or slow in the last 7 s/)
-  assert.equal(missing(failingAt(15), 0, undefined, unmetRecoveryConditions), '')
+  assert.equal(missing(failingAt(45)), '')
+  assert.match(missing(failingAt(45), 0, undefined, unmetRecoveryConditions), /have not succeeded for long enough/)
+  assert.equal(missing(failingAt(45), 2000, undefined, unmetRecoveryConditions), '')
+  assert.equal(missing(failingAt(35), 0, undefined, unmetRecoveryConditions), '')
 })

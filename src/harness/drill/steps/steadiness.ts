@@ -44,7 +44,7 @@ const lookbackMs = 20_000
 const atNs = ({ nowNs }: SteadyStateInput, ms: number): bigint => nowNs + BigInt(Math.round(ms * 1e6))
 
 /** An area's service as the verdict will see it. Times are relative to now, and so negative. */
-function serviceSince(input: SteadyStateInput, area: Area, fromMs: number): AreaService {
+export function serviceSince(input: SteadyStateInput, area: Area, fromMs: number): AreaService {
   const { endedSince, runbook, nowNs, disturbedNs } = input
   const own = endedSince(atNs(input, fromMs)).filter((operation) => operation.area === area)
   const operations = own.sort((left, right) => left.seq - right.seq).map((line) => toClientOperation(line, nowNs))
@@ -77,17 +77,6 @@ export function unmetSteadyStateConditions(input: SteadyStateInput): readonly st
   })
 }
 
-/** Service is steady, and has been free of errors for so long that a heal cannot be credited with the recovery. */
-export function unmetRecoveryConditions(input: SteadyStateInput): readonly string[] {
-  const quietMs = Math.max(maxConfirmationMs, hangThresholdMs(input.runbook)) + inFlightMs
-  const failing = input.areas.flatMap((area) => {
-    const { service, sporadic } = serviceSince(input, area, -quietMs)
-    const count = service.bad().length + sporadic.length
-    return count === 0 ? [] : `${area}: ${count} failed or slow in the last ${quietMs / 1000} s`
-  })
-  return failing.length > 0 ? failing : unmetSteadyStateConditions(input)
-}
-
 /** The time from the disturbance until service was restored in every area; null while it is down, or if it never was. */
 export function provisionalRtoMs(input: SteadyStateInput): number | null {
   const { areas, nowNs, disturbedNs } = input
@@ -102,10 +91,10 @@ export function provisionalRtoMs(input: SteadyStateInput): number | null {
 }
 
 /**
- * Like `unmetRecoveryConditions`, for a database that was back at `disturbedNs`. Errors must have stopped for only as
- * long as they had lingered since then.
+ * Service is steady, and a heal could not be credited with the recovery: errors have stopped for as long as they had
+ * lingered since `disturbedNs`.
  */
-export function unmetAppRecoveryConditions(input: SteadyStateInput): readonly string[] {
+export function unmetRecoveryConditions(input: SteadyStateInput): readonly string[] {
   const backMs = sinceMs(input.nowNs, input.disturbedNs!)
   const failing = input.areas.flatMap((area) => {
     const { service, sporadic } = serviceSince(input, area, backMs)

@@ -22,6 +22,7 @@ function steadyCollector(world: ContainerWorld, testRunbook: Runbook): Collector
   const part = { dataSet: dataSetsOf(world.topology)[0], runbook: testRunbook, seed: 1 }
   const collector = new Collector(world, [part], { timeline: () => {}, operations: () => {}, sample: () => {} }, String)
   collector.catchUp = async () => {}
+  collector.loads[0].fromNs = -9_000_000_000n
   collector.loads[0].endedSince = () =>
     Array.from({ length: 120 }, (_, index) => toOperation(write(index * 100 - 9000, index * 100 - 8990, 1), index))
   return collector

@@ -23,12 +23,13 @@ import type { Evidence, Failure } from '#schema/evidence.ts'
 import { messageOf } from '#util/errors.ts'
 import { Interrupted, pause, throwIfInterrupted, waitUntil } from '#util/wait.ts'
 import { convergeOverrides } from '#world/steering/traffic.ts'
-import { commandKind, healAftermathMs } from '#harness/measure/incidents/causes.ts'
+import { healAftermathMs } from '#harness/measure/incidents/causes.ts'
 import type { OperatorCommand } from '#harness/stack.ts'
 import { canChangeState } from '#schema/external.ts'
 import { belongsTo } from '#schema/data-set.ts'
 import { FailoverWaits } from './app-failover.ts'
 import { AwaitedEvents, type Baseline } from './awaited-events.ts'
+import { type Changes, completionTimes, lastChangeOf } from './changes.ts'
 import {
   createTargetScopes,
   type CustomStep,
@@ -44,7 +45,6 @@ import { confirmManualStep } from './manual-step.ts'
 import { moveTraffic } from './move-traffic.ts'
 import type { Note } from '../progress.ts'
 import { announceRecoveries } from './provisional-rto.ts'
-import { waitForResync } from '../final-state/recovery-wait.ts'
 import { redactStep } from '../redaction.ts'
 import { trackStepStatus } from './step-status.ts'
 import type { StepsContext } from './steps-context.ts'
@@ -311,10 +311,14 @@ export class StepRunner {
 
   /** Keeps the load running for the error-rate sample, unless nothing was disturbed. @throws Interrupted */
   async waitForSample(note: Note): Promise<Evidence> {
-    const faults = this.liveFaults.isolating.filter(({ areas, background }) => !background || areas.length > 0)
-    const commands = [...this.#taken.values()].filter((step) => commandKind(step) ?? step.confirmedBy)
-    const ends = [...faults.map(({ endNs }) => endNs ?? this.#last.disturbedNs), ...commands.map(({ toNs }) => toNs)]
-    return ends.length === 0 ? {} : this.#waits.waitForSample(ends.map(BigInt), this.#context.signal, note)
+    const timesNs = completionTimes(this.#changes)
+    const lastChange = () => lastChangeOf(this.#changes)
+    return timesNs.length === 0 ? {} : this.#waits.waitForSample(timesNs, this.#context.signal, note, { lastChange })
+  }
+
+  get #changes(): Changes {
+    const [steps, sentNs] = [[...this.#taken.values()], [...this.#startedNs.values()]]
+    return { faults: this.liveFaults, steps, sentNs, disturbedNs: this.#last.disturbedNs }
   }
 
   /** Updates agents that were down during a traffic step, or replaces the overrides. Requires an earlier traffic step. */
@@ -357,7 +361,7 @@ export class StepRunner {
     await this.survivors.beforeStep(leaf, this.#context)
     if (step.hold !== undefined) {
       if (step.until === undefined) await pause(step.hold, branch.signal)
-      else await this.#waits.holdUntilRecovered(step.hold, branch.signal, note)
+      else await this.#waits.holdUntilRecovered(step.hold, branch.signal, note, branch)
     }
     if (step.fault !== undefined) await this.#inject(at, step.fault, branch, note)
     if (step['wait-for'] !== undefined)
@@ -447,19 +451,12 @@ export class StepRunner {
   }
 
   async #waitFor(event: AwaitedEvent, withinMs: number, branch: Branch, note: Note): Promise<void> {
-    const { collector, world } = this.#context
+    const { collector } = this.#context
     if (branch.rollingBack && branch.disturbedNs === 0n && requiresDisturbance.has(event))
       return note('skipped: no fault or operator command could have caused this event')
-    const check = this.#events.checkFor(event, branch.before, branch.disturbedNs)
-    // Keep polling after an error, because the host may recover before the timeout.
-    const poll = async (): Promise<readonly string[]> =>
-      check().catch((error: unknown) => {
-        if (error instanceof Interrupted) throw error
-        return [messageOf(error)]
-      })
-    const wait = event === 'resynced' ? waitForResync.bind(null, world) : waitUntil
-    const missing = await wait(poll, withinMs, branch.signal, note)
-    if (missing.length > 0) throw new StepFailed(`timed out after ${formatMs(withinMs)}: ${missing.join('; ')}`)
+    const lastChange = () => (branch.rollingBack ? null : lastChangeOf(this.#changes))
+    const failure = await this.#events.waitFor(event, withinMs, { ...branch, note, lastChange })
+    if (failure !== null) throw new StepFailed(failure)
     if (settling.has(event)) branch.isUnsettled = false
     note(`reached ${event}`)
     await collector.note(event, `the harness observed ${event}`)

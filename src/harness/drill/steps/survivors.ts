@@ -46,8 +46,8 @@ export class SurvivorReader {
   /** Delays a heal only if the runbook has not fixed its time. */
   async beforeStep({ step, before }: LeafStep, drill: { runbook: Runbook; signal: AbortSignal }): Promise<void> {
     const next = allLeaves(drill.runbook).find((leaf) => leaf.before === step)
-    if (step.hold !== undefined && next?.step.heal !== undefined) this.readBefore(step.hold)
-    const isTimed = (before?.hold ?? before?.heal ?? before?.fault) !== undefined
+    if (step.hold !== undefined && step.until === undefined && next?.step.heal !== undefined) this.readBefore(step.hold)
+    const isTimed = before?.until === undefined && (before?.hold ?? before?.heal ?? before?.fault) !== undefined
     if (step.heal !== undefined && !isTimed && !drill.signal.aborted) await this.readNow()
   }
 

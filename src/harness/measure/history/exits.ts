@@ -3,7 +3,7 @@ import { containerExit, type FaultRecord } from '#schema/journal.ts'
 import type { DrillRecord } from '../record.ts'
 
 /** In chronological order. */
-export function exitsOf({ events }: DrillRecord) {
+export function exitsOf({ events }: Pick<DrillRecord, 'events'>) {
   return events.flatMap(({ source, kind, detail, atNs }) => {
     const exit = source === 'harness' && kind === 'container-died' ? containerExit.safeParse(detail).data : undefined
     return exit === undefined ? [] : { ...exit, atNs }

@@ -36,12 +36,17 @@ function overlapMs(left: Span, right: Span): number {
 
 export const cpuOf = ({ remoteHost }: CpuWait): string => (remoteHost ? `a CPU of host ${remoteHost}` : 'a CPU')
 
+/** The part of a record that a running drill already has. */
+type Observations = Pick<DrillRecord, 'originNs' | 'runbook' | 'samples' | 'events'> & {
+  readonly environment?: DrillRecord['environment']
+}
+
 export class Starvation {
   readonly #hosts: readonly { readonly host: string; readonly intervals: readonly Interval[] }[]
   readonly #p99Ms: number
-  readonly #record: DrillRecord
+  readonly #record: Observations
 
-  constructor(record: DrillRecord) {
+  constructor(record: Observations) {
     const batches = record.samples.flatMap(({ cpuWait = {} }) => Object.entries(cpuWait))
     // Any miss after a crash may be its consequence.
     const crashMs = Math.min(...exitsOf(record).map(({ atNs }) => sinceMs(record.originNs, atNs)))
