@@ -182,7 +182,7 @@ test("the diagnosis separates the downtime from the app's time, and quotes its e
 })
 
 test('a restart covers the app, but not the database or an unrelated service', async () => {
-  assert.match(renderPlan(await loadRunbook('database-failover', withWrites)), /may restart: app\.local\n/)
+  assert.match(renderPlan(await loadRunbook('database-failover', withWrites)), /may restart: app\n/)
 })
 
 test('runbooks that could not be measured are refused', async () => {
