@@ -46,6 +46,14 @@ void test('a PASS has at most 8 rows, and an ordinary one has no warning', () =>
   for (const name of ordinary) assert.doesNotMatch(summarize(recorded(name)), /^ {2}!/m)
 })
 
+void test('a PASS states for how long it watched for a relapse', () => {
+  const journal = { ...recorded('patroni-asynchronous'), finalWatch: { watchedMs: 7600, waitedMs: 7500 } }
+  assert.match(
+    renderTerminalSummary({ ...journal, verdict: 'pass' }, { report: '' }).replaceAll(/\s+/g, ' '),
+    /a relapse after 7 s/,
+  )
+})
+
 void test('a PASS with a loss, a doubt and a long list of untested things still has at most 8 rows', () => {
   const journal = recorded('sentinel-with-logs')
   const { objectiveSources } = recorded('stale-primary')

@@ -209,6 +209,10 @@ function scopeRows(journals: readonly Journal[]): readonly Row[] {
   const measured = journals.flatMap((journal) => journal.cases?.flatMap((own) => own.journal ?? []) ?? journal)
   const untested = new Set(measured.flatMap(untestedIn))
   if (unselected.length > 0) untested.add(`${unselected.join(', ')} (not selected)`)
+  const watchedMs = measured.flatMap(({ verdict, finalWatch }) =>
+    verdict === 'pass' ? (finalWatch?.watchedMs ?? []) : [],
+  )
+  if (watchedMs.length > 0) untested.add(`a relapse after ${Math.floor(Math.min(...watchedMs) / 1000)} s`)
   const rows: Row[] = [
     { label: 'Limits', text: [...limits].join('; '), style: 'dim' },
     { label: 'Not tested', text: [...untested].join('; ') },
