@@ -1,4 +1,5 @@
 // Condenses the diagnosis of an incident to the lines that every report shows.
+import { implicitRegion } from '#schema/layout.ts'
 import { type Diagnosis, type DiagnosisTopic, diagnosisTopics, type Evidence, type Phase } from '#schema/diagnosis.ts'
 import type { Incident, Journal } from '#schema/journal.ts'
 import { withholdsPass } from '#schema/rules.ts'
@@ -96,7 +97,7 @@ function describeErrors({ errors }: Diagnosis): string[] {
     .filter((group) => mostFrequent.includes(group))
     .map(
       ({ count, reason, areas }) =>
-        `${count} × "${truncate(reason, 80)}"${areas.length === 1 ? ` in ${areas[0]}` : ''}`,
+        `${count} × "${truncate(reason, 80)}"${areas.length === 1 && areas.join() !== implicitRegion ? ` in ${areas[0]}` : ''}`,
     )
   return parts.length === 0 ? [] : [`Clients saw ${parts.join(', then ')}.`]
 }

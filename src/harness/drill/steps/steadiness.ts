@@ -11,6 +11,9 @@ import { lowestRate, passesStage, sampleSize } from '#harness/runbook/load-sampl
 import { describeStack } from '#harness/registry.ts'
 import { steadyWindow } from '#harness/runbook/duration.ts'
 import { maxConfirmationMs } from '#harness/measure/uncertainty/cut-off.ts'
+import { implicitRegion } from '#schema/layout.ts'
+
+const prefixOf = (area: string): string => (area === implicitRegion ? '' : `${area}: `)
 
 const { lengthMs: windowMs, inFlightMs } = steadyWindow
 
@@ -61,7 +64,7 @@ export function unmetSteadyStateConditions(input: SteadyStateInput): readonly st
   return areas.flatMap((area) => {
     const { service, runs } = serviceSince(input, area, -lookbackMs)
     if (runs.some(({ nextMs }) => nextMs === Infinity))
-      return [`${area}: the last request of a DNS client group failed`]
+      return [`${prefixOf(area)}the last request of a DNS client group failed`]
     const end = service.operations.length
     const first = Math.max(0, Math.min(service.indexAt(fromMs), end - minWindowOperations))
     const succeeded = service.operations.slice(first).filter(({ outcome }) => outcome === 'ok')
@@ -72,7 +75,7 @@ export function unmetSteadyStateConditions(input: SteadyStateInput): readonly st
       0.99,
     )
     return [
-      `${area}: ${succeeded.length} of ${all} operations succeeded, p99 ${p99 === null ? 'none' : `${Math.round(p99)} ms`}`,
+      `${prefixOf(area)}${succeeded.length} of ${all} operations succeeded, p99 ${p99 === null ? 'none' : `${Math.round(p99)} ms`}`,
     ]
   })
 }
@@ -100,7 +103,7 @@ export function unmetRecoveryConditions(input: SteadyStateInput): readonly strin
     const { service, sporadic } = serviceSince(input, area, backMs)
     const lastBadMs = Math.max(backMs, ...[...service.bad(), ...sporadic].map(({ intendedMs }) => intendedMs))
     const quietMs = Math.max(Math.min(lastBadMs - backMs, maxConfirmationMs), hangThresholdMs(input.runbook))
-    return lastBadMs + quietMs + inFlightMs > 0 ? `${area}: requests have not succeeded for long enough` : []
+    return lastBadMs + quietMs + inFlightMs > 0 ? `${prefixOf(area)}requests have not succeeded for long enough` : []
   })
   return failing.length > 0 ? failing : unmetSteadyStateConditions(input)
 }
@@ -110,7 +113,9 @@ export function describeOutagesSince(input: SteadyStateInput): readonly string[]
   const dueMs = sinceMs(input.nowNs, input.disturbedNs!)
   return input.areas.flatMap((area) => {
     const failures = serviceSince(input, area, dueMs).service.bad()
-    return failures.filter(({ intendedMs }) => intendedMs > dueMs).length > 1 ? `${area}: requests still fail` : []
+    return failures.filter(({ intendedMs }) => intendedMs > dueMs).length > 1
+      ? `${prefixOf(area)}requests still fail`
+      : []
   })
 }
 
