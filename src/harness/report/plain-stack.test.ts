@@ -111,7 +111,7 @@ void test('every report shows tolerated loss, also that of a further data set', 
 
 void test('every report lists the error rate and its interval among the metrics', async () => {
   for (const text of await reports({ ...journal, rules: [] }))
-    assert.match(text, /error rate\W+0 of 700 [^(]*\(95 % interval: 0\.00-0\.55 %\)/i)
+    assert.match(text, /error rate\W+0 of 790 [^(]*\(95 % interval: 0\.00-0\.48 %\)/i)
 })
 
 void test('a first write that is a lower bound is marked as one exactly once', async () => {
