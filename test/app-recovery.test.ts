@@ -42,11 +42,11 @@ const failsRatio = (ratio: number) => (afterMs: number, chance: number) =>
   afterMs < 0 || chance < ratio ? 'error' : 'ok'
 
 const apps: Readonly<Record<string, readonly [AppModel, Verdict, RegExp]>> = {
-  'recovers in time': [{ respond: recoversAfter(8500) }, 'pass', /^8\.\d+ s/],
+  'recovers in time': [{ respond: recoversAfter(8500) }, 'pass', /^recovered 8\.\d+ s after the database returned/],
   'exits only because of the heal': [{ exitsAfterMs: 21_500 }, 'pass', /^(?!.*exit)/s],
-  'recovers too late': [{ respond: recoversAfter(11_500) }, 'fail', /^11\.\d+ s/],
-  'never recovers': [{ respond: recoversAfter(Infinity) }, 'fail', /still down after (19|20)/],
-  'hangs forever': [{ respond: recoversAfter(Infinity, 'hang') }, 'fail', /still down after (19|20)/],
+  'recovers too late': [{ respond: recoversAfter(11_500) }, 'fail', /^recovered 11\.\d+ s/],
+  'never recovers': [{ respond: recoversAfter(Infinity) }, 'fail', /still down (19|20)/],
+  'hangs forever': [{ respond: recoversAfter(Infinity, 'hang') }, 'fail', /still down (19|20)/],
   'has connections that hang behind spare ones': [
     { connections: { hung: 2 } },
     'fail',

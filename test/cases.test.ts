@@ -102,7 +102,7 @@ test('the drill has the worst verdict of its cases, and the metrics of the worst
   assert.deepEqual(outcomeOf(passed, skipped, slow), ['pass', 0, 'new-address'])
   assert.deepEqual(outcomeOf(passed, crashed, slow), ['fail', 1, 'silent'])
   assert.deepEqual(outcomeOf(passed, unstarted), ['unknown', 2, 'reset'])
-  assert.match(resultOf(journalOfCases('drill', [passed, crashed]), 'app-recovery').reason, /^silent: .* exited$/)
+  assert.match(resultOf(journalOfCases('drill', [passed, crashed]), 'app-recovery').reason, /^silent: .* exited; /)
 })
 
 test('each case is a JUnit test case and a row of the report, and neither quotes a log', () => {

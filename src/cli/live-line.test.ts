@@ -34,6 +34,7 @@ for (const [second, step, reachable, primaries, expected] of [
         ...goodSamples()[0]!,
         members: primaries.map((service) => ({ service, region: 'a', role: 'primary' })),
       }),
+      (areas) => areas,
     )
     now.mock.mockImplementation(() => 2000)
     assert.equal(describeStep('Hold', 'note', readStatus()).join(' | '), `step 1/2 | Hold | ${expected}`)

@@ -116,10 +116,14 @@ async function showDrill(drill: string | undefined, options: ReportOptions): Pro
   if (options.recompute === true) return recompute(drill, options)
   const past = await reportDrill(options.out, drill, options)
   const { journal, folder, integrity } = past
+  // The recorded command has its own selection of cases, which a further one would only extend.
+  const rerun = journal.cases?.some(({ status }) => status === 'not-selected')
+    ? undefined
+    : (journal.command ?? undefined)
   const page = join(folder, 'report.html')
   if (options.json === true) print(JSON.stringify(journal, null, 2))
   else if (options.markdown === true) print(renderMarkdown(journal, integrity, options))
-  else if (options.verbose ?? !options.open) printDrill(past, options, journal.command ?? undefined)
+  else if (options.verbose ?? !options.open) printDrill(past, options, rerun)
   if (options.open) await openInBrowser(page)
   else if (options.json ?? options.markdown) printNotice(`report: ${displayPath(page)}`)
   reportProblems(integrity.changed)

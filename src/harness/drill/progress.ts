@@ -10,7 +10,7 @@ export interface StepStatus {
   readonly primaries: readonly string[]
   /** Time since the last acknowledged write; null without recent data, or if the load only reads. */
   readonly sinceAckMs: number | null
-  /** Ratio from 0 to 1 over the latest three seconds of operations; null without recent data. */
+  /** Ratio from 0 to 1 over the latest three seconds, without isolated areas; null without recent data. */
   readonly successRate: number | null
 }
 

@@ -68,8 +68,13 @@ function describeLoss(journal: Journal): string {
   return `${parts.join('; ') || noLoss}${isUnverified ? ' (unverified)' : ''}${conflictCaveat(journal)}`
 }
 
-function limitOf({ objectiveSources }: Journal, { id, target, status }: RuleResult): string | undefined {
+function limitOf(
+  { objectiveSources, containerExits }: Journal,
+  { id, target, status }: RuleResult,
+): string | undefined {
   if (target === noLoss) return '(limit: no loss)'
+  // A crash fails however short the outage is.
+  if (id === 'app-recovery' && status === 'fail' && containerExits !== undefined) return undefined
   const stated = objectiveSources.find((source) => source.name === id && source.status === 'applied')
   if (stated !== undefined) return `(limit ${stated.limit})`
   // The default limit of a region's return matters only when it is missed.

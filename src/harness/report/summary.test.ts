@@ -5,7 +5,15 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { stripVTControlCharacters } from 'node:util'
 import { coreRules } from '#harness/rules/table.ts'
-import { type Journal, journal as journalShape } from '#schema/journal.ts'
+import { journalOfCases } from '#harness/journal/cases.ts'
+import {
+  type AppModel,
+  modelledFailover,
+  recoversAfter,
+  withCheck,
+  withWrites,
+} from '#test/fixtures/modelled-failovers.ts'
+import { type CaseResult, type Journal, journal as journalShape } from '#schema/journal.ts'
 import { measure } from '#test/fixtures/measure.ts'
 import { plainRecord } from '#test/fixtures/plain-histories.ts'
 import { goodRecord } from '#test/fixtures/reference-histories.ts'
@@ -21,7 +29,27 @@ const summarize = (journal: Journal, columns = Infinity, hasColor = false): stri
   renderTerminalSummary(journal, { ...commands, screen: { columns, hasColor } })
 const countRows = (journal: Journal): number => summarize(journal, 100).split('\n').length
 
+/** Drills a model of an app in each case of the runbook database-failover. A case without a model is skipped. */
+async function withCases(options: typeof withWrites, models: Record<string, AppModel | null>): Promise<Journal> {
+  const cases = await Array.fromAsync(Object.entries(models), async ([name, model]): Promise<CaseResult> => {
+    if (model === null)
+      return { name, status: 'skipped', reason: 'the read-only mode needs a workload with a write request' }
+    const journal = measure(await modelledFailover({ ...model, case: name }, options))
+    return { name, status: journal.verdict, journal }
+  })
+  return journalOfCases('drill', cases)
+}
+
 const examples = {
+  'cases-pass': await withCases(withCheck, { reset: {}, silent: {}, 'read-only': null, 'new-address': {} }),
+  // The tutorial's app.
+  'cases-fail': await withCases(withCheck, {
+    reset: { respond: recoversAfter(Infinity), exitsAfterMs: -4000 },
+    silent: { connections: { hung: 3 } },
+    'read-only': null,
+    'new-address': { respond: recoversAfter(Infinity), connections: { connecting: 10 } },
+  }),
+  'cases-unknown': await withCases(withWrites, { reset: { connections: { spare: 0 } }, silent: {} }),
   pass: recorded('active-passive'),
   fail: recorded('patroni-loses-etcd'),
   unknown: recorded('no-failover'),
@@ -61,6 +89,16 @@ void test('a PASS with a loss, a doubt and a long list of untested things still 
     rule.id in untestedByFinding ? { ...rule, status: 'warning' as const } : rule,
   )
   assert.equal(countRows({ ...journal, rules, objectiveSources }), 8)
+})
+
+void test("with four cases, a PASS has at most 8 rows, and the tutorial's FAIL at most 18", () => {
+  assert.ok(countRows(examples['cases-pass']) <= 8)
+  assert.ok(countRows(examples['cases-fail']) <= 18)
+})
+
+void test('cases that were not selected count as not tested', () => {
+  const cases = [examples['cases-pass'].cases![0]!, { name: 'silent', status: 'not-selected' } as const]
+  assert.match(summarize(journalOfCases('drill', cases)), /Not tested .*silent \(not selected\)/)
 })
 
 void test('a PASS shows a loss that no objective forbids, a doubt, and the outage of a returning region', () => {

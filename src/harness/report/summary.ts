@@ -3,6 +3,7 @@ import { noLoss } from '#harness/rules/objectives/loss.ts'
 import { type CaseResult, dataSetJournals, type Journal, worstVerdict } from '#schema/journal.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import { plainScreen, type Screen } from '#world/host/terminal.ts'
+import { caseJournals } from './cases.ts'
 import { doubtsOf, untestedIn } from './caveats.ts'
 import { summarizeConsistency, summarizeTables } from './consistency.ts'
 import { type DiagnosisSummary, totalMs } from './diagnosis.ts'
@@ -206,7 +207,7 @@ function scopeRows(journals: readonly Journal[]): readonly Row[] {
   const unapplied = journals.flatMap(({ objectiveSources }) => unappliedFacts(objectiveSources))
   const cases = journals.flatMap((journal) => journal.cases ?? [])
   const unselected = cases.filter(({ status }) => status === 'not-selected').map(({ name }) => name)
-  const measured = journals.flatMap((journal) => journal.cases?.flatMap((own) => own.journal ?? []) ?? journal)
+  const measured = journals.flatMap(caseJournals)
   const untested = new Set(measured.flatMap(untestedIn))
   if (unselected.length > 0) untested.add(`${unselected.join(', ')} (not selected)`)
   const watchedMs = measured.flatMap(({ verdict, finalWatch }) =>

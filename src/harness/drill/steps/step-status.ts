@@ -4,6 +4,7 @@ import type { Operation } from '#schema/operation.ts'
 import type { SingleStep } from '#schema/runbook.ts'
 import type { DataSetLoad } from '../collect/data-set-load.ts'
 import type { StepStatus } from '../progress.ts'
+import type { CountedAreas } from './isolation.ts'
 import type { Sample } from '#schema/sample.ts'
 
 const windowMs = 3000
@@ -22,6 +23,7 @@ export function trackStepStatus(
   source: StatusSource,
   clock: Pick<WorldClock, 'estimate'>,
   latestSample: () => Sample | undefined,
+  counted: CountedAreas,
 ): () => StepStatus {
   const startMs = performance.now()
   const limitMs = step.hold ?? (step['wait-for'] ?? step.exec ?? step.http ?? step.start)?.within
@@ -31,7 +33,9 @@ export function trackStepStatus(
     const [nowNs, agesMs] = [clock.estimate(), source.areasRead(staleAfterMs).map((area) => source.readAgoMs([area]))]
     // The window cannot end at the latest operation, because none completes while all requests hang.
     const readNs = nowNs === null || agesMs.length === 0 ? null : nowNs - BigInt(Math.round(Math.min(...agesMs) * 1e6))
-    const recent = readNs === null ? [] : source.endedSince(readNs - BigInt(windowMs * 1e6))
+    const ended = readNs === null ? [] : source.endedSince(readNs - BigInt(windowMs * 1e6))
+    const areas = counted(source.runbook.load.from)
+    const recent = ended.filter(({ area }) => areas.includes(area))
     const succeeded = recent.filter(({ outcome }) => outcome === 'ok')
     return {
       position,

@@ -59,15 +59,15 @@ function judgeFailover(drill: Drill, failover: Failover): Outcome {
   const { incident, backMs, healMs } = failover
   const limitMs = appRecoveryLimitMs(drill.context.record.runbook.objectives)
   const timing = timeAfterReturn(failover)
-  const time = timing.ongoingOutageMs === null ? formatTiming(timing) : `still down after ${formatMs(timing.lowMs)}`
+  const time = describeRecovery(timing)
 
   const defect = findDefect(drill, failover)
   if (defect !== null)
-    return fail(`${time}; ${defect}`, [{ kind: 'event', fromMs: incident.cause.t0Ms, toMs: incident.untilMs }])
+    return fail(`${defect}; ${time}`, [{ kind: 'event', fromMs: incident.cause.t0Ms, toMs: incident.untilMs }])
   const comparison = compareWithLimit(timing, limitMs)
   const relapses = findRelapses(drill, failover)
   const hung = healMs >= backMs + limitMs ? countHung(failover.fault) : 0
-  const details = [time]
+  const details: string[] = []
   const misses = [...relapses]
   if (relapses.length > 0) details.push('went down again')
   if (hung > 0) {
@@ -78,12 +78,20 @@ function judgeFailover(drill: Drill, failover: Failover): Outcome {
     const excessMs = timing.lowMs - limitMs
     misses.push({ kind: 'delay', fromMs: backMs, toMs: backMs + timing.lowMs, excessMs, isOutage: true })
   }
-  if (misses.length > 0) return fail(details.join('; '), misses)
+  // A recovery in time must not hide the reason for the failure.
+  const ordered = comparison === 'within' ? [...details, `requests ${time}`] : [time, ...details]
+  if (misses.length > 0) return fail(ordered.join('; '), misses)
   if (timing.unknown !== null) return unknown(time)
   if (timing.highMs === Infinity) return unknown(`${time}; hold for longer, without "until"`)
   const doubt = findDoubt(drill, failover, timing.highMs)
   if (doubt !== null) return unknown(doubt)
   return comparison === 'within' ? pass(time) : unknown(time)
+}
+
+function describeRecovery(timing: Timing): string {
+  if (timing.ongoingOutageMs !== null) return `still down ${formatMs(timing.lowMs)} after the database returned`
+  const isMeasured = timing.unknown === null && timing.unverified === undefined
+  return isMeasured ? `recovered ${formatTiming(timing)} after the database returned` : formatTiming(timing)
 }
 
 function timeAfterReturn({ incident: { restored, cutOff, cause }, backMs }: Failover): Timing {

@@ -27,7 +27,7 @@ for (const [topology, defect, name, verdict, reason] of [
   ['topology.yaml', 'swallow', 'new-address', 'fail', /acknowledged writes lost/],
   ['check.yaml', 'static', 'reset', 'unknown', /requests succeeded while the database was down/],
   ['check.yaml', 'bypass', 'silent', 'unknown', /the workload used none of the app's 10 open connections/],
-  ['check.yaml', 'none', 'new-address', 'pass', /s$/],
+  ['check.yaml', 'none', 'new-address', 'pass', /^recovered/],
 ] as const)
   void test(`with ${topology}, the defect ${defect} gives ${verdict} in the case ${name}`, async () => {
     const journal = await drill(topology, defect, name)
