@@ -271,7 +271,7 @@ async function drillIn(
   // The drill has written its summaries without the logs.
   if (options.quoteLogs) await reportDrill(options.out, result.folder, options)
   if (await manager?.isDueForRecreation())
-    printNotice(`the next drill will recreate world ${options.world} and delete its data, to start from the same state`)
+    printNotice(`the next drill will recreate world ${options.world} and delete its data`)
   return result
 }
 

@@ -4,8 +4,8 @@ import type { Operation } from '#schema/operation.ts'
 import { referenceRunbookSchema } from '#test/fixtures/reference-runbook.ts'
 import { toOperation, write } from '#test/fixtures/histories.ts'
 import { na } from '#test/fixtures/layouts.ts'
-import { unmetRecoveryConditions, unmetSteadyStateConditions } from './steadiness.ts'
 import '#cli/stacks.ts'
+import { provisionalRtoMs, unmetRecoveryConditions, unmetSteadyStateConditions } from './steadiness.ts'
 
 const runbookWith = (p99: string) =>
   referenceRunbookSchema.parse({
@@ -86,4 +86,23 @@ void test('a recovery needs as long without an error as the errors had lasted', 
   assert.match(missing(failingAt(45), 0, undefined, unmetRecoveryConditions), /have not succeeded for long enough/)
   assert.equal(missing(failingAt(45), 2000, undefined, unmetRecoveryConditions), '')
   assert.equal(missing(failingAt(35), 0, undefined, unmetRecoveryConditions), '')
+})
+
+void test('a provisional RTO is known once service is steady after an outage', () => {
+  const rtoWithOutageUntil = (untilMs: number): number | null => {
+    const isDown = ({ intendedNs }: Operation): boolean =>
+      BigInt(intendedNs) >= at(1000) && BigInt(intendedNs) < at(untilMs)
+    const operations = all
+      .filter(({ doneNs }) => BigInt(doneNs) <= at(9000))
+      .map((operation): Operation => (isDown(operation) ? { ...operation, outcome: 'failed' } : operation))
+    return provisionalRtoMs({
+      endedSince: (ns) => operations.filter(({ doneNs }) => BigInt(doneNs) >= ns),
+      hangingIn: () => 0,
+      areas: [na],
+      runbook: runbookWith('<= 500ms'),
+      nowNs: at(9000),
+      disturbedNs: at(1000),
+    })
+  }
+  assert.deepEqual([1000, 3500, 8000].map(rtoWithOutageUntil), [null, 2500, null])
 })
