@@ -4,8 +4,8 @@ import type { RuleResult } from '#schema/rules.ts'
 import { findingsOf, objectivesOf } from './rules.ts'
 
 export const untestedByFinding: Readonly<Record<string, string>> = {
-  emulated: 'a real failover (it was emulated)',
-  'writes-untested': 'writes and data loss (no write request)',
+  emulated: 'a real failover (emulated)',
+  'writes-untested': 'writes (no write request)',
   'own-client': "the RTO with your app's client (firedrill's reconnects)",
   'one-standby': 'the other standbys (--vary target=each)',
   'kept-dns-names': 'dead services losing their DNS names',
