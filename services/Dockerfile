@@ -8,7 +8,6 @@ COPY orchestrator /firedrill/orchestrator
 # The object store has its own image and packages.
 RUN rm -r services/objects \
  && node build/bundle.ts services/gate/main.ts services/shop/main.ts services/bridge/main.ts orchestrator/controller/main.ts \
-      services/multi-writer/main.ts services/multi-writer/bus/*-main.ts \
       src/containers/wan/main.ts+services/wan/module.ts+services/wan/site-addressing.ts \
       src/containers/wan/data-plane.ts+services/wan/site-addressing.ts \
       src/containers/client/main.ts+services/drivers/orders/clients.ts+services/drivers/multi-writer.ts

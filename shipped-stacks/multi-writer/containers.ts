@@ -12,7 +12,7 @@ import { servicePorts } from '#services/shared/ports.ts'
 import { connectCommands } from '#services/shared/connect-commands.ts'
 import { maxCommitWaitMs } from './settings.ts'
 
-/** By service, in start order. By default, a container runs the `services` image and has a control listener. */
+/** By service, in start order. By default, a container runs the `multi-writer` image and has a control listener. */
 type Hosts = Readonly<Record<string, Partial<SiteContainer>>>
 
 const busProcess = (name: string) => ({ command: ['node', `services/multi-writer/bus/${name}-main.cjs`] })
@@ -43,7 +43,7 @@ function regionHosts(topology: MultiWriterTopology, region: Region): Hosts {
       readsKeys: 'batched',
       hasControlApi: true,
       clock: {},
-      image: withClock('services'),
+      image: withClock('multi-writer'),
       hasSecrets: true,
       settings: { command: [...busyNode, 'services/multi-writer/main.cjs'], environment: clock },
     },
@@ -62,7 +62,13 @@ function areaHosts(topology: MultiWriterTopology, area: Area): Hosts {
 }
 
 export function containersOf(topology: MultiWriterTopology): readonly SiteContainer[] {
-  const defaults = { kind: 'stack', role: 'service', linkClass: 'app', image: 'services', port: ports.control } as const
+  const defaults = {
+    kind: 'stack',
+    role: 'service',
+    linkClass: 'app',
+    image: 'multi-writer',
+    port: ports.control,
+  } as const
   const containers = sitesOf(topology).flatMap((site) => {
     const hosts = isRegion(topology, site) ? regionHosts(topology, site) : areaHosts(topology, site)
     return Object.entries(hosts).map(([service, own], index) => {

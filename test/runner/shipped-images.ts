@@ -2,7 +2,7 @@ import { plugins } from '#cli/plugins.ts'
 import { imagesOf } from '#world/registry.ts'
 import '#cli/stacks.ts'
 
-/** The images of all stacks with their default steering. The object store is optional, because compiling it takes minutes. */
+/** The images of the default stack and its default steering. The object store is optional, because compiling it takes minutes. */
 export function shippedImages(backups: boolean): readonly string[] {
   const topology = plugins[0]?.schema?.parse({ backups })
   return topology === undefined ? ['pod'] : [...imagesOf(topology), 'pod']

@@ -24,54 +24,63 @@ const requireKoffi: Plugin = {
 }
 
 /** Replaces src/containers/stack-module.ts. Outside the bundle, a module would have its own copies of the core's classes. */
-function stackModuleSource(program: string, modules: readonly string[]): string {
+function stackModuleSource(modules: readonly string[]): string {
   const cases = modules.map((module) => `if (path === ${quote(module)}) return import(${quote(resolve(module))})`)
   return `export const sourceRoot = ${quote(process.cwd())}
     export async function importStackModule(path) {
       ${cases.join('\n')}
-      throw new Error(path + ' is not in the bundle of ${program}; add it in the Dockerfile')
+      throw new Error(path + " is not in this program's bundle; add it in the Dockerfile")
     }`
 }
 
-function adaptSources(program: string, modules: readonly string[]): Plugin {
+function adaptSources(programs: readonly string[], modules: readonly string[]): Plugin {
   const imports = modules.map((module) => `await import(${quote(resolve(module))});`)
   // Imports are hoisted, so this runs after the program's imports and before its first statement.
   const warmUp = `if (isWarmUp) { ${imports.join('')} process.exit(0) }\n`
   return {
     name: 'adapt-sources',
     setup(plugin) {
-      plugin.onLoad({ filter: /\/stack-module\.ts$/ }, () => ({ contents: stackModuleSource(program, modules) }))
+      plugin.onLoad({ filter: /\/stack-module\.ts$/ }, () => ({ contents: stackModuleSource(modules) }))
       plugin.onLoad({ filter: /\.ts$/ }, async ({ path }) => {
         const meta = { dirname: dirname(path), filename: path, url: pathToFileURL(path) }
         const source = (await readFile(path, 'utf8')).replaceAll('import.meta', `(${quote(meta)})`)
-        return { contents: path === resolve(program) ? warmUp + source : source, loader: 'ts' }
+        return { contents: programs.includes(path) ? warmUp + source : source, loader: 'ts' }
       })
     },
   }
 }
 
-async function bundle(program: string, modules: readonly string[]): Promise<void> {
+/** @param programs absolute paths. One build parses the libraries that they share only once. */
+async function bundle(programs: readonly string[], modules: readonly string[]): Promise<void> {
   // Not minified, so that stack traces have the names of functions, and the bundle has the path of each source.
   const { outputFiles } = await build({
-    stdin: { contents: `import './${program}'`, resolveDir: process.cwd() },
+    entryPoints: [...programs],
+    outbase: '.',
+    outdir: '.',
     bundle: true,
     format: 'esm',
     platform: 'node',
     legalComments: 'none',
     // As in Node, an import that has only types still runs its module.
     tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } },
-    plugins: [adaptSources(program, modules), requireKoffi, replaceModules],
+    plugins: [adaptSources(programs, modules), requireKoffi, replaceModules],
     write: false,
   })
-  const stem = resolve(program.replace(/\.ts$/, ''))
-  await writeFile(`${stem}.bundle.js`, toAsyncFunction(['require', 'isWarmUp'], outputFiles[0]!.text))
+  await Promise.all(outputFiles.map(({ path, text }) => install(path.replace(/\.js$/, ''), text)))
+}
+
+async function install(stem: string, code: string): Promise<void> {
+  await writeFile(`${stem}.bundle.js`, toAsyncFunction(['require', 'isWarmUp'], code))
   await writeFile(`${stem}.cjs`, `require(${quote(loader)}).run(${quote(stem)})\n`)
   await promisify(execFile)(process.execPath, ['--eval', `require(${quote(loader)}).warmUp(${quote(stem)})`])
 }
 
-await Promise.all(
-  process.argv.slice(2).map((argument) => {
-    const [program = '', ...modules] = argument.split('+')
-    return bundle(program, modules)
-  }),
-)
+const requests = process.argv.slice(2).map((argument) => {
+  const [program = '', ...modules] = argument.split('+')
+  return { program: resolve(program), modules }
+})
+const builds = [...Map.groupBy(requests, ({ modules }) => modules.join()).values()].map((alike) => {
+  const programs = alike.map(({ program }) => program)
+  return bundle(programs, alike[0]!.modules)
+})
+await Promise.all(builds)
