@@ -5,7 +5,8 @@ import type { PastDrill } from '#harness/report/past-drill.ts'
 import { renderTerminalReport } from '#harness/report/screen.ts'
 import { renderTerminalSummary } from '#harness/report/summary.ts'
 import { shellQuote } from '#util/shell-quote.ts'
-import { displayPath, screenOf } from '#world/host/terminal.ts'
+import { displayPath } from '#util/files.ts'
+import { screenOf } from '#world/host/terminal.ts'
 import { printRendered } from './shared.ts'
 
 function isLatestIn(drills: string, folder: string): boolean {

@@ -14,7 +14,6 @@ export type { DockerAt, PrepareContext, PreparedStack, ReadyOptions, StartContex
 export { composeCli } from '#world/docker/compose.ts'
 export { DecisionNeeded } from '#world/existing.ts'
 export type { Gateway, GatewayCall } from '#world/gateway.ts'
-export { displayPath } from '#world/host/terminal.ts'
 export { readClockOffset } from '#world/host-clocks.ts'
 export type { ContainerWorld } from '#world/running-world.ts'
 export { readAgents, steeringProblems, waitForSteering } from '#world/steering/agents.ts'

@@ -57,6 +57,11 @@ export function appsOf(topology: Topology): readonly Service[] {
   return listServices(topology).filter(({ isApp, kind }) => isApp && kind === 'stack')
 }
 
+/** Undefined for a stack that brings its own app. */
+export function loadTargetOf(topology: Topology): Service['sendsTo'] {
+  return listServices(topology).find(({ sendsTo }) => sendsTo !== undefined)?.sendsTo
+}
+
 export function readRoles(world: RunningWorld, dataSet = dataSetsOf(world.topology)[0]): Promise<Roles> {
   return stackOfWorld(world).roles(world, dataSet)
 }

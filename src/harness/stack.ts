@@ -53,11 +53,6 @@ export interface StackDescription {
   readonly consistencyLevels?: readonly string[] | undefined
   /** False if every member accepts writes. */
   readonly hasPrimary: boolean
-  /**
-   * The load clients connect to a database with firedrill's driver, instead of through an app or a command.
-   * Absent for a stack that brings its own app.
-   */
-  readonly hasOwnClient?: boolean
   /** Values for the settings that a runbook omits. */
   readonly defaults: RunbookDefaults
 }
@@ -159,8 +154,6 @@ export interface Stack<T extends Topology = Topology, Needs = Containers> extend
     dataSet: DataSet,
     options: { readonly atHome: boolean },
   ): Promise<readonly string[]>
-  /** Sends the workload's requests once from each client area, and describes those that fail. Needed if there are apps. */
-  tryWorkload?(world: RunningWorld<T> & Needs): Promise<readonly string[]>
   /**
    * Never rejects. If the stack has no primary, every running member is reported as `primary`.
    * @param sampleTimeoutMs set for a drill's samples, which are taken every second and may omit a slow member

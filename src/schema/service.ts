@@ -75,6 +75,8 @@ export interface Service extends Target {
   readonly isTimed?: boolean
   /** Set if it answers POST /final-read for its region. `singly` means one request to the stack for each key. */
   readonly readsKeys?: 'batched' | 'singly' | undefined
+  /** For a load client of a user's stack: whether it connects with firedrill's driver, or through their app or command. */
+  readonly sendsTo?: 'database' | 'app'
   /** True if it records the tokens and cookies that it receives in `issuedSecretsFile`. */
   readonly receivesSecrets?: boolean
   /** What the stack does to it while its region is at standby size: stop it, or limit it. A new world begins at full size. */

@@ -1,7 +1,7 @@
 // Helpers for files and folders.
 import { mkdirSync, readFileSync, statSync } from 'node:fs'
 import { readFile, rm } from 'node:fs/promises'
-import { basename, dirname, join } from 'node:path'
+import { basename, dirname, isAbsolute, join, relative } from 'node:path'
 import type { z } from 'zod'
 import { parseJson } from './parse-json.ts'
 
@@ -58,4 +58,10 @@ export async function removeChild(parent: string, name: string): Promise<void> {
   if (dirname(path) !== join(parent) || basename(path) !== name)
     throw new RangeError(`cannot remove ${JSON.stringify(path)}: it is not directly inside ${parent}`)
   await rm(path, { recursive: true, force: true })
+}
+
+/** Relative to the working directory, if the path is inside it. */
+export function displayPath(path: string): string {
+  const inside = relative('.', path)
+  return inside.startsWith('..') || isAbsolute(inside) ? path : inside || '.'
 }

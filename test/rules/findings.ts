@@ -50,7 +50,7 @@ registerStack({
 registerStack({
   ...plainStack,
   name: 'direct',
-  describe: (topology) => ({ ...plainStack.describe(topology), hasOwnClient: true }),
+  services: (topology) => plainStack.services(topology).map((service) => ({ ...service, sendsTo: 'database' })),
 })
 
 export const findingExamples: Examples = {

@@ -1,6 +1,6 @@
 // Adds to a record everything that measuring would otherwise have to ask the stack and the faults for.
 import { regionsAffectedBy } from '#chaos/affected-regions.ts'
-import { describeStack } from '#harness/registry.ts'
+import { describeStack, loadTargetOf } from '#harness/registry.ts'
 import type { FaultRecord } from '#schema/journal.ts'
 import type { Region } from '#schema/sites.ts'
 import type { StackFacts } from '#schema/stack-facts.ts'
@@ -23,13 +23,13 @@ function describeNotCovered(services: readonly Service[]): readonly string[] {
 }
 
 export function stackFactsOf(topology: Topology): StackFacts {
-  const { label, summary, stores, hasPrimary, hasEpochs, hasOwnClient, isAvailabilityOnly } = describeStack(topology)
+  const { label, summary, stores, hasPrimary, hasEpochs, isAvailabilityOnly } = describeStack(topology)
   // A pod repeats the facts of its owner.
   const services = listServices(topology).filter(({ kind }) => kind !== 'pod' && kind !== 'disks')
   const notCovered = describeNotCovered(services)
   const capacity = capacityBySite(topology, services)
   const facts: StackFacts = { label, summary, stores, hasPrimary, hasEpochs, notCovered }
-  if (hasOwnClient) facts.hasOwnClient = true
+  if (loadTargetOf(topology) === 'database') facts.hasOwnClient = true
   if (isAvailabilityOnly) facts.isAvailabilityOnly = true
   if (services.some(({ readsKeys }) => readsKeys === 'singly')) facts.isReadIndirectly = true
   return capacity === undefined ? facts : { ...facts, capacity }

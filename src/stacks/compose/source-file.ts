@@ -1,7 +1,7 @@
 // Paths, errors and variables in the user's YAML files.
 import { type Problem, RunbookInvalid, type SourceFile } from '#harness/plugin.ts'
 
-export { displayPath } from '#harness/plugin.ts'
+export { displayPath } from '#util/files.ts'
 
 export type Path = Problem['path']
 export type Variables = Readonly<Record<string, string | undefined>>

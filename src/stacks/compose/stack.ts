@@ -1,5 +1,4 @@
 // The compose stack: whatever a user's compose file runs, spread over regions by a topology file.
-import { findScheme } from '#databases/registry.ts'
 import { type Stack, steeringProblems } from '#harness/plugin.ts'
 import { modeOf } from '#schema/steering/settings.ts'
 import { singleDataSet } from '#schema/data-set.ts'
@@ -80,13 +79,11 @@ export const composeStack: Stack<ComposeTopology> = {
     workloads: topology.driver === 'check' ? [] : topology.workloads,
     consistencyLevels: topology.consistencyLevels,
     hasPrimary: topology.roleProbe !== 'none',
-    hasOwnClient: findScheme(topology.driver) !== undefined,
     defaults: topology.defaults,
   }),
   dataSets: (topology) => singleDataSet(dataSetName, topology),
   faults: [databaseFailover, composeClockSkew],
   commands: addCommands,
   problems: findProblems,
-  tryWorkload: async (world) => (await verifyWorkload(world, { withSetup: false })).map(({ message }) => message),
   roles: async (world) => ({ members: await readMembers(world) }),
 }

@@ -1,7 +1,7 @@
 // The topology of a compose stack, and the containers that follow from it.
 import { withClock } from '#schema/clock-skew.ts'
 import type { EmulatedFailover } from '#databases/database.ts'
-import { databaseOf } from '#databases/registry.ts'
+import { databaseOf, findScheme } from '#databases/registry.ts'
 import { failoverPorts } from '#schema/database-failover.ts'
 import { areasOf } from '#schema/layout.ts'
 import type { RunbookDefaults } from '#schema/runbook.ts'
@@ -89,6 +89,7 @@ function withClientFeatures(topology: ComposeTopology, service: Service): Servic
     ...service,
     events: topology.roleProbe === 'client' ? 'optional' : undefined,
     readsKeys: ['http', 'command'].includes(topology.driver) && !topology.hasVerify ? 'singly' : 'batched',
+    sendsTo: findScheme(topology.driver) === undefined ? 'app' : 'database',
   }
 }
 

@@ -24,7 +24,16 @@ function workloadsOf({ driver, isReadOnly }: ExternalSystem): readonly WorkloadN
 export const externalStack: Stack<ExternalTopology, unknown> = {
   name: 'external',
   load: async (file, overrides) => ({ ...(await loadExternal(file, overrides)), describeAccess: () => [] }),
-  services: () => [{ ...client, hostname: 'localhost', port: ports.control, events: 'optional', readsKeys: 'batched' }],
+  services: ({ external }) => [
+    {
+      ...client,
+      hostname: 'localhost',
+      port: ports.control,
+      events: 'optional',
+      readsKeys: 'batched',
+      sendsTo: findScheme(external.driver) === undefined ? 'app' : 'database',
+    },
+  ],
   prepare: () => refuseExternal('a world'),
   waitUntilReady: () => refuseExternal('a world'),
   commandOptions: ({ file }) => (file === undefined ? [] : ['--topology', displayPath(file)]),
@@ -36,7 +45,6 @@ export const externalStack: Stack<ExternalTopology, unknown> = {
     consistencyLevels: findScheme(external.driver)?.database.consistencyLevels ?? [],
     // The servers behind an endpoint are not known.
     hasPrimary: false,
-    hasOwnClient: findScheme(external.driver) !== undefined,
     defaults,
   }),
   faults: [commandFault],

@@ -1,5 +1,4 @@
 // The width and colors of a terminal, and the rows that are written for it.
-import { isAbsolute, relative } from 'node:path'
 import { styleText } from 'node:util'
 import { wrapLine } from '#util/text-table.ts'
 
@@ -29,10 +28,4 @@ export function formatMessage(screen: Screen, style: Style, message: string): st
     .split('\n')
     .flatMap((line) => (line.startsWith(' ') ? line : wrapLine(line, screen.columns, 2)))
     .join('\n')
-}
-
-/** Relative to the working directory, if the path is inside it. */
-export function displayPath(path: string): string {
-  const inside = relative('.', path)
-  return inside.startsWith('..') || isAbsolute(inside) ? path : inside || '.'
 }

@@ -1,6 +1,8 @@
 // Restarts the services that use the managed database. This happens only outside the load, so it never counts as a recovery.
-import { appsOf, stackOfWorld, waitLimitMs } from '#harness/registry.ts'
+import { appsOf, waitLimitMs } from '#harness/registry.ts'
+import { verifyReply } from '#schema/driver.ts'
 import type { AppRestart } from '#schema/evidence.ts'
+import { areasOf } from '#schema/layout.ts'
 import { waitUntil } from '#util/wait.ts'
 import { hasContainers, type RunningWorld } from '#world/running-world.ts'
 import type { Progress } from '../progress.ts'
@@ -8,6 +10,7 @@ import type { Progress } from '../progress.ts'
 /** An app that ignores SIGTERM, or waits for hung requests, would take Docker's default of 10 s at every restart. */
 const graceSeconds = 2
 const readyWithinMs = 30_000
+const timeoutMs = 15_000
 
 interface RestartContext {
   readonly world: RunningWorld
@@ -40,7 +43,12 @@ export async function restartApps(
   return [{ when, reason, durationMs: Math.round(performance.now() - startMs) }]
 }
 
-/** Returns a message for each client area whose request fails. */
+/** Sends the workload's requests once from each client area, and returns a message for each area in which they fail. */
 export async function tryWorkload(world: RunningWorld): Promise<readonly string[]> {
-  return (await stackOfWorld(world).tryWorkload?.(world)) ?? []
+  const call = { method: 'POST', path: '/verify', body: { withSetup: false }, reply: verifyReply, timeoutMs } as const
+  const problems = areasOf(world.topology).map(async (area) => {
+    const reply = await world.gateway.control(`client.${area}`, call).catch(() => null)
+    return reply?.problem === null ? [] : `requests from ${area} fail`
+  })
+  return (await Promise.all(problems)).flat()
 }

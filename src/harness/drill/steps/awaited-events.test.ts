@@ -47,7 +47,7 @@ void test('a hold ends early only after a new primary has taken over, and not in
   await events.checkFor('failover-complete', before, 0n)()
   assert.equal(await endsEarly(), true)
 
-  const description = plainStack.describe(plainTopology)
-  mock.method(plainStack, 'describe', () => ({ ...description, hasOwnClient: false }))
+  const services = plainStack.services(plainTopology).map((service) => ({ ...service, sendsTo: 'app' }))
+  mock.method(plainStack, 'services', () => services)
   assert.equal(await endsEarly(), false)
 })

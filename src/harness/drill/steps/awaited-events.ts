@@ -3,7 +3,7 @@ import { toClientOperation } from '#harness/measure/history/operations.ts'
 import { firstEffectMs } from '#harness/measure/incidents/effects.ts'
 import { stableRecoveryMs, windowMs } from '#harness/measure/incidents/service.ts'
 import { Starvation } from '#harness/measure/uncertainty/starvation.ts'
-import { describeStack, readProblems, stackOfWorld, waitLimitMs } from '#harness/registry.ts'
+import { describeStack, loadTargetOf, readProblems, stackOfWorld, waitLimitMs } from '#harness/registry.ts'
 import { minWatchMs } from '#harness/runbook/load-sample.ts'
 import type { Evidence } from '#schema/evidence.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
@@ -52,7 +52,8 @@ interface Wait extends Disturbance {
 }
 
 const samplePollMs = 500
-const baseline = { minMs: 2000, maxMs: 5000 }
+/** `assumedLagMs` applies to several regions without an RPO. */
+const baseline = { minMs: 2000, assumedLagMs: 5000, maxMs: 15_000 }
 
 type Unmet = Promise<readonly string[]>
 
@@ -180,7 +181,8 @@ export class AwaitedEvents {
    */
   async missingForBaseline(): Unmet {
     const [{ fromNs, runbook }] = this.#collector.loads
-    const baselineMs = Math.min(Math.max(runbook.objectives.rpo ?? 0, baseline.minMs), baseline.maxMs)
+    const lagMs = runbook.objectives.rpo ?? (runbook.topology.regions.length > 1 ? baseline.assumedLagMs : 0)
+    const baselineMs = Math.min(Math.max(lagMs, baseline.minMs), baseline.maxMs)
     const loadedMs = sinceMs(fromNs, (await this.#collector.clock.now()).atNs)
     return loadedMs < baselineMs ? [`${formatMs(baselineMs)} of load`] : this.missingForSteadyState(null)
   }
@@ -206,7 +208,7 @@ export class AwaitedEvents {
     const { before, disturbedNs } = disturbance
     const { topology } = this.#world
     // Until a new primary has taken over, the outage may be yet to come. An app may meet a broken connection even later.
-    const isDecided = this.#failedOverNs > before.atNs && describeStack(topology).hasOwnClient !== false
+    const isDecided = this.#failedOverNs > before.atNs && loadTargetOf(topology) !== 'app'
     const minMs = isDecided ? 0 : Math.min(withinMs, appRecoveryLimitMs(this.#collector.loads[0].runbook.objectives))
     await pause(minMs, signal)
     const poll = () =>
