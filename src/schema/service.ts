@@ -87,7 +87,7 @@ export interface Service extends Target {
   readonly reserved?: Resources | null | undefined
   /** True for a proxy or app that the workload does not pass through. */
   readonly isBypassed?: boolean
-  /** True if it may use the managed database, so that `restart: apps` restarts it. */
+  /** True if it may use the managed database, so that a drill restarts it after a failover has damaged it. */
   readonly isApp?: boolean
   /** A job that prepares a region's files runs on that region's host. */
   readonly runsWith?: Region
