@@ -43,8 +43,8 @@ async function validRunbooks(): Promise<readonly RunbookSource[]> {
     name,
     text: await readFile(join(checkout, 'runbooks', `${name}.yaml`), 'utf8'),
   }))
-  // Runbooks with approvals would be rejected anyway, because `canApprove` is false. A restart needs an app.
-  const silent = (await Promise.all(shipped)).filter(({ text }) => !/^ +- (manual|restart): /m.test(text))
+  // Runbooks with approvals would be rejected anyway, because `canApprove` is false. An emulated failover needs an app.
+  const silent = (await Promise.all(shipped)).filter(({ text }) => !/^ +- manual: |kind: database-failover/m.test(text))
   return [...silent, own]
 }
 
