@@ -129,6 +129,11 @@ test('idle read-only connections pass only if the app discarded one, and a silen
   const spare = await withIdle(9)
   assert.equal(checked(spare).verdict, 'pass')
   assert.equal(checked({ ...spare, runbook: { ...spare.runbook, case: undefined } }).verdict, 'unknown')
+  const alone = await modelledFailover(
+    { case: 'read-only', connections: { idle: 9 } },
+    { ...withWrites, cases: ['read-only'] },
+  )
+  assert.match(statusAndReason(alone), /^unknown .*also run the case silent/)
   assert.equal(checked(await withIdle(10)).verdict, 'unknown')
   assert.equal(checked(await withIdle(9, 'silent')).verdict, 'unknown')
 })

@@ -29,7 +29,12 @@ export function casesOf({ cases = [], ...whole }: Runbook): readonly RunbookCase
     const rollback = whole.rollback.map((step) =>
       otherFaults.has(step.heal ?? '') ? { ...step, skipped: 'the fault belongs to another case' } : step,
     )
-    const otherFailoverModes = emulatedFailovers(others).map(({ fault }) => String(fault!['mode']))
+    const otherFailoverModes = cases
+      .filter((other) => other.name !== name && other.isSelected)
+      .flatMap((other) =>
+        emulatedFailovers({ ...whole, method: whole.method.slice(other.firstStep).slice(0, other.stepCount) }),
+      )
+      .map(({ fault }) => String(fault!['mode']))
     const pathInWhole = (path: Path): Path =>
       path[0] === 'method' && path.length > 1 ? path.with(1, Number(path[1]) + firstStep) : path
     const runbook = withExercisedObjectives({ ...own, rollback, case: { name, otherFailoverModes } })

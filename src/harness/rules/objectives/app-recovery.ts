@@ -158,8 +158,10 @@ function findDoubt({ context }: Drill, { fault, backMs, healMs }: Failover, reco
   // A last-in, first-out pool reaches its spare connections only when requests queue, as they do in the silent mode.
   // That case does not pass if the workload leaves any connection unused.
   const isPoolCovered = record.runbook.case?.otherFailoverModes.includes('silent') === true
-  const areIdleSpare = fault.mode === 'read-only' && idle < open && isPoolCovered
-  const held = hung + connecting + active + (areIdleSpare ? 0 : idle)
+  const mayBeSpare = fault.mode === 'read-only' && idle < open
+  const held = hung + connecting + active + (mayBeSpare && isPoolCovered ? 0 : idle)
+  if (mayBeSpare && held > 0 && held === idle)
+    return `the app kept ${formatCount(held, 'broken connection')} idle; also run the case silent, which uses the whole pool`
   return held === 0
     ? null
     : `the app kept ${formatCount(held, 'broken connection')}; use requests that go through its pool`
