@@ -71,7 +71,7 @@ for (const osRelease of [
   'ID=pop\nID_LIKE="ubuntu debian"',
 ])
   test(`the launcher installs the same Docker packages as the CLI: ${JSON.stringify(osRelease)}`, async (context) => {
-    const folder = stubPrograms(context, { id: 'echo 0', 'os-release': osRelease })
+    const folder = stubPrograms(context, { id: 'echo 0', 'os-release': osRelease, docker: '' })
     const { engine = [], compose = [] } =
       dockerPackages({ os: 'linux', osRelease, kernel: '', hasDockerCe: false }) ?? {}
     assert.equal((await callLauncher(folder, 'docker_packages')).stdout.trim(), [...engine, ...compose].join(' '))
@@ -79,7 +79,7 @@ for (const osRelease of [
 
 for (const [reason, stubs] of Object.entries({
   'without root': { id: 'echo 1000' },
-  'beside a Docker client': { docker: '' },
+  'beside a Docker daemon': { dockerd: '' },
   'beside a Docker socket': { 'docker.sock': '' },
   'on Fedora': { 'os-release': 'ID=fedora' },
 }))
