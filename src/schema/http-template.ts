@@ -19,7 +19,7 @@ export type ResponsePattern = z.infer<typeof responsePatterns>[number]
 
 export const scalar = z.union([z.string(), z.number(), z.boolean()], { error: 'expected text' }).transform(String)
 export const texts = z.record(z.string(), scalar)
-const pointer = z.string().startsWith('/', 'expected a JSON Pointer such as /id')
+const pointer = z.string().regex(/^\//, 'expected a JSON Pointer such as /id')
 
 const valueSource = z.union(
   [

@@ -96,6 +96,20 @@ void test("with four cases, a PASS has at most 8 rows, and the tutorial's FAIL a
   assert.ok(countRows(examples['cases-fail']) <= 18)
 })
 
+void test('a warning that all cases share appears once, and any other below its case', () => {
+  const withWarningIn = (names: readonly string[]): string => {
+    const cases = examples['cases-pass'].cases!.map((own) => {
+      if (own.journal === undefined || !names.includes(own.name)) return own
+      const warning = { status: 'warning', reason: 'Changed.' } as const
+      const rules = own.journal.rules.map((rule) => (rule.id === 'reused-world' ? { ...rule, ...warning } : rule))
+      return { ...own, journal: { ...own.journal, rules } }
+    })
+    return summarize(journalOfCases('drill', cases))
+  }
+  assert.deepEqual(withWarningIn(['reset', 'silent', 'new-address']).match(/.*Changed/g), ['  ! reused-world  Changed'])
+  assert.match(withWarningIn(['silent']), /silent .*\n +reused-world: Changed/)
+})
+
 void test('cases that were not selected count as not tested', () => {
   const cases = [examples['cases-pass'].cases![0]!, { name: 'silent', status: 'not-selected' } as const]
   assert.match(summarize(journalOfCases('drill', cases)), /Not tested .*silent \(not selected\)/)

@@ -1,4 +1,5 @@
 // The default terminal output: what happened, why, what was not tested, and what to type next.
+import { isDeepStrictEqual } from 'node:util'
 import { noLoss } from '#harness/rules/objectives/loss.ts'
 import { type CaseResult, dataSetJournals, type Journal, worstVerdict } from '#schema/journal.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
@@ -51,6 +52,7 @@ const levelOf = ({ status }: NamedResult): Level =>
 const rowOf = ({ id, status, text, limit }: Statement): Row => ({ level: status, label: id, text, aside: limit })
 const withLimit = ({ text, limit }: Statement): string => (limit === undefined ? text : `${text} ${limit}`)
 const unique = (rows: readonly Row[]): Row[] => [...new Map(rows.map((row) => [JSON.stringify(row), row])).values()]
+const includesRow = (rows: readonly Row[], row: Row): boolean => rows.some((other) => isDeepStrictEqual(other, row))
 const labelFirst = (label: string, rows: readonly Row[]): Row[] =>
   rows.map((row, index) => ({ ...row, label: index === 0 ? label : '' }))
 
@@ -163,8 +165,11 @@ function drillRows(journal: Journal, form: Form): readonly Row[] {
   ]
 }
 
-/** The first row is a summary of its own. */
-function namedRows(result: NamedResult): readonly Row[] {
+/**
+ * The first row is a summary of its own.
+ * @param shownOnce warnings to omit
+ */
+function namedRows(result: NamedResult, shownOnce: readonly Row[] = []): readonly Row[] {
   const { name, status, reason = '', journal } = result
   const first = { level: levelOf(result), label: name }
   if (journal === undefined)
@@ -178,7 +183,9 @@ function namedRows(result: NamedResult): readonly Row[] {
     style: row.style ?? (row.level === 'fail' ? 'red' : 'yellow'),
   })
   const [problem, ...problems] = problemRows(journal).map(inline)
-  const doubts = doubtRows(journal).map(inline)
+  const doubts = doubtRows(journal)
+    .filter((row) => !includesRow(shownOnce, row))
+    .map(inline)
   if (problem === undefined) {
     const main = statementsOf(journal).others.filter(({ id }) => mainObjectives.has(id))
     const text = main.map((statement) => (statement.text === noLoss ? 'no write lost' : withLimit(statement)))
@@ -186,6 +193,14 @@ function namedRows(result: NamedResult): readonly Row[] {
   }
   const fixes = fixesOf(journal).map((fix): Row => ({ label: '', text: `Fix: ${fix}`, style: 'cyan' }))
   return [{ ...problem, ...first }, ...problems, ...causeRows(journal), ...fixes, ...doubts]
+}
+
+/** A warning that applies to every result that ran follows the list once. */
+function listRows(results: readonly NamedResult[]): readonly Row[] {
+  const selected = results.filter(({ status }) => status !== 'not-selected')
+  const [first = [], ...others] = selected.flatMap(({ journal }) => (journal ? [doubtRows(journal)] : []))
+  const shared = first.filter((row) => row.level && others.length > 0 && others.every((own) => includesRow(own, row)))
+  return [...selected.flatMap((result) => namedRows(result, shared)), ...shared]
 }
 
 /** The line that appears as soon as a case, a runbook or a run has ended. */
@@ -243,8 +258,7 @@ export function renderTerminalSummary(journal: Journal, context: SummaryContext)
     ]
     return [...renderVerdict(verdict, title, asides.filter(Boolean).join(' · '), screen), ...renderRows(rows, screen)]
   }
-  if (cases !== undefined)
-    return render(cases.filter(({ status }) => status !== 'not-selected').flatMap(namedRows)).join('\n')
+  if (cases !== undefined) return render(listRows(cases)).join('\n')
   const full = render(drillRows(journal, 'full'))
   if (verdict !== 'pass' || full.length <= maxPassRows) return full.join('\n')
   const compact = drillRows(journal, 'compact')
@@ -263,7 +277,7 @@ export function renderGameDaySummary(
   )
   const verdict = worstVerdict(runbooks.map(({ journal }) => journal?.verdict ?? 'error'))
   const rows = [
-    ...results.filter(({ status }) => status !== 'not-selected').flatMap(namedRows),
+    ...listRows(results),
     ...scopeRows(runbooks.flatMap(({ journal }) => journal ?? [])),
     ...labelFirst(
       'Report',

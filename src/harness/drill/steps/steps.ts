@@ -397,6 +397,7 @@ export class StepRunner {
       const withinMs = waitLimitMs(world.topology, 'steady', steadyWithinMs)
       const missing = await waitUntil(() => this.#events.missingForBaseline(), withinMs, branch.signal, note)
       if (missing.length > 0) throw new StepFailed(`no steady state before the first fault: ${missing.join('; ')}`)
+      note('')
       this.#firstDisturbedNs ??= (await collector.clock.now()).atNs
     }
     if (!keepsBaseline) branch.before = await this.#events.readBaseline(branch.before)
