@@ -4,24 +4,23 @@ title: Fail over the managed database
 description: The app meets a failover of its database in four ways, and must recover from each without a restart.
 parameters:
   downtime: { default: 5s, description: How long the database is unavailable. }
-  wait: { default: 20s, description: The longest wait for the app after the database is back. }
 objectives: { app-recovery: 10s }
 load: { rate: 40/s, reads: 0.5 }
 cases:
   - name: reset
     method:
       - fault: { id: reset, kind: database-failover, mode: reset, downtime: '${downtime}' }
-      - { hold: '${wait}', until: recovered }
+      - { hold: 20s, until: recovered }
   - name: silent
     method:
       - fault: { id: silent, kind: database-failover, mode: silent, downtime: '${downtime}' }
-      - { hold: '${wait}', until: recovered }
+      - { hold: 20s, until: recovered }
   - name: read-only
     method:
       - fault: { id: read-only, kind: database-failover, mode: read-only, downtime: '${downtime}' }
         optional: true # needs a write request
-      - { hold: '${wait}', until: recovered }
+      - { hold: 20s, until: recovered }
   - name: new-address
     method:
       - fault: { id: new-address, kind: database-failover, mode: new-address, downtime: '${downtime}' }
-      - { hold: '${wait}', until: recovered }
+      - { hold: 20s, until: recovered }

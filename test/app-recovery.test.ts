@@ -81,7 +81,7 @@ for (const [behavior, model, starvedStatus, text] of [
   ['loses writes', { respond: recoversAfter(0, 'lost') }, 'fail', /writes lost/],
 ] as const)
   test(`an app that ${behavior} is ${starvedStatus} on an overloaded machine, and fails on a busy one`, async () => {
-    const record = await modelledFailover(model, { ...withWrites, set: ['wait=38s'] })
+    const record = await modelledFailover({ ...model, holdMs: 38_000 })
     const resultWith = (waitMs: number) =>
       resultOf(measure({ ...record, samples: starvedSamples(0, 100_000, waitMs, ['app.local']) }), 'app-recovery')
     assert.deepEqual([resultWith(800).status, resultWith(200).status], [starvedStatus, 'fail'])

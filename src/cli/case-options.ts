@@ -6,7 +6,8 @@ import { type Command, Option } from 'commander'
 import { readJournal } from '#harness/report/past-drill.ts'
 import { caseNamesOf, requireKnownCases, selectCases } from '#harness/runbook/cases.ts'
 import type { LoadedRunbook } from '#harness/runbook/validate.ts'
-import type { Journal } from '#schema/journal.ts'
+import { suspectOf } from '#harness/report/cases.ts'
+import type { CaseResult, Journal } from '#schema/journal.ts'
 import { slugOf } from '#schema/names.ts'
 import { EnvironmentError } from '#util/errors.ts'
 
@@ -20,7 +21,7 @@ export function addCaseOptions(command: Command): Command {
   const append = (text: string, names: readonly string[] = []) => [...names, ...text.split(',')]
   return command
     .option('-c, --case <names>', 'run only these cases, separated by commas; can be repeated', append)
-    .addOption(new Option('--failed', 'run only the cases that did not pass last time').conflicts('case'))
+    .addOption(new Option('--failed', 'run only the cases that did not pass when they last ran').conflicts('case'))
 }
 
 const withCases = (loaded: LoadedRunbook, names: readonly string[]): LoadedRunbook => ({
@@ -52,26 +53,46 @@ async function selectFailed(runbooks: readonly LoadedRunbook[], drillsFolder: st
   const selected: LoadedRunbook[] = []
   const reasons: string[] = []
   for (const loaded of runbooks) {
-    const last = await readLastJournal(drillsFolder, loaded)
-    const failed = last?.cases?.filter(({ status }) => status === 'fail' || status === 'unknown')
-    const names = caseNamesOf(loaded.runbook).filter((name) => failed?.some((result) => result.name === name))
+    const journals = await readLatestJournals(drillsFolder, loaded)
+    const names = findFailedCases(journals, caseNamesOf(loaded.runbook))
+    const [last] = journals
     if (last === undefined) reasons.push(`${drillsFolder} has no drill of ${loaded.name}`)
-    else if (last.verdict === 'pass') reasons.push(`the last drill of ${loaded.name} passed`)
-    else selected.push(names.length === 0 ? loaded : withCases(loaded, names))
+    else if (names.length > 0) selected.push(withCases(loaded, names))
+    else if (last.verdict === 'pass') reasons.push(`nothing is failing in ${loaded.name}`)
+    else selected.push(loaded)
   }
   if (selected.length > 0) return selected
   throw new EnvironmentError(`--failed found nothing to repeat: ${reasons.join('; ')}. Run without it`)
 }
 
-/** The latest finished drill of the runbook on the same topology file. */
-async function readLastJournal(drillsFolder: string, { name, runbook }: LoadedRunbook): Promise<Journal | undefined> {
+const resultIn = ({ cases }: Journal, name: string): CaseResult | undefined =>
+  cases?.find((result) => result.name === name && result.status !== 'not-selected')
+
+/**
+ * The cases whose latest result is not a pass, and those that may have caused it.
+ * @param journals the latest first
+ */
+export function findFailedCases(journals: readonly Journal[], names: readonly string[]): readonly string[] {
+  const failed = names.flatMap((name) => {
+    const journal = journals.find((candidate) => resultIn(candidate, name) !== undefined)
+    const result = journal && resultIn(journal, name)
+    return result?.status === 'fail' || result?.status === 'unknown' ? [name, suspectOf(result, journal!.cases!)] : []
+  })
+  return names.filter((name) => failed.includes(name))
+}
+
+/** The latest finished drills of the runbook on the same topology file, back to when each case last ran. */
+async function readLatestJournals(drillsFolder: string, { name, runbook }: LoadedRunbook): Promise<readonly Journal[]> {
   const folders = existsSync(drillsFolder) ? await readdir(drillsFolder) : []
   const candidates = folders.filter(
     (folder) => folder.includes(`Z-${slugOf(name)}`) && existsSync(join(drillsFolder, folder, 'journal.json')),
   )
+  const journals: Journal[] = []
   for (const folder of candidates.toSorted().toReversed()) {
     const journal = await readJournal(join(drillsFolder, folder))
-    if (journal.runbook === name && journal.topology.file === runbook.topology.file) return journal
+    if (journal.runbook !== name || journal.topology.file !== runbook.topology.file) continue
+    journals.push(journal)
+    if (caseNamesOf(runbook).every((own) => journals.some((found) => resultIn(found, own)))) break
   }
-  return undefined
+  return journals
 }

@@ -27,7 +27,13 @@ const worldDifferences = z.object({
 export type WorldDifferences = z.infer<typeof worldDifferences>
 
 /** A restart of the apps, before the load or after it. It lasted until the workload succeeded again. */
-export const appRestart = z.object({ when: z.enum(['before', 'after']), reason: z.string(), durationMs: z.number() })
+export const appRestart = z.object({
+  when: z.enum(['before', 'after']),
+  reason: z.string(),
+  durationMs: z.number(),
+  /** Set if requests failed although the apps had neither exited nor kept a broken connection. */
+  isUnexplained: z.literal(true).optional(),
+})
 export type AppRestart = z.infer<typeof appRestart>
 
 /** A key is absent if the drill did not make that observation. */
@@ -58,5 +64,10 @@ export const evidence = z.object({
   readFailures: z.array(failure).readonly().optional(),
   permanentHealErrors: texts.optional(),
   restarts: z.array(appRestart).readonly().optional(),
+  /** The apps that exited on their own, from the end of the previous case until that of this one. In ms from the origin. */
+  appExits: z
+    .array(z.object({ container: z.string(), atMs: z.number() }))
+    .readonly()
+    .optional(),
 })
 export type Evidence = z.infer<typeof evidence>

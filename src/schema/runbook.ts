@@ -163,7 +163,7 @@ const singleKeys = {
   start: startSpec.optional().meta({ description: 'Start a dormant service, and wait until it is healthy.' }),
   until: z.literal('recovered').optional().meta({
     description:
-      "End a `hold` early once service has recovered, or once it is certain that an app has missed `app-recovery`. Unless an emulated failover or a cluster's `failover-complete` precedes it, it lasts at least as long as `app-recovery` allows.",
+      "End a `hold` early once service has recovered, or once it is certain that an app has missed `app-recovery`. After an emulated failover, it lasts longer than stated if that limit needs it. Unless one or a cluster's `failover-complete` precedes it, it lasts at least as long as `app-recovery` allows.",
   }),
   manual: nonEmptyText.optional().describe('An instruction or a question that a person confirms or declines.'),
   expect: expectation
@@ -191,6 +191,10 @@ function stepOf<Keys extends z.ZodRawShape>(keys: Keys, kinds: readonly string[]
     .refine(...exactlyOne(kinds))
     .refine(...expectRequiresHold)
     .refine((value) => !('until' in value) || 'hold' in value, 'expected "until" only in a hold step')
+    .refine(
+      (value) => !('until' in value && 'expect' in value),
+      'expected "expect" only in a hold of fixed length, without "until"',
+    )
 }
 
 /** `parallel` steps cannot be nested. */

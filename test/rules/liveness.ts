@@ -10,6 +10,7 @@ import { doesNotApply, type Examples, fails, isUnknown, passes } from './example
 import {
   at,
   drill,
+  emulatedFailover,
   failover,
   faultPlan,
   good,
@@ -79,6 +80,10 @@ function leaving(differences: Partial<WorldDifferences>, record = good): DrillRe
 
 const killedFromOutside = withOutsideFault(good, { kind: 'docker-kill', target: 'db2.eu-central-1', healedNs: null })
 const deadMember = { dead: ['db2.eu-central-1'], state: ['db2 does not replicate'] }
+
+const lateExit = { appExits: [{ container: 'app', atMs: 52_000 }] }
+const afterFailover = (evidence: Evidence) =>
+  withEvidence(emulatedFailover([['down', 10, 16]]), { appExits: [], ...evidence })
 
 export const livenessExamples: Examples = {
   'unexplained-incidents': [
@@ -159,6 +164,20 @@ export const livenessExamples: Examples = {
     passes('the wait succeeds', withEvidence(good, { unmetAtEnd: [] }), 'was reached'),
     isUnknown('the wait times out', withEvidence(good, { unmetAtEnd: [`${us} has errors`] }), `timed out: ${us}`),
     doesNotApply('the drill does not wait', good, 'did not wait'),
+  ],
+  'no-late-relapse': [
+    passes('the app keeps running', afterFailover({}), 'kept running'),
+    fails('it crashes during the final reads', afterFailover(lateExit), 'app exited 2.00 s after the load ended'),
+    isUnknown(
+      'it has to be restarted',
+      afterFailover({ restarts: [{ when: 'after', reason: 'failed', durationMs: 1, isUnexplained: true }] }),
+      'failed again',
+    ),
+    doesNotApply(
+      'the heal may have crashed it',
+      withFault(afterFailover(lateExit), { connections: undefined }),
+      'heal',
+    ),
   ],
   'abort-conditions': [
     passes('no condition is met', monitored({ unmonitoredMs: 10_000 }), 'no condition was met'),

@@ -35,6 +35,14 @@ const drillExamples: Examples = {
     passes('every step runs', good, 'ran to its end'),
     isUnknown('the drill is interrupted', interrupted(good), 'Ctrl-C'),
   ],
+  'healthy-start': [
+    passes('no app exits', withEvidence(good, { appExits: [] }), 'no app had exited'),
+    isUnknown(
+      'one crashes between two cases',
+      withEvidence(good, { appExits: [{ container: 'app', atMs: -900 }] }),
+      'app exited',
+    ),
+  ],
   'load-ran': [
     passes('clients send operations', good, '500 operations, 480 acked writes'),
     isUnknown('there are none', { ...withOperations([]), load: null }, '0 operations'),

@@ -2,6 +2,7 @@
 import { lostRegionsOf } from '#chaos/affected-regions.ts'
 import type { Evidence, Failure } from '#schema/evidence.ts'
 import type { FaultRecord } from '#schema/journal.ts'
+import type { Operation } from '#schema/operation.ts'
 import type { Runbook } from '#schema/runbook.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { noOverrides } from '#schema/steering/commands.ts'
@@ -25,6 +26,7 @@ export interface ExecutionContext {
     readonly progress: Progress
     /** Aborted when the world lock is lost. Any faults and load may then belong to the new owner. */
     readonly lost?: AbortSignal | undefined
+    readonly case?: { readonly earlierWrites: readonly Operation[] }
   }
   readonly drill: string
   readonly collector: Collector
@@ -103,7 +105,10 @@ export async function returnLostRegions({ options, steps }: ExecutionContext): P
 
 async function beginLoad({ options, drill, collector }: ExecutionContext): Promise<void> {
   const { loads } = collector
-  await Promise.all([collector.cpuWait.start(), ...loads.map((load) => load.writeMarkers(drill))])
+  await Promise.all([
+    collector.cpuWait.start(),
+    ...loads.map((load) => load.writeMarkers(drill, options.case?.earlierWrites)),
+  ])
   const fromNs = (await collector.clock.query()) + beginsInNs
   await Promise.all(loads.map((load) => load.start(createLoadPlan(load.runbook, drill, load.seed, fromNs))))
   const { rate, ramp, from } = options.loaded.runbook.load

@@ -7,10 +7,12 @@ import { caseResultRows } from '#harness/report/cases.ts'
 import { saveCombinedResults } from '#harness/report/past-drill.ts'
 import { casesOf, locationsInCase, type RunbookCase, willRun } from '#harness/runbook/cases.ts'
 import type { CaseResult, Journal } from '#schema/journal.ts'
+import type { Operation } from '#schema/operation.ts'
 import { resultOf, withholdsPass } from '#schema/rules.ts'
 import { messageOf } from '#util/errors.ts'
 import type { RunningWorld } from '#world/running-world.ts'
 import { LiveDrillFile } from './live-drill.ts'
+import { watchExits } from './monitors/exit-watch.ts'
 import { recordLeftoverState } from './reset/leftover-state.ts'
 import { restartApps } from './reset/restart-apps.ts'
 import { type DrillOptions, type DrillPlace, type DrillResult, runDrill } from './run-drill.ts'
@@ -26,10 +28,11 @@ export interface CasesOptions extends DrillOptions {
  */
 export async function runCases(options: CasesOptions): Promise<DrillResult> {
   const { loaded, progress } = options
-  if (loaded.runbook.cases === undefined) return runDrill(options)
+  using exits = await watchExits(options.world)
+  if (loaded.runbook.cases === undefined) return await runDrill({ ...options, exits })
   const cases = casesOf(loaded.runbook)
   const running = cases.filter(willRun)
-  const runner = new CaseRunner(options)
+  const runner = new CaseRunner({ ...options, exits })
   const results: CaseResult[] = []
   for (const own of cases) {
     const { name, isSelected, skipped } = own
@@ -48,6 +51,7 @@ class CaseRunner {
   /** The whole drill's folder, and the state of the world before the first case. */
   #whole: { readonly folder: string; readonly hadLeftoverState: boolean } | undefined
   #previous: Journal | undefined
+  #earlierWrites: readonly Operation[] = []
   /** Once set, no further case starts. */
   #stopReason: string | null = null
 
@@ -64,13 +68,18 @@ class CaseRunner {
     progress.caseBegan?.(name, position, count)
     try {
       const restarts = await this.#restoreWorld()
-      const { journal } = await runDrill({
+      const { journal, survivors } = await runDrill({
         ...this.#options,
         world: this.#world,
         loaded: { ...loaded, runbook, ...(loaded.locations && { locations: locationsInCase(own, loaded.locations) }) },
-        case: { restarts, createPlace: (bytes) => this.#createPlace(name, position, bytes) },
+        case: {
+          restarts,
+          earlierWrites: this.#earlierWrites,
+          createPlace: (bytes) => this.#createPlace(name, position, bytes),
+        },
       })
       this.#previous = journal
+      this.#earlierWrites = survivors
       this.#stopReason = findStopReason(journal)
       return { name, status: journal.verdict, journal }
     } catch (error) {
@@ -87,7 +96,11 @@ class CaseRunner {
     const mayBeDamaged = previous.verdict !== 'pass' && previous.restarts.every(({ when }) => when !== 'after')
     const reason = `the case ${previous.case} did not pass`
     const restarts = mayBeDamaged ? await restartApps({ ...this.#options, world: this.#world }, 'before', reason) : []
-    this.#world = (await this.#options.resetWorld?.()) ?? this.#world
+    const world = (await this.#options.resetWorld?.()) ?? this.#world
+    if (world !== this.#world) this.#earlierWrites = []
+    this.#world = world
+    // The previous verdict accounts for the crashes until now.
+    if (previous.verdict !== 'pass') this.#options.exits?.take()
     return restarts
   }
 

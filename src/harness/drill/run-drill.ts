@@ -59,6 +59,10 @@ import { type ConfirmPrompt, LiveDrillFile } from './live-drill.ts'
 import { AbortWatch, type AbortWatchOptions } from './monitors/abort-watch.ts'
 import type { DataSetLoad, LoadPart } from './collect/data-set-load.ts'
 import { type HostWatch, watchHosts } from './monitors/host-watch.ts'
+import type { ExitWatch } from './monitors/exit-watch.ts'
+import { sampleSurvivors } from './final-state/earlier-writes.ts'
+import type { Operation } from '#schema/operation.ts'
+import { targetName } from '#schema/service.ts'
 import type { CountedAreas } from './steps/isolation.ts'
 import { checkLinearizability } from './final-state/linearizability.ts'
 import { evaluateProbe } from './monitors/probes.ts'
@@ -94,9 +98,13 @@ export interface DrillOptions {
   readonly signal: AbortSignal
   /** Aborted, together with `signal`, when the world lock is lost. The drill then leaves faults and load untouched. */
   readonly lost?: AbortSignal | undefined
-  /** Set if the drill is one case of a runbook. `restarts` have prepared the world for it. */
+  readonly exits?: ExitWatch
+  /** Set if the drill is one case of a runbook. */
   readonly case?: {
+    /** These have prepared the world for it. */
     readonly restarts: readonly AppRestart[]
+    /** Writes of the earlier cases, which must survive like its own marker keys. */
+    readonly earlierWrites: readonly Operation[]
     readonly createPlace: (neededBytes: number) => Promise<DrillPlace>
   }
 }
@@ -112,6 +120,9 @@ export interface DrillResult {
   readonly journal: Journal
   readonly folder: string
 }
+
+/** Also has a sample of the writes that the final read found. */
+type FinishedDrill = DrillResult & { readonly survivors: readonly Operation[] }
 
 /** A client's operations count as up to date if they were fully read this recently. */
 const knownWithinMs = 3000
@@ -136,7 +147,7 @@ interface Run extends ExecutionContext {
  * @throws DrillRefused before anything was changed; later failures are in the journal
  * @throws EnvironmentError if the drill's folder cannot be written; the message lists any unhealed faults
  */
-export async function runDrill(options: DrillOptions): Promise<DrillResult> {
+export async function runDrill(options: DrillOptions): Promise<FinishedDrill> {
   const { world, loaded, progress } = options
   const before = await getReady(options).catch((error: unknown) => {
     if (!(error instanceof Interrupted)) throw error
@@ -199,7 +210,10 @@ export async function runDrill(options: DrillOptions): Promise<DrillResult> {
     ...logs,
   }
   const restarts = [...before.restarts, ...(outcome.evidence.restarts ?? [])]
-  const dataSets = dataSetRecordsOf(run, outcome, { clocks: before.clocks, restarts })
+  const appExits = options.exits
+    ?.take()
+    .map((exit) => ({ container: targetName(exit), atMs: exit.wallMs - originWallMs }))
+  const dataSets = dataSetRecordsOf(run, outcome, { clocks: before.clocks, restarts, appExits })
   const journal = await progress
     .step('Write the report', (note) => writeResults(run, shared, dataSets, before.porcupine, note))
     .catch(async (error: unknown) => {
@@ -211,7 +225,7 @@ export async function runDrill(options: DrillOptions): Promise<DrillResult> {
       )
     })
   await live.close(journal.verdict, journal.interruption, allDataSetRows(journal))
-  return { journal, folder: folder.path }
+  return { journal, folder: folder.path, survivors: sampleSurvivors({ ...shared, ...dataSets[0]! }) }
 }
 
 async function createPlace(
@@ -435,7 +449,9 @@ async function restartDamagedApps({ options, collector, steps, signal }: Run): P
   // A permanent fault is still being monitored, so a restart would count as interference.
   if (failover === undefined || signal.aborted || steps.faults.some(({ permanent }) => permanent)) return []
   const damage = await findDamage(options.world, collector.events, failover)
-  return damage === null ? [] : restartApps({ ...options, signal }, 'after', damage).catch(() => [])
+  if (damage === null) return []
+  const restarts = await restartApps({ ...options, signal }, 'after', damage.reason).catch(() => [])
+  return restarts.map((restart) => ({ ...restart, ...damage }))
 }
 
 async function inspectDataSets(run: Run, conducted: Omit<Outcome, 'finalStates'>): Promise<Outcome> {

@@ -48,7 +48,7 @@ export function phaseLabel({ name, evidence }: Phase, diagnosis: Diagnosis): str
 
 /** Omits a JSON payload after the message. */
 const quote = (evidence: Evidence | null): string =>
-  evidence === null ? '' : `${evidence.service}: ${truncate(evidence.text.replace(/:? \{".*/, ''), 100)}`
+  evidence === null ? '' : `${evidence.service}: ${truncate(evidence.text.replace(/:? \{".*/, ''), 140)}`
 
 export const totalMs = (phases: readonly Phase[]): number =>
   phases.reduce((sum, { fromMs, toMs }) => sum + toMs - fromMs, 0)

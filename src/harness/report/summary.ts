@@ -4,7 +4,7 @@ import { noLoss } from '#harness/rules/objectives/loss.ts'
 import { type CaseResult, dataSetJournals, type Journal, worstVerdict } from '#schema/journal.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import { plainScreen, type Screen } from '#world/host/terminal.ts'
-import { caseJournals } from './cases.ts'
+import { caseJournals, suspectOf } from './cases.ts'
 import { doubtsOf, untestedIn } from './caveats.ts'
 import { summarizeConsistency, summarizeTables } from './consistency.ts'
 import { type DiagnosisSummary, totalMs } from './diagnosis.ts'
@@ -239,8 +239,13 @@ function scopeRows(journals: readonly Journal[]): readonly Row[] {
 function retryRows({ verdict, cases = [] }: Journal, rerun: string | undefined): readonly Row[] {
   if (verdict === 'pass' || rerun === undefined) return []
   const [first, second] = cases.filter(({ status }) => status === 'fail' || status === 'unknown')
-  const text = first === undefined ? rerun : `${rerun} --case ${first.name}`
-  return [{ label: 'Retry', text, style: 'cyan', aside: second && '# or --failed' }]
+  if (first === undefined) return [{ label: 'Retry', text: rerun, style: 'cyan' }]
+  const suspect = suspectOf(first, cases)
+  const text = `${rerun} --case ${suspect === undefined ? '' : `${suspect},`}${first.name}`
+  const retry: Row = { label: 'Retry', text, style: 'cyan', aside: second && '# or --failed' }
+  if (suspect === undefined) return [retry]
+  const doubt = `${first.name} went wrong before any fault of its own. It may be a late effect of ${suspect}.`
+  return [{ level: 'warning', label: suspect, text: doubt }, retry]
 }
 
 /** Has no trailing newline. */

@@ -15,6 +15,7 @@ import { sinceMs, spanSince } from '#schema/nanoseconds.ts'
 import { allLeaves, expectsFinalOutage } from '#schema/runbook-steps.ts'
 import type { Area } from '#schema/sites.ts'
 import { formatMs } from '#schema/values.ts'
+import { exitsDuring } from '#harness/measure/history/exits.ts'
 import { maxUnmonitoredMs, notRecorded, whyNotCollected } from './evidence.ts'
 import {
   alwaysApplies,
@@ -46,7 +47,7 @@ export const unexplainedIncidents = {
     if (found.length === 0) return pass('every outage began with a fault, an operator command or a heal')
     const details = found.map(
       ({ cause, restored }) =>
-        `${cause.id}: ${cause.title} ${formatMoment(record, cause.t0Ns)}, restored ${formatTiming(restored)}`,
+        `${cause.title} ${formatMoment(record, cause.t0Ns)}, ${restored.ongoingOutageMs === null ? 'restored ' : ''}${formatTiming(restored)}`,
     )
     const reason = details.join('; ')
     if (found.length <= allowed) return pass(`${reason}; at most ${allowed} are allowed`)
@@ -211,6 +212,31 @@ const stableAtEnd: Rule = {
   },
 }
 
+const noLateRelapse: Rule = {
+  id: 'no-late-relapse',
+  kind: 'liveness',
+  summary: 'An app that has recovered from a `database-failover` neither exits nor fails after the load has ended.',
+  remedy: "Read the app's log, and add a `hold` to the end of the case to measure the relapse.",
+  excusedBy: [],
+  notApplicable({ context: { record }, incidents }) {
+    const failover = record.faults.findLast(({ databaseBackNs }) => databaseBackNs !== undefined)
+    if (failover === undefined || record.evidence.appExits === undefined) return 'no failover was emulated'
+    const { hung = 1, connecting = 0, active = 0, idle = 0 } = failover.connections ?? {}
+    if (hung + connecting + active + idle > 0) return 'the heal closed broken connections, which can cause errors'
+    const isDown = incidents.some(({ restored }) => restored.ongoingOutageMs !== null)
+    return isDown || exitsDuring(record, failover).length > 0 ? 'the app had not recovered' : null
+  },
+  judge({ context: { record, load } }) {
+    const { appExits = [], restarts = [] } = record.evidence
+    const exit = appExits.find(({ atMs }) => atMs > load.toMs)
+    if (exit !== undefined)
+      return fail(`${exit.container} exited ${formatMs(exit.atMs - load.toMs)} after the load ended`)
+    if (restarts.some(({ isUnexplained }) => isUnexplained))
+      return unknown('requests failed again after the load ended')
+    return pass('the apps kept running')
+  },
+}
+
 const abortConditions: Rule = {
   id: 'abort-conditions',
   kind: 'liveness',
@@ -320,6 +346,7 @@ export const livenessRules: readonly Rule[] = [
   errorRate,
   latencyAfterRecovery,
   stableAtEnd,
+  noLateRelapse,
   abortConditions,
   rollback,
   worldRecovered,

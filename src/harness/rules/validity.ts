@@ -21,6 +21,21 @@ const drillComplete: Rule = {
     record.interruption === null ? pass('the drill ran to its end') : unknown(record.interruption),
 }
 
+const healthyStart: Rule = {
+  id: 'healthy-start',
+  kind: 'validity',
+  summary: 'No app exits between the end of the previous case and the start of the load.',
+  remedy: 'Add a `hold` to the end of the previous case, whose fault may have caused the crash.',
+  excusedBy: [],
+  notApplicable: ({ context: { record } }) => (record.evidence.appExits === undefined ? 'no app was watched' : null),
+  judge({ context: { record, load } }) {
+    const exit = record.evidence.appExits!.find(({ atMs }) => atMs < load.fromMs)
+    return exit === undefined
+      ? pass('no app had exited')
+      : unknown(`${exit.container} exited just before the load began`)
+  },
+}
+
 const loadRan: Rule = {
   id: 'load-ran',
   kind: 'validity',
@@ -248,6 +263,7 @@ const dataOnRealDisks: Rule = {
 
 export const validityRules: readonly Rule[] = [
   drillComplete,
+  healthyStart,
   loadRan,
   loadAsPlanned,
   eachOperationOnce,

@@ -35,6 +35,8 @@ void test('each case has its own verdict, and only a damaged app is restarted', 
   assert.partialDeepStrictEqual(reset!.restarts, [{ when: 'after', reason: 'app.local exited' }])
   assert.deepEqual(readOnly!.restarts, [])
   assert.equal(reset!.rpo['database']?.lostCount, 0)
+  const markers = (own = reset) => Number(/all (\d+) marker/.exec(resultOf(own!, 'earlier-data-survives').reason)![1])
+  assert.ok(markers(readOnly) > 2 * markers(reset), "the second case must look up the first one's writes")
 
   assert.match(readFileSync(join('drills', drill, 'junit.xml'), 'utf8'), /name="reset"[^>]*><failure /)
   assert.equal((await firedrill('report', drill, '--recompute')).exitCode, 0)

@@ -54,10 +54,14 @@ export class DataSetLoad {
     for (const area of runbook.load.from) this.readers.set(area, this.#readerOf(area))
   }
 
-  async writeMarkers(drill: string): Promise<void> {
+  /** @param earlier writes that serve as further markers */
+  async writeMarkers(drill: string, earlier: readonly Operation[] = []): Promise<void> {
     if (describeStack(this.dataSet.topology).isAvailabilityOnly) return
     const plan = createLoadPlan(this.runbook, drill, this.seed, 0n)
-    this.markers = await writeMarkers(this.#world, this.runbook.load.from, plan, this.dataSet.controlPort)
+    this.markers = [
+      ...earlier,
+      ...(await writeMarkers(this.#world, this.runbook.load.from, plan, this.dataSet.controlPort)),
+    ]
   }
 
   /** @throws if a client fails to start. The others then still need `end`. */

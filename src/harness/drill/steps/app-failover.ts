@@ -2,7 +2,7 @@
 // repair the apps. Unless a step heals it, it therefore lasts until the load has ended.
 import { windowMs } from '#harness/measure/incidents/service.ts'
 import type { AppConnections } from '#schema/database-failover.ts'
-import type { Evidence } from '#schema/evidence.ts'
+import type { AppRestart, Evidence } from '#schema/evidence.ts'
 import type { FaultRecord } from '#schema/journal.ts'
 import { emulatedFailovers } from '#schema/runbook-steps.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
@@ -54,7 +54,7 @@ export class FailoverWaits {
     this.#faults = faults
   }
 
-  /** Waits until the result of `app-recovery` is decided, but at most `withinMs`. @throws Interrupted */
+  /** Waits until the result of `app-recovery` is decided. `withinMs` applies only beyond its limit. @throws Interrupted */
   async holdUntilRecovered(withinMs: number, signal: AbortSignal, note: Note): Promise<void> {
     const failover = this.#faults.failover!
     const { objectives, load } = this.#collector.loads[0].runbook
@@ -75,7 +75,8 @@ export class FailoverWaits {
       const dueNs = backNs + BigInt(Math.round((limitMs + marginMs) * 1e6))
       return (await this.#events.missingForSteadyState(dueNs, describeOutagesSince)).length > 0
     }
-    const unmet = await waitUntil(poll, withinMs, signal, note, pollMs, isMissed)
+    const decidedMs = limitMs + marginMs + load.timeout + windowMs
+    const unmet = await waitUntil(poll, Math.max(withinMs, decidedMs), signal, note, pollMs, isMissed)
     this.#hasGivenUp = unmet.length > 0
     note(this.#hasGivenUp ? `not recovered: ${unmet.join('; ')}` : 'requests succeed')
   }
@@ -94,7 +95,8 @@ export async function findDamage(
   world: RunningWorld,
   events: readonly TimelineEvent[],
   failover: FaultRecord,
-): Promise<string | null> {
-  const damage = describeExit(events, failover) ?? describeHeldConnections(failover.connections)
-  return damage ?? ((await tryWorkload(world)).length > 0 ? 'requests still failed' : null)
+): Promise<Pick<AppRestart, 'reason' | 'isUnexplained'> | null> {
+  const reason = describeExit(events, failover) ?? describeHeldConnections(failover.connections)
+  if (reason !== null) return { reason }
+  return (await tryWorkload(world)).length > 0 ? { reason: 'requests still failed', isUnexplained: true } : null
 }

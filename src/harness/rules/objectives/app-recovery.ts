@@ -79,8 +79,9 @@ function judgeFailover(drill: Drill, failover: Failover): Outcome {
     misses.push({ kind: 'delay', fromMs: backMs, toMs: backMs + timing.lowMs, excessMs, isOutage: true })
   }
   // A recovery in time must not hide the reason for the failure.
-  const ordered = comparison === 'within' ? [...details, `requests ${time}`] : [time, ...details]
-  if (misses.length > 0) return fail(ordered.join('; '), misses)
+  const reason =
+    comparison === 'within' ? `${details.join('; ')}, although requests ${time}` : [time, ...details].join('; ')
+  if (misses.length > 0) return fail(reason, misses)
   if (timing.unknown !== null) return unknown(time)
   if (timing.highMs === Infinity) return unknown(`${time}; hold for longer, without "until"`)
   const doubt = findDoubt(drill, failover, timing.highMs)
