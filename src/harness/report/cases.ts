@@ -18,19 +18,19 @@ export function describeCase({ status, reason, journal }: CaseResult): string {
   return results.map((result) => `${result.id}: ${result.reason}`).join('; ')
 }
 
-/** The case that ran before this one, if that passed and this one went wrong before any fault of its own. */
+/** The case that passed just before this one, if this one lost earlier data or went wrong before any fault of its own. */
 export function suspectOf(result: CaseResult, cases: readonly CaseResult[]): string | undefined {
   const { status, journal } = result
   if (status !== 'fail' && status !== 'unknown') return undefined
   const previous = cases
     .slice(0, cases.indexOf(result))
     .findLast((other) => other.status !== 'not-selected' && other.status !== 'skipped')
-  const wasUnhealthy =
+  const mayDepend =
     journal === undefined ||
     journal.incidents[0]?.cause === 'unexplained' ||
     (journal.interruption !== null && journal.faults.length === 0) ||
-    journal.rules.some((rule) => rule.id === 'healthy-start' && withholdsPass(rule))
-  return wasUnhealthy && previous?.status === 'pass' ? previous.name : undefined
+    journal.rules.some((rule) => ['healthy-start', 'earlier-data-survives'].includes(rule.id) && withholdsPass(rule))
+  return mayDepend && previous?.status === 'pass' ? previous.name : undefined
 }
 
 /** The dashboard's results. */

@@ -60,7 +60,8 @@ function describeLoss(journal: Journal): string {
     const store = losses.length > 1 ? `${loss.label}: ` : ''
     const { text, why } = formatMetric(journal, `rpo.${loss.name}.lostCount`, loss.lostCount)
     if (loss.lostCount === null) return `${store}lost writes ${text}: ${why}`
-    if (loss.lostCount === 0) return []
+    if (loss.lostCount === 0)
+      return loss.windowRange?.highMs === null ? `${store}writes from before the load were lost` : []
     const window = loss.windowMs === null ? '' : `, spanning ${formatLossWindow(loss)}`
     return `${store}${formatCount(loss.lostCount, 'acknowledged write')} lost${window}${formatLostProbes(loss)}`
   })

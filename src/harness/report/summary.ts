@@ -244,7 +244,7 @@ function retryRows({ verdict, cases = [] }: Journal, rerun: string | undefined):
   const text = `${rerun} --case ${suspect === undefined ? '' : `${suspect},`}${first.name}`
   const retry: Row = { label: 'Retry', text, style: 'cyan', aside: second && '# or --failed' }
   if (suspect === undefined) return [retry]
-  const doubt = `${first.name} went wrong before any fault of its own. It may be a late effect of ${suspect}.`
+  const doubt = `${first.name} may have gone wrong only because ${suspect} ran before it.`
   return [{ level: 'warning', label: suspect, text: doubt }, retry]
 }
 

@@ -46,7 +46,7 @@ test('a killed experiment resumes, and a variant that cannot start is an error r
 
   // The first run is stored, but its world still exists.
   const child = spawn(process.execPath, [cliEntryPoint, ...argv], { stdio: ['ignore', 'ignore', 'pipe'] })
-  createInterface(child.stderr).on('line', (line) => /: default: [A-Z]+$/.test(line) && child.kill('SIGKILL'))
+  createInterface(child.stderr).on('line', (line) => /^ +✓ default /.test(line) && child.kill('SIGKILL'))
   assert.deepEqual(await once(child, 'exit'), [null, 'SIGKILL'])
   const before = await stored()
 
