@@ -36,20 +36,20 @@ export async function ensureDashboard(
   world: string,
   environment: Readonly<Record<string, string | undefined>>,
 ): Promise<string> {
-  const known = await running(world)
-  if (known !== null) return urlOf(known)
   const logFile = dashboardLogFile(world)
-  const { ended } = startDetached({
-    program: ['src/cli/main.ts', 'dashboard-server', '--world', world],
-    cwd: process.cwd(),
-    logFile,
-    environment,
-  })
-  let hasFailed = false
-  // It exits with 0 if another command has started a dashboard first.
-  void ended.then((code) => (hasFailed = code !== 0))
-  const isSettled = (found: DashboardAddress | null): boolean => found !== null || hasFailed
-  const address = await pollUntil(() => running(world), isSettled, startsWithinMs, pollIntervalMs)
+  const program = ['src/cli/main.ts', 'dashboard-server', '--world', world] as const
+  let exitCode: number | null = 0
+  const poll = async (): Promise<DashboardAddress | null> => {
+    const found = await running(world)
+    // It exits with 0 if another dashboard has the lock. That one may be ending, because its world was removed.
+    if (found === null && exitCode === 0) {
+      exitCode = null
+      void startDetached({ program, cwd: process.cwd(), logFile, environment }).ended.then((code) => (exitCode = code))
+    }
+    return found
+  }
+  const isSettled = (found: DashboardAddress | null): boolean => found !== null || Boolean(exitCode)
+  const address = await pollUntil(poll, isSettled, startsWithinMs, pollIntervalMs)
   if (address !== null) return urlOf(address)
   const lastLine = lastLines(await readFile(logFile, 'utf8').catch(() => ''), 1).replace(/^firedrill: /, '')
   throw new EnvironmentError(
