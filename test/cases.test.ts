@@ -115,7 +115,7 @@ test('each case is a JUnit test case and a row of the report, and neither quotes
   assert.doesNotMatch(junit + markdown, /ECONNRESET/)
 })
 
-test('--failed repeats the cases that did not pass in the last drill', async (context) => {
+test('--failed repeats the cases that did not pass when they last ran', async (context) => {
   const loaded = await loadRunbook('database-failover', withWrites)
   const out = writeProject(context, {})
   const selectFailed = async () => (await applyCaseOptions([loaded], { failed: true, out })).flatMap(selectedIn)
@@ -128,5 +128,7 @@ test('--failed repeats the cases that did not pass in the last drill', async (co
   store(1, passed, crashed, skipped, unstarted)
   assert.deepEqual(await selectFailed(), ['silent', 'new-address'])
   store(2, passed)
-  await assert.rejects(selectFailed(), /the last drill of database-failover passed/)
+  assert.deepEqual(await selectFailed(), ['silent', 'new-address'])
+  store(3, { ...passed, name: 'silent' }, { ...passed, name: 'new-address' })
+  await assert.rejects(selectFailed(), /nothing is failing in database-failover/)
 })

@@ -8,14 +8,9 @@ import { findFailedCases } from './case-options.ts'
 const names = ['first', 'second', 'third']
 const journal = measure(good)
 
-function journalOf(statuses: readonly CaseResult['status'][], own = journal): Journal {
+function journalOf(statuses: readonly CaseResult['status'][], own: Journal): Journal {
   return { ...journal, cases: statuses.map((status, index) => ({ name: names[index]!, status, journal: own })) }
 }
-
-void test('--failed remembers a failure until that case has run again', () => {
-  const whole = journalOf(['fail', 'pass', 'unknown'])
-  assert.deepEqual(findFailedCases([journalOf(['pass', 'not-selected', 'not-selected']), whole], names), ['third'])
-})
 
 void test('--failed also repeats the predecessor of a case that broke down without a fault', () => {
   const breakdown = measure(drill([['down', 40, 42]], { plan: noFault }))
