@@ -18,11 +18,14 @@ test("a driver command's connections count, but not those of the load client bes
   }
   world.onExec = (container) => outputs[container] ?? ''
   assert.deepEqual(
-    (await readAppSockets(world)).map(({ inode }) => inode),
+    (await readAppSockets(world, world.topology.managedStores![0]!)).map(({ inode }) => inode),
     ['712'],
   )
   outputs['driver.local'] += '\nls: /proc/9/fd/3: cannot read link: Permission denied'
-  await assert.rejects(readAppSockets(world), /cannot list the sockets of driver\.local/)
+  await assert.rejects(
+    readAppSockets(world, world.topology.managedStores![0]!),
+    /cannot list the sockets of driver\.local/,
+  )
 })
 
 test('a drill with the read-only mode does not start without a superuser', async (context) => {

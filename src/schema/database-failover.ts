@@ -41,14 +41,14 @@ export const failoverEvidence = z.object({
 export const failoverPorts = { admin: 9005, relay: 9006 } as const
 
 /**
- * POST /database/admin of a load client. `check` tests the privileges for the last three actions. `disconnect` ends the
+ * POST /stores/SERVICE/admin of a load client. `check` tests the privileges for the last three actions. `disconnect` ends the
  * open sessions, `demote` makes them read-only, `promote` lets new ones write, and `restore` lets all write.
  */
 export const adminRequest = z.object({ action: z.enum(['check', 'disconnect', 'demote', 'promote', 'restore']) })
 export type AdminAction = z.infer<typeof adminRequest>['action']
 export const adminReply = z.object({ problem: z.string().nullable() })
 
-/** POST /database/probe. `canary` opens a connection and keeps it, `old` tests it, and `old-address` dials its address. */
+/** POST /stores/SERVICE/probe. `canary` opens a connection and keeps it, `old` tests it, and `old-address` dials its address. */
 export const probeRequest = z.object({
   connection: z.enum(['canary', 'old', 'old-address', 'new']),
   timeoutMs: z.number(),

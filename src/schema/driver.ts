@@ -58,8 +58,8 @@ export const clientSettings = z.object({
   members: z.array(server.extend({ standbyUrl: z.string().optional() })),
   /** With a database URL as the driver or in `verify`, the servers of all regions. Their URLs bypass proxies. */
   replicas: z.array(server),
-  /** The URL of the managed database. */
-  database: z.string().optional(),
+  /** By service, the URL of each managed store, or its address if it has no driver. */
+  stores: z.record(z.string(), z.union([z.string(), z.object({ host: z.string(), port: z.number() })])).optional(),
   /** The member at each IP address and host name that has only one. */
   memberByHost: z.record(z.string(), z.string()).optional(),
   /** The folders of the databases that are not built in, relative to the source root. */

@@ -99,7 +99,8 @@ export async function configuredClient(
     watch: () => roles.watch((kind, service, reason) => events.add(kind, undefined, reason, { region: area, service })),
     addRoutes(control) {
       addEventsRoute(control, events)
-      if (settings.database !== undefined) addFailoverRoutes(control, settings.database, quote)
+      for (const [store, endpoint] of Object.entries(settings.stores ?? {}))
+        addFailoverRoutes(control, store, endpoint, quote)
       control.addHook('onClose', async () => [driver, roles, reader].forEach((each) => each.close()))
       control.get('/roles', async () => ({ members: await roles.read() }))
       control.post('/verify', async ({ body }) => {

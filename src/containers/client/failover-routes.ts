@@ -15,6 +15,7 @@ import { messageOf } from '#util/errors.ts'
 import { expectShape } from '#util/malformed.ts'
 import { Attempt, connectTimeoutMs } from './drivers/attempt.ts'
 import { loadUrl } from './create-driver.ts'
+import { openTcpProbe } from './tcp-probe.ts'
 
 /** A timer can fire this much before its deadline. */
 const timerSlackMs = 20
@@ -31,33 +32,45 @@ export async function openSession(url: DatabaseUrl, address: DatabaseHost, attem
   }
 }
 
-export function addFailoverRoutes(control: FastifyInstance, text: string, quote: (text: string) => string): void {
-  const url = loadUrl(text)
-  const { host, port } = url.hosts[0]!
-  let canary: { readonly session: FailoverSession; readonly address: DatabaseHost } | undefined
+interface Probe extends Pick<FailoverSession, 'canWrite'> {
+  readonly link: { close(): void }
+}
+type Quote = (text: string) => string
 
-  async function withSession<Result>(
-    to: DatabaseHost,
-    attempt: Attempt,
-    work: (session: FailoverSession) => Promise<Result>,
-  ) {
-    const session = await openSession(url, to, attempt)
-    return work(session).finally(() => session.link.close())
-  }
+async function withSession<Session extends Probe, Result>(
+  opening: Promise<Session>,
+  work: (session: Session) => Promise<Result>,
+) {
+  const session = await opening
+  return work(session).finally(() => session.link.close())
+}
+
+/** @param endpoint the store's URL, or its address if it has no driver */
+export function addFailoverRoutes(
+  control: FastifyInstance,
+  store: string,
+  endpoint: string | DatabaseHost,
+  quote: Quote,
+): void {
+  const url = typeof endpoint === 'string' ? loadUrl(endpoint) : undefined
+  const { host, port } = typeof endpoint === 'string' ? url!.hosts[0]! : endpoint
+  const open = (to: DatabaseHost, attempt: Attempt): Promise<Probe> =>
+    url === undefined ? openTcpProbe(to, attempt) : openSession(url, to, attempt)
+  let canary: { readonly session: Probe; readonly address: DatabaseHost } | undefined
 
   async function canWrite(connection: ProbedConnection, attempt: Attempt): Promise<boolean> {
-    const test = (session: FailoverSession): Promise<boolean> => session.canWrite(attempt)
-    if (connection === 'new') return withSession({ host, port }, attempt, test)
+    const test = (session: Probe): Promise<boolean> => session.canWrite(attempt)
+    if (connection === 'new') return withSession(open({ host, port }, attempt), test)
     if (connection === 'canary') {
       canary?.session.link.close()
       const address = { host: (await lookup(host, 4)).address, port }
-      canary = { session: await openSession(url, address, attempt), address }
+      canary = { session: await open(address, attempt), address }
     }
     if (canary === undefined) throw new Error('the load client has restarted')
-    return connection === 'old-address' ? withSession(canary.address, attempt, test) : test(canary.session)
+    return connection === 'old-address' ? withSession(open(canary.address, attempt), test) : test(canary.session)
   }
 
-  control.post('/database/probe', async ({ body }): Promise<ProbeReply> => {
+  control.post(`/stores/${store}/probe`, async ({ body }): Promise<ProbeReply> => {
     const { connection, timeoutMs } = expectShape(probeRequest, body)
     const attempt = new Attempt(timeoutMs)
     try {
@@ -68,11 +81,14 @@ export function addFailoverRoutes(control: FastifyInstance, text: string, quote:
     }
   })
 
-  control.post('/database/admin', async ({ body }) => {
+  if (url === undefined) return
+  control.post(`/stores/${store}/admin`, async ({ body }) => {
     const { action } = expectShape(adminRequest, body)
     const attempt = new Attempt(connectTimeoutMs)
     try {
-      await withSession({ host, port: failoverPorts.admin }, attempt, (session) => session[action](attempt))
+      await withSession(openSession(url, { host, port: failoverPorts.admin }, attempt), (session) =>
+        session[action](attempt),
+      )
       return { problem: null }
     } catch (error) {
       return { problem: quote(messageOf(error)) }

@@ -63,12 +63,12 @@ export async function loadDefinition(
   const inherited = readVariables(compose[0] ?? '', environment)
   const own = expandVariables(file, { environment: stated.environment }, inherited, usedInEnvironment)
   const explicit = { ...environment, ...own.environment }
-  const { workload, primary, database } = stated
+  const { workload, primary, database, stores } = stated
   const outline = await readOutline(compose, explicit)
   refuseUnsetVariables(outline)
   // The services' values precede .env, because Compose itself has parsed them.
   const variables = { ...inherited, ...serviceVariables(outline), ...explicit, PWD: inherited['PWD'] }
-  const expanded = expandVariables(file, { workload, primary, database }, variables, used)
+  const expanded = expandVariables(file, { workload, primary, database, stores }, variables, used)
   const settings = { ...stated, compose, ...own, ...expanded }
   const referenced = [...outline.variables, ...Object.keys(used)]
   const externalNames = [...referenced.filter((name) => !(name in own.environment)), ...Object.keys(usedInEnvironment)]
@@ -108,7 +108,9 @@ export async function loadDefinition(
     instances: resolved.instances.map((instance) => withResources(instance, outline)),
     defaults: mergeRunbookDefaults(genericDefaults, settings),
     ...(typeof settings.workload === 'object' && 'verify' in settings.workload && { hasVerify: true }),
-    ...(resolved.database && { apps: findApps(outline, resolved.instances, settings.workload) }),
+    ...(resolved.managedStores && {
+      apps: findApps(outline, resolved.instances, resolved.managedStores, settings.workload),
+    }),
     ...(settings.clocks.length > 0 && { clocks: resolveClocks(file, settings.clocks, resolved.instances) }),
     allow: settings.allow,
     ...(settings.steering && { steering: settings.steering }),
@@ -181,7 +183,7 @@ export function parseSettings<Settings>(file: SourceFile, schema: z.ZodType<Sett
   const problems = file.schemaProblems(schema).map((problem): Problem => {
     const mayQuotePassword =
       problem.atKey !== true &&
-      ['external', 'workload', 'primary', 'database', 'environment'].includes(String(problem.path[0]))
+      ['external', 'workload', 'primary', 'database', 'stores', 'environment'].includes(String(problem.path[0]))
     return mayQuotePassword ? { path: problem.path, message: problem.expected } : problem
   })
   throw new RunbookInvalid(problems.map((problem) => file.describe(problem)))

@@ -73,7 +73,7 @@ export async function startStack(
   const timeout = AbortSignal.timeout(withinMs)
   try {
     // An app may exit if the relay refuses its first connection.
-    for (const relay of relaysOf(world.topology)) {
+    for (const relay of relaysOf(world.topology).values()) {
       const socket = await retryUntilSuccess(() => world.gateway.connect(targetName(relay), relay.port!), relayStartMs)
       socket.destroy()
     }

@@ -61,6 +61,17 @@ const roleProbe = z.union(
   { error: 'expected none, { http: ":PORT/PATH", standby: ":PORT/PATH" } or { exec: [PROGRAM, ARGUMENT...] }' },
 )
 
+const storeUrl = z.string().describe('Its URL, if firedrill can emulate the failover of this product.')
+const optional = z.boolean().default(false).describe('Whether the app must keep serving while it is down.')
+const store = z
+  .strictObject({
+    url: storeUrl.optional(),
+    port: z.int().min(1).max(65_535).optional().describe('Its TCP port, for any other product.'),
+    optional,
+  })
+  .refine(...exactlyOne(['url', 'port']))
+export type StoreSettings = z.infer<typeof store>
+
 function withWorkload<Workload extends z.ZodType>(workload: Workload) {
   return z.strictObject({
     compose: z
@@ -92,9 +103,15 @@ function withWorkload<Workload extends z.ZodType>(workload: Workload) {
     ...hostSettings.shape,
     workload: workload.describe("The clients' operations: a database URL, HTTP templates or a command."),
     database: z
-      .string({ error: 'expected a URL such as postgres://app:${DB_PASSWORD}@db/app' })
+      .union([z.string(), z.strictObject({ url: storeUrl, optional })], {
+        error: 'expected a URL such as postgres://app:${DB_PASSWORD}@db/app, or { url: URL, optional: true }',
+      })
       .optional()
       .describe('The URL of the container that stands in for a managed database, whose failover is emulated.'),
+    stores: z
+      .record(z.string(), store, { error: 'expected stores by service, such as { cache: { url: redis://cache } }' })
+      .default({})
+      .describe("The app's other databases, caches and brokers, by service. Each is drilled after `database`."),
     members: z
       .array(z.string().regex(/^[^:]+(:\d{1,5})?$/, 'expected SERVICE or SERVICE:PORT'))
       .min(1)

@@ -29,10 +29,23 @@ export interface Instance extends Pick<Service, 'isDormant' | 'reserved'> {
   readonly networkOwner: string
 }
 
-/** `unobserved` lists the services whose connections a failover cannot break or count. */
-export type ManagedDatabase = Readonly<{ product: string; port: number; unobserved: readonly string[] }>
+/** A container that stands in for a managed database, cache or broker. */
+export interface ManagedStore {
+  readonly service: string
+  readonly site: Region
+  readonly networkOwner: string
+  /** The scheme of its URL. Absent if it has no driver, so that only its network can fail. */
+  readonly product?: string
+  readonly port: number
+  /** The app must keep serving without it. */
+  readonly isOptional: boolean
+  /** The services whose connections a failover cannot break or count. */
+  readonly unobserved: readonly string[]
+}
 
-export const failoverOf = ({ product }: ManagedDatabase): EmulatedFailover => databaseOf(product).failover!
+export function failoverOf({ product }: ManagedStore): EmulatedFailover | undefined {
+  return product === undefined ? undefined : databaseOf(product).failover
+}
 
 export type ComposeTopology = Topology &
   Readonly<{
@@ -42,11 +55,11 @@ export type ComposeTopology = Topology &
     instances: readonly Instance[]
     /** A database URL's scheme, `http`, `check` or `command`. */
     driver: string
-    /** The managed database, which is the only member. */
-    database?: ManagedDatabase
+    /** The first is the main database, which is the only member. Absent for a cluster. */
+    managedStores?: readonly ManagedStore[]
     /** The proxies and apps that the workload does not pass through. */
     bypassed?: readonly string[]
-    /** The services that may use the managed database. */
+    /** The services that may use a managed store. */
     apps?: readonly string[]
     /** Set if the workload names a database for the final read. */
     hasVerify?: boolean
@@ -93,11 +106,16 @@ function withClientFeatures(topology: ComposeTopology, service: Service): Servic
   }
 }
 
-/** The relay in the pod of the managed database, if it needs one. */
-export function relaysOf(topology: ComposeTopology): readonly Service[] {
-  if (topology.database === undefined || failoverOf(topology.database).relay === undefined) return []
-  const relay = { service: 'firedrill-relay', role: 'relay', image: 'node', port: failoverPorts.relay }
-  return membersOf(topology).map((member) => ({ ...serviceOf(member), ...relay }))
+/** The relays in the pods of the stores that need one. */
+export function relaysOf({ managedStores = [], instances }: ComposeTopology): ReadonlyMap<ManagedStore, Service> {
+  const relays = new Map<ManagedStore, Service>()
+  for (const store of managedStores) {
+    if (failoverOf(store)?.relay === undefined) continue
+    const owner = serviceOf(instances.find(({ service }) => service === store.service)!)
+    const service = `firedrill-relay-${store.service}`
+    relays.set(store, { ...owner, service, role: 'relay', image: 'node', port: failoverPorts.relay })
+  }
+  return relays
 }
 
 /** Pods come first, because the other containers join their network namespaces. */
@@ -130,7 +148,7 @@ export function composeServices(topology: ComposeTopology): readonly Service[] {
     isEntryPoint: entryHosts.includes(instance.networkOwner),
     clock: topology.clocks?.includes(instance.service) ? {} : undefined,
   }))
-  const services: readonly Service[] = [...instances, ...relaysOf(topology), ...clients, ...steering]
+  const services: readonly Service[] = [...instances, ...relaysOf(topology).values(), ...clients, ...steering]
   const pods = services.flatMap(({ pod, ...owner }): readonly Service[] => {
     const image = owner.clock === undefined ? 'pod' : withClock('pod')
     return pod === podOf(owner.service)

@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path'
 import { databaseOf, listDatabases, listWithFailover, nameOf, requireScheme } from '#databases/registry.ts'
 import { canEmulateFailover, memberUrl, parseDatabaseUrl } from '#databases/url.ts'
 import { databaseUrlOf, type DriverSettings } from '#schema/driver.ts'
+import type { DatabaseHost } from '#schema/database-url.ts'
 import { splitUrl } from '#schema/http-template.ts'
 import { areasOf, type Layout, mapSites, nearestRegion } from '#schema/layout.ts'
 import type { Area, Region } from '#schema/sites.ts'
@@ -17,8 +18,8 @@ import { findInstances } from './placement.ts'
 import { recognize } from './recognize.ts'
 import { type Path, reject } from './source-file.ts'
 import { embedTlsFiles } from './tls-files.ts'
-import type { TopologySettings } from './topology-schema.ts'
-import type { ComposeTopology, Instance } from './topology.ts'
+import type { StoreSettings, TopologySettings } from './topology-schema.ts'
+import type { ComposeTopology, Instance, ManagedStore } from './topology.ts'
 
 interface Context {
   readonly file: SourceFile
@@ -141,22 +142,50 @@ function findMembers(context: Context, urls: readonly string[]): readonly Member
   )
 }
 
-/** Resolves the `database` key. */
-function findManagedDatabase(context: Context, url: string) {
-  const { file, settings, outline, instances } = context
-  const path = ['database']
+interface ResolvedStore extends Member {
+  readonly store: ManagedStore
+  /** For the load clients: its URL, or its address if it has no driver. */
+  readonly endpoint: string | DatabaseHost
+}
+
+/** Resolves the keys `database` and `stores`, in that order. */
+function findManagedStores(context: Context): readonly ResolvedStore[] {
+  const { file, settings } = context
+  const { database, stores } = settings
+  if (database === undefined) {
+    if (Object.keys(stores).length === 0) return []
+    reject(file, ['stores'], 'these are drilled after the main database. Name that one under "database".')
+  }
   for (const key of ['members', 'primary'] as const)
     if (settings[key] !== undefined) reject(file, [key], `"database" already names the only member. Remove "${key}".`)
-  if (!canEmulateFailover(url)) {
+  const main = typeof database === 'string' ? { url: database, optional: false } : database
+  const found = [resolveStore(context, main, ['database'])]
+  for (const [service, stated] of Object.entries(stores)) {
+    const path = ['stores', service]
+    const resolved = resolveStore(context, stated, path, service)
+    if (found.some(({ store }) => store.networkOwner === resolved.store.networkOwner))
+      reject(file, path, `${service} is already listed, or shares the network of another store. Remove this entry.`)
+    found.push(resolved)
+  }
+  return found
+}
+
+/** @param name the key under `stores` */
+function resolveStore(context: Context, stated: StoreSettings, path: Path, name?: string): ResolvedStore {
+  const { file, outline, instances } = context
+  if (stated.url !== undefined && !canEmulateFailover(stated.url)) {
     const schemes = listWithFailover().map((database) => `${nameOf(database)}://`)
     const choices = new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(schemes)
-    reject(file, path, `a failover can be emulated only for a ${choices} URL.`)
+    const remedy = name === undefined ? '' : ' Replace "url" with "port".'
+    reject(file, path, `a failover can be emulated only for a ${choices} URL.${remedy}`)
   }
-  const clientUrl = checkDatabaseUrl(context, url, path)
-  const { scheme, hosts } = parseDatabaseUrl(url)
+  const url = stated.url === undefined ? undefined : checkDatabaseUrl(context, stated.url, path)
+  const hosts = url === undefined ? [{ host: name!, port: stated.port! }] : parseDatabaseUrl(url).hosts
   const [instance, ...others] = hosts.flatMap(({ host }) => requireHost(context, host, path))
   if (instance === undefined || others.length > 0)
-    reject(file, path, 'the URL must name one container. For a cluster, remove "database" and list its "members".')
+    reject(file, path, `it must name one container. For a cluster, remove "${path[0]}" and list its "members".`)
+  if (name !== undefined && name !== instance.service)
+    reject(file, path, `this store is the service ${instance.service}. Use that name as the key.`)
   if (instance.site === null) reject(file, path, `${instance.service} is not in a region. Place it in one.`)
   if (kindOf(outline, instance) === 'balancer')
     reject(file, path, `${instance.service} is a proxy. Name the database behind it; the app can keep using the proxy.`)
@@ -164,7 +193,12 @@ function findManagedDatabase(context: Context, url: string) {
     .filter((other) => other !== instance && other.role !== 'job' && kindOf(outline, other) !== 'tool')
     .filter(({ site, networkOwner }) => site === null || networkOwner === instance.networkOwner)
     .map(({ service }) => service)
-  return { instance, clientUrl, port: hosts[0]!.port, product: scheme, unobserved }
+  const { service, site, networkOwner } = instance
+  const { port } = hosts[0]!
+  const store = { service, site, networkOwner, port, isOptional: stated.optional, unobserved }
+  if (url === undefined) return { instance, port, store, endpoint: { host: networkOwner, port } }
+  const product = parseDatabaseUrl(url).scheme
+  return { instance, port, store: { ...store, product }, endpoint: memberUrl(url, networkOwner, port) }
 }
 
 /** The words of a workload that may name its hosts: all but credentials, schemes and paths. */
@@ -223,13 +257,14 @@ function findEntryPoints(context: Context, regions: readonly Region[]): Pick<Com
 export function resolveWorkload({ layout, ...context }: Context & { readonly layout: Layout }) {
   const {
     file,
-    settings: { primary, database },
+    settings: { primary },
   } = context
   const drivers = layout.regions.map((region) => driverFor(context, region))
   const urls = drivers.flatMap((driver) => databaseUrlOf(driver) ?? [])
-  const managed = database === undefined ? undefined : findManagedDatabase(context, database)
+  const stores = findManagedStores(context)
+  const [managed] = stores
   // The workload may keep its keys in another store than the managed database.
-  const url = urls.find((text) => managed === undefined || parseDatabaseUrl(text).scheme === managed.product)
+  const url = urls.find((text) => managed === undefined || parseDatabaseUrl(text).scheme === managed.store.product)
   if (primary === undefined && url === undefined && managed === undefined)
     reject(
       file,
@@ -247,7 +282,7 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
           url: `http://${host}${primary.http}`,
           standbyUrl: `http://${host}${primary.standby}`,
         }
-      : { url: memberUrl(managed?.clientUrl ?? url ?? '', host, port) }
+      : { url: typeof managed?.endpoint === 'string' ? managed.endpoint : memberUrl(url ?? '', host, port) }
   const [first] = drivers
   const driver = first?.kind === 'url' ? parseDatabaseUrl(first.url).scheme : String(first?.kind)
   const replicas = members.flatMap(({ instance: { service, networkOwner }, port }) =>
@@ -255,7 +290,7 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
   )
   const clientOf = (area: Area) => ({
     replicas,
-    ...(managed && { database: probeOf(managed).url }),
+    ...(managed && { stores: Object.fromEntries(stores.map(({ store, endpoint }) => [store.service, endpoint])) }),
     driver: driverFor(context, nearestRegion(layout, area)),
     members: members
       .filter(({ instance }) => roleProbe === 'client' && String(instance.site) === area)
@@ -271,6 +306,6 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
     ...findEntryPoints(context, layout.regions),
     bypassed: findBypassed(context, members),
     roleProbe,
-    ...(managed && { database: { product: managed.product, port: managed.port, unobserved: managed.unobserved } }),
+    ...(managed && { managedStores: stores.map(({ store }) => store) }),
   }
 }

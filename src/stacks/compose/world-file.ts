@@ -18,7 +18,7 @@ import { hostOfService, type Service, targetName } from '#schema/service.ts'
 import { escapeDollars } from '#util/json-strings.ts'
 import { lowPorts } from '#schema/steering/modes.ts'
 import { attachmentsOf, type Network, planNetworks } from './addresses.ts'
-import { type DatabaseInterface, podVariables, relaySettings } from './database/containers.ts'
+import { podVariables, relaySettings, type StoreInterface } from './database/containers.ts'
 import { type Copies, copiesFolder, mountOfCopy } from './bind-mounts.ts'
 import { type ComposeProject, type ComposeService, composeService, type Mount } from './compose-model.ts'
 import type { Definition } from './definition.ts'
@@ -85,9 +85,7 @@ class WorldFile {
   readonly #networks: readonly Network[]
   readonly #services: readonly Service[]
   readonly #hosts: readonly Host[]
-  /** The network namespace of the managed database. */
-  readonly #database: Host | undefined
-  readonly #databaseInterfaces = new Map<Network, DatabaseInterface>()
+  readonly #storeInterfaces: readonly (StoreInterface & { readonly network: Network })[]
   readonly #volumes: Record<string, ComposeEntry> = {}
   readonly #seeds: Record<string, string> = {}
   readonly #copiesVolume: string
@@ -105,9 +103,10 @@ class WorldFile {
         .filter(({ role, service, pod }) => ['client', 'steering'].includes(role) && pod === podOf(service))
         .map((each) => this.#host(each, { ...everywhere, ...lowPorts }, [targetName(each)])),
     ].filter(({ interfaces }) => interfaces.length > 0)
-    this.#database = topology.database && this.#hostOf(serviceOf(membersOf(topology)[0]!))
-    for (const { network, address } of this.#database?.interfaces ?? [])
-      this.#databaseInterfaces.set(network, { address, spare: network.allocate() })
+    this.#storeInterfaces = (topology.managedStores ?? []).flatMap((store) => {
+      const { interfaces = [] } = this.#hostOf({ hostname: store.networkOwner }) ?? {}
+      return interfaces.map(({ network, address }) => ({ store, network, address, spare: network.allocate() }))
+    })
   }
 
   build(): StackComposeFile {
@@ -121,11 +120,11 @@ class WorldFile {
       ...topology.instances.map(
         (instance) => [composeKey(instance), escapeDollars(this.#container(instance))] as const,
       ),
-      ...relaysOf(topology).map(
-        (relay) =>
+      ...[...relaysOf(topology)].map(
+        ([store, relay]) =>
           [
             composeKey(relay),
-            { ...relaySettings(topology.database!), ...this.#joinNetwork(relay), volumes: this.#pluginMounts(relay) },
+            { ...relaySettings(store), ...this.#joinNetwork(relay), volumes: this.#pluginMounts(relay) },
           ] as const,
       ),
       ...areasOf(topology).flatMap((area) => this.#clients(area)),
@@ -181,7 +180,7 @@ class WorldFile {
     return { owner, settings, interfaces }
   }
 
-  #hostOf({ hostname }: Service): Host | undefined {
+  #hostOf({ hostname }: Pick<Service, 'hostname'>): Host | undefined {
     return this.#hosts.find(({ owner }) => owner.hostname === hostname)
   }
 
@@ -258,10 +257,11 @@ class WorldFile {
         ? [`${this.#volume(`tools-${owner.site}`, owner)}:${toolsFolder}`]
         : this.#clockMounts(owner),
     }
-    const { database } = this.#input.definition.topology
-    const reachable = interfaces.flatMap(({ network }) => this.#databaseInterfaces.get(network) ?? [])
-    if (database !== undefined) Object.assign(entry.environment, podVariables(database, reachable))
-    const start = host === this.#database ? 'start' : 'start-peer'
+    const { managedStores } = this.#input.definition.topology
+    const reachable = this.#storeInterfaces.filter(({ network }) => interfaces.some((own) => own.network === network))
+    const store = managedStores?.find(({ networkOwner }) => networkOwner === owner.hostname)
+    if (managedStores !== undefined) Object.assign(entry.environment, podVariables(reachable, store))
+    const start = store === undefined ? 'start-peer' : 'start'
     if (reachable.length > 0) Object.assign(entry, { command: ['firedrill-database', start] })
     return [composeKey(pod), entry]
   }

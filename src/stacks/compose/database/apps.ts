@@ -1,15 +1,21 @@
-// Finds the services that a drill restarts if a failover of the database has damaged them.
+// Finds the services that a drill restarts if a failover of a store has damaged them.
 import { stringsIn } from '#util/json-strings.ts'
 import type { Outline } from '../outline.ts'
 import { findInstances } from '../placement.ts'
 import { recognize } from '../recognize.ts'
-import type { Instance } from '../topology.ts'
+import type { Instance, ManagedStore } from '../topology.ts'
 
 /**
- * An app is in a region, and names the database, receives the workload, or is the user's own program, whose code may
- * name the database. Other services, such as caches and brokers, are slow to start or would lose their data.
+ * An app is in a region, and names a store, receives the workload, or is the user's own program, whose code may
+ * name a store. Other services, such as caches and brokers, are slow to start or would lose their data.
  */
-export function findApps(outline: Outline, instances: readonly Instance[], workload: unknown): readonly string[] {
+export function findApps(
+  outline: Outline,
+  instances: readonly Instance[],
+  stores: readonly ManagedStore[],
+  workload: unknown,
+): readonly string[] {
+  const isStore = ({ service }: Instance): boolean => stores.some((store) => store.service === service)
   const namedIn = (settings: unknown): readonly Instance[] =>
     stringsIn(settings)
       .flatMap(({ text }) => text.split(/[^\w.-]+/))
@@ -19,10 +25,10 @@ export function findApps(outline: Outline, instances: readonly Instance[], workl
     const service = outline.services.get(instance.source)!
     const named = namedIn([Object.keys(service.depends_on), service.environment, service.command, service.links])
     const isOwn = service.build !== undefined && recognize(instance.source, service) === undefined
-    return isOwn || entryPoints.includes(instance) || named.some(({ role }) => role === 'replica')
+    return isOwn || entryPoints.includes(instance) || named.some(isStore)
   }
   return instances
     .filter(({ role, site }) => role === 'service' && site !== null)
-    .filter(isApp)
+    .filter((instance) => !isStore(instance) && isApp(instance))
     .map(({ service }) => service)
 }

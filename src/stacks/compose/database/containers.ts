@@ -1,31 +1,35 @@
-// The container settings that prepare a world for the failover of its managed database.
+// The container settings that prepare a world for the failover of its managed stores.
 import { databaseOf } from '#databases/registry.ts'
 import type { ComposeEntry } from '#schema/compose-file.ts'
 import { failoverPorts } from '#schema/database-failover.ts'
-import { failoverOf, type ManagedDatabase } from '../topology.ts'
+import { failoverOf, type ManagedStore } from '../topology.ts'
 
-export interface DatabaseInterface {
+export interface StoreInterface {
+  readonly store: ManagedStore
   readonly address: string
-  /** The address to which the mode `new-address` moves the database's names. */
+  /** The address to which the mode `new-address` moves the store's names. */
   readonly spare: string
 }
 
 /**
  * The variables of src/containers/pod/firedrill-database.
- * @param interfaces the database's interfaces on the networks of that pod
+ * @param reachable the stores' interfaces on the networks of that pod
+ * @param own the store in that pod, if any
  */
-export function podVariables(database: ManagedDatabase, interfaces: readonly DatabaseInterface[]) {
-  const { port } = database
+export function podVariables(reachable: readonly StoreInterface[], own: ManagedStore | undefined) {
+  const rows = reachable.map(({ store, address, spare }) => [store.service, address, spare, store.port].join())
+  const common = { STORES: rows.join(' ') }
+  if (own === undefined) return common
   return {
-    DATABASE_PORT: String(port),
+    ...common,
+    STORE: own.service,
+    DATABASE_PORT: String(own.port),
     ADMIN_PORT: String(failoverPorts.admin),
-    SERVER_PORT: String(failoverOf(database).relay === undefined ? port : failoverPorts.relay),
-    ADDRESSES: interfaces.map(({ address }) => address).join(' '),
-    SPARE_ADDRESSES: interfaces.map(({ spare }) => spare).join(' '),
+    SERVER_PORT: String(failoverOf(own)?.relay === undefined ? own.port : failoverPorts.relay),
   }
 }
 
-export function relaySettings(database: ManagedDatabase): ComposeEntry {
-  const program = `${databaseOf(database.product).folder}/${failoverOf(database).relay}`
-  return { command: ['node', program, String(database.port)], mem_limit: '1g' }
+export function relaySettings(store: ManagedStore): ComposeEntry {
+  const { folder, failover } = databaseOf(store.product!)
+  return { command: ['node', `${folder}/${failover!.relay}`, String(store.port)], mem_limit: '1g' }
 }

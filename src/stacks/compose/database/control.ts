@@ -1,4 +1,4 @@
-// Acts on a managed database through the pods (src/containers/pod/firedrill-database) and the load client of its region.
+// Acts on a managed store through the pods (src/containers/pod/firedrill-database) and the load client of its region.
 import { FaultUnproven, runningContainerNames } from '#harness/plugin.ts'
 import {
   type AdminAction,
@@ -10,7 +10,7 @@ import {
 import { type Service, type Target, targetName } from '#schema/service.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import type { ComposeWorld } from '../health.ts'
-import { composeServices, failoverOf, membersOf, podOf } from '../topology.ts'
+import { composeServices, type ComposeTopology, failoverOf, type ManagedStore, podOf } from '../topology.ts'
 import { type AppSocket, parseSockets } from './sockets.ts'
 
 const post = { method: 'POST', timeoutMs: 15_000 } as const
@@ -22,16 +22,18 @@ const connectionNames: Record<ProbedConnection, string> = {
   new: 'a new connection',
 }
 
-export function databasePod({ topology }: ComposeWorld): Target {
-  const { site, networkOwner } = membersOf(topology)[0]!
-  return { site, service: podOf(networkOwner) }
+/** @param fault with a validated target */
+export function storeOf({ managedStores = [] }: ComposeTopology, fault: { readonly target: string }): ManagedStore {
+  return managedStores.find((store) => targetName(store) === fault.target)!
 }
 
-/** The running pods other than the database's. */
-export async function otherPods(world: ComposeWorld): Promise<readonly Service[]> {
+export const storePod = ({ site, networkOwner }: ManagedStore): Target => ({ site, service: podOf(networkOwner) })
+
+/** The running pods other than the store's. */
+export async function otherPods(world: ComposeWorld, store: ManagedStore): Promise<readonly Service[]> {
   const running = await runningContainerNames(world)
   const pods = composeServices(world.topology).filter((pod) => pod.kind === 'pod' && running.has(targetName(pod)))
-  return pods.filter(({ service }) => service !== databasePod(world).service)
+  return pods.filter(({ service }) => service !== storePod(store).service)
 }
 
 /** Returns the concatenated outputs. @throws EnvironmentError */
@@ -45,8 +47,8 @@ export async function runInPods(world: ComposeWorld, pods: readonly Target[], ..
 }
 
 /** A driver command shares its pod with the load client, whose connections do not count. */
-async function readDriverSockets(world: ComposeWorld, pod: Target): Promise<readonly AppSocket[]> {
-  const sockets = parseSockets(await runInPods(world, [pod], 'sockets'))
+async function readDriverSockets(world: ComposeWorld, store: ManagedStore, pod: Target): Promise<readonly AppSocket[]> {
+  const sockets = parseSockets(await runInPods(world, [pod], 'sockets', store.service))
   const argv = ['/opt/firedrill/busybox', 'sh', '-c', '/opt/firedrill/busybox ls -l /proc/[0-9]*/fd 2>&1']
   const { stdout } = await world.exec({ site: pod.site, service: 'driver' }, argv)
   if (!stdout.includes('socket:') || stdout.includes('Permission denied'))
@@ -54,32 +56,41 @@ async function readDriverSockets(world: ComposeWorld, pod: Target): Promise<read
   return sockets.filter(({ inode }) => stdout.includes(`socket:[${inode}]`))
 }
 
-export async function readAppSockets(world: ComposeWorld): Promise<readonly AppSocket[]> {
-  const readings = (await otherPods(world)).map(async (pod) => {
-    if (pod.role === 'service') return parseSockets(await runInPods(world, [pod], 'sockets'))
-    return pod.role === 'client' && world.topology.driver === 'command' ? readDriverSockets(world, pod) : []
+export async function readAppSockets(world: ComposeWorld, store: ManagedStore): Promise<readonly AppSocket[]> {
+  const readings = (await otherPods(world, store)).map(async (pod) => {
+    if (pod.role === 'service') return parseSockets(await runInPods(world, [pod], 'sockets', store.service))
+    return pod.role === 'client' && world.topology.driver === 'command' ? readDriverSockets(world, store, pod) : []
   })
   return (await Promise.all(readings)).flat()
 }
 
-/** @throws EnvironmentError */
-export async function administer(world: ComposeWorld, action: AdminAction): Promise<void> {
-  const call = { ...post, path: '/database/admin', body: { action }, reply: adminReply }
-  const { problem } = await world.gateway.control(`client.${databasePod(world).site}`, call)
+/** A store without a driver can only be disconnected. @throws EnvironmentError */
+export async function administer(world: ComposeWorld, store: ManagedStore, action: AdminAction): Promise<void> {
+  const failover = failoverOf(store)
+  if (failover === undefined) {
+    if (action === 'disconnect') await runInPods(world, [storePod(store)], action)
+    return
+  }
+  const call = { ...post, path: `/stores/${store.service}/admin`, body: { action }, reply: adminReply }
+  const { problem } = await world.gateway.control(`client.${store.site}`, call)
   if (problem === null) return
   const advice =
-    failoverOf(world.topology.database!).advise?.(problem) ??
-    `Name a superuser in the topology's "database"; the app can keep its own user`
+    failover.advise?.(problem) ?? 'Name a superuser in its URL in the topology; the app can keep its own user'
   throw new EnvironmentError(
-    `the database did not execute a statement of the emulated failover (${problem}). ${advice}`,
+    `${store.service} did not execute a statement of the emulated failover (${problem}). ${advice}`,
   )
 }
 
 /** Returns a description of the evidence. @throws FaultUnproven if the connection is in another state */
-export async function expectState(world: ComposeWorld, connection: ProbedConnection, expected: ProbeReply['state']) {
+export async function expectState(
+  world: ComposeWorld,
+  store: ManagedStore,
+  connection: ProbedConnection,
+  expected: ProbeReply['state'],
+) {
   const body = { connection, timeoutMs: expected === 'silent' ? probeMs.silence : probeMs.reply }
-  const call = { ...post, path: '/database/probe', body, reply: probeReply }
-  const { state, error } = await world.gateway.control(`client.${databasePod(world).site}`, call)
+  const call = { ...post, path: `/stores/${store.service}/probe`, body, reply: probeReply }
+  const { state, error } = await world.gateway.control(`client.${store.site}`, call)
   const evidence = `${connectionNames[connection]} was ${state}`
   if (state === expected) return evidence
   throw new FaultUnproven(`${evidence} instead of ${expected}${error === undefined ? '' : ` (${error})`}`)
