@@ -51,6 +51,8 @@ export interface StackDescription {
   readonly workloads: readonly WorkloadName[]
   /** The values of `load.consistency`. The first is the default. */
   readonly consistencyLevels?: readonly string[] | undefined
+  /** The services that receive the writes of an HTTP workload. */
+  readonly writeHosts?: readonly string[] | undefined
   /** False if every member accepts writes. */
   readonly hasPrimary: boolean
   /** Values for the settings that a runbook omits. */

@@ -62,7 +62,7 @@ const errorGroup = z.object({
 })
 
 /** `loss` includes writes that only one of two primaries has, and `return` is a region's outage after the heal. */
-export const diagnosisTopics = ['outage', 'loss', 'return'] as const
+export const diagnosisTopics = ['outage', 'loss', 'corruption', 'return'] as const
 export type DiagnosisTopic = (typeof diagnosisTopics)[number]
 
 const cause = z.object({

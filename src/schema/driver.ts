@@ -137,7 +137,7 @@ export const finalReadReply = z.object({
   isStandby: z.boolean().optional(),
   /** The keys whose stored value differs from the written one, if the driver reads values. */
   altered: z.array(z.string()).optional(),
-  /** The key of each row that starts with `prefix`, even a repeated or unrequested one. Only a `verify.query` lists them. */
+  /** The key of each row that is requested or starts with `prefix`, even a repeated one. Only a `verify.query` lists them. */
   listed: z.array(z.string()).optional(),
 })
 export type FinalReadReply = z.infer<typeof finalReadReply>

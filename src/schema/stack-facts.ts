@@ -29,6 +29,8 @@ export const stackFacts = z.object({
   isReadIndirectly: z.literal(true).optional(),
   /** Set if the load clients connect to a database with firedrill's driver, instead of through an app or a command. */
   hasOwnClient: z.literal(true).optional(),
+  /** The services that receive the writes of an HTTP workload. */
+  writeHosts: z.array(z.string()).readonly().optional(),
   hasEpochs: z.boolean(),
   notCovered: z.array(z.string()).readonly(),
   /** The resources that each region and the witness declare for normal operation. Absent if a service declares nothing. */

@@ -188,10 +188,14 @@ export function checkStatusFor({ rules }: JournalFile, metric: string): string |
 function checksDiffer(journal: JournalFile, { values, atLeast }: CheckerMetrics): readonly string[] {
   return Object.keys(ruleByMetric).flatMap((metric) => {
     const status = checkStatusFor(journal, metric)
-    if (!(metric in values)) return status === undefined ? [] : [`${metric}: checked, but it does not apply`]
+    // Only the reference stack's IDs are known to be unique, so the checker counts no others.
+    if (!(metric in values)) return []
     const count = values[metric] ?? null
     const expected = (count ?? atLeast[metric] ?? 0) > 0 ? 'fail' : count === null ? 'unknown' : 'pass'
-    return status === expected ? [] : [`${metric}: journal ${status ?? 'says nothing'}, checker ${expected}`]
+    // Without an acknowledged write, there is no ID to judge.
+    return (status ?? 'unknown') === expected
+      ? []
+      : [`${metric}: journal ${status ?? 'says nothing'}, checker ${expected}`]
   })
 }
 

@@ -1,6 +1,9 @@
 // Examples of the rules of the kind `safety`.
 import type { DrillRecord } from '#harness/measure/record.ts'
 import type { BadRows } from '#schema/final-reads.ts'
+import { areasOf } from '#schema/layout.ts'
+import type { Operation } from '#schema/operation.ts'
+import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import { goodOperations, goodRecord } from '#test/fixtures/histories.ts'
 import { doesNotApply, type Examples, fails, isUnknown, passes } from './examples.ts'
 import {
@@ -11,6 +14,7 @@ import {
   good,
   incomplete,
   interrupted,
+  lossy,
   type Period,
   planWith,
   queue,
@@ -62,6 +66,22 @@ const rejections = drill([['rejected', 10, 12]])
 function withRows(rows: Partial<BadRows>, record = good): DrillRecord {
   return withReads(record, { badRows: { duplicated: [], altered: [], unexpected: [], ...rows } })
 }
+
+function withIds(record: DrillRecord, idOf: (write: Operation) => number | string): DrillRecord {
+  return { ...record, operations: record.operations.map((write) => ({ ...write, id: String(idOf(write)) })) }
+}
+
+/** The counter goes back to `id` in the failover. */
+const rewoundTo =
+  (id: number) =>
+  ({ seq }: Operation) =>
+    seq < 120 ? seq : seq - 120 + id
+const twoClients = drill([['lost', 9, 10], failover], { areas: areasOf(plainTopology).slice(0, 2) })
+const counted = withIds(good, ({ seq }) => seq)
+const withEarlierIds = (...ids: string[]): DrillRecord => ({
+  ...counted,
+  markers: ids.map((id, index) => ({ ...counted.operations[0]!, key: `earlier-${index}`, id })),
+})
 
 export const safetyExamples: Examples = {
   'no-split-brain': [
@@ -136,6 +156,39 @@ export const safetyExamples: Examples = {
     isUnknown('the store was not read', unread, 'not measured'),
     doesNotApply('keys are shared', registers([]), 'its own checker'),
     doesNotApply('nothing is written', withoutWrites(good), 'does not write'),
+  ],
+  'one-id-per-write': [
+    passes('each write has its own ID', counted, 'reused IDs: 0'),
+    passes(
+      'each client has its own counter',
+      withIds(twoClients, ({ seq }) => seq),
+      'reused IDs: 0',
+    ),
+    passes('an earlier case reused an ID', withEarlierIds('old', 'old'), 'reused IDs: 0'),
+    fails('the ID of an earlier case is reused', withEarlierIds('300'), '1 ID acknowledged'),
+    fails('the RPO allows the loss', withObjectives(withIds(lossy, rewoundTo(90)), { rpo: '5s' }), '10 IDs'),
+    fails('the counter restarts, and no write is lost', withIds(good, rewoundTo(0)), '100 IDs'),
+    fails(
+      'two writes race before the fault',
+      withIds(good, ({ seq }) => seq || 1),
+      'such as 1',
+    ),
+    fails(
+      'another client receives the ID',
+      withIds(twoClients, ({ area, seq }) => (seq === 200 ? 'both' : `${area}-${seq}`)),
+      'such as both',
+    ),
+    isUnknown(
+      'operations are missing',
+      withIds(incomplete, ({ seq }) => seq),
+      'not collected',
+    ),
+    doesNotApply(
+      'the ID is a constant',
+      withIds(lossy, () => 'list'),
+      'no IDs of their own',
+    ),
+    doesNotApply('there are no IDs', good, 'no IDs of their own'),
   ],
   'no-duplicate-rows': [
     passes('each key has one row', withRows({}), 'found none'),

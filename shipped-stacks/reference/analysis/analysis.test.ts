@@ -116,7 +116,7 @@ void test('the time is unexplained if any event is missing, and a later suspicio
 })
 
 void test('an order ID returned for several writes fails the drill', () => {
-  const one = goodOperations().map((each): ClientOperation => (each.id === null ? each : { ...each, id: 'the-one' }))
+  const one = goodOperations().map((write, index): ClientOperation => (index < 2 ? { ...write, id: 'the-one' } : write))
   const journal = measure(goodRecord(one))
   assert.equal(statusOf(journal, 'one-id-per-write'), 'fail')
   assert.equal(journal.verdict, 'fail')

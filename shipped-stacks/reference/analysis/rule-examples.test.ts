@@ -3,7 +3,7 @@ import { goodOperations, ns } from '#test/fixtures/histories.ts'
 import { a, b, c } from '#test/fixtures/layouts.ts'
 import { agreeingStores, goodRecord, withSettings } from '#test/fixtures/reference-histories.ts'
 import { doesNotApply, fails, isUnknown, passes, testExamples } from '#test/rules/examples.ts'
-import { interrupted, withReads, withRunbook } from '#test/rules/records.ts'
+import { interrupted, withReads } from '#test/rules/records.ts'
 import type { StoreAgreement } from './evidence.ts'
 import { referenceRules } from './rules.ts'
 
@@ -35,16 +35,6 @@ testExamples(referenceRules, {
     passes('each epoch has one region', good, 'acked: 0'),
     fails('a second region acks a write', withFirstWrite({ node: b }), 'acked: 1'),
     isUnknown('an operation is missing', incomplete, 'not collected'),
-  ],
-  'one-id-per-write': [
-    passes('each write has its own ID', good, 'write: 0'),
-    fails('two writes share one', withFirstWrite({ id: operations[1]!.id }), 'write: 1'),
-    isUnknown('an operation is missing', incomplete, 'not collected'),
-    doesNotApply(
-      'the workload is a queue',
-      withRunbook(good, { load: { ...good.runbook.load, workload: 'queue' } }),
-      'no orders',
-    ),
   ],
   'acked-writes-survive': [
     passes('nothing is lost', good, 'lost: 0'),

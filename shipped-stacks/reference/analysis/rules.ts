@@ -30,16 +30,7 @@ export const referenceRules: readonly Rule<Input>[] = [
     remedy: 'This is a bug in the control plane; please report it.',
     excusedBy: [],
     notApplicable: alwaysApplies,
-    judge: (input) => noneOf('epochs in which more than one region acked', countShared(input, 'epoch', 'node')),
-  },
-  {
-    id: 'one-id-per-write',
-    kind: 'safety',
-    summary: 'No order ID is returned for two different writes.',
-    remedy: 'This is a bug in the app; please report it.',
-    excusedBy: [],
-    notApplicable: ({ record }) => (record.runbook.load.workload === 'set' ? null : 'the workload creates no orders'),
-    judge: (input) => noneOf('order IDs returned for more than one write', countShared(input, 'id', 'key')),
+    judge: (input) => noneOf('epochs in which more than one region acked', countSharedEpochs(input)),
   },
   {
     id: 'acked-writes-survive',
@@ -99,12 +90,9 @@ export const referenceRules: readonly Rule<Input>[] = [
   },
 ]
 
-type Field = 'epoch' | 'node' | 'id' | 'key'
-
-/** Counts the values of `field` that occur with more than one value of `other`. */
-function countShared(input: Input, field: Field, other: Field): MeasuredCount {
-  const groups = [...Map.groupBy(input.acks, (ack) => ack[field]).values()]
-  const shared = groups.filter((acks) => new Set(acks.flatMap((ack) => ack[other] ?? [])).size > 1)
+function countSharedEpochs(input: Input): MeasuredCount {
+  const groups = [...Map.groupBy(input.acks, ({ epoch }) => epoch).values()]
+  const shared = groups.filter((acks) => new Set(acks.flatMap(({ node }) => node ?? [])).size > 1)
   return countAmongAcks(input, shared.length)
 }
 

@@ -133,7 +133,10 @@ export async function configuredClient(
           const altered = rows.filter(([key, value]) => value !== undefined && value !== (written.get(key) ?? value))
           const keys = rows.map(([key]) => key)
           const hasQuery = settings.driver.kind === 'http' && settings.driver.verify !== undefined
-          const listed = hasQuery && prefix !== undefined ? keys.filter((key) => key.startsWith(prefix)) : undefined
+          const listed =
+            hasQuery && prefix !== undefined
+              ? keys.filter((key) => key.startsWith(prefix) || written.has(key))
+              : undefined
           return {
             present: keys.filter((key) => written.has(key)),
             altered: altered.map(([key]) => key),

@@ -6,6 +6,7 @@ import type { Diagnosis } from '#schema/diagnosis.ts'
 import type { LogPattern } from '#schema/log-patterns.ts'
 import { templateOf } from '#schema/log-template.ts'
 import { causesOf, withoutRepeats } from './causes.ts'
+import { corruptionCauses } from './corruption.ts'
 import { classifyLogs, type Line } from './logs.ts'
 import { observeOutage, type Outage } from './outage.ts'
 import { phasesOf } from './phases.ts'
@@ -61,7 +62,7 @@ export function diagnose(metrics: Drill, builtIn: readonly LogPattern[]): readon
     const outage = observeOutage(observations, incident)
     const { durationMs, newPrimary } = outage
     const failures = failuresOf(outage)
-    const causes = causesOf(outage, failures, split ?? [])
+    const causes = [...corruptionCauses(outage), ...causesOf(outage, failures, split ?? [])]
     if (durationMs === 0 && causes.length === 0 && newPrimary === null) return null
     return { durationMs, phases: phasesOf(outage), newPrimary, causes, errors: groupErrors(failures) }
   })

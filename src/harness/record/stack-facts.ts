@@ -23,13 +23,14 @@ function describeNotCovered(services: readonly Service[]): readonly string[] {
 }
 
 export function stackFactsOf(topology: Topology): StackFacts {
-  const { label, summary, stores, hasPrimary, hasEpochs, isAvailabilityOnly } = describeStack(topology)
+  const { label, summary, stores, hasPrimary, hasEpochs, isAvailabilityOnly, writeHosts } = describeStack(topology)
   // A pod repeats the facts of its owner.
   const services = listServices(topology).filter(({ kind }) => kind !== 'pod' && kind !== 'disks')
   const notCovered = describeNotCovered(services)
   const capacity = capacityBySite(topology, services)
   const facts: StackFacts = { label, summary, stores, hasPrimary, hasEpochs, notCovered }
   if (loadTargetOf(topology) === 'database') facts.hasOwnClient = true
+  if (writeHosts !== undefined) facts.writeHosts = writeHosts
   if (isAvailabilityOnly) facts.isAvailabilityOnly = true
   if (services.some(({ readsKeys }) => readsKeys === 'singly')) facts.isReadIndirectly = true
   return capacity === undefined ? facts : { ...facts, capacity }

@@ -8,7 +8,13 @@ import { truncate } from './format.ts'
 
 const maxRows = 4
 /** The other objectives and liveness rules concern an outage. */
-const topicByRule: Partial<Record<string, DiagnosisTopic>> = { rpo: 'loss', 'region-return': 'return' }
+const topicByRule: Partial<Record<string, DiagnosisTopic>> = {
+  rpo: 'loss',
+  'region-return': 'return',
+  'one-id-per-write': 'corruption',
+  'no-duplicate-rows': 'corruption',
+  'no-wrong-values': 'corruption',
+}
 
 interface DiagnosisRow {
   readonly duration: string
@@ -130,6 +136,7 @@ export function summarizeDiagnosis(journal: Journal, incident: Incident): readon
   const headings = {
     outage: headingOf(incident),
     loss: 'Why were writes lost?',
+    corruption: 'Why is the data wrong?',
     return: 'What happened after the heal?',
   }
   const suffix = journal.incidents.length === 1 ? '' : ` (${incident.id})`

@@ -2,13 +2,14 @@
 import { type History, talliesOf } from '#harness/measure/history/history.ts'
 import { restoreSteps } from '#harness/measure/incidents/causes.ts'
 import type { Drill } from '#harness/measure/measure.ts'
+import { findReusedIds } from '#harness/measure/metrics/reused-ids.ts'
 import { rivalPeriods } from '#harness/measure/metrics/roles.ts'
 import { acksBySide } from '#harness/measure/metrics/split-brain.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
 import { countAmongAcks, countOrLowerBound } from '#schema/counts.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { allLeaves } from '#schema/runbook-steps.ts'
-import { formatMs } from '#schema/values.ts'
+import { formatCount, formatMs } from '#schema/values.ts'
 import { fail, noneOf, pass, passUnless, type Rule, unknown } from './rule.ts'
 
 const noWrites = 'the workload does not write'
@@ -208,6 +209,22 @@ const noRejectedWriteApplied: Rule = {
     noneOf('rejected writes that were applied', countOrLowerBound(missing, appliedRejections?.length ?? null)),
 }
 
+const oneIdPerWrite: Rule = {
+  id: 'one-id-per-write',
+  kind: 'safety',
+  summary: 'No ID is acknowledged for two different writes, whatever the RPO allows.',
+  remedy: 'Use random IDs, or advance the counter past every issued ID before writes resume.',
+  excusedBy: [],
+  notApplicable: (drill) =>
+    whyNoUniqueKeys(drill) ?? (findReusedIds(drill.context) === null ? 'the writes have no IDs of their own' : null),
+  judge({ context }) {
+    const reused = findReusedIds(context)!
+    const example = reused[0]?.[0]?.id
+    if (example === undefined) return noneOf('reused IDs', countAmongAcks(context, 0))
+    return fail(`${formatCount(reused.length, 'ID')} acknowledged for different writes, such as ${example}`)
+  },
+}
+
 function whyNoRows(drill: Drill): string | null {
   const { primary, badRows } = drill.context.record.finalReads
   const wereRead = badRows !== undefined && (primary !== null || Object.values(badRows).flat().length > 0)
@@ -220,7 +237,7 @@ function whyNotListed(drill: Drill): string | null {
 }
 
 const describeKeys = (keys: readonly string[], text: string): string =>
-  `${keys.length} keys ${text}, such as ${keys[0]}`
+  `${formatCount(keys.length, 'key')} ${text}, such as ${keys[0]}`
 
 const noDuplicateRows: Rule = {
   id: 'no-duplicate-rows',
@@ -232,7 +249,7 @@ const noDuplicateRows: Rule = {
   judge({ context }) {
     const duplicated = context.record.finalReads.badRows!.duplicated!
     if (duplicated.length === 0) return pass('the final read found none')
-    return fail(describeKeys(duplicated, 'were written once and have several rows'))
+    return fail(describeKeys(duplicated, 'with one write and several rows'))
   },
 }
 
@@ -246,7 +263,7 @@ const noWrongValues: Rule = {
   judge({ context }) {
     const { altered } = context.record.finalReads.badRows!
     if (altered.length === 0) return pass('the final read found none')
-    return fail(describeKeys(altered, 'have a value that was not written'))
+    return fail(describeKeys(altered, 'with a value that was not written'))
   },
 }
 
@@ -260,7 +277,7 @@ const noUnexpectedRows: Rule = {
   judge({ context: { record, missing } }) {
     const unexpected = record.finalReads.badRows!.unexpected!
     if (unexpected.length === 0) return pass('the final read found none')
-    const reason = describeKeys(unexpected, 'exist that no client sent')
+    const reason = describeKeys(unexpected, 'that no client sent')
     const doubt = missing ?? record.interruption
     return doubt === null ? fail(reason) : unknown(`${reason}, but ${doubt}`)
   },
@@ -274,6 +291,7 @@ export const safetyRules: readonly Rule[] = [
   earlierDataSurvives,
   noCorruption,
   noRejectedWriteApplied,
+  oneIdPerWrite,
   noDuplicateRows,
   noWrongValues,
   noUnexpectedRows,

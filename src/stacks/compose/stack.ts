@@ -78,6 +78,7 @@ export const composeStack: Stack<ComposeTopology> = {
     stores: [{ name: 'database', label: 'Database' }],
     workloads: topology.driver === 'check' ? [] : topology.workloads,
     consistencyLevels: topology.consistencyLevels,
+    writeHosts: topology.writeHosts,
     hasPrimary: topology.roleProbe !== 'none',
     defaults: topology.defaults,
   }),

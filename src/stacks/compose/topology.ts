@@ -61,6 +61,8 @@ export type ComposeTopology = Topology &
     bypassed?: readonly string[]
     /** The services that may use a managed store. */
     apps?: readonly string[]
+    /** The services that receive the writes of an HTTP workload. */
+    writeHosts?: readonly string[]
     /** Set if the workload names a database for the final read. */
     hasVerify?: boolean
     workloads: readonly WorkloadName[]

@@ -253,6 +253,12 @@ function findEntryPoints(context: Context, regions: readonly Region[]): Pick<Com
   return ports.size === 1 ? { entryPoints: { hosts, port: [...ports][0]! } } : {}
 }
 
+function findWriteHosts(drivers: readonly DriverSettings[]): Pick<ComposeTopology, 'writeHosts'> {
+  const requests = drivers.flatMap((driver) => (driver.kind === 'http' ? driver.write : []))
+  const hosts = new Set(requests.map(({ url }) => new URL(splitUrl(url)[0]).hostname))
+  return hosts.size === 0 ? {} : { writeHosts: [...hosts] }
+}
+
 /** @throws RunbookInvalid */
 export function resolveWorkload({ layout, ...context }: Context & { readonly layout: Layout }) {
   const {
@@ -304,6 +310,7 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
     driver,
     ...capabilitiesOf(context.settings, driver),
     ...findEntryPoints(context, layout.regions),
+    ...findWriteHosts(drivers),
     bypassed: findBypassed(context, members),
     roleProbe,
     ...(managed && { managedStores: stores.map(({ store }) => store) }),
