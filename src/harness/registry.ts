@@ -57,6 +57,11 @@ export function appsOf(topology: Topology): readonly Service[] {
   return listServices(topology).filter(({ isApp, kind }) => isApp && kind === 'stack')
 }
 
+/** The services to which the rule `service-recovery` applies. */
+export function watchedServicesOf(topology: Topology): readonly Service[] {
+  return listServices(topology).filter(({ isWatched, kind }) => isWatched && kind === 'stack')
+}
+
 /** Undefined for a stack that brings its own app. */
 export function loadTargetOf(topology: Topology): Service['sendsTo'] {
   return listServices(topology).find(({ sendsTo }) => sendsTo !== undefined)?.sendsTo

@@ -61,8 +61,11 @@ const errorGroup = z.object({
   toMs: z.number(),
 })
 
-/** `loss` includes writes that only one of two primaries has, and `return` is a region's outage after the heal. */
-export const diagnosisTopics = ['outage', 'loss', 'corruption', 'return'] as const
+/**
+ * `loss` includes writes that only one of two primaries has, and `return` is a region's outage after the heal. `service`
+ * is a service that did not recover. `logs` has the new errors of the other services, which need not explain anything.
+ */
+export const diagnosisTopics = ['outage', 'loss', 'corruption', 'return', 'service', 'logs'] as const
 export type DiagnosisTopic = (typeof diagnosisTopics)[number]
 
 const cause = z.object({

@@ -1,6 +1,8 @@
 // The observations that need a running world, as a drill records them. They contain no status: the rules judge them.
 import { z } from 'zod'
 import { nanoseconds } from './nanoseconds.ts'
+import { serviceEvidence } from './service-recovery.ts'
+import { callerTraffic } from './traffic.ts'
 
 const texts = z.array(z.string()).readonly()
 
@@ -59,6 +61,9 @@ export const evidence = z.object({
   finalWait: z.object({ changedNs: nanoseconds, fromNs: nanoseconds }).optional(),
   /** The conditions of a steady state that were still unmet when the wait at the end of the load ended. */
   unmetAtEnd: texts.optional(),
+  /** Read under load, and before the drill restarts any service. */
+  services: serviceEvidence.optional(),
+  traffic: z.array(callerTraffic).readonly().optional(),
   world: worldDifferences.optional(),
   /** The final reads that failed. */
   readFailures: z.array(failure).readonly().optional(),

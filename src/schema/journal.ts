@@ -384,6 +384,8 @@ const dataSetJournal = z.object({
     .optional(),
   /** In chronological order. Empty if the stack has no primary. */
   roles: z.array(roleChange).readonly(),
+  /** The services to or from which the workload caused no traffic. Absent if the traffic was not counted. */
+  unexercised: z.array(z.string()).readonly().optional(),
   logSources: z.array(logSource).readonly(),
   /** Absent if no client was steered. */
   steering: steeringResults.optional(),

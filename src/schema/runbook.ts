@@ -289,6 +289,10 @@ export const objectives = z.strictObject({
     description:
       'Maximum time for which the app stays down once the database is back from a `database-failover`. Default: 10s.',
   }),
+  'service-recovery': someTime.optional().meta({
+    description:
+      'Maximum time from the last heal until every service is free of new errors, and uses its dependencies again. Default: the limit of `app-recovery` or `region-return`, or in one region `rto`, but at least 10s.',
+  }),
   'region-return': someTime.optional().meta({
     description:
       'Maximum time from a heal until the clients that were cut off with their region are served again. Default: 60s, or `rto` if that is longer.',

@@ -89,6 +89,10 @@ export interface Service extends Target {
   readonly isBypassed?: boolean
   /** True if it may use the managed database, so that a drill restarts it after a failover has damaged it. */
   readonly isApp?: boolean
+  /** Set for a user's service, whose recovery a drill judges by its log and its traffic. Its name must be unique. */
+  readonly isWatched?: boolean
+  /** The kind of store or coordinator that it appears to be, such as `redis`. */
+  readonly product?: string | undefined
   /** A job that prepares a region's files runs on that region's host. */
   readonly runsWith?: Region
   /** The interactive program that `connect` runs. Default: a shell. */

@@ -31,6 +31,8 @@ export const stackFacts = z.object({
   hasOwnClient: z.literal(true).optional(),
   /** The services that receive the writes of an HTTP workload. */
   writeHosts: z.array(z.string()).readonly().optional(),
+  /** Set if the drill reads the errors and the traffic of each service. */
+  hasWatchedServices: z.literal(true).optional(),
   hasEpochs: z.boolean(),
   notCovered: z.array(z.string()).readonly(),
   /** The resources that each region and the witness declare for normal operation. Absent if a service declares nothing. */

@@ -35,9 +35,9 @@ export interface TopologyDifference {
   readonly actual: string
 }
 
-/** Ignores `defaults`, which affects only runbooks, and `swarm`, which follows from `hosts`. */
+/** Ignores `defaults` and `ignore`, which affect only drills, and `swarm`, which follows from `hosts`. */
 export function topologyDifferences(wanted: Topology, actual: Topology): readonly TopologyDifference[] {
   return (wanted.stack === actual.stack ? Object.keys({ ...wanted, ...actual }) : ['stack'])
     .map((name) => ({ name, wanted: formatSetting(wanted, name), actual: formatSetting(actual, name) }))
-    .filter((each) => !['defaults', 'swarm'].includes(each.name) && each.wanted !== each.actual)
+    .filter((each) => !['defaults', 'ignore', 'swarm'].includes(each.name) && each.wanted !== each.actual)
 }

@@ -4,6 +4,7 @@ import { type ExternalSystem, externalSystem } from './external.ts'
 import { type hostSettings, type SwarmPlacement, swarmPlacement } from './hosts.ts'
 import { type Layout, layoutSchema } from './layout.ts'
 import { type DiagnosisSettings, diagnosisSettings } from './log-patterns.ts'
+import { type IgnoreSettings, ignoreSettings } from './service-recovery.ts'
 import { type Region, regionName } from './sites.ts'
 import type { StatedSteering } from './steering/settings.ts'
 
@@ -20,6 +21,7 @@ export type Topology = Layout &
     /** The size of each real disk in bytes. Without it, volumes are folders on Docker's own disk. */
     disks?: number | undefined
     diagnosis?: DiagnosisSettings | undefined
+    ignore?: IgnoreSettings | undefined
     /** For a stack with a topology file of its own: its absolute path. */
     file?: string | undefined
     /** The `--set` options applied to that file, as `KEY[.path]=value`. */
@@ -39,6 +41,7 @@ export const storedTopology = z.looseObject({
   stack: z.string(),
   home: regionName,
   diagnosis: diagnosisSettings.optional(),
+  ignore: ignoreSettings.optional(),
   external: externalSystem.optional(),
   swarm: swarmPlacement.optional(),
 })

@@ -127,6 +127,8 @@ export interface Containers {
   writeFile(target: Target, path: string, text: string): Promise<void>
   /** The target must own its network namespace, and may be stopped. Denying access also cuts open connections. */
   setInternetAccess(target: Target, isAllowed: boolean): Promise<void>
+  /** The time of its latest start, on the wall clock of its host; null if it is not running. */
+  runningSinceMs(target: Target): Promise<number | null>
   limitsOf(target: Target): Promise<ContainerLimits>
   /** Applies immediately, or at the next start of a stopped container. Omitted limits are unchanged. */
   limit(target: Target, limits: Partial<ContainerLimits>): Promise<void>

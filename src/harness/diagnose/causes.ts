@@ -1,4 +1,5 @@
 // Observations that explain an outage or a loss, but have no duration.
+import { isErrorLine } from '#harness/measure/services/error-lines.ts'
 import type { AckedWrite } from '#harness/measure/history/operations.ts'
 import type { Diagnosis, DiagnosisTopic } from '#schema/diagnosis.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
@@ -18,12 +19,11 @@ const settleMs = 3000
 const minRepeats = 3
 /** Any region may take this long to return. */
 const slowReturnMs = 10_000
-const errorWords = /error|exception|fatal|fail(?!-?over)|abort|refus|cannot|can't|unable|timed? ?out/i
 
 /** A request that was sent, and that the client or a proxy gave up waiting for. */
 const unanswered = /^(?!not sent).*(timed? ?out|deadline exceeded|status 504)/i
 
-const isError = ({ isNew, raw }: Line): boolean => isNew && errorWords.test(raw) && !/^\s/.test(raw)
+const isError = ({ isNew, raw }: Line): boolean => isNew && isErrorLine(raw)
 const observed = (summary: string): Causes => [{ summary, evidence: null, setting: null }]
 
 const about = (topic: DiagnosisTopic, causes: Causes): Diagnosis['causes'] =>
@@ -203,13 +203,8 @@ function hungConnections({ connections }: FaultRecord): Causes {
   return observed(`${formatCount(hung, 'connection')} to the old server hung, and no timeout had expired`)
 }
 
-/** Quotes the app's own error after an emulated failover. */
-function failingApp(outage: Outage): Causes {
-  const { availableMs, durationMs, lines } = outage
-  if (durationMs - availableMs < settleMs) return []
-  const own = lines.filter(({ atMs, isMember }) => atMs > availableMs && !isMember)
-  const evidence = repeatedError(own, (alike) => alike.at(-1)!.atMs > settledMs(outage))
-  return [{ summary: 'Requests kept failing after the database was back', evidence, setting: null }]
+function failingApp({ availableMs, durationMs }: Outage): Causes {
+  return durationMs - availableMs < settleMs ? [] : observed('Requests kept failing after the database was back')
 }
 
 /**

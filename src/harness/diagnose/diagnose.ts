@@ -10,6 +10,7 @@ import { corruptionCauses } from './corruption.ts'
 import { classifyLogs, type Line } from './logs.ts'
 import { observeOutage, type Outage } from './outage.ts'
 import { phasesOf } from './phases.ts'
+import { serviceErrors } from './service-errors.ts'
 
 const maxErrorGroups = 20
 
@@ -62,7 +63,9 @@ export function diagnose(metrics: Drill, builtIn: readonly LogPattern[]): readon
     const outage = observeOutage(observations, incident)
     const { durationMs, newPrimary } = outage
     const failures = failuresOf(outage)
-    const causes = [...corruptionCauses(outage), ...causesOf(outage, failures, split ?? [])]
+    const known = [...corruptionCauses(outage), ...causesOf(outage, failures, split ?? [])]
+    const affected = incident === incidents.at(-1) ? metrics.affectedServices : []
+    const causes = [...known, ...serviceErrors(outage, known, affected)]
     if (durationMs === 0 && causes.length === 0 && newPrimary === null) return null
     return { durationMs, phases: phasesOf(outage), newPrimary, causes, errors: groupErrors(failures) }
   })

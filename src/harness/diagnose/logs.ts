@@ -1,6 +1,7 @@
 // Separates the log lines of an incident from those of normal operation, and matches patterns against them.
 import type { MeasurementContext } from '#harness/measure/incidents/context.ts'
 import { faultSpans, lateHealMs } from '#harness/measure/history/fault-spans.ts'
+import { messageOfLine } from '#harness/measure/services/error-lines.ts'
 import type { Evidence } from '#schema/diagnosis.ts'
 import type { LogPattern } from '#schema/log-patterns.ts'
 import { templateOf } from '#schema/log-template.ts'
@@ -23,15 +24,6 @@ export interface Line extends Evidence {
 }
 
 export const evidenceOf = ({ atMs, service, text }: Evidence): Evidence => ({ atMs, service, text })
-
-/** Extracts the message of a structured line, which may be truncated, or else removes a leading process ID or timestamp. */
-function messageOf(raw: string): string {
-  const fields = [...raw.matchAll(/\b(?:msg|message|error|err)(?:": ?|=)"((?:[^"\\]|\\.)+)/g)]
-  if (fields.length > 0) return fields.map(([, value]) => value).join(': ')
-  return raw
-    .replace(/^\[\w+\] +\(\d+\) : /, '')
-    .replace(/^.{0,32}?\d\d:\d\d:\d\d\S*( UTC)?( \[\d+\])?( [#*-]| INFO:| LOG:)? +/, '')
-}
 
 const countSeconds = (lines: readonly Evidence[]): number =>
   new Set(lines.map(({ atMs }) => Math.floor(atMs / 1000))).size
@@ -61,7 +53,7 @@ export function classifyLogs(context: MeasurementContext, normalUntilMs: number)
     const source = sources.get(service)
     if (source?.isTestbed || isCutOff(source?.site, atMs)) return []
     if (atMs >= untilMs) return []
-    const text = messageOf(raw)
+    const text = messageOfLine(raw)
     return { atMs, service, text, raw, template: templateOf(text), isMember: members.has(service) }
   })
 

@@ -122,7 +122,15 @@ async function run(
     watcher: live,
   })
   const options = { world, loaded: { runbook: testRunbook }, progress, lost }
-  const ended = await executeDrill({ options, drill: 'drill', collector, abortWatches: [abortWatch], steps, live })
+  const ended = await executeDrill({
+    options,
+    signal: new AbortController().signal,
+    drill: 'drill',
+    collector,
+    abortWatches: [abortWatch],
+    steps,
+    live,
+  })
   const interruption = ended.interruptions.join('; ') || null
   await live.close(null, interruption)
   return {

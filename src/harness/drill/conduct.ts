@@ -11,9 +11,11 @@ import { createLoadPlan } from '#harness/runbook/load-plan.ts'
 import { Interrupted } from '#util/wait.ts'
 import type { Collector } from './collect/collector.ts'
 import type { LiveDrillFile } from './live-drill.ts'
-import type { Progress } from './progress.ts'
+import type { Note, Progress } from './progress.ts'
+import { disturbedPeriodOf } from './steps/changes.ts'
 import { StepFailed, type StepRunner } from './steps/steps.ts'
 import type { AbortWatch } from './monitors/abort-watch.ts'
+import type { ServiceWatch } from './monitors/service-watch.ts'
 
 /** Lead times that let every client receive the start and end times before they occur. */
 const beginsInNs = 300_000_000n
@@ -34,6 +36,9 @@ export interface ExecutionContext {
   readonly abortWatches: readonly AbortWatch[]
   readonly steps: StepRunner
   readonly live: LiveDrillFile
+  readonly services?: ServiceWatch | undefined
+  /** Aborted on Ctrl-C, on the loss of a host, or when writing to the drill's folder fails. */
+  readonly signal: AbortSignal
 }
 
 export interface ExecutionResult {
@@ -74,6 +79,7 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
       await steps.waitForCommands()
       try {
         if (interruptions.length === 0) Object.assign(evidence, await steps.waitForSample(note))
+        await settleServices(run, { evidence, interruptions }, note)
       } catch (error) {
         interruptions.push(describeInterruption(error))
       }
@@ -90,7 +96,22 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
     if (!steps.faults.some(({ permanent }) => permanent)) evidence.unmonitoredMs = await steps.liveFaults.stop()
     live.checking()
   }
-  return { evidence, interruptions }
+  return { evidence: { ...evidence, ...run.services?.evidence }, interruptions }
+}
+
+/** @throws Interrupted */
+async function settleServices(run: ExecutionContext, { evidence, interruptions }: ExecutionResult, note: Note) {
+  const { services, steps, collector, options, signal } = run
+  if (services === undefined || signal.aborted || !collector.loads[0].hasStarted) return
+  const isServing = interruptions.length === 0 && (evidence.unmetAtEnd?.length === 0 || (await steps.isServing()))
+  const lostRegions = lostRegionsOf(options.world.topology, steps.faults)
+  const course = {
+    loadFromNs: collector.loads[0].fromNs,
+    disturbed: disturbedPeriodOf(steps.changes),
+    lostRegions,
+    isServing,
+  }
+  await services.settle(course, signal, note)
 }
 
 /** Heals the permanent faults, which stayed active and monitored during the final reads. Awaits no recovery. */

@@ -53,7 +53,7 @@ import {
   returnLostRegions,
 } from './conduct.ts'
 import { recordLeftoverState } from './reset/leftover-state.ts'
-import { restartApps } from './reset/restart-apps.ts'
+import { restartAffectedServices, restartApps } from './reset/restart-apps.ts'
 import { findDamage, needsEmptyDnsCache } from './steps/app-failover.ts'
 import { type ConfirmPrompt, LiveDrillFile } from './live-drill.ts'
 import { AbortWatch, type AbortWatchOptions } from './monitors/abort-watch.ts'
@@ -69,6 +69,7 @@ import { evaluateProbe } from './monitors/probes.ts'
 import { findRunbookSecrets, findStepSecrets, redactCommand, redactRunbook, runbookRedactor } from './redaction.ts'
 import type { Progress } from './progress.ts'
 import { EndpointWatch } from './monitors/endpoint-watch.ts'
+import { watchServices } from './monitors/service-watch.ts'
 import { StallWatch } from './monitors/stall-watch.ts'
 import { hangThresholdMs } from './steps/steadiness.ts'
 import { StepRunner } from './steps/steps.ts'
@@ -139,8 +140,6 @@ interface Run extends ExecutionContext {
   /** One per data set. */
   readonly baselines: readonly DataSetBaseline[]
   readonly hosts: HostWatch
-  /** Aborted on Ctrl-C, on the loss of a host, or when writing to the drill's folder fails. */
-  readonly signal: AbortSignal
 }
 
 /**
@@ -173,7 +172,8 @@ export async function runDrill(options: DrillOptions): Promise<FinishedDrill> {
     startedAt: startedAt.toISOString(),
   })
   await live.open()
-  const run = prepare({ options, drill, folder, live, parts, baselines: before.dataSets, redact })
+  const services = await watchServices(world, { runbook, redact, originNs, originWallMs })
+  const run = { ...prepare({ options, drill, folder, live, parts, baselines: before.dataSets, redact }), services }
   const { collector } = run
   collector.start(originNs, runbook['abort-when'] !== undefined)
   const outcome = await performOnHosts(run).catch(async (error: unknown) => {
@@ -440,7 +440,10 @@ async function perform(run: Run): Promise<Outcome> {
   const conducted = await conductWatched(run)
   const restarts = await restartDamagedApps(run)
   const outcome = await inspectDataSets(run, { ...conducted, evidence: { ...conducted.evidence, restarts } })
-  return { ...outcome, evidence: { ...outcome.evidence, ...(await returnLostRegions(run)) } }
+  const evidence = { ...outcome.evidence, ...(await returnLostRegions(run)) }
+  const { options, signal } = run
+  const later = await restartAffectedServices({ ...options, signal }, options.loaded.runbook, evidence)
+  return { ...outcome, evidence: { ...evidence, restarts: [...restarts, ...later] } }
 }
 
 /** Never rejects: the final checks report an app that is still down. */

@@ -1,4 +1,5 @@
 // Converts the metrics into the fields of the journal.
+import { findUnexercised } from '#harness/measure/services/services.ts'
 import type { Incident, Journal, Range, StoreLoss } from '#schema/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { countAmongAcks, countOrLowerBound } from '#schema/counts.ts'
@@ -251,6 +252,7 @@ export function internalMetrics(metrics: InternalMetrics | undefined, reasons: R
 export function journalMetrics(metrics: Drill, reasons: Reasons) {
   const { context, incidents, gap, gapSpan, stores, split } = metrics
   const { record, account } = context
+  const unexercised = findUnexercised(record.runbook, record.evidence)
   return {
     rto: rtoOf(metrics, reasons),
     outage: {
@@ -273,6 +275,7 @@ export function journalMetrics(metrics: Drill, reasons: Reasons) {
     stalls: [...record.stalls],
     ...containerExitsOf(context),
     roles: roleChangesOf(record),
+    ...(unexercised && { unexercised }),
     logSources: record.logSources,
     ...measureSteering(context),
     ...(context.consistency && { consistency: context.consistency }),

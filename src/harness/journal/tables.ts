@@ -1,6 +1,7 @@
 // The tables that the core adds to a journal.
 import { formatConvergence, formatTally } from '#harness/measure/format.ts'
 import type { History } from '#harness/measure/history/history.ts'
+import { edgesOf, totalOf } from '#harness/measure/services/dependencies.ts'
 import type { ResultTable } from '#schema/consistency.ts'
 
 export function queueTables({ queue }: History): readonly ResultTable[] {
@@ -14,4 +15,20 @@ export function queueTables({ queue }: History): readonly ResultTable[] {
   ]
   const note = 'final-reads.json lists every delivery. A repeated message is also reordered if it follows a later one.'
   return [{ title: 'Queue', note, isInSummary: true, columns: ['metric', 'measured'], rows }]
+}
+
+export function trafficTables({ record }: History): readonly ResultTable[] {
+  const { services, traffic = [] } = record.evidence
+  if (services === undefined) return []
+  const counters = ['connections', 'messages', 'replies'] as const
+  const pairs = Map.groupBy(
+    edgesOf(traffic),
+    ({ caller, callee, port, protocol }) => `${caller} -> ${callee}:${port}/${protocol}`,
+  )
+  const rows = [...pairs.keys()].toSorted().flatMap((pair) => {
+    const totals = counters.map((counter) => totalOf(pairs.get(pair)!, counter, services.observed))
+    return totals.some(Boolean) ? [[pair, ...totals]] : []
+  })
+  const note = 'Counted under load. A connection counts when it is opened.'
+  return [{ title: 'Traffic between services', note, columns: ['caller and callee', ...counters], rows }]
 }

@@ -4,6 +4,7 @@ import type { Analysis, AnalysisInput } from './analysis.ts'
 import type { History } from './history/history.ts'
 import { findIncidents } from './incidents/incidents.ts'
 import { computeMetrics } from './metrics/metrics.ts'
+import { type AffectedService, findAffectedServices } from './services/services.ts'
 import { addUncertainty, type DrillMetrics } from './uncertainty/uncertainty.ts'
 
 /** All that is known about one data set of a drill. `context.record` has the raw data. */
@@ -11,6 +12,7 @@ export interface Drill extends DrillMetrics {
   /** The part of it that a stack may use. */
   readonly analysisInput: AnalysisInput
   readonly analysis: Analysis
+  readonly affectedServices: readonly AffectedService[]
 }
 
 function analysisInputOf({ context, incidents, stores }: DrillMetrics): AnalysisInput {
@@ -36,5 +38,6 @@ function analysisInputOf({ context, incidents, stores }: DrillMetrics): Analysis
 export function measureHistory(history: History, analyze: (input: AnalysisInput) => Analysis): Drill {
   const metrics = addUncertainty(computeMetrics(findIncidents(history)))
   const analysisInput = analysisInputOf(metrics)
-  return { ...metrics, analysisInput, analysis: analyze(analysisInput) }
+  const affectedServices = findAffectedServices(history.record.runbook, history.record.evidence)
+  return { ...metrics, affectedServices, analysisInput, analysis: analyze(analysisInput) }
 }

@@ -22,7 +22,7 @@ const maxLines = 2000
 const maxBaselineLines = 20_000
 /** A log with fewer lines is too small for Docker to have rotated it. */
 const minRotatedLines = 20_000
-const maxLineLength = 1000
+export const maxLineLength = 1000
 
 interface LogScope {
   readonly world: RunningWorld
@@ -53,7 +53,7 @@ export async function collectLogs(
         lines: lines.map(({ atMs, text }) => ({
           atNs: String(scope.originNs + BigInt(Math.round(atMs * 1e6))),
           service,
-          text: sanitize(text, scope.redact),
+          text: sanitizeLogLine(text, scope.redact),
         })),
       }
     }),
@@ -79,7 +79,7 @@ async function readLog(world: ContainerWorld, scope: LogScope, target: Target, s
     } catch (error) {
       if (sampler.count === maxCount) problems.add(`Only ${maxCount} lines from before the first fault were read.`)
       else if (signal.aborted) problems.add(`Reading stopped after ${timeoutMs / 1000} s, so later lines are missing.`)
-      else problems.add(`The log could not be read: ${sanitize(messageOf(error), scope.redact)}.`)
+      else problems.add(`The log could not be read: ${sanitizeLogLine(messageOf(error), scope.redact)}.`)
     }
     return sampler
   }
@@ -102,7 +102,7 @@ async function readLog(world: ContainerWorld, scope: LogScope, target: Target, s
 }
 
 /** Removing escapes can both join and damage a secret, and truncating can split one, hence this order. */
-function sanitize(raw: string, redact: Redact): string {
+export function sanitizeLogLine(raw: string, redact: Redact): string {
   const text = redact(stripVTControlCharacters(redact(raw))).trimEnd()
   const printable = sanitizeLine(text.slice(0, maxLineLength + 1))
   const isWhole = Math.max(text.length, printable.length) <= maxLineLength

@@ -1,6 +1,6 @@
 // Adds to a record everything that measuring would otherwise have to ask the stack and the faults for.
 import { regionsAffectedBy } from '#chaos/affected-regions.ts'
-import { describeStack, loadTargetOf } from '#harness/registry.ts'
+import { describeStack, loadTargetOf, watchedServicesOf } from '#harness/registry.ts'
 import type { FaultRecord } from '#schema/journal.ts'
 import type { Region } from '#schema/sites.ts'
 import type { StackFacts } from '#schema/stack-facts.ts'
@@ -31,6 +31,7 @@ export function stackFactsOf(topology: Topology): StackFacts {
   const facts: StackFacts = { label, summary, stores, hasPrimary, hasEpochs, notCovered }
   if (loadTargetOf(topology) === 'database') facts.hasOwnClient = true
   if (writeHosts !== undefined) facts.writeHosts = writeHosts
+  if (watchedServicesOf(topology).length > 0) facts.hasWatchedServices = true
   if (isAvailabilityOnly) facts.isAvailabilityOnly = true
   if (services.some(({ readsKeys }) => readsKeys === 'singly')) facts.isReadIndirectly = true
   return capacity === undefined ? facts : { ...facts, capacity }

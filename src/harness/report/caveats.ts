@@ -15,7 +15,7 @@ export const untestedByFinding: Readonly<Record<string, string>> = {
 
 /** Whether the summary says this elsewhere, or it is no doubt. */
 function isRedundant({ id }: RuleResult, { dataSets, errorRate, incidents, rto, rules }: Journal): boolean {
-  if (id === 'skipped-steps' || id === 'not-covered') return true
+  if (id === 'skipped-steps' || id === 'not-covered' || id === 'unexercised-services') return true
   if (id === 'small-sample') return errorRate?.failed === 0
   if (dataSets !== undefined) return false
   if (id === 'outage-on-heal') return incidents.every((own) => own.cause !== 'heal' || own.id === rto.incident)

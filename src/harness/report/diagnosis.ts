@@ -14,6 +14,7 @@ const topicByRule: Partial<Record<string, DiagnosisTopic>> = {
   'one-id-per-write': 'corruption',
   'no-duplicate-rows': 'corruption',
   'no-wrong-values': 'corruption',
+  'service-recovery': 'service',
 }
 
 interface DiagnosisRow {
@@ -138,6 +139,8 @@ export function summarizeDiagnosis(journal: Journal, incident: Incident): readon
     loss: 'Why were writes lost?',
     corruption: 'Why is the data wrong?',
     return: 'What happened after the heal?',
+    service: 'Why did a service not recover?',
+    logs: 'What else did the services log?',
   }
   const suffix = journal.incidents.length === 1 ? '' : ` (${incident.id})`
   return diagnosisTopics.flatMap((topic) => {

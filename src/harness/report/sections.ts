@@ -26,7 +26,9 @@ export function diagnosesOf(journal: Journal): Record<'main' | 'others', readonl
   const { incidents, rto } = journal
   const worst = incidents.filter(({ id }) => id === (rto.incident ?? incidents[0]?.id))
   const notable = incidents.filter(
-    ({ cause, diagnosis }) => diagnosis?.causes.length || ['heal', 'during', 'unexplained'].includes(cause),
+    ({ cause, diagnosis }) =>
+      diagnosis?.causes.some(({ topic }) => topic !== 'logs') === true ||
+      ['heal', 'during', 'unexplained'].includes(cause),
   )
   const shown = [...new Set([...worst, ...notable])].slice(0, maxMainDiagnoses)
   const summarize = (incident: Incident) => summarizeDiagnosis(journal, incident)

@@ -224,6 +224,10 @@ function scopeRows(journals: readonly Journal[]): readonly Row[] {
   const unselected = cases.filter(({ status }) => status === 'not-selected').map(({ name }) => name)
   const measured = journals.flatMap(caseJournals)
   const untested = new Set(measured.flatMap(untestedIn))
+  const unexercised = measured[0]?.unexercised?.filter((name) =>
+    measured.every((own) => own.unexercised?.includes(name) ?? true),
+  )
+  if (unexercised?.length) untested.add(`${unexercised.join(', ')} (not exercised)`)
   if (unselected.length > 0) untested.add(`${unselected.join(', ')} (not selected)`)
   const watchedMs = measured.flatMap(({ verdict, finalWatch }) =>
     verdict === 'pass' ? (finalWatch?.watchedMs ?? []) : [],

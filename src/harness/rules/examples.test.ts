@@ -4,6 +4,7 @@ import { findingExamples } from '#test/rules/findings.ts'
 import { livenessExamples } from '#test/rules/liveness.ts'
 import { objectiveExamples } from '#test/rules/objectives.ts'
 import { safetyExamples } from '#test/rules/safety.ts'
+import { serviceExamples } from '#test/rules/services.ts'
 import { validityExamples } from '#test/rules/validity.ts'
 import { coreRules } from './table.ts'
 
@@ -11,6 +12,7 @@ testExamples(coreRules, {
   ...objectiveExamples,
   ...safetyExamples,
   ...livenessExamples,
+  ...serviceExamples,
   ...validityExamples,
   ...findingExamples,
 })

@@ -8,12 +8,14 @@ import type { Drill } from '#harness/measure/measure.ts'
 import { areasAbove, errorRateOf, formatErrorRate } from '#harness/measure/metrics/error-rate.ts'
 import { compareSurvivorReads } from '#harness/measure/metrics/loss.ts'
 import { describeRivalPrimaries } from '#harness/measure/metrics/roles.ts'
+import { findUnexercised } from '#harness/measure/services/services.ts'
 import { passesStage, sendsProbes } from '#harness/runbook/load-sample.ts'
 import { methodLeaves } from '#schema/runbook-steps.ts'
 import { applyRule } from './apply.ts'
 import { appRecovery } from './objectives/app-recovery.ts'
 import { rpo } from './objectives/loss.ts'
 import { alwaysApplies, passUnless, type Rule } from './rule.ts'
+import { describeSymptoms, whyServicesAreUnjudged } from './services.ts'
 
 interface Finding extends Pick<Rule, 'id' | 'summary' | 'remedy'> {
   readonly notApplicable?: Rule['notApplicable']
@@ -253,6 +255,48 @@ const coverageFindings = [
   }),
 ]
 
+const serviceFindings = [
+  finding({
+    id: 'short-baseline',
+    summary: 'The time before the first fault shows whether each lasting symptom of a service is normal.',
+    remedy: 'Begin the method with a longer `hold`, or list the symptom under `ignore`.',
+    notApplicable: whyServicesAreUnjudged,
+    find({ context: { record }, affectedServices }) {
+      const doubtful = affectedServices.filter(({ state }) => state !== 'failed')
+      if (doubtful.length === 0 || !record.evidence.services?.isServing) return null
+      return `${doubtful.map(describeSymptoms).join('; ')}. That may be normal; to tell, hold for longer before the fault.`
+    },
+  }),
+  finding({
+    id: 'unobserved-services',
+    summary: 'The log and the traffic of every service can be read.',
+    remedy: 'Use a logging driver that Docker can read, and a kernel with nftables.',
+    notApplicable: whyServicesAreUnjudged,
+    find({ context: { record } }) {
+      const { services, traffic = [] } = record.evidence
+      const gaps = (services?.services ?? []).flatMap(({ name, errors, isLost }) => {
+        const endsMs = traffic.find(({ caller }) => caller === name)?.endsMs
+        const isUncounted = endsMs?.every((endMs) => endMs < services!.disturbed!.toMs)
+        if (isLost) return []
+        if (errors === null) return `the log of ${name}`
+        return isUncounted && services!.isServing ? `the traffic of ${name}` : []
+      })
+      return gaps.length === 0 ? null : `The recovery was judged without ${gaps.join(', ')}, which could not be read.`
+    },
+  }),
+  finding({
+    id: 'unexercised-services',
+    summary: 'The workload causes traffic to or from every service.',
+    remedy: 'Add requests that need the named services.',
+    notApplicable: ({ context: { record } }) =>
+      findUnexercised(record.runbook, record.evidence) === null ? "the workload's traffic was not counted" : null,
+    find({ context: { record } }) {
+      const names = findUnexercised(record.runbook, record.evidence)!
+      return names.length === 0 ? null : `The workload did not exercise ${names.join(', ')}.`
+    },
+  }),
+]
+
 const sampleFindings = [
   finding({
     id: 'small-sample',
@@ -298,5 +342,6 @@ export const findingRules: readonly Rule[] = [
   ...lossFindings,
   ...availabilityFindings,
   ...coverageFindings,
+  ...serviceFindings,
   ...sampleFindings,
 ]

@@ -14,6 +14,7 @@ import { failbackFailed, failbackGap, longestGap, rto, rtoFirstWrite } from './o
 import { regionReturn } from './objectives/region-return.ts'
 import type { Rule } from './rule.ts'
 import { safetyRules } from './safety.ts'
+import { serviceRecovery } from './services.ts'
 import { validityRules } from './validity.ts'
 import { watchRules } from './watch.ts'
 
@@ -33,6 +34,7 @@ const objectiveRules: { readonly [Name in keyof Objectives]-?: Rule & { readonly
   convergence,
   'delivery-delay': deliveryDelay,
   'drain-time': drainTime,
+  'service-recovery': serviceRecovery,
   'unexplained-incidents': unexplainedIncidents,
 }
 

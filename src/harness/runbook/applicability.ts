@@ -1,7 +1,7 @@
 // Finds the objectives that a runbook's steps and load do not exercise. A runbook that states one is refused. One that
 // the topology states for all runbooks is reported as not applicable.
 import { faultOf } from '#chaos/library.ts'
-import { describeStack } from '#harness/registry.ts'
+import { describeStack, watchedServicesOf } from '#harness/registry.ts'
 import { anomalyKindsOf } from '#schema/consistency.ts'
 import { messageAnomalyKinds } from '#schema/delivery.ts'
 import { allLeaves, type LeafStep, mayDisturb, type Path, trafficCommandOf } from '#schema/runbook-steps.ts'
@@ -61,6 +61,8 @@ function* unexercisedBySteps(runbook: Runbook): Generator<Inapplicable> {
   const leaves = allLeaves(runbook).filter(({ step }) => step.skipped === undefined)
   if (!leaves.some(({ step }) => step.fault?.kind === 'database-failover' && !step.fault.background))
     yield* missingFor(['app-recovery'], runbook, 'a database-failover fault')
+  if (watchedServicesOf(runbook.topology).length === 0 || !leaves.some(({ step }) => mayDisturb(step)))
+    yield* missingFor(['service-recovery'], runbook, 'a fault in a compose stack')
   if (!leaves.some(({ step }) => mayReturn(runbook, step)))
     yield* missingFor(['region-return'], runbook, 'a healed fault that stops or cuts off one of several regions')
   if (runbook.load.reads === 1 && !describeStack(runbook.topology).isAvailabilityOnly)

@@ -30,6 +30,7 @@ const durations: ReadonlySet<unknown> = new Set([
   'rto',
   'rto-first-write',
   'app-recovery',
+  'service-recovery',
   'region-return',
   'rpo',
   'longest-gap',

@@ -21,6 +21,7 @@ import { addMountedSecrets } from './mounted-secrets.ts'
 import { type Outline, readOutline, refuseUnsetVariables, serviceVariables } from './outline.ts'
 import { findUnsafeSettings } from './permissions.ts'
 import { placeInstances } from './placement.ts'
+import { recognize } from './recognize.ts'
 import { findStackSecrets } from './secrets.ts'
 import { displayPath, interpolate, reject, type Variables } from './source-file.ts'
 import { readVariables } from './sources.ts'
@@ -98,6 +99,7 @@ export async function loadDefinition(
       ['regions'],
       `a cluster needs this key, because its members (${members.join(', ')}) would all fail together. List the services of each region.`,
     )
+  checkIgnoredDependencies(file, settings, resolved.instances)
   const topology = {
     stack: 'compose',
     ...layout,
@@ -105,7 +107,7 @@ export async function loadDefinition(
     file: file.path,
     label: settings.name ?? defaultLabel(file.path),
     ...resolved,
-    instances: resolved.instances.map((instance) => withResources(instance, outline)),
+    instances: resolved.instances.map((instance) => withProduct(withResources(instance, outline), outline)),
     defaults: mergeRunbookDefaults(genericDefaults, settings),
     ...(typeof settings.workload === 'object' && 'verify' in settings.workload && { hasVerify: true }),
     ...(resolved.managedStores && {
@@ -115,6 +117,7 @@ export async function loadDefinition(
     allow: settings.allow,
     ...(settings.steering && { steering: settings.steering }),
     ...(settings.diagnosis && { diagnosis: settings.diagnosis }),
+    ...(settings.ignore && { ignore: settings.ignore }),
     ...(settings.disks && { disks: settings.disks }),
     ...hostSettings.parse(settings),
     ...(overrides.length > 0 && { overrides: file.effectiveOverrides }),
@@ -122,6 +125,24 @@ export async function loadDefinition(
   const problems = steeringObstacles(topology)
   if (problems.length > 0) throw new RunbookInvalid(problems.map((problem) => file.describe(problem)))
   return { topology, file, settings, outline, mounts, clients, external, secrets }
+}
+
+function checkIgnoredDependencies(
+  file: SourceFile,
+  { ignore }: TopologySettings,
+  instances: readonly Instance[],
+): void {
+  const names = instances.map(({ service }) => service)
+  for (const [index, dependency] of (ignore?.dependencies ?? []).entries()) {
+    const unknown = dependency.split(' -> ').find((name) => !names.includes(name))
+    if (unknown !== undefined)
+      reject(file, ['ignore', 'dependencies', index], `there is no service ${unknown}. Use one of ${names.join(', ')}.`)
+  }
+}
+
+function withProduct(instance: Instance, outline: Outline): Instance {
+  const product = recognize(instance.source, outline.services.get(instance.source)!)
+  return product === undefined || ['tool', 'balancer'].includes(product) ? instance : { ...instance, product }
 }
 
 /** A service in a region must declare both CPU and memory. In Compose, 0 means no declaration. */

@@ -6,6 +6,7 @@ import { scalar, texts } from '#schema/http-template.ts'
 import { diagnosisSettings } from '#schema/log-patterns.ts'
 import { lineOfText } from '#schema/names.ts'
 import { runbookDefaultsShape } from '#schema/runbook.ts'
+import { ignoreSettings } from '#schema/service-recovery.ts'
 import { areaName, regionName } from '#schema/sites.ts'
 import { statedSteering } from '#schema/steering/settings.ts'
 import { positiveDurationText } from '#schema/values.ts'
@@ -119,6 +120,7 @@ function withWorkload<Workload extends z.ZodType>(workload: Workload) {
       .describe('The services that store the data, as `SERVICE` or `SERVICE:PORT`.'),
     primary: roleProbe.optional().describe('How to find the primary, or `none` if every member accepts writes.'),
     diagnosis: diagnosisSettings.optional().describe('Log patterns that explain an outage.'),
+    ignore: ignoreSettings.optional().describe('Symptoms that the rule `service-recovery` accepts.'),
     allow: z
       .record(z.string(), z.array(z.enum(permissions)), {
         error: 'expected permissions by service, such as { app: [internet] }',

@@ -13,7 +13,7 @@ import { steeringContainers } from '#schema/steering/modes.ts'
 import type { Allowed } from './permissions.ts'
 
 /** One container of the user's compose file. */
-export interface Instance extends Pick<Service, 'isDormant' | 'reserved'> {
+export interface Instance extends Pick<Service, 'isDormant' | 'reserved' | 'product'> {
   /** The service in the compose file. */
   readonly source: string
   /** Counts from 1. */
@@ -144,6 +144,8 @@ export function composeServices(topology: ComposeTopology): readonly Service[] {
   const instances = topology.instances.map((instance) => ({
     ...serviceOf(instance),
     reserved: instance.reserved,
+    product: instance.product,
+    isWatched: true,
     isDormant: instance.isDormant,
     isBypassed: topology.bypassed?.includes(instance.service) === true,
     isApp: topology.apps?.includes(instance.service) === true && !instance.isDormant,

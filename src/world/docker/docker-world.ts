@@ -313,6 +313,11 @@ export class DockerWorld implements ContainerWorld {
     await this.on(target, (container) => writeContainerFile(container, path, text))
   }
 
+  async runningSinceMs(target: Target): Promise<number | null> {
+    const { State: state } = await this.on(target, (container) => container.inspect())
+    return state.Running ? Date.parse(state.StartedAt) : null
+  }
+
   async limitsOf(target: Target): Promise<ContainerLimits> {
     return this.on(target, (container, docker) => readContainerLimits(docker, container))
   }

@@ -1,8 +1,10 @@
 // Restarts the services that use the managed database. This happens only outside the load, so it never counts as a recovery.
-import { appsOf, waitLimitMs } from '#harness/registry.ts'
+import { findAffectedServices } from '#harness/measure/services/services.ts'
+import { appsOf, waitLimitMs, watchedServicesOf } from '#harness/registry.ts'
 import { verifyReply } from '#schema/driver.ts'
-import type { AppRestart } from '#schema/evidence.ts'
+import type { AppRestart, Evidence } from '#schema/evidence.ts'
 import { areasOf } from '#schema/layout.ts'
+import type { Runbook } from '#schema/runbook.ts'
 import { waitUntil } from '#util/wait.ts'
 import { hasContainers, type RunningWorld } from '#world/running-world.ts'
 import type { Progress } from '../progress.ts'
@@ -28,8 +30,8 @@ export async function restartApps(
   { world, progress, signal }: RestartContext,
   when: AppRestart['when'],
   reason: string,
+  apps = appsOf(world.topology),
 ): Promise<readonly AppRestart[]> {
-  const apps = appsOf(world.topology)
   if (apps.length === 0 || !hasContainers(world)) return []
   const startMs = performance.now()
   await progress.step(`Restart ${apps.map(({ service }) => service).join(', ')}: ${reason}`, async (note) => {
@@ -41,6 +43,21 @@ export async function restartApps(
     await waitUntil(() => tryWorkload(world), waitLimitMs(world.topology, 'steady', readyWithinMs), signal, note)
   })
   return [{ when, reason, durationMs: Math.round(performance.now() - startMs) }]
+}
+
+/** The next drill would take the symptoms of a service that is left broken for its normal behavior. Never rejects. */
+export async function restartAffectedServices(
+  context: RestartContext,
+  runbook: Runbook,
+  evidence: Evidence,
+): Promise<readonly AppRestart[]> {
+  if (context.signal.aborted) return []
+  const names = findAffectedServices(runbook, evidence).flatMap(({ name, isStore }) => (isStore ? [] : name))
+  const haveAppsRestarted = (evidence.restarts ?? []).length > 0
+  const services = watchedServicesOf(context.world.topology).filter(
+    ({ service, isApp }) => names.includes(service) && !(isApp && haveAppsRestarted),
+  )
+  return restartApps(context, 'after', 'its symptoms remained', services).catch(() => [])
 }
 
 /** Sends the workload's requests once from each client area, and returns a message for each area in which they fail. */

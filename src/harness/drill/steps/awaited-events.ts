@@ -3,7 +3,14 @@ import { toClientOperation } from '#harness/measure/history/operations.ts'
 import { firstEffectMs } from '#harness/measure/incidents/effects.ts'
 import { stableRecoveryMs, windowMs } from '#harness/measure/incidents/service.ts'
 import { Starvation } from '#harness/measure/uncertainty/starvation.ts'
-import { describeStack, loadTargetOf, readProblems, stackOfWorld, waitLimitMs } from '#harness/registry.ts'
+import {
+  describeStack,
+  loadTargetOf,
+  readProblems,
+  stackOfWorld,
+  waitLimitMs,
+  watchedServicesOf,
+} from '#harness/registry.ts'
 import { minWatchMs } from '#harness/runbook/load-sample.ts'
 import type { Evidence } from '#schema/evidence.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
@@ -52,8 +59,8 @@ interface Wait extends Disturbance {
 }
 
 const samplePollMs = 500
-/** `assumedLagMs` applies to several regions without an RPO. */
-const baseline = { minMs: 2000, assumedLagMs: 5000, maxMs: 15_000 }
+/** `assumedLagMs` applies to several regions without an RPO, and `backgroundMs` to a stack that may have a worker. */
+const baseline = { minMs: 2000, backgroundMs: 6000, assumedLagMs: 5000, maxMs: 15_000 }
 
 type Unmet = Promise<readonly string[]>
 
@@ -182,7 +189,9 @@ export class AwaitedEvents {
   async missingForBaseline(): Unmet {
     const [{ fromNs, runbook }] = this.#collector.loads
     const lagMs = runbook.objectives.rpo ?? (runbook.topology.regions.length > 1 ? baseline.assumedLagMs : 0)
-    const baselineMs = Math.min(Math.max(lagMs, baseline.minMs), baseline.maxMs)
+    const programs = watchedServicesOf(runbook.topology).filter(({ role, product }) => role !== 'replica' && !product)
+    const minMs = programs.length > 1 ? baseline.backgroundMs : baseline.minMs
+    const baselineMs = Math.min(Math.max(lagMs, minMs), baseline.maxMs)
     const loadedMs = sinceMs(fromNs, (await this.#collector.clock.now()).atNs)
     return loadedMs < baselineMs ? [`${formatMs(baselineMs)} of load`] : this.missingForSteadyState(null)
   }

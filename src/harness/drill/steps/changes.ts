@@ -10,6 +10,8 @@ export interface Changes {
   readonly steps: readonly ExecutedStep[]
   /** When each command was sent, including those that are still running. */
   readonly sentNs: readonly bigint[]
+  /** When the first fault or command was about to begin; null if there was none. */
+  readonly firstNs: bigint | null
   /** The main branch's latest disturbance, which stands in for the end of an active fault. */
   readonly disturbedNs: bigint
 }
@@ -36,4 +38,13 @@ export function lastChangeOf(changes: Changes): LastChange | null {
     isFaultActive,
     returningAreas: isFaultActive ? [] : (foreground.at(-1)?.areas ?? []),
   }
+}
+
+/** From the first fault or command until the last one was complete or healed; null if there was none. */
+export function disturbedPeriodOf(changes: Changes): Record<'fromNs' | 'toNs', bigint> | null {
+  const { faults, firstNs } = changes
+  if (firstNs === null) return null
+  const endsNs = [...faults.isolating.map(({ endNs }) => endNs), faults.failover?.databaseBackNs]
+  const timesNs = [...completionTimes(changes), ...endsNs.map((ns) => BigInt(ns ?? 0))]
+  return { fromNs: firstNs, toNs: timesNs.reduce((latest, ns) => (ns > latest ? ns : latest), firstNs) }
 }

@@ -311,14 +311,25 @@ export class StepRunner {
 
   /** Keeps the load running for the error-rate sample, unless nothing was disturbed. @throws Interrupted */
   async waitForSample(note: Note): Promise<Evidence> {
-    const timesNs = completionTimes(this.#changes)
-    const lastChange = () => lastChangeOf(this.#changes)
+    const timesNs = completionTimes(this.changes)
+    const lastChange = () => lastChangeOf(this.changes)
     return timesNs.length === 0 ? {} : this.#waits.waitForSample(timesNs, this.#context.signal, note, { lastChange })
   }
 
-  get #changes(): Changes {
+  /** Whether requests have succeeded lately in every client area that counts. */
+  async isServing(): Promise<boolean> {
+    return (await this.#events.missingForSteadyState(null)).length === 0
+  }
+
+  get changes(): Changes {
     const [steps, sentNs] = [[...this.#taken.values()], [...this.#startedNs.values()]]
-    return { faults: this.liveFaults, steps, sentNs, disturbedNs: this.#last.disturbedNs }
+    return {
+      faults: this.liveFaults,
+      steps,
+      sentNs,
+      firstNs: this.#firstDisturbedNs,
+      disturbedNs: this.#last.disturbedNs,
+    }
   }
 
   /** Updates agents that were down during a traffic step, or replaces the overrides. Requires an earlier traffic step. */
@@ -455,7 +466,7 @@ export class StepRunner {
     const { collector } = this.#context
     if (branch.rollingBack && branch.disturbedNs === 0n && requiresDisturbance.has(event))
       return note('skipped: no fault or operator command could have caused this event')
-    const lastChange = () => (branch.rollingBack ? null : lastChangeOf(this.#changes))
+    const lastChange = () => (branch.rollingBack ? null : lastChangeOf(this.changes))
     const failure = await this.#events.waitFor(event, withinMs, { ...branch, note, lastChange })
     if (failure !== null) throw new StepFailed(failure)
     if (settling.has(event)) branch.isUnsettled = false

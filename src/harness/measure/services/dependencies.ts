@@ -1,0 +1,96 @@
+// Derives from the counted traffic who depends on whom, and which services can stand in for one another.
+import type { Span } from '#schema/nanoseconds.ts'
+import type { ObservedService } from '#schema/service-recovery.ts'
+import { type CallerTraffic, type Flow, loadClients, type TrafficCounter } from '#schema/traffic.ts'
+
+/** The count of one interval of about a second. */
+export interface Reading {
+  readonly endMs: number
+  readonly count: number
+}
+
+/** The traffic from one service to one port of another. */
+export interface Edge extends Flow, Pick<CallerTraffic, 'caller' | 'endsMs'> {}
+
+export const intervalMs = 1000
+/** Fewer messages for each operation of the workload are background traffic, such as heartbeats. */
+const minMessagesPerOperation = 0.1
+
+export function edgesOf(traffic: readonly CallerTraffic[]): readonly Edge[] {
+  return traffic.flatMap(({ flows, ...own }) => flows.map((flow) => ({ ...own, ...flow })))
+}
+
+/** Adds up the intervals that end within the span. The edges must come from one pod. */
+export function readingsOf(edges: readonly Edge[], counter: TrafficCounter, span: Span): readonly Reading[] {
+  return (edges[0]?.endsMs ?? [])
+    .map((endMs, index) => ({ endMs, count: edges.reduce((sum, edge) => sum + edge[counter][index]!, 0) }))
+    .filter(({ endMs }) => endMs > span.fromMs && endMs <= span.toMs)
+}
+
+export function totalOf(edges: readonly Edge[], counter: TrafficCounter, span: Span): number {
+  return edges.flatMap((edge) => readingsOf([edge], counter, span)).reduce((sum, { count }) => sum + count, 0)
+}
+
+/** The names that can be reached from `first`, including itself. */
+function connectedTo(first: string, names: readonly string[], isLinked: (left: string, right: string) => boolean) {
+  const found = new Set([first])
+  for (const known of found)
+    for (const name of names) if (isLinked(known, name) || isLinked(name, known)) found.add(name)
+  return [...found]
+}
+
+export class DependencyMap {
+  readonly edges: readonly Edge[]
+  readonly #services: ReadonlyMap<string, ObservedService>
+  readonly #peers = new Map<string, readonly string[]>()
+
+  constructor(services: readonly ObservedService[], traffic: readonly CallerTraffic[]) {
+    this.#services = new Map(services.map((service) => [service.name, service]))
+    this.edges = edgesOf(traffic)
+  }
+
+  between(callers: readonly string[], callees: readonly string[]): readonly Edge[] {
+    return this.edges.filter(({ caller, callee }) => callers.includes(caller) && callees.includes(callee))
+  }
+
+  /** Includes coordinators. A name alone misleads, because `kafka-consumer` is no broker, so it must also be called. */
+  isStore(name: string): boolean {
+    const service = this.#services.get(name)
+    if (service?.isMember) return true
+    return service?.product !== undefined && this.edges.some(({ callee }) => callee === name)
+  }
+
+  /** The services that can take over its work, including itself, in alphabetical order. */
+  peersOf(name: string): readonly string[] {
+    if (!this.#peers.has(name)) {
+      const peers = connectedTo(name, [...this.#services.keys()], (left, right) => this.#arePeers(left, right))
+      this.#peers.set(name, peers.toSorted())
+    }
+    return this.#peers.get(name)!
+  }
+
+  /** Two stores of one kind may be a cache and a queue, unless they talk to each other. Other replicas are numbered. */
+  #arePeers(left: string, right: string): boolean {
+    const [first, second] = [left, right].map((name) => this.#services.get(name))
+    if (first === undefined || second === undefined) return false
+    if (first.isMember && second.isMember) return true
+    if (this.isStore(left) && this.isStore(right))
+      return first.product === second.product && this.between([left], [right]).length > 0
+    return left.replace(/[-_]?\d+$/, '') === right.replace(/[-_]?\d+$/, '')
+  }
+
+  /**
+   * The services that busy connections link to the load clients. The direction is irrelevant, because a worker opens the
+   * connection on which it receives its jobs.
+   */
+  exercised(span: Span, operations: number): readonly string[] {
+    const isLinked = (caller: string, callee: string): boolean => {
+      const edges = this.between([caller], [callee])
+      const messages = totalOf(edges, 'messages', span) + totalOf(edges, 'replies', span)
+      // A coordinator takes part in a failover, however little it is asked.
+      const isInCluster = this.isStore(caller) && this.isStore(callee)
+      return messages > (isInCluster || caller === loadClients ? 0 : minMessagesPerOperation * operations)
+    }
+    return connectedTo(loadClients, [...this.#services.keys()], isLinked)
+  }
+}

@@ -1,0 +1,51 @@
+// Recognizes errors in the logs of arbitrary programs.
+
+/** The ways in which loggers state a level: a field, a word in brackets or in capitals, or a prefix. */
+const levelForms = [
+  /\b(?:level(?:name|_name)?|lvl|severity)"?[=:] ?"?(\w+)/i,
+  /"s":"([A-Z])\d?"/,
+  /\[([TDIWEF]|[Nn]ote|debug|info|notice|warn|error|crit|alert|emerg)\]/,
+  /\b(TRACE|DEBUG|INFO?|NOTICE|LOG|STATEMENT|DETAIL|WARN(?:ING)?|ERR(?:OR)?|SEVERE|CRITICAL|FATAL|PANIC)\b/,
+  /^(debug|info):/,
+]
+/** The numbers are those of pino and Bunyan. */
+const lowLevels = /^([tdi]|[123]0|trace|debug|inf.*|note|notice|log|statement|detail)$/i
+const highLevels = /^([ef]|[56]0|err.*|severe|crit.*|alert|emerg.*|fatal|panic)$/i
+
+const errorWords =
+  /error|exception|fatal|panic|fail(?!-?over)|abort|refus|denied|cannot|can't|could(n't| not)|unable|un(available|reachable)|timed? ?out/i
+const connectionErrors =
+  /connection (is |already |was )?(reset|lost|terminated)|(is|already) closed|(lost|bad|invalid) connection|not connected|gone away|broken pipe|deadline exceeded|read.?only (transaction|replica)|\b(ECONN\w+|EPIPE|ENOTFOUND|NOSCRIPT)\b/i
+/** Such as `errors=0`, `"error":null`, `0 failed` and `timeout=5s`, and the sentences between Python's stack traces. */
+const harmlessPhrases =
+  /(error|exception|fail)\w*"?[=:] ?(0(?![\w.])|null|<?nil|none|false|""|\[\])|\b(0|no|without) (error|fail)\w*|timeout\w*"?[=:] ?\d|.*the above exception.*/gi
+
+function levelOf(line: string): string {
+  const matches = levelForms.map((form) => form.exec(line)).filter((match) => match !== null)
+  return matches.toSorted((left, right) => left.index - right.index)[0]?.[1] ?? ''
+}
+
+/** A line's level decides. A warning, or a line without a level, is judged by its words. Indented lines are stack frames. */
+export function isErrorLine(line: string): boolean {
+  const level = levelOf(line)
+  if (/^(\t| {2})/.test(line) || lowLevels.test(level)) return false
+  return highLevels.test(level) || errorWords.test(line.replaceAll(harmlessPhrases, '')) || connectionErrors.test(line)
+}
+
+/** Extracts the message of a structured line, which may be truncated, or else removes a leading process ID or timestamp. */
+export function messageOfLine(raw: string): string {
+  const fields = [...raw.matchAll(/\b(?:msg|message|error|err)(?:": ?|=)"((?:[^"\\]|\\.)+)/g)]
+  if (fields.length > 0) return fields.map(([, value]) => value).join(': ')
+  return raw
+    .replace(/^\[\w+\] +\(\d+\) : /, '')
+    .replace(/^.{0,32}?\d\d:\d\d:\d\d\S*( UTC)?( \[\d+\])?( [#*-]| INFO:| LOG:)? +/, '')
+}
+
+/**
+ * The lines of one stack trace are about equally frequent, and the last one usually has the message.
+ * @param errors in order of first occurrence
+ */
+export function mostFrequent<Error extends { readonly count: number }>(errors: readonly Error[]): Error | undefined {
+  const highest = Math.max(...errors.map(({ count }) => count))
+  return errors.findLast(({ count }) => count >= 0.9 * highest)
+}

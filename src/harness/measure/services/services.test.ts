@@ -1,0 +1,71 @@
+// The examples in test/rules/services.ts cover the single cases.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { createHash } from 'node:crypto'
+import { application, every, logs } from '#test/rules/services.ts'
+import { isErrorLine } from './error-lines.ts'
+import { findAffectedServices } from './services.ts'
+
+test('recognizes the errors of common programs', () => {
+  const lines = [
+    'django.db.utils.InterfaceError: connection already closed',
+    'Connection is closed.',
+    'NOSCRIPT No matching script. Please use EVAL.',
+    '2026/01/05 10:00:00 [error] 7#7: *1 no live upstreams',
+    '2026/01/05 10:00:00 queue.go:12:pop() [E] EOF',
+    '{"level":50,"msg":"job"}',
+    '[2026-01-05 10:00:00,000: WARNING/MainProcess] consumer: Cannot connect to redis://broker',
+    'ERROR while sending INFO',
+    'MySQL server has gone away',
+  ]
+  assert.deepEqual(
+    lines.filter((line) => !isErrorLine(line)),
+    [],
+  )
+})
+
+test('takes no other line for an error', () => {
+  const lines = [
+    'level=info msg="refreshed feeds" error_count=3',
+    '{"t":{"$date":"2026-01-05"},"s":"I","msg":"Failed to refresh key cache"}',
+    '2026-01-05 10:00:00 UTC [7] STATEMENT:  SELECT error FROM jobs',
+    'synced 12 rows, 0 failed, errors=0 timeout=5s',
+    'PUT /notes/database-failover-12 200',
+    '    at onError (node:net:12:5)',
+    'The above exception was the direct cause of the following exception:',
+  ]
+  assert.deepEqual(lines.filter(isErrorLine), [])
+})
+
+test('blames the client, and not the store that logs its errors too', () => {
+  const { runbook, evidence } = application({}, { worker: logs(...every(1, 10)), db: logs(...every(1, 10)) })
+  const found = findAffectedServices(runbook, evidence).map(({ name, state, error }) => [name, state, error?.count])
+  assert.deepEqual(found, [['worker', 'failed', 41]])
+})
+
+test('is undecided until the limit has passed', () => {
+  const observed = { fromMs: 4000, toMs: 36_000 }
+  const { runbook, evidence } = application({}, { worker: logs(...every(1, 10)) }, { observed })
+  assert.equal(findAffectedServices(runbook, evidence)[0]?.state, 'undecided')
+})
+
+/** A Poisson process during the load, in seconds. */
+function randomTimes(perSecond: number, seed: number): number[] {
+  const times = [4]
+  while (times.at(-1)! < 50) {
+    const uniform = createHash('sha1').update(`${seed} ${times.length}`).digest().readUInt32BE() / 2 ** 32
+    times.push(times.at(-1)! - Math.log(uniform) / perSecond)
+  }
+  return times.slice(1, -1)
+}
+
+for (const perSecond of [0.1, 0.3, 1])
+  test(`a service that logs errors, or calls another, at random ${perSecond} times per second rarely fails`, () => {
+    const failures = every(1, 1, 300).filter((seed) => {
+      const seconds = randomTimes(perSecond, seed)
+      const calls = (second: number): number => seconds.filter((time) => Math.ceil(time) === second).length
+      const { runbook, evidence } = application({ 'web>rates': calls }, { worker: logs(...seconds) })
+      return findAffectedServices(runbook, evidence).some(({ state }) => state === 'failed')
+    })
+    assert.ok(failures.length <= 1, `seeds ${failures.join()}`)
+  })

@@ -1,0 +1,49 @@
+// Every service of a user's stack recovers, even one that no request waits for.
+import type { Drill } from '#harness/measure/measure.ts'
+import { type AffectedService, serviceRecoveryLimitMs } from '#harness/measure/services/services.ts'
+import { formatCount, formatMs } from '#schema/values.ts'
+import { notRecorded, whyNotCollected } from './evidence.ts'
+import { fail, type Outcome, passUnless, type Rule, unknown } from './rule.ts'
+
+/** Quotes no log line, because a rule's reason also appears in the summaries for CI. The diagnosis has the line. */
+export function describeSymptoms({ name, error, stopped }: AffectedService): string {
+  const symptoms = error === undefined ? [] : ['kept logging a new error']
+  if (stopped.length > 0)
+    symptoms.push(`stopped using ${stopped.map(({ dependency }) => dependency.join('/')).join(', ')}`)
+  return `${name} ${symptoms.join(' and ')}`
+}
+
+export function whyServicesAreUnjudged({ context: { record, stack } }: Drill): string | null {
+  const { services } = record.evidence
+  if (services !== undefined) return services.disturbed === null ? 'nothing was disturbed' : null
+  return stack.hasWatchedServices ? whyNotCollected(record, services) : 'the stack is not from a compose file'
+}
+
+/** An objective can set its limit, but it applies to every drill of a compose stack. */
+export const serviceRecovery = {
+  id: 'service-recovery',
+  kind: 'liveness',
+  summary:
+    'After the last heal and the recovery limit, no service keeps logging a new error, or has stopped using a dependency that it used steadily.',
+  remedy: 'Make the service reconnect after an error. If the symptom is harmless, list it under `ignore`.',
+  excusedBy: ['outside-fault', 'cpu'],
+  notApplicable: whyServicesAreUnjudged,
+  judge({ context: { record }, affectedServices }) {
+    if (record.evidence.services === undefined) return notRecorded()
+    const { services, disturbed, observed, isServing } = record.evidence.services
+    const limitMs = serviceRecoveryLimitMs(record.runbook)
+    const span = { fromMs: disturbed!.toMs, toMs: observed.toMs }
+    const problems = affectedServices.flatMap((service): Outcome | [] => {
+      const symptoms = describeSymptoms(service)
+      if (service.state === 'failed') {
+        // A service that only waited for a CPU would have made some progress in half of the time.
+        const miss = { kind: 'delay', ...span, excessMs: (span.toMs - span.fromMs) / 2 } as const
+        return fail(`${symptoms}, for over ${formatMs(limitMs)} after the fault`, [miss])
+      }
+      const isErratic = isServing && service.state === 'undecided' && service.error?.isNew === true
+      return isErratic ? unknown(`${symptoms}, but too irregularly to judge; hold for longer`) : []
+    })
+    if (problems.length === 0 && !isServing) return { status: 'not-applicable', reason: 'requests had not recovered' }
+    return passUnless(problems, `none of ${formatCount(services.length, 'service')} had a lasting new symptom`)
+  },
+} as const satisfies Rule
