@@ -1,12 +1,16 @@
 // Active-active with three data sets on the same hosts. Losing a region fails over only the data set homed there.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { journal as journalShape } from '#schema/journal.ts'
+import { journal as journalShape, type ObservedEpoch } from '#schema/journal.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { assertRto, partitionAt, shortDrill } from '#test/rigs/short-drill.ts'
 import { releaseSharedWorld, sharedWorldName as world, acquireSharedWorld } from '#test/rigs/take-world.ts'
 
 const settings = [...shortDrill, partitionAt(1), 'load.rate=15/s'].flatMap((each) => ['--set', each])
+
+/** A stall of a few hundred milliseconds can cause a false suspicion, after which the same primary is elected again. */
+const movesOf = (epochs: readonly ObservedEpoch[]) =>
+  epochs.filter(({ region }, index) => region !== epochs[index - 1]?.region)
 
 before(() => acquireSharedWorld('--set', 'topology.pattern=active-active'))
 after(releaseSharedWorld)
@@ -21,7 +25,9 @@ void test('losing region a fails over and fails back only the orders data set, a
   const summaries = Object.entries(dataSets).map(([name, { epochs, rpo, rto, splitBrain, requests }]) => ({
     name,
     users: Object.keys(rto.areas).join(),
-    primaries: epochs.map(({ region }) => region).join(),
+    primaries: movesOf(epochs)
+      .map(({ region }) => region)
+      .join(),
     lost: [rpo['postgres']?.lostCount, rpo['kafka']?.lostCount, rpo['redis']?.lostCount],
     split: splitBrain.count,
     hasLoad: (requests.ok ?? 0) > 100,
@@ -36,4 +42,6 @@ void test('losing region a fails over and fails back only the orders data set, a
     ],
     drill,
   )
+  const reelected = Object.values(dataSets).filter(({ epochs }) => epochs.length > movesOf(epochs).length)
+  assert.ok(reelected.length <= 1, `${drill}: ${JSON.stringify(reelected.map(({ epochs }) => epochs))}`)
 })
