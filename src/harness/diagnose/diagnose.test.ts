@@ -39,7 +39,8 @@ function drill(
     logSources: [{ service: 'db1', site: us, isTestbed: false, omitted: null }],
   })
   const incident = journal.incidents[0]!
-  const diagnosis = incident.diagnosis!
+  const { causes = [], logged = [] } = Object.groupBy(incident.diagnosis!.causes, ({ topic }) => topic === 'logs' ? 'logged' : 'causes')
+  const diagnosis = { ...incident.diagnosis!, causes, logged }
   assert.deepEqual(
     [...diagnosis.phases.map(({ fromMs }) => fromMs), incident.restoredMs],
     [0, ...diagnosis.phases.map(({ toMs }) => toMs)],
@@ -141,6 +142,26 @@ void test('an error is a cause only if it continues after the promotion and ends
       setting: null,
     },
   ])
+})
+
+void test("each service's most frequent new error is quoted, and one that outlasts the failover comes first", () => {
+  const { causes, logged } = drill(
+    [
+      ...everySecond(-9, 30, 'cron', () => 'error: no mail server'),
+      ...everySecond(0, 4, 'cron', () => 'error: connection refused'),
+      ...everySecond(0, 20, 'app', () => 'error: connection refused'),
+      ...everySecond(20, 30, 'app', () => 'ReplyError: NOSCRIPT No matching script'),
+    ],
+    { promoted: 20, served: 29.5, reason: 'status 500' },
+  )
+  assert.match(causes[0]!.evidence!.text, /NOSCRIPT/)
+  assert.deepEqual(
+    logged.map(({ summary, evidence }) => `${summary}: ${evidence!.service} ${evidence!.text}`),
+    [
+      'A new error was logged 10 times: app ReplyError: NOSCRIPT No matching script',
+      'A new error was logged 4 times: cron error: connection refused',
+    ],
+  )
 })
 
 void test('the time until a heal is not attributed to a timer', () => {

@@ -19,7 +19,7 @@ function quote(topic: Causes[number]['topic'], evidence: Evidence, times: string
 
 function mostFrequentOf(errors: readonly Line[]) {
   const kinds = [...Map.groupBy(errors, ({ template }) => template).values()]
-  return mostFrequent(kinds.map((alike) => ({ line: alike[0]!, count: alike.length })))
+  return mostFrequent(kinds.map((alike) => ({ line: alike[0]!, count: alike.length, lastMs: alike.at(-1)!.atMs })))
 }
 
 /** Errors are expected while a dependency is down. One that continues afterwards takes precedence. */
@@ -41,19 +41,20 @@ function findErrors({ context, lines, t0Ms, durationMs, availableMs }: Outage) {
  * @param affected the services that had symptoms after this incident
  */
 export function serviceErrors(outage: Outage, known: Causes, affected: readonly AffectedService[]): Causes {
-  const { context, t0Ms, durationMs, newPrimary, failover } = outage
+  const { context, t0Ms, durationMs, hasEnded, newPrimary, failover } = outage
   const causes = affected.flatMap(({ name, state, error }) => {
     if (state !== 'failed' || error === undefined) return []
     const evidence = { atMs: error.firstMs - t0Ms, service: name, text: error.text }
     return quote('service', evidence, formatCount(error.count, 'time'))
   })
-  for (const { line, count, isLate } of findErrors(outage)) {
+  for (const { line, count, lastMs, isLate } of findErrors(outage)) {
     if (causes.some(({ evidence }) => evidence?.service === line.service)) continue
     const quoted = [...known, ...causes].flatMap(({ topic, evidence }) =>
       topic !== 'logs' && evidence ? evidence : [],
     )
     const isOnlyClue = quoted.length === 0 && newPrimary === null && failover === undefined && line.atMs < durationMs
-    const isDecisive = (isLate && !line.isMember) || (isOnlyClue && count >= minRepeats)
+    const outlastsOutage = hasEnded && lastMs > durationMs + pollLagMs
+    const isDecisive = !outlastsOutage && ((isLate && !line.isMember) || (isOnlyClue && count >= minRepeats))
     const hasRoom = quoted.length < maxOutageCauses && quoted.every(({ service }) => service !== line.service)
     const isSampled = context.record.logSources.some(({ service, omitted }) => service === line.service && omitted)
     const times = `${isSampled ? 'at least ' : ''}${formatCount(count, 'time')}`
