@@ -48,9 +48,9 @@ const apps: Readonly<Record<string, readonly [AppModel, Verdict, RegExp]>> = {
   'never recovers': [{ respond: recoversAfter(Infinity) }, 'fail', /still down (19|20)/],
   'hangs forever': [{ respond: recoversAfter(Infinity, 'hang') }, 'fail', /still down (19|20)/],
   'has connections that hang behind spare ones': [
-    { connections: { hung: 2 } },
+    { connections: { hung: 2, owners: [{ service: 'worker', state: 'hung' }, { service: 'worker', state: 'hung' }] } },
     'fail',
-    /2 connections to the old server hung/,
+    /2 connections from worker to the old server hung/,
   ],
   'keeps connecting to the old address': [{ connections: { connecting: 1 } }, 'fail', /old address/],
   'fails a tenth of the requests': [{ respond: failsRatio(0.1) }, 'fail', /^still down/],

@@ -4,6 +4,9 @@ import { z } from 'zod'
 export const failoverModes = ['reset', 'silent', 'read-only', 'new-address'] as const
 export type FailoverMode = (typeof failoverModes)[number]
 
+const heldState = z.enum(['hung', 'active', 'idle', 'connecting'])
+export type HeldState = z.infer<typeof heldState>
+
 /**
  * The TCP connections from services and driver commands to the database's port. Each old connection that they still hold
  * before the heal is `hung`, `active` or `idle`.
@@ -23,8 +26,16 @@ const appConnections = z.object({
   idle: z.number(),
   /** Pending attempts to connect to the old address, in the mode `new-address`. */
   connecting: z.number(),
+  /** The service that has each of the connections in the last four counts. */
+  owners: z.array(z.object({ service: z.string(), state: heldState })).readonly().optional(),
 })
 export type AppConnections = z.infer<typeof appConnections>
+
+/** Names the services that have connections in any of these states. */
+export function ownersOf(connections: AppConnections | undefined, states: readonly HeldState[] = heldState.options): string {
+  const services = (connections?.owners ?? []).flatMap(({ service, state }) => (states.includes(state) ? service : []))
+  return [...new Set(services)].join(' and ') || 'the app'
+}
 
 /** The fields that `database-failover` adds to its fault record once it is proven. */
 export const failoverEvidence = z.object({

@@ -9,7 +9,7 @@ import { testWorldName } from './world-name.ts'
 export const catalog = join(checkout, 'examples/pitfalls')
 export const pitfalls = globSync('*/expected', { cwd: catalog }).map(dirname).toSorted()
 /** The quick suite runs this pitfall, and the long suite the others. */
-export const defaultPitfall = 'sqlalchemy-read-only'
+export const defaultPitfall = 'worker-never-reconnects'
 export const longPitfalls = pitfalls.filter((name) => name !== defaultPitfall)
 
 export function testPitfalls(names: readonly string[]): void {

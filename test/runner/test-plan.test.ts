@@ -70,7 +70,7 @@ void test('no shared world is started by both levels', () => {
 })
 
 void test('the quick suite has the recorded drills and four real ones, and names what it lacks', () => {
-  const drills = ['active-passive/region-loss', 'compose/sqlalchemy-read-only', 'compose/database-plugin']
+  const drills = ['active-passive/region-loss', 'compose/worker', 'compose/database-plugin']
   for (const file of ['test/golden.test.ts', ...drills.map((drill) => `test/e2e/${drill}.test.ts`)])
     assert.ok(filesOf('quick').includes(file), file)
   assert.match(describeLeftOut(realFiles), /\d+ integration test files\n.*patroni.*\n.*\.\/firedrill test rest/)

@@ -26,7 +26,7 @@ export const generatesCases = (file: string): boolean =>
   )
 
 /** Four drills: `region-loss` on the reference stack, an app that is broken and then fixed, and a cache that loses writes. */
-const quickWorlds = /^test\/e2e\/(active-passive\/|compose\/(sqlalchemy-read-only|database-plugin|smoke)\.)/
+const quickWorlds = /^test\/e2e\/(active-passive\/|compose\/(worker|database-plugin|smoke)\.)/
 
 function isQuick(file: string): boolean {
   return kindOf(file) === 'unit' ? !isLong(file) && !generatesCases(file) : quickWorlds.test(file)

@@ -6,6 +6,6 @@ RUN unpack-packages python3 python3-flask python3-sqlalchemy python3-psycopg2 bu
  && ln -s /usr/bin/busybox /usr/local/bin/wget \
  && python3 -c 'import flask, psycopg2.extras, sqlalchemy.dialects.postgresql'
 ARG POOL=pool.py
-COPY app.py ${POOL} /srv/
+COPY app.py worker.py ${POOL} /srv/
 USER nobody
 CMD ["python3", "/srv/app.py"]

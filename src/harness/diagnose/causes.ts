@@ -8,6 +8,7 @@ import { linesFor, type Outage, pollLagMs, relevantLines } from './outage.ts'
 import { formatOverlap, termsAt } from '#harness/measure/metrics/roles.ts'
 import { restoreSteps } from '#harness/measure/incidents/causes.ts'
 import { exitsDuring } from '#harness/measure/history/exits.ts'
+import { ownersOf } from '#schema/database-failover.ts'
 import type { FaultRecord } from '#schema/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { regionReturnLimitMs } from '#schema/runbook.ts'
@@ -198,9 +199,9 @@ function appExits({ context, incident }: Outage, failover: FaultRecord): Causes 
 
 function hungConnections({ connections }: FaultRecord): Causes {
   const { hung = 0, connecting = 0 } = connections ?? {}
-  if (connecting > 0) return observed("The app was still connecting to the database's old address")
+  if (connecting > 0) return observed(`New connections from ${ownersOf(connections, ['connecting'])} still went to the database's old address`)
   if (hung === 0) return []
-  return observed(`${formatCount(hung, 'connection')} to the old server hung, and no timeout had expired`)
+  return observed(`${formatCount(hung, 'connection')} from ${ownersOf(connections, ['hung'])} to the old server hung, and no timeout had expired`)
 }
 
 function failingApp({ availableMs, durationMs }: Outage): Causes {

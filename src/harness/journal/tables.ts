@@ -29,6 +29,6 @@ export function trafficTables({ record }: History): readonly ResultTable[] {
     const totals = counters.map((counter) => totalOf(pairs.get(pair)!, counter, services.observed))
     return totals.some(Boolean) ? [[pair, ...totals]] : []
   })
-  const note = 'Counted under load. A connection counts when it is opened.'
+  const note = 'Counted under load. A connection counts when it is opened. The load clients also probe the stores.'
   return [{ title: 'Traffic between services', note, columns: ['caller and callee', ...counters], rows }]
 }

@@ -84,13 +84,17 @@ export class DependencyMap {
    * connection on which it receives its jobs.
    */
   exercised(span: Span, operations: number): readonly string[] {
+    const names = [...this.#services.keys()]
+    const hasEntryPoint = this.between([loadClients], names).some(({ callee }) => !this.isStore(callee))
     const isLinked = (caller: string, callee: string): boolean => {
+      // The load clients also probe the stores behind an app.
+      if (hasEntryPoint && caller === loadClients && this.isStore(callee)) return false
       const edges = this.between([caller], [callee])
       const messages = totalOf(edges, 'messages', span) + totalOf(edges, 'replies', span)
       // A coordinator takes part in a failover, however little it is asked.
       const isInCluster = this.isStore(caller) && this.isStore(callee)
       return messages > (isInCluster || caller === loadClients ? 0 : minMessagesPerOperation * operations)
     }
-    return connectedTo(loadClients, [...this.#services.keys()], isLinked)
+    return connectedTo(loadClients, names, isLinked)
   }
 }

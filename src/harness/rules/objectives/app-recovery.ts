@@ -6,6 +6,7 @@ import { failoverOf } from '#harness/measure/incidents/causes.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import { compareWithLimit, type Timing, widenLowerBound, worstFirst } from '#harness/measure/timing.ts'
 import type { MeasuredIncident } from '#harness/measure/uncertainty/uncertainty.ts'
+import { ownersOf } from '#schema/database-failover.ts'
 import type { FaultRecord } from '#schema/journal.ts'
 import { isWithin, sinceMs } from '#schema/nanoseconds.ts'
 import { appRecoveryLimitMs } from '#schema/runbook.ts'
@@ -162,8 +163,8 @@ function findDoubt({ context }: Drill, { fault, backMs, healMs }: Failover, reco
   const mayBeSpare = fault.mode === 'read-only' && idle < open
   const held = hung + connecting + active + (mayBeSpare && isPoolCovered ? 0 : idle)
   if (mayBeSpare && held > 0 && held === idle)
-    return `the app kept ${formatCount(held, 'broken connection')} idle; also run the case silent, which uses the whole pool`
+    return `${ownersOf(connections)} kept ${formatCount(held, 'broken connection')} idle; also run the case silent, which uses the whole pool`
   return held === 0
     ? null
-    : `the app kept ${formatCount(held, 'broken connection')}; use requests that go through its pool`
+    : `${ownersOf(connections)} kept ${formatCount(held, 'broken connection')}; use requests that go through its pool`
 }

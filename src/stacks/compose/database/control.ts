@@ -11,7 +11,7 @@ import { type Service, type Target, targetName } from '#schema/service.ts'
 import { EnvironmentError } from '#util/errors.ts'
 import type { ComposeWorld } from '../health.ts'
 import { composeServices, type ComposeTopology, failoverOf, type ManagedStore, podOf } from '../topology.ts'
-import { type AppSocket, parseSockets } from './sockets.ts'
+import { type AppSocket, type OwnedSocket, parseSockets } from './sockets.ts'
 
 const post = { method: 'POST', timeoutMs: 15_000 } as const
 const probeMs = { silence: 500, reply: 5000 }
@@ -56,10 +56,14 @@ async function readDriverSockets(world: ComposeWorld, store: ManagedStore, pod: 
   return sockets.filter(({ inode }) => stdout.includes(`socket:[${inode}]`))
 }
 
-export async function readAppSockets(world: ComposeWorld, store: ManagedStore): Promise<readonly AppSocket[]> {
-  const readings = (await otherPods(world, store)).map(async (pod) => {
+export async function readAppSockets(world: ComposeWorld, store: ManagedStore): Promise<readonly OwnedSocket[]> {
+  const read = async (pod: Service): Promise<readonly AppSocket[]> => {
     if (pod.role === 'service') return parseSockets(await runInPods(world, [pod], 'sockets', store.service))
     return pod.role === 'client' && world.topology.driver === 'command' ? readDriverSockets(world, store, pod) : []
+  }
+  const readings = (await otherPods(world, store)).map(async (pod) => {
+    const service = pod.role === 'client' ? 'driver' : pod.hostname
+    return (await read(pod)).map((socket) => ({ ...socket, service }))
   })
   return (await Promise.all(readings)).flat()
 }

@@ -8,16 +8,21 @@ ESTAB 0      0      198.18.0.2:4002 198.18.0.3:5432 ino:72 sk:1 cubic lastsnd:80
 ESTAB 0      0      [::ffff:198.18.0.2]:4003 [::ffff:198.18.0.3]:5432 ino:73 sk:1 cubic lastsnd:9004 lastrcv:9000
 ESTAB 0      12     198.18.0.2:4004 198.18.0.4:5432 ino:74 sk:1 cubic
 SYN-SENT 0   1      198.18.0.2:4005 198.18.0.3:5432 ino:75 sk:1 cubic
-`)
+`).map((socket) => ({ ...socket, service: socket.inode === '71' ? 'worker' : 'web' }))
 const old = sockets.slice(0, 3)
 
 void test('an old connection hangs if it waits for an acknowledgement or a reply', () => {
-  assert.deepEqual(countHeld('new-address', old, sockets, 3000), { hung: 2, active: 0, idle: 1, connecting: 1 })
-  assert.deepEqual(countHeld('silent', old, sockets.slice(3), 3000), { hung: 0, active: 0, idle: 0, connecting: 0 })
+  assert.partialDeepStrictEqual(countHeld('new-address', old, sockets, 3000), { hung: 2, active: 0, idle: 1, connecting: 1 })
+  assert.partialDeepStrictEqual(countHeld('silent', old, sockets.slice(3), 3000), { hung: 0, active: 0, idle: 0, connecting: 0 })
+})
+
+void test('each broken connection has an owner', () => {
+  const owners = countHeld('silent', old, sockets, 3000).owners?.map(({ service, state }) => `${service} ${state}`)
+  assert.deepEqual(owners, ['worker hung', 'web hung', 'web idle'])
 })
 
 void test('a read-only connection is active if it was used after the database was back', () => {
-  assert.deepEqual(countHeld('read-only', old, sockets, 3000), { hung: 0, active: 1, idle: 2, connecting: 0 })
+  assert.partialDeepStrictEqual(countHeld('read-only', old, sockets, 3000), { hung: 0, active: 1, idle: 2, connecting: 0 })
 })
 
 void test("a request's own connection does not show that the pool is used", () => {

@@ -1,5 +1,5 @@
 // Determines the fate of an app's database connections from the kernel's view of its sockets.
-import type { AppConnections, FailoverMode } from '#schema/database-failover.ts'
+import type { AppConnections, FailoverMode, HeldState } from '#schema/database-failover.ts'
 
 /** No more than the load that precedes a fault, so that the queries of an app's startup do not count. */
 const recentUseMs = 2000
@@ -13,6 +13,10 @@ export interface AppSocket {
   readonly receivedMsAgo: number
   readonly localPort: number
   readonly peerPort: number
+}
+
+export interface OwnedSocket extends AppSocket {
+  readonly service: string
 }
 
 /** Parses the output of `ss -HOtnie`, which omits times of zero. */
@@ -43,15 +47,20 @@ export function countSpare(atServer: readonly AppSocket[], ports: readonly numbe
 export function countHeld(
   mode: FailoverMode,
   old: readonly AppSocket[],
-  current: readonly AppSocket[],
+  current: readonly OwnedSocket[],
   backMsAgo: number,
 ): Omit<AppConnections, 'open' | 'used'> {
-  const counts = { hung: 0, active: 0, idle: 0, connecting: 0 }
-  for (const socket of current) {
-    if (mode === 'new-address' && !socket.isEstablished) counts.connecting += 1
-    if (!old.some(({ inode }) => inode === socket.inode)) continue
-    if (mode === 'read-only') counts[socket.sentMsAgo < backMsAgo ? 'active' : 'idle'] += 1
-    else counts[socket.isWaiting ? 'hung' : 'idle'] += 1
+  const stateOf = (socket: AppSocket): HeldState | null => {
+    if (mode === 'new-address' && !socket.isEstablished) return 'connecting'
+    if (!old.some(({ inode }) => inode === socket.inode)) return null
+    if (mode === 'read-only') return socket.sentMsAgo < backMsAgo ? 'active' : 'idle'
+    return socket.isWaiting ? 'hung' : 'idle'
   }
-  return counts
+  const owners = current.flatMap((socket) => {
+    const state = stateOf(socket)
+    return state === null ? [] : { service: socket.service, state }
+  })
+  const counts = { hung: 0, active: 0, idle: 0, connecting: 0 }
+  for (const { state } of owners) counts[state] += 1
+  return { ...counts, owners }
 }

@@ -129,8 +129,10 @@ for (const [name, product] of Object.entries(products))
         assert.equal((await run('db', ...product.shell, ...product.sessions)).includes('spare'), mode === 'read-only')
         const { connections } = await fault.observe!(world, entry, 'ending')
         const spare = mode === 'reset' ? 2 : undefined
+        const { owners, ...counts } = connections!
+        assert.ok(owners!.every(({ service }) => service === 'app'))
         assert.deepEqual(
-          { ...connections, used: 0 },
+          { ...counts, used: 0 },
           { open: 2, used: 0, spare, hung: 0, active: 0, idle: 0, connecting: 0, ...expected[mode].held },
         )
 

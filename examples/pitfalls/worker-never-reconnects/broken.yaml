@@ -1,0 +1,8 @@
+compose: [../../apps/sqlalchemy/compose.yaml, ../../apps/sqlalchemy/worker.yaml]
+database: postgres://notes:${DB_PASSWORD}@db/notes
+workload:
+  write: { put: 'http://app:8080/notes/{key}' }
+  read: { get: 'http://app:8080/notes/{key}' }
+environment:
+  POOL: fixed/pool.py
+  RECONNECT: 'no'
