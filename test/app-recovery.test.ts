@@ -48,7 +48,15 @@ const apps: Readonly<Record<string, readonly [AppModel, Verdict, RegExp]>> = {
   'never recovers': [{ respond: recoversAfter(Infinity) }, 'fail', /still down (19|20)/],
   'hangs forever': [{ respond: recoversAfter(Infinity, 'hang') }, 'fail', /still down (19|20)/],
   'has connections that hang behind spare ones': [
-    { connections: { hung: 2, owners: [{ service: 'worker', state: 'hung' }, { service: 'worker', state: 'hung' }] } },
+    {
+      connections: {
+        hung: 2,
+        owners: [
+          { service: 'worker', state: 'hung' },
+          { service: 'worker', state: 'hung' },
+        ],
+      },
+    },
     'fail',
     /2 connections from worker to the old server hung/,
   ],

@@ -27,12 +27,18 @@ const appConnections = z.object({
   /** Pending attempts to connect to the old address, in the mode `new-address`. */
   connecting: z.number(),
   /** The service that has each of the connections in the last four counts. */
-  owners: z.array(z.object({ service: z.string(), state: heldState })).readonly().optional(),
+  owners: z
+    .array(z.object({ service: z.string(), state: heldState }))
+    .readonly()
+    .optional(),
 })
 export type AppConnections = z.infer<typeof appConnections>
 
 /** Names the services that have connections in any of these states. */
-export function ownersOf(connections: AppConnections | undefined, states: readonly HeldState[] = heldState.options): string {
+export function ownersOf(
+  connections: AppConnections | undefined,
+  states: readonly HeldState[] = heldState.options,
+): string {
   const services = (connections?.owners ?? []).flatMap(({ service, state }) => (states.includes(state) ? service : []))
   return [...new Set(services)].join(' and ') || 'the app'
 }

@@ -169,7 +169,11 @@ export const serviceExamples: Examples = {
     ),
   ],
   'unexercised-services': [
-    warns('only the probes reach the database', application({ 'web>db': () => 0, [`${loadClients}>db`]: steady }), 'did not exercise db, worker.'),
+    warns(
+      'only the probes reach the database',
+      application({ 'web>db': () => 0, [`${loadClients}>db`]: steady }),
+      'did not exercise db, worker.',
+    ),
     passes('a worker receives jobs', application({ 'web>queue': steady, 'mailer>queue': steady }), 'nothing'),
     warns('a worker polls an unused queue', application({ 'mailer>queue': steady }), 'did not exercise mailer, queue.'),
     warns(

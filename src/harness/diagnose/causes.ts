@@ -199,9 +199,14 @@ function appExits({ context, incident }: Outage, failover: FaultRecord): Causes 
 
 function hungConnections({ connections }: FaultRecord): Causes {
   const { hung = 0, connecting = 0 } = connections ?? {}
-  if (connecting > 0) return observed(`New connections from ${ownersOf(connections, ['connecting'])} still went to the database's old address`)
+  if (connecting > 0)
+    return observed(
+      `New connections from ${ownersOf(connections, ['connecting'])} still went to the database's old address`,
+    )
   if (hung === 0) return []
-  return observed(`${formatCount(hung, 'connection')} from ${ownersOf(connections, ['hung'])} to the old server hung, and no timeout had expired`)
+  return observed(
+    `${formatCount(hung, 'connection')} from ${ownersOf(connections, ['hung'])} to the old server hung, and no timeout had expired`,
+  )
 }
 
 function failingApp({ availableMs, durationMs }: Outage): Causes {

@@ -39,7 +39,9 @@ function drill(
     logSources: [{ service: 'db1', site: us, isTestbed: false, omitted: null }],
   })
   const incident = journal.incidents[0]!
-  const { causes = [], logged = [] } = Object.groupBy(incident.diagnosis!.causes, ({ topic }) => topic === 'logs' ? 'logged' : 'causes')
+  const { causes = [], logged = [] } = Object.groupBy(incident.diagnosis!.causes, ({ topic }) =>
+    topic === 'logs' ? 'logged' : 'causes',
+  )
   const diagnosis = { ...incident.diagnosis!, causes, logged }
   assert.deepEqual(
     [...diagnosis.phases.map(({ fromMs }) => fromMs), incident.restoredMs],

@@ -33,7 +33,8 @@ function findErrors({ context, lines, t0Ms, durationMs, availableMs }: Outage) {
     const isLate = late !== undefined && late.count >= minRepeats
     return { ...mostFrequentOf(isLate ? own.filter(({ template }) => template === late.line.template) : own)!, isLate }
   })
-  return found.toSorted((left, right) => right.count - left.count)
+  // Many programs log a single error when they start.
+  return found.filter(({ count }) => count > 1).toSorted((left, right) => right.count - left.count)
 }
 
 /**

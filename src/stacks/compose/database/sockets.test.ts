@@ -12,8 +12,18 @@ SYN-SENT 0   1      198.18.0.2:4005 198.18.0.3:5432 ino:75 sk:1 cubic
 const old = sockets.slice(0, 3)
 
 void test('an old connection hangs if it waits for an acknowledgement or a reply', () => {
-  assert.partialDeepStrictEqual(countHeld('new-address', old, sockets, 3000), { hung: 2, active: 0, idle: 1, connecting: 1 })
-  assert.partialDeepStrictEqual(countHeld('silent', old, sockets.slice(3), 3000), { hung: 0, active: 0, idle: 0, connecting: 0 })
+  assert.partialDeepStrictEqual(countHeld('new-address', old, sockets, 3000), {
+    hung: 2,
+    active: 0,
+    idle: 1,
+    connecting: 1,
+  })
+  assert.partialDeepStrictEqual(countHeld('silent', old, sockets.slice(3), 3000), {
+    hung: 0,
+    active: 0,
+    idle: 0,
+    connecting: 0,
+  })
 })
 
 void test('each broken connection has an owner', () => {
@@ -22,7 +32,12 @@ void test('each broken connection has an owner', () => {
 })
 
 void test('a read-only connection is active if it was used after the database was back', () => {
-  assert.partialDeepStrictEqual(countHeld('read-only', old, sockets, 3000), { hung: 0, active: 1, idle: 2, connecting: 0 })
+  assert.partialDeepStrictEqual(countHeld('read-only', old, sockets, 3000), {
+    hung: 0,
+    active: 1,
+    idle: 2,
+    connecting: 0,
+  })
 })
 
 void test("a request's own connection does not show that the pool is used", () => {
