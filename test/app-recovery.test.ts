@@ -191,7 +191,10 @@ test("the diagnosis separates the downtime from the app's time, and quotes its e
   const journal = measure({ ...record, logs })
   const seconds = Object.entries(phaseLengths(journal, 0)).map(([name, ms]) => `${name} ${Math.round(ms / 1000)}`)
   assert.deepEqual(seconds, ['database down 5', 'app recovery 8'])
-  assert.equal(journal.incidents[0]?.diagnosis?.causes[0]?.evidence?.text, logs[0]?.text)
+  assert.equal(
+    journal.incidents[0]?.diagnosis?.causes.findLast(({ topic }) => topic === 'outage')?.evidence?.text,
+    logs[0]?.text,
+  )
 })
 
 test('a restart covers the app, but not the database or an unrelated service', async () => {

@@ -147,7 +147,7 @@ export const serviceExamples: Examples = {
       'requests had not recovered',
     ),
     doesNotApply('there is no fault', application({}, {}, { disturbed: null }), 'nothing was disturbed'),
-    doesNotApply('a plug-in has its own rules', good, 'not from a compose file'),
+    doesNotApply('a plug-in has its own rules', withEvidence(good, { services: undefined }), 'not from a compose file'),
   ],
   'short-baseline': [
     passes('an error is always logged', workerLogs(...every(9, -16)), 'nothing'),

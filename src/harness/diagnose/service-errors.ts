@@ -29,7 +29,9 @@ function findErrors({ context, lines, t0Ms, durationMs, availableMs }: Outage) {
   const lateMs = Math.max(backMs + pollLagMs, (backMs + durationMs) / 2)
   const errors = lines.filter(({ isRoutine, raw }) => !isRoutine && isErrorLine(raw))
   const found = [...Map.groupBy(errors, ({ service }) => service).values()].map((own) => {
-    const late = mostFrequentOf(own.filter(({ atMs }) => atMs > lateMs && atMs <= durationMs))
+    const afterwards = own.filter(({ atMs }) => atMs > backMs && atMs <= durationMs)
+    const lateKinds = new Set(afterwards.flatMap(({ atMs, template }) => (atMs > lateMs ? template : [])))
+    const late = mostFrequentOf(afterwards.filter(({ template }) => lateKinds.has(template)))
     const isLate = late !== undefined && late.count >= minRepeats
     return { ...mostFrequentOf(isLate ? own.filter(({ template }) => template === late.line.template) : own)!, isLate }
   })

@@ -19,7 +19,7 @@ export function queueTables({ queue }: History): readonly ResultTable[] {
 
 export function trafficTables({ record }: History): readonly ResultTable[] {
   const { services, traffic = [] } = record.evidence
-  if (services === undefined) return []
+  if (services === undefined || traffic.length === 0) return []
   const counters = ['connections', 'messages', 'replies'] as const
   const pairs = Map.groupBy(
     edgesOf(traffic),
