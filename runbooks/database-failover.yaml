@@ -1,9 +1,10 @@
 # yaml-language-server: $schema=./runbook.schema.json
 # See database-failover.md.
 title: Fail over the managed database
-description: The app meets a failover of its database in four ways, and must recover from each without a restart.
+description: The app meets a failover of its database in five ways, and must recover from each without a restart.
 parameters:
   downtime: { default: 5s, description: How long the database is unavailable. }
+  long-downtime: { default: 30s, description: How long the database is unavailable in the case long-outage. }
 objectives: { app-recovery: 10s }
 load: { rate: 40/s, reads: 0.5 }
 cases:
@@ -23,4 +24,9 @@ cases:
   - name: new-address
     method:
       - fault: { id: new-address, kind: database-failover, mode: new-address, downtime: '${downtime}' }
+      - { hold: 20s, until: recovered }
+  # Lasts as long as a provider's failover. The other cases are short, so that timeouts and DNS caches do not expire.
+  - name: long-outage
+    method:
+      - fault: { id: long-outage, kind: database-failover, mode: reset, downtime: '${long-downtime}' }
       - { hold: 20s, until: recovered }

@@ -71,11 +71,14 @@ test("a step's location is that in its case", async () => {
 test('--case selects by name, and lists the known cases otherwise', async () => {
   const loaded = await loadRunbook('database-failover', withCheck)
   const select = (...names: string[]) => applyCaseOptions([loaded], { case: names, out: '' })
-  assert.deepEqual(selectedIn(loaded), ['reset', 'silent', 'new-address'])
+  assert.deepEqual(selectedIn(loaded), ['reset', 'silent', 'new-address', 'long-outage'])
   const [selected] = await select('new-address', 'reset')
   assert.deepEqual(selectedIn(selected!), ['reset', 'new-address'])
   assert.match(commandOf(selected!, { set: [] }, 1).join(' '), / --case reset,new-address /)
-  await assert.rejects(select('silnet'), /did you mean "silent".*are: reset, silent, read-only, new-address\./)
+  await assert.rejects(
+    select('silnet'),
+    /did you mean "silent".*are: reset, silent, read-only, new-address, long-outage\./,
+  )
   await assert.rejects(select('read-only'), /read-only of database-failover cannot run: .*a write request/)
   await assert.rejects(
     loadRunbook('region-loss', { set: [], canApprove: false, cases: ['one'] }),

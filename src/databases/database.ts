@@ -125,6 +125,24 @@ export interface FailoverSession extends Record<AdminAction, (attempt: Attempt) 
   readonly link: DatabaseConnection
   /** Changes none of the app's data. */
   canWrite(attempt: Attempt): Promise<boolean>
+  /** Makes every commit wait before its reply, until `release` has run and this session has ended. */
+  holdCommits(attempt: Attempt): Promise<CommitGate>
+  /** Discards the state that a promoted standby lacks. Returns the names of the tables that it emptied. */
+  loseVolatileState(attempt: Attempt): Promise<readonly string[]>
+}
+
+export interface CommitGate {
+  list(): Promise<readonly ClientSession[]>
+  /** Lets at least the commits of the last list complete. Later ones wait again. */
+  pass(): Promise<unknown>
+}
+
+/** The client's end of a TCP connection to the server. */
+export interface ClientSession {
+  readonly address: string
+  readonly port: number
+  /** The commits that wait at the gate. Only a client that pipelines has more than one. */
+  readonly commits: number
 }
 
 export interface ExternalSupport {

@@ -50,6 +50,12 @@ export const failoverEvidence = z.object({
   databaseDownUntilNs: z.string().optional(),
   /** From this time, new connections certainly worked. */
   databaseBackNs: z.string().optional(),
+  /** The commits whose replies were dropped before the cut. The cut itself may add others by chance. */
+  commitsInDoubt: z.number().optional(),
+  /** The server's error, if it could not hold commits in order to put them in doubt. */
+  commitGateError: z.string().optional(),
+  /** The tables whose rows do not survive a failover. */
+  emptiedTables: z.array(z.string()).optional(),
   /** Counted just before the heal. Absent if that failed. */
   connections: appConnections.optional(),
 })
@@ -60,10 +66,37 @@ export const failoverPorts = { admin: 9005, relay: 9006 } as const
 /**
  * POST /stores/SERVICE/admin of a load client. `check` tests the privileges for the last three actions. `disconnect` ends the
  * open sessions, `demote` makes them read-only, `promote` lets new ones write, and `restore` lets all write.
+ * `release` lets commits complete again.
  */
-export const adminRequest = z.object({ action: z.enum(['check', 'disconnect', 'demote', 'promote', 'restore']) })
+export const adminRequest = z.object({
+  action: z.enum(['check', 'release', 'disconnect', 'demote', 'promote', 'restore']),
+})
 export type AdminAction = z.infer<typeof adminRequest>['action']
-export const adminReply = z.object({ problem: z.string().nullable() })
+/** The reply to this request or one of the next two, if the server did not execute a statement. */
+export const adminProblem = z.object({ problem: z.string() })
+
+/** POST /stores/SERVICE/lose-volatile-state. */
+export const volatileState = z.object({ emptiedTables: z.array(z.string()) })
+
+/** POST /stores/SERVICE/drop-replies. */
+export const dropRequest = z.object({
+  /** Whether each client must keep most of its connections. */
+  keepsIdle: z.boolean(),
+  /** The commits of each client that pass before it loses a reply, from 0 to 2. */
+  firstSkip: z.number(),
+})
+export type DropRequest = z.infer<typeof dropRequest>
+export const droppedReplies = z.object({
+  commits: z.number(),
+  /** The client ports of the connections that lost a reply, and of all connections of those clients. */
+  mutedPorts: z.array(z.number()),
+  poolPorts: z.array(z.number()),
+  /** No commit waited during this time from the start of the request. */
+  quietMs: z.number(),
+  /** The longest time for which commits waited for a pool to grow. */
+  stalledMs: z.number(),
+})
+export type DroppedReplies = z.infer<typeof droppedReplies>
 
 /** POST /stores/SERVICE/probe. `canary` opens a connection and keeps it, `old` tests it, and `old-address` dials its address. */
 export const probeRequest = z.object({

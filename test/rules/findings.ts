@@ -116,6 +116,17 @@ export const findingExamples: Examples = {
     warns('it gets only a check', withoutWrites(emulated), 'Writes were not tested'),
     doesNotApply('no failover is emulated', withoutWrites(good), 'no failover was emulated'),
   ],
+  'retries-untested': [
+    isSilent('a commit was in doubt', withFault(emulated, { commitsInDoubt: 1 })),
+    warns('none was', withFault(emulated, { commitsInDoubt: 0 }), 'Retries were not tested'),
+    warns('a privilege is missing', withFault(emulated, { commitGateError: 'permission denied' }), 'permission denied'),
+    doesNotApply('the app gets only a check', withoutWrites(emulated), 'does not write'),
+  ],
+  'duplicates-unchecked': [
+    isSilent('a query lists the rows', withReads(emulated, { badRows: { duplicated: [], altered: [] } })),
+    warns('there is no query', emulated, 'Duplicates were not checked'),
+    doesNotApply('no failover is emulated', good, 'no failover was emulated'),
+  ],
   emulated: [isSilent('the failover is real'), warns('it is emulated', emulated, 'was emulated')],
   'own-client': [
     isSilent('the load goes through an app'),

@@ -14,7 +14,7 @@ import { addressOf, type Answer, type Context, databaseUrl, draftHints, healthEn
 
 /** Shows the settings that users most often change, with their default values. */
 const drills = {
-  'database-failover': ['downtime: 5s', 'objectives: { app-recovery: 10s }'],
+  'database-failover': ['long-downtime: 30s', 'objectives: { app-recovery: 10s }'],
   'region-loss': ['objectives: { rto: 120s }'],
 }
 

@@ -5,6 +5,7 @@ import type { FailoverSession } from '#databases/database.ts'
 import { databaseOf } from '#databases/registry.ts'
 import {
   adminRequest,
+  dropRequest,
   failoverPorts,
   type ProbedConnection,
   type ProbeReply,
@@ -15,6 +16,7 @@ import { messageOf } from '#util/errors.ts'
 import { expectShape } from '#util/malformed.ts'
 import { Attempt, connectTimeoutMs } from './drivers/attempt.ts'
 import { loadUrl } from './create-driver.ts'
+import { dropReplies, muteConnection } from './drop-replies.ts'
 import { openTcpProbe } from './tcp-probe.ts'
 
 /** A timer can fire this much before its deadline. */
@@ -81,17 +83,41 @@ export function addFailoverRoutes(
     }
   })
 
-  if (url === undefined) return
-  control.post(`/stores/${store}/admin`, async ({ body }) => {
-    const { action } = expectShape(adminRequest, body)
+  if (url !== undefined) addAdminRoutes(control, store, url, quote)
+}
+
+function addAdminRoutes(control: FastifyInstance, store: string, url: DatabaseUrl, quote: Quote): void {
+  const { host } = url.hosts[0]!
+
+  function administer(work: (session: FailoverSession, attempt: Attempt) => Promise<object>): Promise<object> {
     const attempt = new Attempt(connectTimeoutMs)
-    try {
-      await withSession(openSession(url, { host, port: failoverPorts.admin }, attempt), (session) =>
-        session[action](attempt),
-      )
-      return { problem: null }
-    } catch (error) {
-      return { problem: quote(messageOf(error)) }
-    }
+    const opening = openSession(url, { host, port: failoverPorts.admin }, attempt)
+    return withSession(opening, (session) => work(session, attempt)).catch((error: unknown) => ({
+      problem: quote(messageOf(error)),
+    }))
+  }
+
+  control.post(`/stores/${store}/admin`, ({ body }) => {
+    const { action } = expectShape(adminRequest, body)
+    return administer((session, attempt) => session[action](attempt).then(() => ({})))
+  })
+
+  control.post(`/stores/${store}/lose-volatile-state`, () =>
+    administer(async (session, attempt) => ({ emptiedTables: await session.loseVolatileState(attempt) })),
+  )
+
+  control.post(`/stores/${store}/drop-replies`, ({ body }) => {
+    const request = expectShape(dropRequest, body)
+    const startMs = performance.now()
+    const elapsedMs = (): number => performance.now() - startMs
+    return administer(async (session, attempt) => {
+      const { address } = await lookup(host, 4)
+      try {
+        const gate = await session.holdCommits(attempt)
+        return await dropReplies(gate, (port) => muteConnection(address, port), request, elapsedMs)
+      } finally {
+        await session.release(attempt)
+      }
+    })
   })
 }

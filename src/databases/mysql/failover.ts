@@ -1,8 +1,8 @@
 // The statements that emulate a failover (contributing/fault-injection.md#emulated-database-failover).
 import type { DatabaseHost, DatabaseUrl } from '#schema/database-url.ts'
 import type { Attempt } from '#containers/client/drivers/attempt.ts'
-import type { FailoverSession } from '../database.ts'
-import { connectMysql, ReadOnlyServer } from './driver.ts'
+import type { CommitGate, FailoverSession } from '../database.ts'
+import { connectMysql, type MysqlConnection, ReadOnlyServer } from './driver.ts'
 
 const quoted = (name: string): string => `CONCAT('\`', REPLACE(${name}, '\`', '\`\`'), '\`')`
 const listTables = `SELECT ${quoted('table_schema')}, ${quoted('table_name')} AS value FROM information_schema.tables
@@ -12,6 +12,47 @@ const listTriggers = `SELECT CONCAT(${quoted('trigger_schema')}, '.', trigger_na
 const listSessions = `SELECT id FROM information_schema.processlist WHERE host LIKE '%:%' AND id <> CONNECTION_ID()`
 const signalReadOnly = `SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1290,
   MESSAGE_TEXT = 'The MySQL server is running with the --read-only option so it cannot execute this statement'`
+const listMemoryTables = `SELECT CONCAT(${quoted('table_schema')}, '.', ${quoted('table_name')})
+  FROM information_schema.tables WHERE engine = 'MEMORY' AND table_type = 'BASE TABLE'`
+
+/** `list` selects each session's HOST:PORT, whether it waits for the lock, and whether it will then commit. */
+const commitLocks = {
+  mariadb: {
+    lock: 'BACKUP STAGE START; BACKUP STAGE BLOCK_COMMIT',
+    unlock: 'BACKUP STAGE END',
+    list: `SELECT host, state = 'Waiting for backup lock', TRUE FROM information_schema.processlist WHERE host LIKE '%:%'`,
+  },
+  // This lock also stops the writes inside a transaction.
+  mysql: {
+    lock: 'FLUSH TABLES WITH READ LOCK',
+    unlock: 'UNLOCK TABLES',
+    list: `SELECT host, state IN ('Waiting for commit lock', 'Waiting for global read lock'),
+        state = 'Waiting for commit lock' OR id IN (
+          SELECT processlist_id FROM performance_schema.threads JOIN performance_schema.variables_by_thread USING (thread_id)
+          WHERE variable_name = 'autocommit' AND variable_value = 'ON' AND thread_id NOT IN (
+            SELECT thread_id FROM performance_schema.events_transactions_current WHERE state = 'ACTIVE' AND autocommit = 'NO'))
+      FROM information_schema.processlist WHERE host LIKE '%:%'`,
+  },
+}
+
+async function holdCommits(link: MysqlConnection, attempt: Attempt): Promise<CommitGate> {
+  const { lock, unlock, list } = commitLocks[link.variables.get('version')?.includes('MariaDB') ? 'mariadb' : 'mysql']
+  await link.run(attempt, `SET lock_wait_timeout = 1; ${lock}`)
+  let hasWaiters = false
+  return {
+    async list() {
+      const { rows } = await link.run(attempt, list)
+      hasWaiters = rows.some(([, isWaiting]) => isWaiting)
+      return rows.map(([host, isWaiting, willCommit]) => {
+        const [address, port] = String(host).split(/:(?=\d+$)/)
+        return { address: address!, port: Number(port), commits: isWaiting && willCommit ? 1 : 0 }
+      })
+    },
+    async pass() {
+      if (hasWaiters) await link.run(attempt, `${unlock}; ${lock}`)
+    },
+  }
+}
 
 /** MySQL cannot make another session read-only, so triggers refuse the writes of all sessions with a lower ID. */
 export function connectSession(url: DatabaseUrl, address: DatabaseHost): FailoverSession {
@@ -36,6 +77,13 @@ export function connectSession(url: DatabaseUrl, address: DatabaseHost): Failove
       return !(result instanceof ReadOnlyServer) && (await link.status(attempt)).acceptsWrites
     },
     check: (attempt) => alter(attempt, 'DO 0'),
+    holdCommits: (attempt) => holdCommits(link, attempt),
+    release: async () => {},
+    async loseVolatileState(attempt) {
+      const tables = (await link.query(listMemoryTables, attempt)).map(([name]) => name)
+      for (const name of tables) await link.query(`TRUNCATE ${name}`, attempt)
+      return tables
+    },
     disconnect,
     async demote(attempt) {
       await alter(

@@ -1,16 +1,45 @@
 // The statements that emulate a failover (contributing/fault-injection.md#emulated-database-failover).
 import type { DatabaseHost, DatabaseUrl } from '#schema/database-url.ts'
 import type { Attempt } from '#containers/client/drivers/attempt.ts'
-import type { FailoverSession } from '../database.ts'
-import { connectPostgres } from './driver.ts'
+import type { CommitGate, FailoverSession } from '../database.ts'
+import { connectPostgres, type Run } from './driver.ts'
 
 const setting = 'default_transaction_read_only'
 const reload = 'SELECT pg_reload_conf()'
+/** A commit that waits for this standby, which does not exist, is already durable. */
+const absentStandby = 'firedrill_absent'
+const listSessions = `SELECT host(client_addr), client_port, pid, CASE wait_event WHEN 'SyncRep' THEN backend_xid::text END
+  FROM pg_stat_activity WHERE client_port > 0 AND client_addr NOT IN ('127.0.0.1', '::1')`
+type SessionRow = [address: string, port: number, pid: number, waitingTransaction: string | null]
+const listUnlogged = `SELECT oid::regclass FROM pg_class WHERE relkind = 'r' AND relpersistence = 'u'`
+
+/** Canceling the wait for a standby completes the commit with a warning. */
+function commitGate(run: Run, attempt: Attempt): CommitGate {
+  // A canceled wait can still appear in the next list.
+  const passed = new Set<string | null>()
+  let waiting: readonly SessionRow[] = []
+  return {
+    async list() {
+      const rows = (await run(attempt, listSessions)) as SessionRow[]
+      waiting = rows.filter(([, , , transaction]) => transaction !== null && !passed.has(transaction))
+      return rows.map((row) => ({ address: row[0], port: row[1], commits: waiting.includes(row) ? 1 : 0 }))
+    },
+    async pass() {
+      for (const [, , pid, transaction] of waiting) {
+        passed.add(transaction)
+        await run(attempt, 'SELECT pg_cancel_backend($1)', [pid])
+      }
+    },
+  }
+}
 
 /** A role's setting overrides the server's, but only in new sessions. */
 export function connectSession(url: DatabaseUrl, address: DatabaseHost): FailoverSession {
   const link = connectPostgres(url, address)
-  const canWrite = async (attempt: Attempt): Promise<boolean> => (await link.status(attempt)).acceptsWrites
+  let isHolding = false
+  const readStandbys = async (attempt: Attempt) => (await link.query('SHOW synchronous_standby_names', attempt))[0]![0]
+  const canWrite = async (attempt: Attempt): Promise<boolean> =>
+    (await link.status(attempt)).acceptsWrites && (await readStandbys(attempt)) !== absentStandby
   async function run(attempt: Attempt, ...statements: string[]): Promise<void> {
     for (const statement of statements) await link.query(statement, attempt)
   }
@@ -18,6 +47,22 @@ export function connectSession(url: DatabaseUrl, address: DatabaseHost): Failove
     link,
     canWrite,
     check: (attempt) => run(attempt, reload),
+    async holdCommits(attempt) {
+      if ((await readStandbys(attempt)) !== '') throw new Error('synchronous_standby_names is already set')
+      await run(attempt, `ALTER SYSTEM SET synchronous_standby_names = ${absentStandby}`)
+      isHolding = true
+      await run(attempt, reload)
+      return commitGate(link.run, attempt)
+    },
+    async release(attempt) {
+      if (isHolding || (await readStandbys(attempt)) === absentStandby)
+        await run(attempt, 'ALTER SYSTEM RESET synchronous_standby_names', reload)
+    },
+    async loseVolatileState(attempt) {
+      const tables = (await link.query(listUnlogged, attempt)).map(([name]) => name)
+      if (tables.length > 0) await run(attempt, `TRUNCATE ${tables.map((name) => `ONLY ${name}`).join()}`)
+      return tables
+    },
     // The port is null in the sessions that this user may not end.
     disconnect: (attempt) =>
       run(

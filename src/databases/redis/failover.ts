@@ -1,13 +1,19 @@
 // The statements that emulate a failover (contributing/fault-injection.md#emulated-database-failover).
 import type { DatabaseHost, DatabaseUrl } from '#schema/database-url.ts'
 import type { Attempt } from '#containers/client/drivers/attempt.ts'
-import type { FailoverSession } from '../database.ts'
+import type { ClientSession, FailoverSession } from '../database.ts'
 import { connectRedis } from './connection.ts'
-import { relayCommand } from './relay.ts'
+import { gateCommand } from './relay-gate.ts'
+import { relayCommand, scriptCommands } from './relay.ts'
 
 export function connectSession(url: DatabaseUrl, address: DatabaseHost): FailoverSession {
   const link = connectRedis(url, address)
   const listWrites = (attempt: Attempt) => link.call<string[]>(attempt, 'ACL', 'CAT', 'write')
+  /** If the command is disabled, the app cannot have loaded a script with it. */
+  const flushScripts = (attempt: Attempt) =>
+    link.call(attempt, 'SCRIPT', 'FLUSH').catch((error: Error) => {
+      if (!error.message.startsWith('ERR unknown command')) throw error
+    })
   return {
     link,
     canWrite: (attempt) =>
@@ -16,10 +22,22 @@ export function connectSession(url: DatabaseUrl, address: DatabaseHost): Failove
         (error: Error) => (error.message.startsWith('READONLY') ? false : Promise.reject(error)),
       ),
     check: listWrites,
+    async holdCommits(attempt) {
+      // A blocking pop has usually changed nothing yet.
+      const blocking = await link.call<string[]>(attempt, 'ACL', 'CAT', 'blocking')
+      const writes = (await listWrites(attempt)).filter((name) => !blocking.includes(name))
+      await link.call(attempt, gateCommand, 'hold', ...writes, ...scriptCommands)
+      return {
+        list: async () => JSON.parse(await link.call(attempt, gateCommand, 'list')) as ClientSession[],
+        pass: () => link.call(attempt, gateCommand, 'pass'),
+      }
+    },
+    release: async () => {},
+    loseVolatileState: (attempt) => flushScripts(attempt).then(() => []),
     disconnect: (attempt) =>
       Promise.all(['normal', 'pubsub'].map((type) => link.call(attempt, 'CLIENT', 'KILL', 'TYPE', type))),
     demote: async (attempt) => link.call(attempt, relayCommand, ...(await listWrites(attempt))),
-    promote: async () => {},
+    promote: flushScripts,
     restore: (attempt) => link.call(attempt, relayCommand),
   }
 }

@@ -50,6 +50,9 @@ patterns:
   - match: "can't write against a read only (replica|slave)"
     when: primary-available
     cause: Writes were sent to a replica although there was a primary
+  - match: 'NOSCRIPT|No matching script'
+    when: primary-available
+    cause: The client did not load its Lua script again, which a new primary lacks
   # A former primary that is about to be demoted is right to refuse.
   - match: 'Not enough good (replicas|slaves) to write'
     unless: 'against a read only|\+convert-to-slave'

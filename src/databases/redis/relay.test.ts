@@ -4,6 +4,8 @@ import { type AddressInfo, connect, createServer, type Server, type Socket } fro
 import { buffer } from 'node:stream/consumers'
 import { test, type TestContext } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
+import { pollFor } from '#util/wait.ts'
+import { gateCommand } from './relay-gate.ts'
 import { createRelay, relayCommand } from './relay.ts'
 
 const command = (...words: string[]): string =>
@@ -59,4 +61,23 @@ void test('a malformed request or a reset ends only its own connection', async (
   await once(reset, 'data')
   reset.resetAndDestroy()
   assert.equal(await exchange(open(), 'PING\r\n'), 'PING\r\n')
+})
+
+void test('the gate holds the reply to EXEC, but not to a read or a queued write, until its owner leaves', async (context) => {
+  const open = await startRelay(context)
+  const [admin, client] = [open(), open()]
+  async function call(socket: Socket, ...words: string[]): Promise<string> {
+    socket.write(command(...words))
+    return String((await once(socket, 'data'))[0])
+  }
+  await call(admin, gateCommand, 'hold', 'set')
+  for (const name of ['GET', 'MULTI', 'GET', 'EXEC', 'MULTI', 'SET']) await call(client, name)
+  const { bytesRead, localPort } = client
+  const reply = exchange(client, command('EXEC'))
+  const isHeld = async () => (await call(admin, gateCommand, 'list')).includes(`"port":${localPort},"commits":1`)
+  assert.ok(await pollFor(isHeld, 5000, 1))
+  assert.ok(await isHeld())
+  assert.equal(client.bytesRead, bytesRead)
+  admin.end()
+  assert.equal(await reply, command('EXEC'))
 })

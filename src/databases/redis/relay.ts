@@ -2,6 +2,7 @@
 // name, so Redis itself keeps the replies in order and aborts a transaction. Only the text of its error is replaced.
 import { connect, createServer, type Server } from 'node:net'
 import { pipeline } from 'node:stream'
+import { gateCommand, type GatedClient, RelayGate } from './relay-gate.ts'
 
 /** The relay's own command. Its arguments are the commands to refuse on all connections that are now open. */
 export const relayCommand = 'firedrill-refuse'
@@ -11,7 +12,7 @@ const refusal =
   /-ERR (unknown command .(firedrill-readonly|\w+_ro)\b|Write commands are not allowed from read-only scripts|Can not execute a script with write flag).*/g
 const readOnlyError = "-READONLY You can't write against a read only replica."
 /** A replica runs a script until it writes, as the `_ro` variants of these commands do. */
-const scriptCommands = new Set(['eval', 'evalsha', 'fcall'])
+export const scriptCommands = new Set(['eval', 'evalsha', 'fcall'])
 
 interface Command {
   readonly words: readonly string[]
@@ -47,10 +48,13 @@ export function createRelay(port: number): Server {
   /** The connections up to this number were open at the demotion. */
   let lastDemoted = 0
   let refused = new Set<string>()
+  const gate = new RelayGate()
 
   /** Returns null if the command passes unchanged. */
-  function rewrite([first = '', ...rest]: readonly string[], connection: number): string | null {
+  function rewrite([first = '', ...rest]: readonly string[], connection: number, client: GatedClient): string | null {
     const name = first.toLowerCase()
+    if (name === gateCommand) return encode('ECHO', gate.execute(client, rest))
+    gate.observe(client, name)
     if (name === relayCommand) {
       refused = new Set(rest)
       if (refused.size > 0) lastDemoted = accepted
@@ -61,7 +65,11 @@ export function createRelay(port: number): Server {
     return refused.has(name) || refused.has(`${name}|${rest[0]?.toLowerCase()}`) ? encode(unknownCommand) : null
   }
 
-  async function* requests(connection: number, chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  async function* requests(
+    connection: number,
+    client: GatedClient,
+    chunks: AsyncIterable<Buffer>,
+  ): AsyncGenerator<Buffer> {
     let pending = ''
     let neededLength = 0
     for await (const chunk of chunks) {
@@ -70,7 +78,7 @@ export function createRelay(port: number): Server {
       let output = ''
       let command = parseCommand(pending)
       while (typeof command !== 'number') {
-        output += rewrite(command.words, connection) ?? pending.slice(0, command.length)
+        output += rewrite(command.words, connection, client) ?? pending.slice(0, command.length)
         pending = pending.slice(command.length)
         command = parseCommand(pending)
       }
@@ -80,9 +88,14 @@ export function createRelay(port: number): Server {
   }
 
   /** Every reply ends with a line feed, so holding back an incomplete line delays nothing. */
-  async function* replies(connection: number, chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  async function* replies(
+    connection: number,
+    client: GatedClient,
+    chunks: AsyncIterable<Buffer>,
+  ): AsyncGenerator<Buffer> {
     let pending = ''
     for await (const chunk of chunks) {
+      await client.hold?.promise
       const end = chunk.lastIndexOf('\n') + 1
       if (end > 0) {
         const lines = pending + chunk.toString('latin1', 0, end)
@@ -98,7 +111,8 @@ export function createRelay(port: number): Server {
     const server = connect({ host: client.localAddress, port, noDelay: true })
     // Iterating over a socket directly would destroy it at the end of its input, before the last replies.
     const input = client.iterator({ destroyOnReturn: false })
-    pipeline(requests(accepted, input), server, () => {})
-    pipeline(replies(accepted, server), client, () => [client, server].forEach((socket) => socket.destroy()))
+    const gated = gate.add(client)
+    pipeline(requests(accepted, gated, input), server, () => {})
+    pipeline(replies(accepted, gated, server), client, () => [client, server].forEach((socket) => socket.destroy()))
   })
 }

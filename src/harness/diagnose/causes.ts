@@ -143,6 +143,11 @@ function lostWrites(outage: Outage, lost: readonly AckedWrite[]): Causes {
   const former = termsAt(terms, 0).at(-1)?.service
   const servers = [...new Set(lost.map(({ node }) => node ?? 'The service'))].join(' and ')
   const acknowledged = `${servers} acknowledged ${formatCount(lost.length, 'write')}`
+  const emptied = outage.failover?.emptiedTables?.join(', ')
+  if (emptied)
+    return observed(
+      `${acknowledged} that the final read did not find. A failover empties unlogged and MEMORY tables: ${emptied}`,
+    )
   if (hasRestore(outage)) return observed(`${acknowledged} that the database lacked after the restore`)
   const successor = newPrimary?.service ?? former
   const isRestart = successor === former

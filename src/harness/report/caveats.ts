@@ -6,6 +6,8 @@ import { findingsOf, objectivesOf } from './rules.ts'
 export const untestedByFinding: Readonly<Record<string, string>> = {
   emulated: 'a real failover (emulated)',
   'writes-untested': 'writes (no write request)',
+  'retries-untested': 'retries (no commit in doubt)',
+  'duplicates-unchecked': 'duplicates (no verify.query)',
   'own-client': "the RTO with your app's client (firedrill's reconnects)",
   'one-standby': 'the other standbys (--vary target=each)',
   'kept-dns-names': 'dead services losing their DNS names',
@@ -27,9 +29,15 @@ export function doubtsOf(journal: Journal): readonly RuleResult[] {
   return findingsOf(journal).filter((finding) => !(finding.id in untestedByFinding) && !isRedundant(finding, journal))
 }
 
-export function untestedIn(journal: Journal): readonly string[] {
+/** @param drill the journals of all cases, of which one suffices to test the retries of a store's writes */
+export function untestedIn(journal: Journal, drill: readonly Journal[]): readonly string[] {
   const { steps, stack, rto, rpoIsLowerBound } = journal
-  const ids = findingsOf(journal).map(({ id }) => id)
+  const wereRetriesTested = drill
+    .flatMap(({ faults }) => faults)
+    .some(({ target, commitsInDoubt }) => commitsInDoubt && journal.faults.some((own) => own.target === target))
+  const ids = findingsOf(journal)
+    .map(({ id }) => id)
+    .filter((id) => id !== 'retries-untested' || !wereRetriesTested)
   const untested = ids.flatMap((id) => untestedByFinding[id] ?? [])
   if (stack.isAvailabilityOnly) untested.push(untestedByFinding['writes-untested']!)
   if (ids.includes('small-sample') && journal.errorRate?.failed === 0) untested.push('rare errors (small sample)')

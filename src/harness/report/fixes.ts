@@ -12,10 +12,15 @@ function fixForApp(journal: Journal): string | undefined {
   const { containerExits, faults } = journal
   const connections = faults.flatMap((fault) => fault.connections ?? [])
   if (containerExits !== undefined) return 'Handle the errors of idle connections, and let the pool reconnect.'
-  if (storeLosses(journal).some(({ lostCount }) => lostCount)) return 'Return database errors instead of a success.'
+  if (storeLosses(journal).some(({ lostCount }) => lostCount))
+    return faults.some(({ emptiedTables }) => emptiedTables?.length)
+      ? 'Store writes in durable tables, and return database errors instead of a success.'
+      : 'Return database errors instead of a success.'
   if (connections.some(({ connecting }) => connecting > 0)) return 'Set a connect timeout, and limit DNS caching.'
   if (connections.some(({ hung }) => hung > 0)) return 'Set a query or socket timeout in the client.'
-  return connections.some(({ active }) => active > 0) ? 'Discard a connection after a read-only error.' : undefined
+  if (connections.some(({ active }) => active > 0)) return 'Discard a connection after a read-only error.'
+  if (connections.length === 0 || connections.some(({ idle }) => idle > 0)) return undefined
+  return 'Keep reconnecting with a short backoff, and reload lost state, such as scripts.'
 }
 
 function fixForOutage(journal: Journal): string {

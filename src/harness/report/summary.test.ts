@@ -41,7 +41,13 @@ async function withCases(options: typeof withWrites, models: Record<string, AppM
 }
 
 const examples = {
-  'cases-pass': await withCases(withCheck, { reset: {}, silent: {}, 'read-only': null, 'new-address': {} }),
+  'cases-pass': await withCases(withCheck, {
+    reset: {},
+    silent: {},
+    'read-only': null,
+    'new-address': {},
+    'long-outage': {},
+  }),
   // The tutorial's app.
   'cases-fail': await withCases(withCheck, {
     reset: { respond: recoversAfter(Infinity), exitsAfterMs: -4000 },
@@ -91,7 +97,7 @@ void test('a PASS with a loss, a doubt and a long list of untested things still 
   assert.equal(countRows({ ...journal, rules, objectiveSources }), 8)
 })
 
-void test("with four cases, a PASS has at most 8 rows, and the tutorial's FAIL at most 18", () => {
+void test("with five cases, a PASS has at most 8 rows, and the tutorial's FAIL at most 18", () => {
   assert.ok(countRows(examples['cases-pass']) <= 8)
   assert.ok(countRows(examples['cases-fail']) <= 18)
 })
@@ -106,7 +112,9 @@ void test('a warning that all cases share appears once, and any other below its 
     })
     return summarize(journalOfCases('drill', cases))
   }
-  assert.deepEqual(withWarningIn(['reset', 'silent', 'new-address']).match(/.*Changed/g), ['  ! reused-world  Changed'])
+  assert.deepEqual(withWarningIn(['reset', 'silent', 'new-address', 'long-outage']).match(/.*Changed/g), [
+    '  ! reused-world  Changed',
+  ])
   assert.match(withWarningIn(['silent']), /silent .*\n +reused-world: Changed/)
 })
 
@@ -159,4 +167,11 @@ void test('a modified file is shown first', () => {
 void test('the findings that count as untested exist', () => {
   const ids = new Set(coreRules.map(({ id }) => id))
   for (const id of Object.keys(untestedByFinding)) assert.ok(ids.has(id), id)
+})
+
+void test('retries are untested only if no case had a commit in doubt', async () => {
+  const withCommits = async (commitsInDoubt: number) =>
+    summarize(await withCases(withWrites, { reset: {}, silent: { commitsInDoubt } }))
+  assert.match(await withCommits(0), /2 passed\n.*Not tested +retries \(no commit in doubt\); duplicates/s)
+  assert.match(await withCommits(2), /2 commits put in doubt\n.*Not tested +duplicates \(no verify.query\)/s)
 })

@@ -217,13 +217,19 @@ function countResults(results: readonly NamedResult[]): string {
   return counts.join(', ')
 }
 
+function describeCommitsInDoubt(journal: Journal): string {
+  const faults = caseJournals(journal).flatMap((own) => own.faults)
+  const count = faults.reduce((sum, { commitsInDoubt = 0 }) => sum + commitsInDoubt, 0)
+  return count === 0 ? '' : `${formatCount(count, 'commit')} put in doubt`
+}
+
 function scopeRows(journals: readonly Journal[]): readonly Row[] {
   const limits = new Set(journals.flatMap(({ objectiveSources }) => describeAppliedSources(objectiveSources)))
   const unapplied = journals.flatMap(({ objectiveSources }) => unappliedFacts(objectiveSources))
   const cases = journals.flatMap((journal) => journal.cases ?? [])
   const unselected = cases.filter(({ status }) => status === 'not-selected').map(({ name }) => name)
   const measured = journals.flatMap(caseJournals)
-  const untested = new Set(measured.flatMap(untestedIn))
+  const untested = new Set(measured.flatMap((journal) => untestedIn(journal, measured)))
   const unexercised = measured[0]?.unexercised?.filter((name) =>
     measured.every((own) => own.unexercised?.includes(name) ?? true),
   )
@@ -256,18 +262,32 @@ function retryRows({ verdict, cases = [] }: Journal, rerun: string | undefined):
 export function renderTerminalSummary(journal: Journal, context: SummaryContext): string {
   const { report, rerun, changed = [], screen = plainScreen } = context
   const { verdict, title, cases } = journal
-  const asides = [countResults(cases ?? []), busyMachineWarning(journal) === null ? '' : 'the machine was busy']
+  const asides = [
+    countResults(cases ?? []),
+    describeCommitsInDoubt(journal),
+    busyMachineWarning(journal) === null ? '' : 'the machine was busy',
+  ]
   const more = changed.length > 1 ? ` (and ${changed.length - 1} more)` : ''
-  const render = (results: readonly Row[], style: Pick<Row, 'isOneLine'> = {}): readonly string[] => {
+  const render = (
+    results: readonly Row[],
+    style: Pick<Row, 'isOneLine'> = {},
+    scope = scopeRows([journal]),
+  ): readonly string[] => {
     const rows: readonly Row[] = [
       ...changed.slice(0, 1).map((text): Row => ({ level: 'error', label: 'changed', text: text + more })),
-      ...[...results, ...scopeRows([journal])].map((row) => ({ ...row, ...style })),
+      ...[...results, ...scope].map((row) => ({ ...row, ...style })),
       ...retryRows(journal, rerun),
       { label: 'Report', text: report, style: 'cyan', aside: '# or --verbose' },
     ]
     return [...renderVerdict(verdict, title, asides.filter(Boolean).join(' · '), screen), ...renderRows(rows, screen)]
   }
-  if (cases !== undefined) return render(listRows(cases)).join('\n')
+  if (cases !== undefined) {
+    const list = render(listRows(cases))
+    if (verdict !== 'pass' || list.length <= maxPassRows) return list.join('\n')
+    // Each case states its limits.
+    const scope = scopeRows([journal]).filter(({ label }) => label !== 'Limits')
+    return render(listRows(cases), {}, scope).join('\n')
+  }
   const full = render(drillRows(journal, 'full'))
   if (verdict !== 'pass' || full.length <= maxPassRows) return full.join('\n')
   const compact = drillRows(journal, 'compact')

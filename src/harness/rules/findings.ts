@@ -37,6 +37,8 @@ function needsEmulation({ context }: Drill): string | null {
   return context.record.faults.some(({ kind }) => kind === 'database-failover') ? null : 'no failover was emulated'
 }
 
+const needsEmulatedWrites = (drill: Drill) => needsEmulation(drill) ?? needsWrites(drill)
+
 /** Clients had to find out when the outages began, because firedrill did not cause them itself. */
 function needsObservedOutage({ context }: Drill): string | null {
   const isObserved = context.causes.some(({ kind, requestedNs }) => kind === 'outage' || requestedNs)
@@ -190,6 +192,28 @@ const coverageFindings = [
     find: ({ context }) =>
       context.stack.isAvailabilityOnly
         ? 'Writes were not tested, and may not have recovered: the workload has only a check.'
+        : null,
+  }),
+  finding({
+    id: 'retries-untested',
+    summary: 'An emulated failover drops the reply to a commit, so that the app may repeat the write.',
+    remedy: "Run the case `silent` with writes that reach the store, and name a superuser in the store's URL.",
+    notApplicable: needsEmulatedWrites,
+    find({ context: { record } }) {
+      if (record.faults.some(({ commitsInDoubt }) => commitsInDoubt)) return null
+      const error = record.faults.find(({ commitGateError }) => commitGateError)?.commitGateError
+      const cause = error === undefined ? '' : `, because the server could not hold one (${error})`
+      return `Retries were not tested: no commit was in doubt${cause}.`
+    },
+  }),
+  finding({
+    id: 'duplicates-unchecked',
+    summary: 'A drill of an app checks that no write was stored twice.',
+    remedy: 'Add a `verify.query` that returns a key once for each of its rows.',
+    notApplicable: needsEmulatedWrites,
+    find: ({ context: { record } }) =>
+      record.finalReads.primary !== null && record.finalReads.badRows?.duplicated === undefined
+        ? 'Duplicates were not checked, so a retry may have stored a write twice: the workload has no verify.query.'
         : null,
   }),
   finding({

@@ -27,12 +27,15 @@ void test('each case has its own verdict, and only a damaged app is restarted', 
   const [reset, , readOnly] = cases.map(({ journal }) => journal)
   assert.deepEqual(
     cases.map(({ status }) => status),
-    ['fail', 'not-selected', 'pass', 'not-selected'],
+    ['fail', 'not-selected', 'pass', 'not-selected', 'not-selected'],
     stdout,
   )
   assert.match(resultOf(reset!, 'app-recovery').reason, /app\.local exited/)
   assert.match(reset!.incidents[0]?.diagnosis?.causes[0]?.evidence?.text ?? '', /Error: /i)
   assert.partialDeepStrictEqual(reset!.restarts, [{ when: 'after', reason: 'app.local exited' }])
+  const { commitsInDoubt = 0, commitGateError, emptiedTables } = reset!.faults[0]!
+  assert.ok(commitsInDoubt > 0, commitGateError)
+  assert.deepEqual(emptiedTables, ['cache'])
   assert.deepEqual(readOnly!.restarts, [])
   assert.equal(reset!.rpo['database']?.lostCount, 0)
   const markers = (own = reset) => Number(/all (\d+) marker/.exec(resultOf(own!, 'earlier-data-survives').reason)![1])

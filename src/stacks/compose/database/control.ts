@@ -1,11 +1,15 @@
 // Acts on a managed store through the pods (src/containers/pod/firedrill-database) and the load client of its region.
+import { z } from 'zod'
 import { FaultUnproven, runningContainerNames } from '#harness/plugin.ts'
 import {
   type AdminAction,
-  adminReply,
+  adminProblem,
+  droppedReplies,
+  type DropRequest,
   type ProbedConnection,
   type ProbeReply,
   probeReply,
+  volatileState,
 } from '#schema/database-failover.ts'
 import { type Service, type Target, targetName } from '#schema/service.ts'
 import { EnvironmentError } from '#util/errors.ts'
@@ -68,21 +72,45 @@ export async function readAppSockets(world: ComposeWorld, store: ManagedStore): 
   return (await Promise.all(readings)).flat()
 }
 
+function requestAsAdmin<Reply>(
+  world: ComposeWorld,
+  store: ManagedStore,
+  route: string,
+  body: object,
+  shape: z.ZodType<Reply>,
+) {
+  const call = { ...post, path: `/stores/${store.service}/${route}`, body, reply: z.union([adminProblem, shape]) }
+  return world.gateway.control(`client.${store.site}`, call)
+}
+
+function refusal(store: ManagedStore, problem: string): EnvironmentError {
+  const advice =
+    failoverOf(store)?.advise?.(problem) ?? 'Name a superuser in its URL in the topology; the app can keep its own user'
+  return new EnvironmentError(
+    `${store.service} did not execute a statement of the emulated failover (${problem}). ${advice}`,
+  )
+}
+
 /** A store without a driver can only be disconnected. @throws EnvironmentError */
 export async function administer(world: ComposeWorld, store: ManagedStore, action: AdminAction): Promise<void> {
-  const failover = failoverOf(store)
-  if (failover === undefined) {
+  if (failoverOf(store) === undefined) {
     if (action === 'disconnect') await runInPods(world, [storePod(store)], action)
     return
   }
-  const call = { ...post, path: `/stores/${store.service}/admin`, body: { action }, reply: adminReply }
-  const { problem } = await world.gateway.control(`client.${store.site}`, call)
-  if (problem === null) return
-  const advice =
-    failover.advise?.(problem) ?? 'Name a superuser in its URL in the topology; the app can keep its own user'
-  throw new EnvironmentError(
-    `${store.service} did not execute a statement of the emulated failover (${problem}). ${advice}`,
-  )
+  const reply = await requestAsAdmin(world, store, 'admin', { action }, z.object({}))
+  if ('problem' in reply) throw refusal(store, reply.problem)
+}
+
+export function requestDroppedReplies(world: ComposeWorld, store: ManagedStore, request: DropRequest) {
+  return requestAsAdmin(world, store, 'drop-replies', request, droppedReplies)
+}
+
+/** Returns the names of the emptied tables. @throws EnvironmentError */
+export async function loseVolatileState(world: ComposeWorld, store: ManagedStore): Promise<string[]> {
+  if (failoverOf(store) === undefined) return []
+  const reply = await requestAsAdmin(world, store, 'lose-volatile-state', {}, volatileState)
+  if ('problem' in reply) throw refusal(store, reply.problem)
+  return reply.emptiedTables
 }
 
 /** Returns a description of the evidence. @throws FaultUnproven if the connection is in another state */

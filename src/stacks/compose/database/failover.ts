@@ -5,11 +5,22 @@ import { type Fault, FaultUnproven } from '#harness/plugin.ts'
 import { failoverModes } from '#schema/database-failover.ts'
 import { servicesTarget } from '#schema/faults.ts'
 import { type Target, targetName } from '#schema/service.ts'
-import { durationWithin, formatMs } from '#schema/values.ts'
+import { durationWithin, formatCount, formatMs } from '#schema/values.ts'
 import type { LedgerEntry } from '#schema/wan.ts'
 import type { ComposeWorld } from '../health.ts'
+import { internetAccessOf } from '../permissions.ts'
 import { type ComposeTopology, failoverOf, type ManagedStore, membersOf } from '../topology.ts'
-import { administer, expectState, otherPods, readAppSockets, runInPods, storeOf, storePod } from './control.ts'
+import {
+  administer,
+  expectState,
+  loseVolatileState,
+  otherPods,
+  readAppSockets,
+  runInPods,
+  storeOf,
+  storePod,
+} from './control.ts'
+import { type InDoubt, putCommitsInDoubt } from './in-doubt.ts'
 import { type AppSocket, countHeld, countSpare, findPooled, parseSockets } from './sockets.ts'
 
 const options = {
@@ -36,10 +47,23 @@ const expectedStates = {
 } as const
 const proofMs = 5000
 
+interface Cut {
+  readonly atNs: bigint
+  readonly inDoubt: InDoubt
+  readonly spare: number | undefined
+}
+
+interface Downtime {
+  readonly downUntilNs: bigint
+  readonly backNs: bigint
+  readonly oldSockets: readonly AppSocket[]
+  readonly emptiedTables: string[]
+}
+
 /** Evidence for the drill's record. A heal does not depend on it. */
-const downtimes = new WeakMap<LedgerEntry, { downUntilNs: bigint; backNs: bigint; oldSockets: readonly AppSocket[] }>()
+const downtimes = new WeakMap<LedgerEntry, Downtime>()
 /** By the fault's mark. */
-const spareCounts = new Map<string, number>()
+const cuts = new Map<string, Cut>()
 
 /** `inject` begins the downtime. `prove` waits for its end and reopens the database, so that it can test both stages. */
 export const databaseFailover: Fault<ComposeTopology, typeof options> = {
@@ -66,6 +90,9 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
       const expected = "expected every service in a region, and not in the database's network namespace"
       return [{ key: 'kind', expected, found: `${store.unobserved.join(', ')}, whose connections cannot be tested` }]
     }
+    // It may be a proxy for a real database, whose tables must not be emptied.
+    if (internetAccessOf(topology.allow, store.service) === 'always')
+      return [{ key: 'target', expected: 'expected a store without internet access during drills', found: target }]
     if (driver === stores[0]!.product && apps.length > 0 && apps.every((app) => bypassed.includes(app)))
       return [{ key: 'kind', expected: 'expected a workload with requests to the app', found: "the database's URL" }]
     // The WAN has no routes for the spare addresses.
@@ -87,39 +114,57 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     const store = storeOf(world.topology, entry)
     const { mode, mark, ports } = detail.parse(entry.detail)
     const hasPool = ports.length > (failoverOf(store)?.isMultiplexed ? 1 : 0)
-    return world.wan.time(async () => {
+    const keepsIdle = mode === 'reset' && hasPool
+    const inDoubt = await putCommitsInDoubt(world, store, { mode, mark, ports, keepsIdle })
+    let spare: number | undefined
+    const { firstNs, lastNs } = await world.wan.time(async () => {
       const closed = await runInPods(world, [storePod(store)], 'fail', mode, mark)
-      if (mode === 'reset' && hasPool) spareCounts.set(mark, countSpare(parseSockets(closed), ports))
+      if (keepsIdle) spare = countSpare(parseSockets(closed), inDoubt.ports)
       // The sessions of a lost server keep neither locks nor connection slots.
       await administer(world, store, mode === 'read-only' ? 'demote' : 'disconnect')
     })
+    cuts.set(mark, { atNs: firstNs, inDoubt, spare })
+    return { firstNs: inDoubt.firstNs ?? firstNs, lastNs }
   },
   async prove(world, entry) {
     const store = storeOf(world.topology, entry)
-    const { mode, downtime } = detail.parse(entry.detail)
+    const { mode, mark, downtime } = detail.parse(entry.detail)
+    const cut = cuts.get(mark)!
     const { old, whileDown } = expectedStates[mode]
     const [oldSockets, ...during] = await Promise.all([
       readEstablished(world, store),
       expectState(world, store, 'old', old),
       expectState(world, store, 'new', whileDown),
     ])
-    await world.sleep(Math.max(0, downtime - (await elapsedMs(world, BigInt(entry.injectedNs)))))
+    // In the mode `read-only`, the old sessions still use those tables.
+    const emptiedTables = mode === 'read-only' ? [] : await loseVolatileState(world, store)
+    await world.sleep(Math.max(0, downtime - (await elapsedMs(world, cut.atNs))))
     const { firstNs, lastNs } = await reopen(world, entry)
     const proofs = [expectState(world, store, 'old', old), expectState(world, store, 'new', 'writable')]
     if (mode === 'new-address') proofs.push(expectState(world, store, 'old-address', 'silent'))
     const after = await Promise.all(proofs)
-    downtimes.set(entry, { downUntilNs: firstNs, backNs: lastNs, oldSockets })
-    return `during the downtime, ${during.join(' and ')}; after it, ${after.join(' and ')}`
+    downtimes.set(entry, { downUntilNs: firstNs, backNs: lastNs, oldSockets, emptiedTables })
+    const before = `${formatCount(cut.inDoubt.commits, 'commit')} put in doubt`
+    return `${before}; during the downtime, ${during.join(' and ')}; after it, ${after.join(' and ')}`
   },
   async observe(world, entry, stage) {
     const store = storeOf(world.topology, entry)
     const { mode, mark, ports, used } = detail.parse(entry.detail)
     const downtime = downtimes.get(entry)
     if (downtime === undefined || stage === 'ended') return {}
-    const { downUntilNs, backNs, oldSockets } = downtime
-    if (stage === 'proven') return { mode, databaseDownUntilNs: `${downUntilNs}`, databaseBackNs: `${backNs}` }
+    const { downUntilNs, backNs, oldSockets, emptiedTables } = downtime
+    const { inDoubt, spare } = cuts.get(mark)!
+    if (stage === 'proven')
+      return {
+        mode,
+        databaseDownUntilNs: `${downUntilNs}`,
+        databaseBackNs: `${backNs}`,
+        commitsInDoubt: inDoubt.commits,
+        commitGateError: inDoubt.problem,
+        emptiedTables,
+      }
     const held = countHeld(mode, oldSockets, await readAppSockets(world, store), await elapsedMs(world, backNs))
-    return { connections: { open: ports.length, used, spare: spareCounts.get(mark), ...held } }
+    return { connections: { open: ports.length, used, spare, ...held } }
   },
   probeEnded: async (world, entry) =>
     (await hasRules(world, storeOf(world.topology, entry))) ? null : "the rules in the database's pod are gone",
@@ -127,6 +172,8 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     const store = storeOf(world.topology, entry)
     await runInPods(world, await changedPods(world, entry), 'heal')
     if (detail.parse(entry.detail).mode === 'read-only') await administer(world, store, 'restore')
+    // Needed only if the load client died while it held commits. `isHealed` notices if they still wait.
+    else await administer(world, store, 'release').catch(() => {})
   },
   async isHealed(world, entry) {
     const store = storeOf(world.topology, entry)

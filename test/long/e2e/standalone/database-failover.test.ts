@@ -10,6 +10,7 @@ import { faultOf } from '#chaos/library.ts'
 import { type FailoverMode, failoverModes } from '#schema/database-failover.ts'
 import { manualDrill } from '#schema/wan.ts'
 import { writeProject } from '#test/fixtures/compose-project.ts'
+import { products } from '#test/fixtures/managed-databases.ts'
 import { firedrill } from '#test/rigs/firedrill.ts'
 import { eventually } from '#test/rigs/rig.ts'
 import { docker } from '#test/rigs/take-world.ts'
@@ -18,40 +19,6 @@ import { openWorldOn } from '#world/docker/docker-world.ts'
 
 const root = join(import.meta.dirname, '../../../..')
 const kind = 'database-failover'
-const products = {
-  postgres: {
-    url: 'postgres://notes:hunter2@db/notes',
-    service: {
-      build: join(root, 'examples/apps/postgres'),
-      environment: { POSTGRES_USER: 'notes', POSTGRES_PASSWORD: 'hunter2', POSTGRES_DB: 'notes' },
-    },
-    shell: ['psql', '-U', 'notes', '-Atc'],
-    keys: ["SELECT tablename FROM pg_tables WHERE schemaname = 'public'"],
-    sessions: ['SELECT application_name FROM pg_stat_activity'],
-  },
-  mysql: {
-    url: 'mariadb://root:hunter2@db/notes',
-    service: {
-      build: join(root, 'examples/mariadb'),
-      environment: {
-        MARIADB_ROOT_PASSWORD: 'hunter2',
-        MARIADB_USER: 'spare',
-        MARIADB_PASSWORD: 'hunter2',
-        MARIADB_DATABASE: 'notes',
-      },
-    },
-    shell: ['mariadb', '-uspare', '-phunter2', 'notes', '-Ne'],
-    keys: ['SELECT * FROM notes'],
-    sessions: ['SELECT user FROM information_schema.processlist WHERE id <> CONNECTION_ID()'],
-  },
-  redis: {
-    url: 'redis://:hunter2@db:6380',
-    service: { image: 'firedrill-redis', command: 'redis-server --port 6380 --requirepass hunter2 --dir /tmp' },
-    shell: ['redis-cli', '-p', '6380', '-a', 'hunter2'],
-    keys: ['KEYS', '*'],
-    sessions: ['CLIENT', 'LIST'],
-  },
-}
 const expected = {
   reset: { write: /closed|not queryable/, connect: /closed|ECONNREFUSED/, held: {} },
   silent: { write: /^hung$/, connect: /^hung$/, held: { hung: 1, idle: 1 } },

@@ -1,0 +1,6 @@
+title: Lose the replies to commits
+objectives: { app-recovery: 5s }
+load: { rate: 20/s, reads: 0.5 }
+method:
+  - fault: { id: failover, kind: database-failover, mode: silent, downtime: 2s }
+  - { hold: 12s, until: recovered }
