@@ -11,6 +11,7 @@ export const drillProgress: Progress = {
   step: (title, work, readStatus) =>
     showStep(title, work, { describe: readStatus && ((name, note) => describeStep(name, note, readStatus())) }),
   announce: printNotice,
+  casesPlanned: printNotice,
   caseBegan(name, position, count) {
     caseScope?.[Symbol.dispose]()
     caseScope = enterScope(`case ${position}/${count} ${name}`)

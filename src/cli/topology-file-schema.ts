@@ -34,7 +34,9 @@ async function drillSchemas(): Promise<ReadonlyMap<string, z.ZodType>> {
     if (Object.keys(topology).some((key) => key !== 'disks')) continue
     const shape: Record<string, z.ZodType> = { objectives: drillKeys.objectives, load: drillKeys.load }
     if (cases !== undefined) {
-      const caseName = z.enum(cases.map((declared) => declared.name))
+      const names = [...new Set(cases.map((declared) => declared.name))]
+      // The cases of an app's other stores have a prefix.
+      const caseName = z.union([z.enum(names), z.string().regex(new RegExp(`-(${names.join('|')})$`))])
       shape['cases'] = z.array(caseName).min(1).optional().meta({ description: drillKeys.cases.description })
     }
     for (const [key, declared] of Object.entries(parameters)) shape[key] = parameterSchema(declared)

@@ -47,6 +47,8 @@ export interface StackDescription {
   readonly summary: string
   /** The stores whose data loss is measured. The first is the source of truth. */
   readonly stores: readonly Store[]
+  /** The targets of `database-failover`, starting with the main database. One without a `product` has no driver. */
+  readonly managedStores?: readonly Readonly<{ service: string; isOptional: boolean; product?: string }>[] | undefined
   /** Empty if the clients cannot write. Only availability is then measured, with the reads of `set`. */
   readonly workloads: readonly WorkloadName[]
   /** The values of `load.consistency`. The first is the default. */

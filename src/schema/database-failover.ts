@@ -46,6 +46,8 @@ export function ownersOf(
 /** The fields that `database-failover` adds to its fault record once it is proven. */
 export const failoverEvidence = z.object({
   mode: z.enum(failoverModes).optional(),
+  /** Absent for the main database, unless that is optional. Requests may succeed without any other store. */
+  store: z.object({ service: z.string(), port: z.number(), isOptional: z.boolean() }).optional(),
   /** From `lastNs` to this time, the database was certainly down. In the mode `read-only`, old connections could read. */
   databaseDownUntilNs: z.string().optional(),
   /** From this time, new connections certainly worked. */
@@ -60,8 +62,21 @@ export const failoverEvidence = z.object({
   connections: appConnections.optional(),
 })
 
-/** In the database's pod. Connections to `admin` reach the database even during a failover. */
-export const failoverPorts = { admin: 9005, relay: 9006 } as const
+/** Whether all of a drill's failovers are those of optional stores. */
+export function isOfOptionalStores({
+  faults,
+}: {
+  readonly faults: readonly z.infer<typeof failoverEvidence>[]
+}): boolean {
+  const failovers = faults.filter(({ mode }) => mode !== undefined)
+  return failovers.length > 0 && failovers.every(({ store }) => store?.isOptional)
+}
+
+/** A drill of an optional or a further store begins without load, which shows the traffic that the workload does not cause. */
+export const idleBeforeLoadMs = 3100
+
+/** In a store's pod. Connections to `admin` reach the database even during a failover. */
+export const failoverPorts = { admin: 9005, relay: 9006, relayControl: 9007 } as const
 
 /**
  * POST /stores/SERVICE/admin of a load client. `check` tests the privileges for the last three actions. `disconnect` ends the

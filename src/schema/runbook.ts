@@ -247,6 +247,7 @@ function methodSchema(faultSchema: z.ZodType<FaultSpec>) {
 export type FileStep = z.infer<ReturnType<typeof methodSchema>>[number]
 
 const maxCases = 200
+export const maxCaseNameLength = 60
 const caseName = z
   .string()
   .regex(/^[a-z0-9][a-z0-9-]{0,59}$/, 'expected a name of up to 60 lower-case letters, digits and dashes')
@@ -256,6 +257,9 @@ export function stepsShape(faultSchema: z.ZodType<FaultSpec>) {
   const method = methodSchema(faultSchema)
   const fileCase = z.strictObject({
     name: caseName.meta({ description: 'The name in the results, and for `--case`.' }),
+    'for-each': z.enum(['required-store', 'optional-store']).optional().meta({
+      description: 'Repeats the case with each such store of an app as the target of its `database-failover`.',
+    }),
     method: method.meta({ description: "The case's steps, in order." }),
   })
   return {

@@ -69,6 +69,7 @@ const fault = z.object({
   momentary: z.boolean().optional(),
   unmonitoredMs: z.number().optional(),
   mode: z.string().optional(),
+  store: z.unknown().optional(),
   databaseBackNs: monotonic.optional(),
   databaseDownUntilNs: monotonic.optional(),
   connections: z.record(text, natural).optional(),

@@ -243,7 +243,8 @@ export function isReadFromCache({ record, operations }: Drill['files']): boolean
   if (record.stack?.isReadIndirectly !== true) return false
   const hits = operations.filter(({ kind, outcome, stale }) => kind === 'read' && outcome === 'ok' && !stale)
   return record.faults.some(
-    ({ mode, lastNs = '0', databaseDownUntilNs = '0' }) =>
+    ({ mode, store, lastNs = '0', databaseDownUntilNs = '0' }) =>
+      store === undefined &&
       mode !== 'read-only' &&
       hits.some((hit) => BigInt(hit.intendedNs) > BigInt(lastNs) && BigInt(hit.doneNs) < BigInt(databaseDownUntilNs)),
   )

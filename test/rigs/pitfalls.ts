@@ -8,9 +8,10 @@ import { testWorldName } from './world-name.ts'
 
 export const catalog = join(checkout, 'examples/pitfalls')
 export const pitfalls = globSync('*/expected', { cwd: catalog }).map(dirname).toSorted()
-/** The quick suite runs this pitfall, and the long suite the others. */
+/** The quick suite runs this pitfall. CI also runs `cachePitfall`, and the long suite the others. */
 export const defaultPitfall = 'worker-never-reconnects'
-export const longPitfalls = pitfalls.filter((name) => name !== defaultPitfall)
+export const cachePitfall = 'optional-cache'
+export const longPitfalls = pitfalls.filter((name) => name !== defaultPitfall && name !== cachePitfall)
 
 export function testPitfalls(names: readonly string[]): void {
   for (const name of names)

@@ -69,6 +69,13 @@ const cases: readonly (readonly [string, string, RegExp])[] = [
   ['a common prefix', `${pair('pg-node', trusting)}, pg-etcd: {}`, /members: \[pg-node1, pg-node2\]/],
   ['an app with a cache', `${web}, db: { ${postgres} }, cache: { image: redis }`, /^database: postgres:.*web:81\/up/ms],
   [
+    'stores with and without a driver, but not their clients and tools',
+    `${web}, db: { ${postgres} }, cache: { image: redis }, files: { image: minio/minio }, mc: { image: minio/mc },
+     kafka: {}, kafka-consumer: { depends_on: [kafka], environment: ['BROKER=kafka:29092'] }, memcached-exporter: {},
+     mq: { image: 'rabbitmq:4' }, sessions: { command: redis-server --requirepass hunter22 }`,
+    /^stores:\n  cache: { url: redis:..cache, optional: false }\n  files: { port: 9000.*\n  kafka: { port: 29092.*\n  mq: { port: 5672.*\n  sessions: { port: 6379.*\n\n/m,
+  ],
+  [
     'an app with MariaDB',
     `${web}, db: { image: mariadb, environment: [MYSQL_ROOT_PASSWORD=hunter2, MARIADB_DATABASE=shop] }`,
     /^database: mysql:.*root:hunter2@db:3306.shop/ms,

@@ -10,6 +10,7 @@ import { findSourceSecrets } from '#stacks/compose/secrets.ts'
 import { displayPath, type Variables } from '#stacks/compose/source-file.ts'
 import { readVariables } from '#stacks/compose/sources.ts'
 import { type Candidate, type Group, listCandidates, namesOf, portsOf, stemOf, textOf, uses } from './candidates.ts'
+import { canFailOver, findOtherStores } from './stores.ts'
 import { addressOf, type Answer, type Context, databaseUrl, draftHints, healthEndpoint, sentinelUrl } from './urls.ts'
 
 /** Shows the settings that users most often change, with their default values. */
@@ -45,7 +46,6 @@ const ofKind = (group: Group, kind: Candidate['kind']): Group => group.filter((o
 const similar = (group: Group): Group[] => [...Map.groupBy(group, stemOf).values()].filter(({ length }) => length > 1)
 const nearest = (group: Group): string => (group.length === 1 ? group[0]!.service : `{local:${namesOf(group).join()}}`)
 
-const canFailOver = ({ kind }: Candidate): boolean => findScheme(kind)?.database.failover !== undefined
 const isCoordinator = (kind: Candidate['kind']): boolean => findScheme(kind)?.database.service.purpose === 'coordinator'
 const hasQuorum = (kind: Candidate['kind']): boolean =>
   kind === 'coordinator' || kind === 'sentinel' || draftHints(kind).hasQuorum === true
@@ -104,23 +104,32 @@ function checkWorkload(context: Context, apps: Group, url: string | undefined): 
   ].join('\n')
 }
 
+function storesEntry(context: Context, database: Candidate): string {
+  const stores = [...findOtherStores(context, database)]
+  if (stores.length === 0) return ''
+  return [
+    '# The other stores, which are drilled in turn. Set "optional: true" if the app must keep serving without one.',
+    'stores:',
+    ...stores.map(([service, settings]) => `  ${service}: { ${flow(settings).slice(1, -1)} }`),
+  ].join('\n')
+}
+
 /** @param stores in order of preference */
 function planApp(context: Context, stores: Group, url: string | undefined): Plan {
   const { all } = context
   const database = stores.find(canFailOver)
-  const others = stores.filter((store) => store !== database)
   let answer = database && databaseUrl(context, [database])
   if (answer === undefined || database !== stores[0] || ofKind(stores, database?.kind).length > 1)
     answer = {
       value: answer?.value ?? `postgres://USER:\${DB_PASSWORD}@${stores[0]!.service}/DATABASE`,
-      question: `Which database should fail over (${namesOf(stores).join(' or ')})? It must be ${describeManaged('disjunction')}.`,
+      question: `Which is the main database (${namesOf(stores).join(' or ')})? It must be ${describeManaged('disjunction')}.`,
     }
   const target = database === undefined ? stores : [database]
   const proxies = ofKind(all, 'balancer').filter((proxy) => uses(proxy, target))
   const apps = ofKind(all, undefined).filter((app) => !stores.includes(app) && uses(app, [...target, ...proxies]))
-  const untouched = others.length === 0 ? '' : ` No fault affects ${namesOf(others).join(', ')}.`
   const sections = [
-    entry('database', answer, `The database whose failover is emulated.${untouched}`),
+    entry('database', answer, 'The main database, whose failover is emulated.'),
+    storesEntry(context, database ?? stores[0]!),
     checkWorkload(context, apps, url),
   ]
   return { drill: 'database-failover', sections, warnings: [] }

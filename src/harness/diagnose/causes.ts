@@ -9,6 +9,7 @@ import { formatOverlap, termsAt } from '#harness/measure/metrics/roles.ts'
 import { restoreSteps } from '#harness/measure/incidents/causes.ts'
 import { exitsDuring } from '#harness/measure/history/exits.ts'
 import { ownersOf } from '#schema/database-failover.ts'
+import { findStoreUsers } from '#harness/measure/services/store-users.ts'
 import type { FaultRecord } from '#schema/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
 import { regionReturnLimitMs } from '#schema/runbook.ts'
@@ -214,6 +215,21 @@ function hungConnections({ connections }: FaultRecord): Causes {
   )
 }
 
+/** Names the services that needed a store which should be optional. */
+function neededStore({ context, t0Ms, durationMs }: Outage, failover: FaultRecord): Causes {
+  if (durationMs === 0) return []
+  const users =
+    findStoreUsers(context.record, failover)
+      ?.map(({ service }) => service)
+      .join(', ') || 'The app'
+  const patienceMs = Math.min(context.thresholds.p99Ms, context.record.runbook.load.timeout)
+  const hasWaited = context.operations.some(
+    ({ intendedMs, doneMs }) => doneMs > t0Ms && intendedMs < t0Ms + durationMs && doneMs - intendedMs >= patienceMs,
+  )
+  const reaction = hasWaited ? 'waited for' : 'passed on the errors of'
+  return observed(`${users} ${reaction} ${failover.store!.service} instead of continuing without it`)
+}
+
 function failingApp({ availableMs, durationMs }: Outage): Causes {
   return durationMs - availableMs < settleMs ? [] : observed('Requests kept failing after the database was back')
 }
@@ -240,7 +256,9 @@ export function causesOf(outage: Outage, failures: readonly Line[], split: reado
   const known = patternCauses(outage, failures)
   if (outage.failover !== undefined) {
     const exits = appExits(outage, outage.failover)
-    const specific = [...exits, ...hungConnections(outage.failover), ...known]
+    const isOptional = outage.failover.store?.isOptional && exits.length === 0
+    const waits = isOptional ? neededStore(outage, outage.failover) : hungConnections(outage.failover)
+    const specific = [...exits, ...waits, ...known]
     return [
       ...about('outage', specific.length > 0 ? specific : failingApp(outage)),
       ...about('loss', lostWrites(outage, lost)),

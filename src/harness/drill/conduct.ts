@@ -1,5 +1,6 @@
 // Runs the part of a drill that is under load: the method, the abort conditions, the rollback and the cleanup.
 import { lostRegionsOf } from '#chaos/affected-regions.ts'
+import { idleBeforeLoadMs } from '#schema/database-failover.ts'
 import type { Evidence, Failure } from '#schema/evidence.ts'
 import type { FaultRecord } from '#schema/journal.ts'
 import type { Operation } from '#schema/operation.ts'
@@ -13,6 +14,7 @@ import type { Collector } from './collect/collector.ts'
 import type { LiveDrillFile } from './live-drill.ts'
 import type { Note, Progress } from './progress.ts'
 import { disturbedPeriodOf } from './steps/changes.ts'
+import { needsIdleStart } from './steps/app-failover.ts'
 import { StepFailed, type StepRunner } from './steps/steps.ts'
 import type { AbortWatch } from './monitors/abort-watch.ts'
 import type { ServiceWatch } from './monitors/service-watch.ts'
@@ -126,6 +128,7 @@ export async function returnLostRegions({ options, steps }: ExecutionContext): P
 
 async function beginLoad({ options, drill, collector }: ExecutionContext): Promise<void> {
   const { loads } = collector
+  if (needsIdleStart(options.loaded.runbook)) await options.world.sleep(idleBeforeLoadMs)
   await Promise.all([
     collector.cpuWait.start(),
     ...loads.map((load) => load.writeMarkers(drill, options.case?.earlierWrites)),

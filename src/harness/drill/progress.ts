@@ -23,6 +23,8 @@ export interface Progress {
   announce?(text: string): void
   /** Called before the steps of a case that runs. `position` counts from 1 to `count`, among those that run. */
   caseBegan?(name: string, position: number, count: number): void
+  /** Called before the first case, with a line about the stores and the total time. */
+  casesPlanned?(description: string): void
   /** Called for every selected case, in order, even if it did not run. */
   caseEnded?(result: CaseResult): void
 }

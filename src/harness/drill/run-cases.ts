@@ -6,6 +6,7 @@ import { caseFolder } from '#harness/record/drill-manifest.ts'
 import { caseResultRows } from '#harness/report/cases.ts'
 import { saveCombinedResults } from '#harness/report/past-drill.ts'
 import { casesOf, locationsInCase, type RunbookCase, willRun } from '#harness/runbook/cases.ts'
+import { describeStoreCases } from '#harness/runbook/store-cases.ts'
 import type { CaseResult, Journal } from '#schema/journal.ts'
 import type { Operation } from '#schema/operation.ts'
 import { resultOf, withholdsPass } from '#schema/rules.ts'
@@ -32,6 +33,8 @@ export async function runCases(options: CasesOptions): Promise<DrillResult> {
   if (loaded.runbook.cases === undefined) return await runDrill({ ...options, exits })
   const cases = casesOf(loaded.runbook)
   const running = cases.filter(willRun)
+  const plan = describeStoreCases(running.map(({ runbook }) => runbook))
+  if (plan !== null) progress.casesPlanned?.(plan)
   const runner = new CaseRunner({ ...options, exits })
   const results: CaseResult[] = []
   for (const own of cases) {

@@ -22,11 +22,18 @@ function describeNotCovered(services: readonly Service[]): readonly string[] {
   return messages
 }
 
+function describeUnlistedStores(topology: Topology, services: readonly Service[]): readonly string[] {
+  const listed = describeStack(topology).managedStores?.map(({ service }) => service)
+  const stores = services.filter(({ kind, product, isApp }) => kind === 'stack' && product !== undefined && !isApp)
+  const unlisted = stores.map(({ service }) => service).filter((name) => listed?.includes(name) === false)
+  return unlisted.length === 0 ? [] : [`The failover of ${unlisted.join(', ')} needs an entry in "stores".`]
+}
+
 export function stackFactsOf(topology: Topology): StackFacts {
   const { label, summary, stores, hasPrimary, hasEpochs, isAvailabilityOnly, writeHosts } = describeStack(topology)
   // A pod repeats the facts of its owner.
   const services = listServices(topology).filter(({ kind }) => kind !== 'pod' && kind !== 'disks')
-  const notCovered = describeNotCovered(services)
+  const notCovered = [...describeNotCovered(services), ...describeUnlistedStores(topology, services)]
   const capacity = capacityBySite(topology, services)
   const facts: StackFacts = { label, summary, stores, hasPrimary, hasEpochs, notCovered }
   if (loadTargetOf(topology) === 'database') facts.hasOwnClient = true

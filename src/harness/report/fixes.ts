@@ -1,6 +1,7 @@
 // Suggests what to change after a drill that did not pass.
 import { registeredStacks } from '#harness/registry.ts'
 import { coreRules } from '#harness/rules/table.ts'
+import { isOfOptionalStores } from '#schema/database-failover.ts'
 import type { Journal } from '#schema/journal.ts'
 import type { RuleResult } from '#schema/rules.ts'
 import { storeLosses } from './format-metrics.ts'
@@ -16,6 +17,7 @@ function fixForApp(journal: Journal): string | undefined {
     return faults.some(({ emptiedTables }) => emptiedTables?.length)
       ? 'Store writes in durable tables, and return database errors instead of a success.'
       : 'Return database errors instead of a success.'
+  if (isOfOptionalStores(journal)) return 'Set short timeouts, queue no commands, and treat an error as a cache miss.'
   if (connections.some(({ connecting }) => connecting > 0)) return 'Set a connect timeout, and limit DNS caching.'
   if (connections.some(({ hung }) => hung > 0)) return 'Set a query or socket timeout in the client.'
   if (connections.some(({ active }) => active > 0)) return 'Discard a connection after a read-only error.'

@@ -2,6 +2,7 @@
 import { formatLossWindow, formatLostProbes } from '#harness/measure/format.ts'
 import { countsTowardsRto } from '#harness/measure/incidents/causes.ts'
 import { noLoss } from '#harness/rules/objectives/loss.ts'
+import { isOfOptionalStores } from '#schema/database-failover.ts'
 import { dataSetJournals, type Journal } from '#schema/journal.ts'
 import { type RuleResult, type RuleStatus, withholdsPass } from '#schema/rules.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
@@ -70,10 +71,11 @@ function describeLoss(journal: Journal): string {
 }
 
 function limitOf(
-  { objectiveSources, containerExits }: Journal,
+  { objectiveSources, containerExits, faults }: Journal,
   { id, target, status }: RuleResult,
 ): string | undefined {
   if (target === noLoss) return '(limit: no loss)'
+  if (id === 'app-recovery' && isOfOptionalStores({ faults })) return undefined
   // A crash fails however short the outage is.
   if (id === 'app-recovery' && status === 'fail' && containerExits !== undefined) return undefined
   const stated = objectiveSources.find((source) => source.name === id && source.status === 'applied')

@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { noLoss } from '#harness/rules/objectives/loss.ts'
 import { type CaseResult, dataSetJournals, type Journal, worstVerdict } from '#schema/journal.ts'
+import { sinceMs } from '#schema/nanoseconds.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import { plainScreen, type Screen } from '#world/host/terminal.ts'
 import { caseJournals, suspectOf } from './cases.ts'
@@ -203,6 +204,25 @@ function listRows(results: readonly NamedResult[]): readonly Row[] {
   return [...selected.flatMap((result) => namedRows(result, shared)), ...shared]
 }
 
+/** Lets the slowest recovery stand for a store's passed cases. One with a warning of its own keeps its row. */
+function oneCaseForEachStore(cases: readonly CaseResult[]): readonly NamedResult[] {
+  const storeOf = ({ journal }: CaseResult) => journal?.faults.find(({ mode }) => mode)?.target.split('.')[0]
+  if (new Set(cases.flatMap((result) => storeOf(result) ?? [])).size < 2) return cases
+  const groups = Map.groupBy(cases, (result) =>
+    storeOf(result) ? JSON.stringify([storeOf(result), doubtRows(result.journal!)]) : (result.reason ?? result.name),
+  )
+  return [...groups.values()].map((same) => {
+    const worst = same.toSorted((left, right) => recoveryMsOf(right) - recoveryMsOf(left))[0]!
+    return same.length === 1 ? worst : { ...worst, name: `${storeOf(worst) ?? worst.name} (${same.length} cases)` }
+  })
+}
+
+/** The time for which the app stayed down after its store had returned. */
+function recoveryMsOf({ journal }: CaseResult): number {
+  const failover = journal?.faults.find(({ databaseBackNs }) => databaseBackNs)
+  return failover ? (journal!.rto.restoredMs ?? 0) - sinceMs(BigInt(failover.firstNs), failover.databaseBackNs!) : 0
+}
+
 /** The line that appears as soon as a case, a runbook or a run has ended. */
 export function renderResultLine(result: NamedResult, screen: Screen): string {
   return renderRows(namedRows(result).slice(0, 1), screen, 13).join('\n')
@@ -286,7 +306,7 @@ export function renderTerminalSummary(journal: Journal, context: SummaryContext)
     if (verdict !== 'pass' || list.length <= maxPassRows) return list.join('\n')
     // Each case states its limits.
     const scope = scopeRows([journal]).filter(({ label }) => label !== 'Limits')
-    return render(listRows(cases), {}, scope).join('\n')
+    return render(listRows(oneCaseForEachStore(cases)), {}, scope).join('\n')
   }
   const full = render(drillRows(journal, 'full'))
   if (verdict !== 'pass' || full.length <= maxPassRows) return full.join('\n')

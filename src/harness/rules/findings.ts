@@ -10,6 +10,7 @@ import { compareSurvivorReads } from '#harness/measure/metrics/loss.ts'
 import { describeRivalPrimaries } from '#harness/measure/metrics/roles.ts'
 import { findUnexercised } from '#harness/measure/services/services.ts'
 import { passesStage, sendsProbes } from '#harness/runbook/load-sample.ts'
+import { isOfOptionalStores } from '#schema/database-failover.ts'
 import { methodLeaves } from '#schema/runbook-steps.ts'
 import { applyRule } from './apply.ts'
 import { appRecovery } from './objectives/app-recovery.ts'
@@ -37,7 +38,10 @@ function needsEmulation({ context }: Drill): string | null {
   return context.record.faults.some(({ kind }) => kind === 'database-failover') ? null : 'no failover was emulated'
 }
 
-const needsEmulatedWrites = (drill: Drill) => needsEmulation(drill) ?? needsWrites(drill)
+function needsEmulatedWrites(drill: Drill): string | null {
+  if (isOfOptionalStores(drill.context.record)) return 'the store is optional'
+  return needsEmulation(drill) ?? needsWrites(drill)
+}
 
 /** Clients had to find out when the outages began, because firedrill did not cause them itself. */
 function needsObservedOutage({ context }: Drill): string | null {

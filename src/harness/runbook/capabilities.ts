@@ -12,6 +12,7 @@ import { listServices } from '#world/registry.ts'
 import { modes } from '#schema/steering/modes.ts'
 import type { Region } from '#schema/sites.ts'
 import type { Problem } from './problems.ts'
+import { findStore } from './store-cases.ts'
 
 interface Unsupported {
   /** Relative to the fault or step. */
@@ -33,6 +34,9 @@ export function unsupportedBySteering({ steering }: Topology, kind: string): str
   return `${kind} requires steering: ${required.join(' or ')}, but this topology has ${mode ?? 'none'}${hint}`
 }
 
+const isReadOnlyFailover = (fault?: FaultSpec): boolean =>
+  fault?.kind === 'database-failover' && fault['mode'] === 'read-only'
+
 export function unsupportedInFault(topology: Topology, fault: FaultSpec): Unsupported | null {
   const message = unsupportedBySteering(topology, fault.kind)
   if (message !== null) return { path: ['kind'], message }
@@ -41,6 +45,9 @@ export function unsupportedInFault(topology: Topology, fault: FaultSpec): Unsupp
     const hint = alternative === undefined ? '' : `; use ${alternative}`
     return { path: ['kind'], message: `the ${topology.stack} stack does not support the fault ${fault.kind}${hint}` }
   }
+  const store = isReadOnlyFailover(fault) ? findStore(topology, fault.target) : undefined
+  if (store !== undefined && store.product === undefined)
+    return { path: ['mode'], message: 'the read-only mode needs a store with a "url"' }
   const wanted = 'class' in fault ? fault.class : undefined
   if (wanted === undefined || listServices(topology).some(({ linkClass }) => linkClass === wanted)) return null
   const hasPods = listServices(topology).some(({ kind }) => kind === 'pod')
@@ -59,7 +66,7 @@ export function unsupportedInStep(topology: Topology, step: SingleStep): Unsuppo
   const ofFault = fault === undefined ? null : unsupportedInFault(topology, fault)
   if (ofFault !== null) return { ...ofFault, path: ['fault', ...ofFault.path] }
   const { hasEpochs, hasPrimary, isAvailabilityOnly } = describeStack(topology)
-  if (isAvailabilityOnly && fault?.kind === 'database-failover' && fault['mode'] === 'read-only')
+  if (isAvailabilityOnly && isReadOnlyFailover(fault))
     return { path: ['fault', 'mode'], message: 'the read-only mode needs a workload with a write request' }
   if (action !== undefined && !supportedCommands(topology).includes(action.kind))
     return { path: ['action'], message: `the ${topology.stack} stack has no ${action.kind} command` }

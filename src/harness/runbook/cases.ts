@@ -34,6 +34,7 @@ export function casesOf({ cases = [], ...whole }: Runbook): readonly RunbookCase
       .flatMap((other) =>
         emulatedFailovers({ ...whole, method: whole.method.slice(other.firstStep).slice(0, other.stepCount) }),
       )
+      .filter(({ fault }) => emulatedFailovers(own).some((step) => step.fault!.target === fault!.target))
       .map(({ fault }) => String(fault!['mode']))
     const pathInWhole = (path: Path): Path =>
       path[0] === 'method' && path.length > 1 ? path.with(1, Number(path[1]) + firstStep) : path

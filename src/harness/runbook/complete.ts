@@ -15,6 +15,7 @@ import { unsupportedInStep } from './capabilities.ts'
 import { findSkippedDisturbance, mapLeaves, type Path } from '#schema/runbook-steps.ts'
 import { applyLimits, type LimitContext, type LimitedRunbook } from './objectives.ts'
 import type { Problem } from './problems.ts'
+import { expandCases } from './store-cases.ts'
 
 const leavesOf = (steps: readonly FileStep[]): readonly FileStep[] =>
   steps.flatMap((step) => step.parallel?.flat() ?? [step])
@@ -23,7 +24,8 @@ const faultIdsIn = (steps: readonly FileStep[]): readonly string[] =>
 const roundsOf = (times: number): readonly number[] => Array.from({ length: times }, (_, index) => index + 1)
 
 /** The problems that prevent `completeRunbook`. */
-export function completionProblems(file: RunbookFile, { stack, regions }: Topology): readonly Problem[] {
+export function completionProblems(file: RunbookFile, topology: Topology): readonly Problem[] {
+  const { stack, regions } = topology
   const needed = file.stacks[stack]?.['region-count'] ?? regions.length
   if (needed !== regions.length)
     return [
@@ -42,23 +44,34 @@ export function completionProblems(file: RunbookFile, { stack, regions }: Topolo
         message: 'a runbook has either cases or a method. Move these steps into a case.',
       },
     ]
-  const repeatedNames = (file.cases ?? []).flatMap(({ name }, index, cases) =>
-    cases.findIndex((other) => other.name === name) === index
+  const cases = expandCases(file, topology)
+  if (file.cases !== undefined && cases.length === 0)
+    return [
+      { path: ['cases', 0, 'for-each'], message: 'the topology has no such store. Check "optional" in its "stores".' },
+    ]
+  const repeatedNames = cases.flatMap(({ name, index }, position) =>
+    cases.findIndex((other) => other.name === name) === position
       ? []
       : { path: ['cases', index, 'name'], message: `another case already has the name ${name}. Choose a unique name.` },
   )
-  return [...repeatedNames, ...methodsOf(file).flatMap((method) => repeatProblems(method, file.rollback))]
+  return [...repeatedNames, ...methodsOf(file, topology).flatMap((method) => repeatProblems(method, file.rollback))]
 }
 
 interface StepList {
+  /** Set for a case. */
+  readonly name?: string
   readonly path: Path
   readonly steps: readonly FileStep[]
 }
 
 /** The method of each case, or else the runbook's own. */
-function methodsOf({ method = [], cases }: RunbookFile): readonly StepList[] {
-  if (cases === undefined) return [{ path: ['method'], steps: method }]
-  return cases.map((own, index) => ({ path: ['cases', index, 'method'], steps: own.method }))
+function methodsOf(file: RunbookFile, topology: Topology): readonly StepList[] {
+  if (file.cases === undefined) return [{ path: ['method'], steps: file.method ?? [] }]
+  return expandCases(file, topology).map(({ name, index, method }) => ({
+    name,
+    path: ['cases', index, 'method'],
+    steps: method,
+  }))
 }
 
 function repeatProblems(
@@ -158,7 +171,7 @@ export function completeRunbook(
     if (step.fault !== undefined) skippedFaults.set(step.fault.id, skipped)
     return { ...full, skipped }
   }
-  const lists = methodsOf(file)
+  const lists = methodsOf(file, topology)
   const methods = lists.map((list) => unroll(list, list.steps))
   const allSteps = lists.flatMap(({ steps }) => steps)
   const unrolled = { method: methods.flat(), rollback: unroll({ path: ['rollback'], steps: file.rollback }, allSteps) }
@@ -178,7 +191,7 @@ export function completeRunbook(
   }
   if (cases !== undefined)
     runbook.cases = completed.map((method, index) => ({
-      name: cases[index]!.name,
+      name: lists[index]!.name!,
       firstStep: completed.slice(0, index).flat().length,
       stepCount: method.length,
       isSelected: true,

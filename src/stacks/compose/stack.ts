@@ -76,6 +76,7 @@ export const composeStack: Stack<ComposeTopology> = {
     label: topology.label,
     summary: summarize(topology),
     stores: [{ name: 'database', label: 'Database' }],
+    managedStores: topology.managedStores,
     workloads: topology.driver === 'check' ? [] : topology.workloads,
     consistencyLevels: topology.consistencyLevels,
     writeHosts: topology.writeHosts,

@@ -108,14 +108,16 @@ function withClientFeatures(topology: ComposeTopology, service: Service): Servic
   }
 }
 
+export const hasRelay = (store: ManagedStore): boolean => store.product === undefined || 'relay' in failoverOf(store)!
+
 /** The relays in the pods of the stores that need one. */
 export function relaysOf({ managedStores = [], instances }: ComposeTopology): ReadonlyMap<ManagedStore, Service> {
   const relays = new Map<ManagedStore, Service>()
-  for (const store of managedStores) {
-    if (failoverOf(store)?.relay === undefined) continue
+  for (const store of managedStores.filter(hasRelay)) {
     const owner = serviceOf(instances.find(({ service }) => service === store.service)!)
     const service = `firedrill-relay-${store.service}`
-    relays.set(store, { ...owner, service, role: 'relay', image: 'node', port: failoverPorts.relay })
+    const port = store.product === undefined ? failoverPorts.relayControl : failoverPorts.relay
+    relays.set(store, { ...owner, service, role: 'relay', image: 'node', port })
   }
   return relays
 }

@@ -1,6 +1,7 @@
 // Follows the apps through an emulated database failover. Its heal would close the connections that it broke, and so
 // repair the apps. Unless a step heals it, it therefore lasts until the load has ended.
 import { windowMs } from '#harness/measure/incidents/service.ts'
+import { findStore, storesIn } from '#harness/runbook/store-cases.ts'
 import type { AppConnections } from '#schema/database-failover.ts'
 import type { AppRestart, Evidence } from '#schema/evidence.ts'
 import type { FaultRecord } from '#schema/journal.ts'
@@ -23,6 +24,11 @@ const minWatchMs = 5000
 const pollMs = 500
 /** An outage must exceed the limit by this much, so that the result is certain at any load. */
 const marginMs = 1000
+
+/** Only its traffic shows whether the workload reaches an optional or a further store. */
+export function needsIdleStart(runbook: Runbook): boolean {
+  return storesIn(runbook).some((store) => store.isOptional || store !== findStore(runbook.topology, 'primary'))
+}
 
 /** An older DNS cache could expire during the fault by chance. */
 export function needsEmptyDnsCache(runbook: Runbook): boolean {

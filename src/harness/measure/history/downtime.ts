@@ -14,8 +14,9 @@ export function downtimeOf({ record }: History, { lastNs, databaseDownUntilNs = 
   return spanSince(record.originNs, { fromNs: lastNs, toNs: databaseDownUntilNs })
 }
 
-/** Whether a read found its key while the database was unreadable. */
+/** Whether a read found its key while the main database was unreadable. */
 export function hasCachedReads(history: History, fault: FaultRecord): boolean {
+  if (fault.store !== undefined) return false
   if (history.record.stack.isAvailabilityOnly || fault.mode === undefined || fault.mode === 'read-only') return false
   const { fromMs, toMs } = downtimeOf(history, fault)
   return history.operations.some(

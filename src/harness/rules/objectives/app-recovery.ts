@@ -6,7 +6,7 @@ import { failoverOf } from '#harness/measure/incidents/causes.ts'
 import type { Drill } from '#harness/measure/measure.ts'
 import { compareWithLimit, type Timing, widenLowerBound, worstFirst } from '#harness/measure/timing.ts'
 import type { MeasuredIncident } from '#harness/measure/uncertainty/uncertainty.ts'
-import { ownersOf } from '#schema/database-failover.ts'
+import { isOfOptionalStores, ownersOf } from '#schema/database-failover.ts'
 import type { FaultRecord } from '#schema/journal.ts'
 import { isWithin, sinceMs } from '#schema/nanoseconds.ts'
 import { appRecoveryLimitMs } from '#schema/runbook.ts'
@@ -14,18 +14,20 @@ import { emulatedFailovers } from '#schema/runbook-steps.ts'
 import { formatCount, formatMs } from '#schema/values.ts'
 import { fail, type Miss, type Outcome, pass, type Rule, unknown } from '../rule.ts'
 import { atMostMs } from './objective.ts'
+import { findTrafficDoubt, judgeOptionalStore } from './other-stores.ts'
 
 /** Unlike the other objectives, it has a limit even if the runbook sets none. */
 export const appRecovery = {
   id: 'app-recovery',
   kind: 'objective',
   summary:
-    'Once the database is back from a `database-failover`, the app recovers within the limit, with no crash, second outage, missing data or hung connection.',
+    'Once the database is back from a `database-failover`, the app recovers within the limit, with no crash, second outage, missing data or hung connection. While an optional store is down, it keeps serving.',
   remedy: 'Give the connection pool timeouts, handle errors of idle connections, and discard broken ones.',
   excusedBy: ['outside-fault', 'cpu'],
   target({ context: { record } }) {
     const { runbook } = record
     if (emulatedFailovers(runbook).length === 0 && runbook.objectives['app-recovery'] === undefined) return undefined
+    if (isOfOptionalStores(record)) return 'service continues'
     return `${atMostMs(appRecoveryLimitMs(runbook.objectives))}, with no crash, second outage, missing data or hung connection`
   },
   notApplicable: ({ context: { record } }) =>
@@ -57,17 +59,18 @@ interface Failover {
 }
 
 function judgeFailover(drill: Drill, failover: Failover): Outcome {
-  const { incident, backMs, healMs } = failover
+  const { incident, fault, backMs, healMs } = failover
   const limitMs = appRecoveryLimitMs(drill.context.record.runbook.objectives)
   const timing = timeAfterReturn(failover)
-  const time = describeRecovery(timing)
+  const time = describeRecovery(timing, fault.store?.service)
 
   const defect = findDefect(drill, failover)
   if (defect !== null)
     return fail(`${defect}; ${time}`, [{ kind: 'event', fromMs: incident.cause.t0Ms, toMs: incident.untilMs }])
+  if (fault.store?.isOptional) return judgeOptionalStore(drill, fault)
   const comparison = compareWithLimit(timing, limitMs)
   const relapses = findRelapses(drill, failover)
-  const hung = healMs >= backMs + limitMs ? countHung(failover.fault) : 0
+  const hung = healMs >= backMs + limitMs ? countHung(fault) : 0
   const details: string[] = []
   const misses = [...relapses]
   if (relapses.length > 0) details.push('went down again')
@@ -85,15 +88,16 @@ function judgeFailover(drill: Drill, failover: Failover): Outcome {
   if (misses.length > 0) return fail(reason, misses)
   if (timing.unknown !== null) return unknown(time)
   if (timing.highMs === Infinity) return unknown(`${time}; hold for longer, without "until"`)
-  const doubt = findDoubt(drill, failover, timing.highMs)
+  const findUseDoubt = fault.store === undefined ? findRequestDoubt : findTrafficDoubt
+  const doubt = findUseDoubt(drill, fault) ?? findRecoveryDoubt(drill, failover, timing.highMs)
   if (doubt !== null) return unknown(doubt)
   return comparison === 'within' ? pass(time) : unknown(time)
 }
 
-function describeRecovery(timing: Timing): string {
-  if (timing.ongoingOutageMs !== null) return `still down ${formatMs(timing.lowMs)} after the database returned`
+function describeRecovery(timing: Timing, store = 'the database'): string {
+  if (timing.ongoingOutageMs !== null) return `still down ${formatMs(timing.lowMs)} after ${store} returned`
   const isMeasured = timing.unknown === null && timing.unverified === undefined
-  return isMeasured ? `recovered ${formatTiming(timing)} after the database returned` : formatTiming(timing)
+  return isMeasured ? `recovered ${formatTiming(timing)} after ${store} returned` : formatTiming(timing)
 }
 
 function timeAfterReturn({ incident: { restored, cutOff, cause }, backMs }: Failover): Timing {
@@ -132,10 +136,9 @@ function countHung({ connections }: FaultRecord): number {
   return connections === undefined ? 0 : connections.hung + connections.connecting
 }
 
-/** Describes why successful requests do not show that the app recovered; null if they do. */
-function findDoubt({ context }: Drill, { fault, backMs, healMs }: Failover, recoveredInMs: number): string | null {
+/** Describes why the requests do not show that they need the main database and its pool; null if they do. */
+function findRequestDoubt({ context }: Drill, fault: FaultRecord): string | null {
   const { record, operations } = context
-  const { connections } = fault
   const down = downtimeOf(context, fault)
   // A health check may be cached briefly, and an app that writes may serve its reads from a cache.
   const secondHalf = { ...down, fromMs: (down.fromMs + down.toMs) / 2 }
@@ -148,15 +151,30 @@ function findDoubt({ context }: Drill, { fault, backMs, healMs }: Failover, reco
       : 'requests succeeded while the database was down; use a URL that needs it, over TCP'
   if (hasCachedReads(context, fault))
     return 'reads succeeded while the database was down; use a read that bypasses the cache'
-  if (countMisses(context, { fromMs: backMs + recoveredInMs, toMs: healMs }) > 0)
-    return 'reads still missed existing keys after requests succeeded again; the app may hide database errors'
-  if (connections === undefined) return "the app's connections could not be counted"
-  const { open, used, spare, hung, connecting, active, idle } = connections
+  if (fault.connections === undefined) return null
+  const { open, used, spare } = fault.connections
   if (open === 0 && relevantKind === 'read')
     return 'the app had no open connection, so these requests may bypass its pool; add a write request'
   if (spare === 0) return 'every connection was busy, so the reset of an idle one was not tested; lower load.rate'
   if (open > 0 && used === 0)
     return `the workload used none of the app's ${formatCount(open, 'open connection')}; use requests that go through its pool`
+  return null
+}
+
+/** Describes why successful requests do not show that the app recovered; null if they do. */
+function findRecoveryDoubt(
+  { context }: Drill,
+  { fault, backMs, healMs }: Failover,
+  recoveredInMs: number,
+): string | null {
+  const { record } = context
+  const { connections, store } = fault
+  if (countMisses(context, { fromMs: backMs + recoveredInMs, toMs: healMs }) > 0)
+    return 'reads still missed existing keys after requests succeeded again; the app may hide database errors'
+  if (connections === undefined) return "the app's connections could not be counted"
+  const { open, hung, connecting, active, idle } = connections
+  if (store !== undefined && active > 0)
+    return `${ownersOf(connections, ['active'])} kept using a read-only connection; it hides the errors, or the workload never writes to ${store.service}`
   // A last-in, first-out pool reaches its spare connections only when requests queue, as they do in the silent mode.
   // That case does not pass if the workload leaves any connection unused.
   const isPoolCovered = record.runbook.case?.otherFailoverModes.includes('silent') === true

@@ -2,7 +2,7 @@
 import { databaseOf } from '#databases/registry.ts'
 import type { ComposeEntry } from '#schema/compose-file.ts'
 import { failoverPorts } from '#schema/database-failover.ts'
-import { failoverOf, type ManagedStore } from '../topology.ts'
+import { hasRelay, type ManagedStore } from '../topology.ts'
 
 export interface StoreInterface {
   readonly store: ManagedStore
@@ -25,11 +25,13 @@ export function podVariables(reachable: readonly StoreInterface[], own: ManagedS
     STORE: own.service,
     DATABASE_PORT: String(own.port),
     ADMIN_PORT: String(failoverPorts.admin),
-    SERVER_PORT: String(failoverOf(own)?.relay === undefined ? own.port : failoverPorts.relay),
+    SERVER_PORT: String(hasRelay(own) ? failoverPorts.relay : own.port),
+    RELAY_CONTROL_PORT: String(failoverPorts.relayControl),
   }
 }
 
-export function relaySettings(store: ManagedStore): ComposeEntry {
-  const { folder, failover } = databaseOf(store.product!)
-  return { command: ['node', `${folder}/${failover!.relay}`, String(store.port)], mem_limit: '1g' }
+export function relaySettings({ product, port, networkOwner }: ManagedStore): ComposeEntry {
+  const database = product === undefined ? undefined : databaseOf(product)
+  const program = database ? `${database.folder}/${database.failover!.relay}` : 'src/containers/tcp-relay/main.cjs'
+  return { command: ['node', program, String(port), networkOwner], mem_limit: '1g' }
 }

@@ -157,6 +157,7 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     if (stage === 'proven')
       return {
         mode,
+        ...describeStore(world.topology, store),
         databaseDownUntilNs: `${downUntilNs}`,
         databaseBackNs: `${backNs}`,
         commitsInDoubt: inDoubt.commits,
@@ -180,6 +181,10 @@ export const databaseFailover: Fault<ComposeTopology, typeof options> = {
     if ((await runInPods(world, await changedPods(world, entry), 'changes')) !== '') return null
     return `no rule is left, and ${await expectState(world, store, 'new', 'writable')}`
   },
+}
+
+function describeStore({ managedStores }: ComposeTopology, { service, port, isOptional }: ManagedStore) {
+  return isOptional || service !== managedStores![0]!.service ? { store: { service, port, isOptional } } : {}
 }
 
 async function checkPrerequisites(

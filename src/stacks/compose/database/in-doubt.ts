@@ -28,7 +28,7 @@ export async function putCommitsInDoubt(
   failover: Readonly<{ mode: FailoverMode; mark: string; ports: readonly number[]; keepsIdle: boolean }>,
 ): Promise<InDoubt> {
   const { mode, mark, ports, keepsIdle } = failover
-  if (mode === 'read-only' || failoverOf(store) === undefined || world.topology.driver === 'check')
+  if (mode === 'read-only' || store.isOptional || failoverOf(store) === undefined || world.topology.driver === 'check')
     return { commits: 0, ports }
   await runInPods(world, [storePod(store)], 'allow-muting', mark)
   const startNs = await world.wan.clockNs()

@@ -6,3 +6,5 @@ setUpGuides()
 
 void test('the tutorial', (context) => follow(context, stepsOf(read('tutorial.md')), 'anywhere'))
 void test('your app', (context) => follow(context, stepsOf(read('how-to/your-app.md')), 'examples/apps/sqlalchemy'))
+void test('your cache', (context) =>
+  follow(context, stepsOf(read('how-to/your-cache.md')), 'examples/apps/redis-cache'))

@@ -1,0 +1,40 @@
+// Stands in front of a store without a driver, so that a failover can close its connections. `ss --kill` would need
+// CONFIG_INET_DIAG_DESTROY, which some kernels lack. Any data on the port `relayControl` closes them.
+// Usage: node main.ts STORE_PORT STORE_HOST
+import { connect, createServer, type Socket } from 'node:net'
+import { failoverPorts } from '#schema/database-failover.ts'
+
+const store = { port: Number(process.argv[2]), host: process.argv[3], noDelay: true, allowHalfOpen: true }
+const pollMs = 100
+const sockets = new Set<Socket>()
+
+function forward(from: Socket, to: Socket): void {
+  sockets.add(from)
+  from.on('close', () => sockets.delete(from))
+  from.on('error', () => to.destroy())
+  from.pipe(to)
+}
+
+const relay = createServer({ noDelay: true, allowHalfOpen: true }, (client) => {
+  const server = connect({ ...store, host: client.localAddress })
+  forward(client, server)
+  forward(server, client)
+})
+
+/** An app may wait for the port to open before it starts. */
+function listenOnceStoreDoes(): void {
+  const probe = connect(store, () => {
+    probe.destroy()
+    relay.listen(failoverPorts.relay, '0.0.0.0')
+  })
+  probe.on('error', () => setTimeout(listenOnceStoreDoes, pollMs))
+}
+
+createServer((control) => {
+  control.on('error', () => {})
+  control.once('data', () => {
+    for (const socket of sockets) socket.destroy()
+    control.end()
+  })
+}).listen(failoverPorts.relayControl, '0.0.0.0')
+listenOnceStoreDoes()

@@ -1,0 +1,3 @@
+import { cachePitfall, testPitfalls } from '#test/rigs/pitfalls.ts'
+
+testPitfalls([cachePitfall])

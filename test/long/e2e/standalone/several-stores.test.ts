@@ -1,0 +1,32 @@
+// Drills a required second store that only the reads of a healthy app use.
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { writeProject } from '#test/fixtures/compose-project.ts'
+import { firedrill } from '#test/rigs/firedrill.ts'
+import { testWorldName } from '#test/rigs/world-name.ts'
+import { checkout } from '#world/host/checkout.ts'
+
+const notes = { write: { put: 'http://app:8080/notes/{key}' }, read: { get: 'http://app:8080/notes/{key}' } }
+const health = { check: { get: 'http://app:8080/health' } }
+
+for (const [title, cache, workload, cases, expected] of [
+  ['with a URL passes', { url: 'redis://cache' }, notes, 'cache-reset,cache-silent', /^PASS/m],
+  ['with only a port passes', { port: 6379 }, notes, 'cache-reset,cache-new-address', /^PASS/m],
+  ['that no request uses is untested', { port: 6379 }, health, 'cache-reset', /^UNKNOWN.*cache was not tested/ms],
+] as const)
+  void test(`a store ${title}`, async (context) => {
+    const world = ['--world', testWorldName('stores')]
+    context.after(() => firedrill('down', ...world))
+    const topology = {
+      compose: join(checkout, 'examples/apps/redis-cache/compose.yaml'),
+      environment: { CACHE: 'fixed/cache.py' },
+      database: 'postgres://notes:${DB_PASSWORD}@db/notes',
+      stores: { cache },
+      workload,
+    }
+    const file = join(writeProject(context, { 'topology.yaml': JSON.stringify(topology) }), 'topology.yaml')
+    const options = ['--topology', file, '--case', cases, '--no-dashboard', ...world]
+    const { stdout, stderr } = await firedrill('run', 'database-failover', ...options)
+    assert.match(stdout, expected, stderr + stdout)
+  })

@@ -1,0 +1,173 @@
+// The cases and verdicts of an app with several stores, on models of the app.
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { test, type TestContext } from 'node:test'
+import { journalOfCases } from '#harness/journal/cases.ts'
+import type { DrillRecord } from '#harness/measure/record.ts'
+import { stackFactsOf } from '#harness/record/stack-facts.ts'
+import { appsOf } from '#harness/registry.ts'
+import { renderTerminalSummary } from '#harness/report/summary.ts'
+import { casesOf, runbooksToRun } from '#harness/runbook/cases.ts'
+import { describeStoreCases } from '#harness/runbook/store-cases.ts'
+import { loadTopology } from '#harness/runbook/topology-file.ts'
+import { loadRunbook } from '#harness/runbook/validate.ts'
+import { resultOf } from '#schema/rules.ts'
+import { toDrillFiles } from './checker/as-files.ts'
+import { differences, journalFile } from './checker/journal-metrics.ts'
+import { computeCheckerMetrics } from './checker/metrics.ts'
+import { writeProject } from './fixtures/compose-project.ts'
+import { measure } from './fixtures/measure.ts'
+import { type AppModel, modelledFailover, recoversAfter } from './fixtures/modelled-failovers.ts'
+
+async function load(context: TestContext, settings: object = {}) {
+  const services = {
+    app: { image: 'shop' },
+    worker: { image: 'shop', depends_on: ['job_queue'] },
+    db: { image: 'postgres' },
+    cache: { image: 'redis' },
+    job_queue: { image: 'rabbitmq' },
+  }
+  const topology = {
+    compose: 'docker-compose.yml',
+    database: 'postgres://db',
+    stores: { cache: { url: 'redis://cache', optional: true }, job_queue: { port: 5672 } },
+    workload: { write: { put: 'http://app/{key}' }, read: { get: 'http://app/{key}' } },
+    ...settings,
+  }
+  const files = { 'docker-compose.yml': JSON.stringify({ services }), 'topology.yaml': JSON.stringify(topology) }
+  return {
+    topology: await loadTopology(join(writeProject(context, files), 'topology.yaml')),
+    set: [],
+    canApprove: false,
+  }
+}
+
+async function builtInRunbook(context: TestContext, settings?: object) {
+  return (await loadRunbook('database-failover', await load(context, settings))).runbook
+}
+
+test('each store has its cases, the main database first', async (context) => {
+  const runbook = await builtInRunbook(context)
+  const byTarget = Map.groupBy(casesOf(runbook), (own) => own.runbook.method[0]!.fault!.target)
+  const namesFor = (target: string) => byTarget.get(target)!.map(({ name }) => name)
+  assert.deepEqual([...byTarget.keys()], ['primary', 'cache', 'job_queue'])
+  assert.deepEqual(namesFor('cache'), ['cache-refused', 'cache-silent'])
+  assert.deepEqual(
+    namesFor('job_queue'),
+    namesFor('primary').map((name) => `job-queue-${name}`),
+  )
+  assert.deepEqual(
+    casesOf(runbook).flatMap(({ name, skipped }) => (skipped ? name : [])),
+    ['job-queue-read-only'],
+  )
+  assert.deepEqual(byTarget.get('cache')![0]!.runbook.case!.otherFailoverModes, ['silent'])
+  assert.deepEqual(
+    appsOf(runbook.topology).map(({ service }) => service),
+    ['app', 'worker'],
+  )
+  assert.match(describeStoreCases(runbooksToRun(runbook))!, /cases on db, then cache, then job_queue: about [4-7] min/)
+})
+
+test('the only listed store can be optional, and the others are named as untested', async (context) => {
+  const runbook = await builtInRunbook(context, { database: { url: 'redis://cache', optional: true }, stores: {} })
+  assert.deepEqual(
+    casesOf(runbook).map(({ name }) => name),
+    ['refused', 'silent'],
+  )
+  assert.match(stackFactsOf(runbook.topology).notCovered.join(), /failover of db, job_queue needs an entry/)
+})
+
+for (const [settings, expected] of [
+  [{ database: undefined }, /Name that one under "database"/],
+  [{ stores: { db: { port: 5432 } } }, /db is already listed/],
+  [{ stores: { sessions: { url: 'redis://cache' } } }, /this store is the service cache/],
+  [{ stores: { cache: { optional: true } } }, /url.*port/],
+  [{ stores: { job_queue: { url: 'amqp://job_queue' } } }, /Replace "url" with "port"/],
+] as const)
+  test(`a topology is refused with ${expected.source}`, (context) => assert.rejects(load(context, settings), expected))
+
+/** Replies per second. */
+type Traffic = Readonly<{ idle: number; loaded: number; after: number }>
+const used: Traffic = { idle: 1, loaded: 5, after: 5 }
+const polled: Traffic = { idle: 14, loaded: 20, after: 20 }
+const idleMs = 4000
+
+/** Moves the origin back, to make room for the time without load. */
+function withTraffic(record: DrillRecord, { idle, loaded, after }: Traffic): DrillRecord {
+  const fault = record.faults[0]!
+  const store = { service: fault.target, port: 1, isOptional: fault.target === 'cache' }
+  const replies = Array.from({ length: 30 }, () => after)
+    .fill(0, 0, 14)
+    .fill(loaded, 0, 8)
+    .fill(idle, 0, idleMs / 1000)
+  const flow = {
+    callee: store.service,
+    protocol: 'tcp',
+    port: 1,
+    connections: replies,
+    messages: replies,
+    replies,
+  } as const
+  const traffic = [{ caller: 'app', endsMs: replies.map((_, index) => (index + 1) * 1000), flows: [flow] }]
+  const originNs = record.originNs - BigInt(idleMs * 1e6)
+  return { ...record, originNs, faults: [{ ...fault, store }], evidence: { ...record.evidence, traffic } }
+}
+
+const serves: AppModel = { respond: () => 'ok' }
+const verdicts: readonly (readonly [string, string, AppModel, Traffic, RegExp])[] = [
+  ['cache', 'keeps serving', { ...serves, connections: { hung: 1 } }, used, /^pass kept serving without cache/],
+  ['cache', 'hangs', { respond: recoversAfter(0, 'hang') }, used, /^fail .*while cache was down/],
+  [
+    'cache',
+    'fails a tenth of its requests',
+    { respond: (afterMs, chance) => (afterMs < 0 && chance < 0.1 ? 'error' : 'ok') },
+    used,
+    /^fail .*app passed on the errors of cache/,
+  ],
+  [
+    'cache',
+    'fails on its return',
+    { respond: (afterMs) => (afterMs > 100 && afterMs < 2000 ? 'error' : 'ok') },
+    used,
+    /^fail .*after cache returned/,
+  ],
+  ['cache', 'drops writes', { respond: recoversAfter(0, 'lost') }, used, /^fail .*writes lost/],
+  ['cache', 'only polls it', serves, polled, /^unknown cache was not tested/],
+  ['job-queue', 'uses it again', { ...serves, connections: { spare: 0 } }, used, /^pass .*after job_queue returned/],
+  ['job-queue', 'recovers in time', {}, used, /^pass recovered/],
+  ['job-queue', 'stays down', { respond: recoversAfter(Infinity) }, used, /^fail still down/],
+  ['job-queue', 'keeps a hung connection', { ...serves, connections: { hung: 1 } }, used, /^fail 1 connection hung/],
+  ['job-queue', 'only polls it afterwards', serves, { ...used, after: 1 }, /^unknown app did not use job_queue again/],
+  ['job-queue', 'never uses it', serves, { idle: 0, loaded: 0, after: 0 }, /^unknown job_queue was not tested/],
+]
+for (const [store, behavior, model, traffic, expected] of verdicts)
+  test(`the failover of ${store} with an app that ${behavior}`, async (context) => {
+    const record = withTraffic(
+      await modelledFailover({ ...model, case: `${store}-silent` }, await load(context)),
+      traffic,
+    )
+    const journal = measure(record)
+    const { status, reason } = resultOf(journal, 'app-recovery')
+    assert.match(`${status} ${reason} ${JSON.stringify(journal.incidents[0]!.diagnosis?.causes)}`, expected)
+    assert.deepEqual(differences(computeCheckerMetrics(toDrillFiles(record)), journalFile.parse(journal)), [])
+  })
+
+test('an outage that a request could wait out does not pass', async (context) => {
+  const options = await load(context, { timeout: '6s', 'steady-state-hypothesis': { p99: '<= 5s' } })
+  const record = withTraffic(await modelledFailover({ ...serves, case: 'cache-silent' }, options), used)
+  assert.match(resultOf(measure(record), 'app-recovery').reason, /^too few requests could have waited/)
+})
+
+test('a long PASS summary has one row for each store, with its slowest recovery', async (context) => {
+  const options = await load(context)
+  const results = await Array.fromAsync(
+    ['cache-silent', 'job-queue-reset', 'job-queue-silent'],
+    async (name, index) => {
+      const model = index === 0 ? serves : { respond: recoversAfter(index * 2500) }
+      const journal = measure(withTraffic(await modelledFailover({ ...model, case: name }, options), used))
+      return { name, status: journal.verdict, journal }
+    },
+  )
+  const summary = renderTerminalSummary(journalOfCases('drill', [...results, ...results]), { report: 'report' })
+  assert.match(summary, /^PASS.*\n.*cache \(2 cases\) +kept serving.*\n.*job_queue \(4 cases\) +recovered (4\.9|5\.0)/)
+})
