@@ -212,14 +212,15 @@ function oneCaseForEachStore(cases: readonly CaseResult[]): readonly NamedResult
     storeOf(result) ? JSON.stringify([storeOf(result), doubtRows(result.journal!)]) : (result.reason ?? result.name),
   )
   return [...groups.values()].map((same) => {
-    const worst = same.toSorted((left, right) => recoveryMsOf(right) - recoveryMsOf(left))[0]!
+    // The last case of an optional store is the silent one, which has the higher latency.
+    const worst = same.toSorted((left, right) => recoveryMsOf(left) - recoveryMsOf(right)).at(-1)!
     return same.length === 1 ? worst : { ...worst, name: `${storeOf(worst) ?? worst.name} (${same.length} cases)` }
   })
 }
 
-/** The time for which the app stayed down after its store had returned. */
+/** The time for which the app stayed down after a required store had returned. */
 function recoveryMsOf({ journal }: CaseResult): number {
-  const failover = journal?.faults.find(({ databaseBackNs }) => databaseBackNs)
+  const failover = journal?.faults.find(({ databaseBackNs, store }) => databaseBackNs && !store?.isOptional)
   return failover ? (journal!.rto.restoredMs ?? 0) - sinceMs(BigInt(failover.firstNs), failover.databaseBackNs!) : 0
 }
 
