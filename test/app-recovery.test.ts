@@ -146,12 +146,13 @@ test('idle read-only connections pass only if the app discarded one, and a silen
   assert.equal(checked(await withIdle(9, 'silent')).verdict, 'unknown')
 })
 
-test('a topology that hides connections from the fault is refused', async (context) => {
+test('a topology that hides connections from the fault, or may lead to real data, is refused', async (context) => {
   const check = "workload: { check: { get: 'http://app/' } }"
   const refusals = [
     ['', `regions: { local: [app, db] }\noutside: [worker]\n${check}`, /every service in a region.*worker/],
     ['network_mode: service:db', `regions: { local: [app, db, worker] }\n${check}`, /database's network.*worker/],
     ['', 'regions: { local: [app, db, worker] }\nworkload: postgres://db/app', /requests to the app/],
+    ['', `allow: { db: [internet-always] }\n${check}`, /a store without internet access/],
   ] as const
   for (const [setting, settings, expected] of refusals) {
     const folder = writeProject(context, {
