@@ -12,21 +12,23 @@ import { diskError, diskFull, diskLoss, diskStall } from './faults/disk-faults.t
 import { linkDegrade } from './faults/link-degrade.ts'
 import { memoryLimit } from './faults/memory-limit.ts'
 import { withNameRemoval } from './faults/name-removal.ts'
+import { withNewAddress } from './faults/new-address.ts'
 import { partition } from './faults/partition.ts'
 import { powerLoss } from './faults/power-loss.ts'
 import { processCrash } from './faults/process-crash.ts'
+import { withReboot } from './faults/reboot.ts'
 import { withServiceTraffic } from './faults/service-traffic.ts'
 import { dnsFail, healthCheckBlind } from './faults/steering-faults.ts'
 import type { Fault } from './fault.ts'
 import { servicesOf } from './proof/targets.ts'
 
 const genericFaults: readonly Fault[] = [
-  withNameRemoval(powerLoss),
+  withNewAddress(withNameRemoval(withReboot(powerLoss))),
   withServiceTraffic(partition),
   withServiceTraffic(linkDegrade),
   regionFreeze,
   containerPause,
-  withNameRemoval(containerKill),
+  withNewAddress(withNameRemoval(containerKill)),
   processCrash,
   cpuStarvation,
   memoryLimit,

@@ -1,13 +1,14 @@
 // The `remove-names` option of the faults that kill containers. A pod owns its service's names, so killing it too makes
 // Docker's DNS forward lookups upstream, as under Compose. The heal needs no change: starting a service starts its pod.
 import { z } from 'zod'
-import { claimOn } from '#schema/claims.ts'
 import { combineStatuses, containerFaultStatus } from '#schema/fault-status.ts'
 import { includesTarget, type Service } from '#schema/service.ts'
 import type { Topology } from '#schema/topology.ts'
 import type { LedgerEntry } from '#schema/wan.ts'
 import { listServices } from '#world/registry.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
 import { type Fault, FaultUnproven } from '../fault.ts'
+import { isInForce, killedInPods } from '../proof/containers.ts'
 import { namespaceOwner } from '../proof/targets.ts'
 
 const key = 'remove-names'
@@ -17,20 +18,22 @@ const notFound = 2
 
 export const removesNames = ({ detail }: LedgerEntry): boolean => detail[key] === true
 
+/** Asks from a load client, which is on every network. */
+export function lookUp(world: ContainerWorld, names: readonly string[]) {
+  const client = listServices(world.topology).find(({ kind }) => kind === 'client')!
+  return world.exec(namespaceOwner(client), ['getent', 'hosts', ...names])
+}
+
 export function withNameRemoval(fault: Fault): Fault {
-  function killedInPods(topology: Topology, target: string): readonly Service[] {
-    const claims = fault.claims!(topology, target)
-    return listServices(topology).filter((service) => service.pod && claims.includes(claimOn('dead')(service)))
-  }
   const removed = (topology: Topology, entry: LedgerEntry): readonly Service[] =>
-    removesNames(entry) ? killedInPods(topology, entry.target) : []
+    removesNames(entry) ? killedInPods(fault, topology, entry.target) : []
   return {
     ...fault,
     options: { ...fault.options, [key]: z.boolean().optional().meta({ description }) },
     validate(topology, spec) {
       const errors = fault.validate?.(topology, spec) ?? []
       if (spec[key] !== true) return errors
-      const killed = killedInPods(topology, spec.target)
+      const killed = killedInPods(fault, topology, spec.target)
       if (killed.length === 0) return [{ key, expected: 'expected services of a compose stack', found: spec.target }]
       const survivors = listServices(topology).filter((service) => service.pod && !includesTarget(killed, service))
       const tenant = survivors.find((service) => includesTarget(killed.map(namespaceOwner), namespaceOwner(service)))
@@ -40,31 +43,28 @@ export function withNameRemoval(fault: Fault): Fault {
     },
     generate(random, topology) {
       const generated = fault.generate!(random, topology)
-      if (killedInPods(topology, generated.spec.target).length === 0 || random.withProbability(0.75)) return generated
+      if (killedInPods(fault, topology, generated.spec.target).length === 0 || random.withProbability(0.75))
+        return generated
       return { ...generated, spec: { ...generated.spec, [key]: true } }
     },
     survey: async (world, spec) => ({ ...(await fault.survey?.(world, spec)), [key]: spec[key] }),
     async inject(world, entry) {
       const effect = await fault.inject(world, entry)
-      for (const service of removed(world.topology, entry)) {
-        // The watchdog may already be healing a short fault.
-        const isActive = (await world.wan.readLedger()).some(({ id, healing }) => id === entry.id && !healing)
-        if (isActive) await world.kill([namespaceOwner(service)])
-      }
+      for (const service of removed(world.topology, entry))
+        if (await isInForce(world, entry)) await world.kill([namespaceOwner(service)])
       return effect
     },
     async prove(world, entry) {
       const proof = await fault.prove(world, entry)
       if (!removesNames(entry)) return proof
       const names = removed(world.topology, entry).map(({ hostname }) => hostname)
-      const client = listServices(world.topology).find(({ kind }) => kind === 'client')!
-      const { exitCode, stdout } = await world.exec(namespaceOwner(client), ['getent', 'hosts', ...names])
+      const { exitCode, stdout } = await lookUp(world, names)
       if (exitCode === notFound && stdout === '') return `${proof}; lookups of ${names.join(', ')} fail`
       throw new FaultUnproven(`could not remove the names of ${entry.target}: a lookup returned "${stdout.trim()}"`)
     },
     async observe(world, entry, stage) {
       const evidence = (await fault.observe?.(world, entry, stage)) ?? {}
-      const keptNames = !removesNames(entry) && killedInPods(world.topology, entry.target).length > 0
+      const keptNames = !removesNames(entry) && killedInPods(fault, world.topology, entry.target).length > 0
       return keptNames ? { ...evidence, keptNames } : evidence
     },
     endedIn: (topology, entry, snapshot) =>

@@ -11,7 +11,7 @@ import { faultDurationMs } from '#schema/fault-lease.ts'
 import { combineStatuses, containerFaultStatus, linkFaultStatus } from '#schema/fault-status.ts'
 import { allRegions, regionsOf } from '#schema/fault-target.ts'
 import { listServices } from '#world/registry.ts'
-import { checkContainersRunning, containersInState, inspectContainers } from '../proof/containers.ts'
+import { checkContainersRunning, containersInState, inspectContainers, isInForce } from '../proof/containers.ts'
 import { type Fault, FaultUnproven } from '../fault.ts'
 import { thaw } from '../proof/pausing.ts'
 import { cutChanges, proveCut, verifyDelivery } from '../proof/cut.ts'
@@ -26,9 +26,13 @@ import {
   parseCutTarget,
 } from '../proof/targets.ts'
 import { offDisksEvidence } from '../proof/unsynced.ts'
+import { isReboot } from './reboot.ts'
 
 /** Tearing containers down costs about a second of CPU time, which must not compete with the failover being measured. */
 const killDelayMs = 2000
+
+/** After a reboot, Docker starts containers in any order. The apps get this lead, so that they find no store. */
+const appLeadMs = 2000
 
 /** The cut outlasts the fault's expiry by up to this long, so that the watchdog can restart the pods first. */
 const podRestartGraceMs = 30_000
@@ -128,13 +132,11 @@ export const powerLoss: Fault<Topology, typeof options> = {
     // A container that cannot be frozen is already cut off, and is killed with the others.
     const [freezing] = await Promise.allSettled([world.pause(running)])
     const frozenNs = await world.wan.clockNs()
-    const isInForce = async (): Promise<boolean> =>
-      (await world.wan.readLedger()).some(({ id, healing }) => id === entry.id && healing !== true)
     // Before the kill, because Docker unmounts the volumes of a dead container, which syncs them.
-    if (world.topology.disks !== undefined && (await isInForce())) {
+    if (world.topology.disks !== undefined && (await isInForce(world, entry))) {
       await world.disks.cut(targets)
       // A heal that began meanwhile may have missed the cut.
-      if (!(await isInForce())) await restoreDisks(world, targets).then(() => world.start(running))
+      if (!(await isInForce(world, entry))) await restoreDisks(world, targets).then(() => world.start(running))
     }
     // Docker thaws a container to kill it, and child processes would answer the local client until PID 1 has exited.
     await switchPods(world, targets, 'disconnect')
@@ -143,7 +145,7 @@ export const powerLoss: Fault<Topology, typeof options> = {
     const remainingMs = Number(BigInt(entry.expiresNs) - frozenNs) / 1e6
     if (remainingMs > 3 * killDelayMs && hasSurvivors) await world.sleep(killDelayMs)
     // One at a time: Docker 20.10 can deadlock when containers of one network end at once (moby/moby issue 46661).
-    for (const target of targets) if (await isInForce()) await world.kill([target])
+    for (const target of targets) if (await isInForce(world, entry)) await world.kill([target])
     return { firstNs, lastNs: freezing.status === 'fulfilled' ? frozenNs : await world.wan.clockNs() }
   },
 
@@ -178,6 +180,10 @@ export const powerLoss: Fault<Topology, typeof options> = {
     await restartPods(world, entry.id, targets)
     await switchPods(world, all, 'reconnect')
     await world.wan.removeLinkChange(entry.id)
+    if (isReboot(entry)) {
+      await world.start(targets.filter(({ isAppOrProxy }) => isAppOrProxy))
+      await world.sleep(appLeadMs)
+    }
     await world.start(targets, entry.target === allRegions ? 'normal' : undefined)
   },
 

@@ -75,8 +75,14 @@ function validate(topology: Topology, spec: FaultSpec): readonly FaultOptionErro
 }
 
 async function survey(world: ContainerWorld, spec: FaultSpec, effect: Pick<LinkChange, 'set' | 'turns'>) {
-  const { hosts, wanAddresses } = await world.wan.readSharedNetwork()
-  const addressesOf = (service: Service) => hosts.find(({ name }) => name === targetName(service))?.addresses ?? []
+  const { hosts, wanAddresses, alternates = {} } = await world.wan.readSharedNetwork()
+  const addresses = new Map<string, readonly string[]>(hosts.map((host) => [host.name, host.addresses]))
+  // The fault also covers the address to which a service may move. The proof uses the first.
+  for (const service of listServices(world.topology).filter(({ canMove, pod }) => canMove && pod)) {
+    const current = await world.addressesOf(namespaceOwner(service))
+    addresses.set(targetName(service), [...current, ...current.flatMap((address) => alternates[address] ?? [])])
+  }
+  const addressesOf = (service: Service) => addresses.get(targetName(service)) ?? []
   // Subnets do not overlap, so the WAN's address in the same one has the longest common prefix.
   const distance = (one: string, other: string): number => (parseAddress(one) ^ parseAddress(other)) >>> 0
   const wanOf = (address: string) => wanAddresses.toSorted((a, b) => distance(a, address) - distance(b, address))[0]

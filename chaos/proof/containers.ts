@@ -1,8 +1,22 @@
 // Container status helpers for fault handlers.
 import { requireReachable } from '#world/swarm/host-client.ts'
-import { type ContainerFacts, type Target, targetName } from '#schema/service.ts'
+import { type ContainerFacts, type Service, type Target, targetName } from '#schema/service.ts'
 import type { ContainerWorld, RunningWorld } from '#world/running-world.ts'
-import { type ClaimOwners, unclaimedTargets } from '#schema/claims.ts'
+import { claimOn, type ClaimOwners, unclaimedTargets } from '#schema/claims.ts'
+import type { Topology } from '#schema/topology.ts'
+import type { LedgerEntry } from '#schema/wan.ts'
+import { listServices } from '#world/registry.ts'
+import type { Fault } from '../fault.ts'
+
+/** The watchdog may heal a short fault while it is still being injected. */
+export async function isInForce(world: RunningWorld, entry: LedgerEntry): Promise<boolean> {
+  return (await world.wan.readLedger()).some(({ id, healing }) => id === entry.id && healing !== true)
+}
+
+export function killedInPods(fault: Fault, topology: Topology, target: string): readonly Service[] {
+  const claims = fault.claims!(topology, target)
+  return listServices(topology).filter((service) => service.pod && claims.includes(claimOn('dead')(service)))
+}
 
 export async function inspectContainers(
   world: RunningWorld,

@@ -59,6 +59,8 @@ export interface ServicePatterns {
   readonly command?: RegExp
   /** Matches the health check, as a last resort. */
   readonly healthCheck?: RegExp
+  /** Matches the image or the configuration of a server in a sharded cluster, which has a primary for each shard. */
+  shard?: RegExp
   /** Its usual job next to another store. `init` drills the store whose job comes first here. */
   readonly purpose: 'database' | 'cache' | 'broker' | 'coordinator'
   /** Its servers are the members of a topology that has neither `members` nor a database URL. */

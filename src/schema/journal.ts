@@ -130,6 +130,14 @@ export const faultRecord = z.object({
   matchedPackets: z.number().optional(),
   /** Set if the names of the killed services still resolved. */
   keptNames: z.boolean().optional(),
+  /** Set if killed services kept addresses that could have changed. */
+  keptAddresses: z.boolean().optional(),
+  /** With `new-address`, the services that moved, and their former addresses. */
+  moved: z.object({ services: z.array(z.string()), from: z.array(z.string()) }).optional(),
+  /** For a `power-loss` with `reboot`, the services that Docker would not start, and that its heal leaves stopped. */
+  notRestarted: z.array(z.string()).optional(),
+  /** For any other `power-loss`, the services that only an operator would start. */
+  withoutRestartPolicy: z.array(z.string()).optional(),
   ...failoverEvidence.shape,
 })
 export type FaultRecord = z.infer<typeof faultRecord>

@@ -93,6 +93,12 @@ export interface Service extends Target {
   readonly isWatched?: boolean
   /** The kind of store or coordinator that it appears to be, such as `redis`. */
   readonly product?: string | undefined
+  /** True for a user's service that is not known to be a store, a coordinator or a tool. */
+  readonly isAppOrProxy?: boolean | undefined
+  /** Set for a user's service in a region. `always` includes `unless-stopped`. */
+  readonly restartPolicy?: 'no' | 'on-failure' | 'always' | undefined
+  /** True if a fault can give it another address. */
+  readonly canMove?: boolean
   /** A job that prepares a region's files runs on that region's host. */
   readonly runsWith?: Region
   /** The interactive program that `connect` runs. Default: a shell. */

@@ -129,6 +129,10 @@ export interface Containers {
   setInternetAccess(target: Target, isAllowed: boolean): Promise<void>
   /** The time of its latest start, on the wall clock of its host; null if it is not running. */
   runningSinceMs(target: Target): Promise<number | null>
+  /** The fixed IPv4 addresses of a container that owns its network namespace, even a stopped one. */
+  addressesOf(target: Target): Promise<readonly string[]>
+  /** The target must be stopped. @param replacements the new addresses, by the old ones */
+  replaceAddresses(target: Target, replacements: Readonly<Record<string, string>>): Promise<void>
   limitsOf(target: Target): Promise<ContainerLimits>
   /** Applies immediately, or at the next start of a stopped container. Omitted limits are unchanged. */
   limit(target: Target, limits: Partial<ContainerLimits>): Promise<void>

@@ -149,6 +149,14 @@ export const findingExamples: Examples = {
     isSilent('the names disappear'),
     warns('they stay', withFault(good, { keptNames: true }), 'kept their DNS names'),
   ],
+  'kept-addresses': [
+    isSilent('the addresses change'),
+    warns('they stay', withFault(good, { keptAddresses: true }), 'kept their addresses'),
+  ],
+  'manual-start': [
+    isSilent('every service has a restart policy'),
+    warns('one has none', withFault(good, { withoutRestartPolicy: ['db1'] }), 'The heal started db1'),
+  ],
   'small-sample': [
     isSilent('the interval is below the limit', lenient),
     warns('it includes the limit', good, 'raise load.sample'),

@@ -165,6 +165,15 @@ export const livenessExamples: Examples = {
     isUnknown('the wait times out', withEvidence(good, { unmetAtEnd: [`${us} has errors`] }), `timed out: ${us}`),
     doesNotApply('the drill does not wait', good, 'did not wait'),
   ],
+  'restart-policy': [
+    passes('every service returns', withFault(good, { notRestarted: [] }), 'every service'),
+    fails(
+      'no request needs the one that does not',
+      withFault(good, { notRestarted: ['worker'] }),
+      'worker did not start',
+    ),
+    doesNotApply('an operator starts them', withFault(good, { withoutRestartPolicy: ['db1'] }), 'no host was rebooted'),
+  ],
   'no-late-relapse': [
     passes('the app keeps running', afterFailover({}), 'kept running'),
     fails('it crashes during the final reads', afterFailover(lateExit), 'app exited 2.00 s after the load ended'),

@@ -1,18 +1,15 @@
 // Collects the evidence about each container of a compose file.
-import { globSync } from 'node:fs'
-import { basename } from 'node:path'
 import { type ComposeService, otherNames } from '#stacks/compose/compose-model.ts'
-import { readOptionalFile } from '#stacks/compose/expansion.ts'
 import type { Outline } from '#stacks/compose/outline.ts'
 import { listInstances } from '#stacks/compose/placement.ts'
-import { commandLine, recognize, type ServiceKind } from '#stacks/compose/recognize.ts'
+import { configurationOf, recognize, type ServiceKind } from '#stacks/compose/recognize.ts'
 import type { Instance } from '#stacks/compose/topology.ts'
 
 export interface Candidate extends Instance {
   readonly settings: ComposeService
   /** `job` for a service that runs once. */
   readonly kind: ServiceKind | undefined
-  /** The command and the environment, followed by the mounted configuration files without their comments. */
+  /** From `configurationOf`. */
   readonly text: string
 }
 export type Group = readonly Candidate[]
@@ -23,22 +20,6 @@ export const namesOf = (group: Group): string[] => group.map(({ service }) => se
 export const textOf = (group: Group): string => group.map(({ text }) => text).join('\n')
 /** `db` for `db-1` and `db-a`. */
 export const stemOf = ({ service }: Candidate): string => service.replace(/[-_]?\d+$|[-_][a-z]$/, '')
-
-function configurationOf({ entrypoint, command, environment, volumes }: ComposeService): string {
-  const line = commandLine(entrypoint, command).replaceAll(
-    /\$\{?(\w+)\}?/g,
-    (all, name: string) => environment[name] ?? all,
-  )
-  const mounted = volumes
-    .flatMap(({ type, source = '' }) => (type === 'bind' ? source : []))
-    .flatMap((path) => (/\.(conf|cfg|cnf)$/.test(path) ? path : globSync(`${path}/*.{conf,cfg,cnf}`)))
-  // A folder may also contain the files of other services.
-  const named = mounted.filter((path) => line.includes(`/${basename(path)}`))
-  const texts = (named.length > 0 ? named : mounted).map((path) =>
-    (readOptionalFile(path) ?? '').replaceAll(/(^|\s)#.*/g, ''),
-  )
-  return [line, ...Object.entries(environment).map((pair) => pair.join('=')), ...texts].join('\n')
-}
 
 export function listCandidates(outline: Outline): Group {
   return listInstances(outline)

@@ -33,6 +33,7 @@ async function init(context: TestContext, services: string, ...options: string[]
 }
 
 /** Each pattern is matched against the topology's text, followed by the clients' settings. */
+const mongoShard = 'image: mongo, command: mongod --shardsvr'
 const cases: readonly (readonly [string, string, RegExp])[] = [
   ['a login in an env_file', pair('db', 'image: patroni, env_file: db.env'), /boss:hunter2@db1,db2/],
   ['a default password', pair('pg', 'environment: ["POSTGRES_PASSWORD=${X:-hunter2}"]'), /postgres:hunter2@/],
@@ -93,6 +94,21 @@ const cases: readonly (readonly [string, string, RegExp])[] = [
     /hunter2:hunter2@db/,
   ],
   [
+    'an app in front of a Redis Cluster',
+    `${app('curl localhost', 'db1')}, ${pair('db', 'command: redis-server --cluster-enabled yes')}`,
+    /^primary: none/m,
+  ],
+  [
+    'an app in front of Galera',
+    `${app('curl localhost', 'db1')}, ${pair('db', 'image: mariadb-galera')}`,
+    /^primary: none/m,
+  ],
+  [
+    'sharded MongoDB, whose members are not read directly',
+    `${pair('a', mongoShard)}, ${pair('b', mongoShard)}, router: { command: mongos --configdb x, ports: [27017] }`,
+    /^members: \[a1, a2, b1, b2\].*mongodb:..router.*^primary: none.*"replicas":\[\]/ms,
+  ],
+  [
     'a proxy, a job and a weak quorum',
     `${pair('db', postgres)}, etcd: {}, haproxy: { ports: ['1:5000', 7000] }, db-init: {}`,
     /quorum of etcd.*only load balancer.*@haproxy:5000.*jobs: \[db-init\]/s,
@@ -139,7 +155,12 @@ const openCases: readonly (readonly [string, string, readonly string[], RegExp])
     ['members', 'workload'],
     /example: \[mongo1, mongo2\].*mongodb:..mongo3/ms,
   ],
-  ['Redis Cluster', pair('redis', 'image: bitnami/redis-cluster'), driver, /no built-in driver/],
+  [
+    'Redis Cluster',
+    pair('redis', 'image: bitnami/redis-cluster'),
+    ['workload.command'],
+    /no built-in driver.*^primary: none/ms,
+  ],
   ['shards', `${pair('shard-a', postgres)}, ${pair('shard-b', postgres)}`, ['members'], /other shards/],
   ['an unknown cluster', pair('node', 'image: x'), ['members', ...driver], /node1, node2/],
   [

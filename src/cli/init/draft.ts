@@ -5,7 +5,7 @@ import { EnvironmentError } from '#util/errors.ts'
 import { findSecrets, redactor } from '#util/secrets.ts'
 import { openValue } from '#stacks/compose/definition.ts'
 import { type Outline, serviceVariables } from '#stacks/compose/outline.ts'
-import { commandLine } from '#stacks/compose/recognize.ts'
+import { commandLine, isShard } from '#stacks/compose/recognize.ts'
 import { findSourceSecrets } from '#stacks/compose/secrets.ts'
 import { displayPath, type Variables } from '#stacks/compose/source-file.ts'
 import { readVariables } from '#stacks/compose/sources.ts'
@@ -154,6 +154,16 @@ function clusterUrl(context: Context, members: Group, proxies: Group): Answer {
   return { ...answer, question: 'Which proxy and port lead to the primary?' }
 }
 
+const areShards = (members: Group): boolean => members.some(({ source, settings }) => isShard(source, settings))
+
+/** Returns the reason why no probe could find a single primary, or null. */
+function whyWithoutRoles(members: Group): string | null {
+  const description = `${members[0]!.settings.image} ${textOf(members)}`
+  if (draftHints(members[0]!.kind).multiPrimary?.test(description))
+    return 'Every member of this cluster accepts writes.'
+  return areShards(members) ? 'Each shard has its own primary, so the cluster is measured without roles.' : null
+}
+
 function clusterWorkload(
   context: Context,
   members: Group,
@@ -164,13 +174,16 @@ function clusterWorkload(
   const unknown = ofKind(others, undefined)
   const proxies = ofKind(others, 'balancer').filter((proxy) => uses(proxy, members) || !uses(proxy, unknown))
   const apps = unknown.filter((app) => uses(app, [...members, ...proxies, ...ofKind(others, 'sentinel')]))
-  const primary = entry('primary', {
-    question: 'Which "http" or "exec" probe succeeds only on the primary? Write "none" if every member accepts writes.',
+  const probe = entry('primary', {
+    question:
+      'Which "http" or "exec" probe succeeds only on the primary? Write "none" if several members accept writes, as shards do.',
     value: draftHints(kind).primary ?? "{ http: ':PORT/PATH', standby: ':PORT/PATH' }",
   })
+  const reason = whyWithoutRoles(members)
+  const primary = reason === null ? probe : entry('primary', { value: 'none' }, reason)
   if (url !== undefined || apps.length > 0) return { sections: [checkWorkload(context, apps, url), primary] }
   const description = `${members[0]!.settings.image} ${textOf(members)}`
-  const { unsupported, multiPrimary } = draftHints(kind)
+  const { unsupported } = draftHints(kind)
   const isUnsupported = unsupported?.test(description) && ofKind(others, 'sentinel').length === 0
   if (findScheme(kind) !== undefined && !isUnsupported)
     return {
@@ -180,9 +193,7 @@ function clusterWorkload(
           clusterUrl(context, members, proxies),
           "No app was found, so firedrill's own client uses this URL.",
         ),
-        multiPrimary?.test(description)
-          ? entry('primary', { value: 'none' }, 'Every member of this cluster accepts writes.')
-          : '',
+        reason === null ? '' : primary,
       ],
     }
   const command = entry('  command', {
@@ -195,6 +206,7 @@ function clusterWorkload(
 /** A client may share the servers' image, and an unrelated database their product. */
 function areCertainMembers(group: Group): boolean {
   const { kind } = group[0]!
+  if (group.every((member) => areShards([member]))) return true
   if (kind === undefined || draftHints(kind).hasArbiters) return false
   if (new Set(group.map(stemOf)).size === 1) return true
   // Shards have one primary each.
@@ -245,6 +257,11 @@ function planCluster(context: Context, members: Group, url: string | undefined):
     ? undefined
     : 'Which services store the same data? Omit other shards, clients, coordinators, arbiters and routers.'
   const workload = clusterWorkload(context, members, url)
+  const warnings = groups.flatMap((group) => findWeaknesses(group, regionCount))
+  if (areShards(members))
+    warnings.push(
+      'the cluster is sharded, and only the shards that the workload uses are tested. Send "write" requests with keys that reach all of them.',
+    )
   const sections = [
     [
       '# Similar services are spread evenly, 80 ms apart. Change this to match production.',
@@ -259,7 +276,7 @@ function planCluster(context: Context, members: Group, url: string | undefined):
     ...workload,
     drill: 'region-loss',
     sections,
-    warnings: groups.flatMap((group) => findWeaknesses(group, regionCount)),
+    warnings,
   }
 }
 

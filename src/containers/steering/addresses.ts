@@ -57,7 +57,7 @@ export class AddressBook {
 }
 
 /**
- * Resolves the entry points and `otherHosts` once, since a world's addresses never change. Missing names are retried in
+ * Resolves the entry points and `otherHosts` once, since their addresses never change. Missing names are retried in
  * the background, one at a time, because each failing lookup can block a thread of libuv's small pool for seconds.
  */
 export async function loadAddressBook(config: Config, otherHosts: readonly string[] = []): Promise<AddressBook> {

@@ -2,6 +2,7 @@
 import { type IncomingMessage, STATUS_CODES } from 'node:http'
 import { connect } from 'node:net'
 import type { Duplex } from 'node:stream'
+import type { SharedNetwork } from '#schema/shared-network.ts'
 import type { Log } from '#util/log.ts'
 import { MalformedRequest } from '#util/malformed.ts'
 
@@ -36,6 +37,7 @@ export function handleConnect(options: {
   readonly authorized: boolean
   readonly tokenDescription: string
   readonly hosts: ReadonlyMap<string, string>
+  readonly alternates?: SharedNetwork['alternates']
   readonly log: Log
 }): void {
   const { request, client, head, hosts, log } = options
@@ -56,29 +58,42 @@ export function handleConnect(options: {
     refuse(client, 400, 'malformed', (error as Error).message)
     return
   }
-  const upstream = connect({ ...target, noDelay: true, allowHalfOpen: true })
+  // A host has only one of its two addresses, so the first response decides.
+  const addresses = [target.host, options.alternates?.[target.host] ?? []].flat()
+  const attempts = new Set(addresses.map((host) => connect({ ...target, host, noDelay: true, allowHalfOpen: true })))
   const timer = setTimeout(() => {
-    upstream.destroy()
+    cancelAttempts()
     refuse(client, 504, 'unreachable', `${request.url} did not respond within ${connectTimeoutMs} ms`)
   }, connectTimeoutMs)
-  const onRefused = (error: Error): void => {
+  const cancelAttempts = (): void => {
     clearTimeout(timer)
-    refuse(client, 502, 'unreachable', `${request.url}: ${error.message}`)
+    for (const attempt of attempts) attempt.destroy()
   }
-  upstream.once('error', onRefused)
-  client.once('close', () => {
-    clearTimeout(timer)
-    upstream.destroy()
-  })
-  upstream.once('connect', () => {
-    clearTimeout(timer)
-    upstream.off('error', onRefused)
-    upstream.on('error', () => client.destroy())
-    upstream.once('close', () => client.destroy())
-    client.write('HTTP/1.1 200 Connection established\r\n\r\n')
-    if (head.length > 0) upstream.write(head)
-    upstream.pipe(client)
-    client.pipe(upstream)
-    log.debug({ target: request.url }, 'tunnel established')
-  })
+  client.once('close', cancelAttempts)
+  for (const upstream of attempts) {
+    const onRefused = (error: NodeJS.ErrnoException): void => {
+      attempts.delete(upstream)
+      if (error.code === 'EHOSTUNREACH' && attempts.size > 0) return
+      cancelAttempts()
+      refuse(client, 502, 'unreachable', `${request.url}: ${error.message}`)
+    }
+    upstream.once('error', onRefused)
+    upstream.once('connect', () => {
+      attempts.delete(upstream)
+      cancelAttempts()
+      upstream.off('error', onRefused)
+      openTunnel(client, upstream, head)
+      log.debug({ target: request.url }, 'tunnel established')
+    })
+  }
+}
+
+function openTunnel(client: Duplex, upstream: Duplex, head: Buffer): void {
+  upstream.on('error', () => client.destroy())
+  upstream.once('close', () => client.destroy())
+  client.once('close', () => upstream.destroy())
+  client.write('HTTP/1.1 200 Connection established\r\n\r\n')
+  if (head.length > 0) upstream.write(head)
+  upstream.pipe(client)
+  client.pipe(upstream)
 }

@@ -1,6 +1,7 @@
 // The gateway is the harness's out-of-band API: links, counters, ledger, locks and tunnels.
 import type { FastifyInstance } from 'fastify'
 import { type Layout, sitesOf } from '#schema/layout.ts'
+import type { SharedNetwork } from '#schema/shared-network.ts'
 import { type LinkChange, linkRequest } from '#schema/wan.ts'
 import type { WanSnapshot } from '#schema/wan-snapshot.ts'
 import { createControlListener, sameText } from '#util/control-listener.ts'
@@ -21,6 +22,7 @@ export interface GatewayDependencies {
   readonly layout: Layout
   /** Addresses by host name, for CONNECT. */
   readonly hosts: ReadonlyMap<string, string>
+  readonly alternates?: SharedNetwork['alternates']
   readonly links: Links
   readonly extension: WanExtension | undefined
   readonly ledger: Ledger
@@ -88,7 +90,7 @@ export function createGateway(parts: GatewayDependencies): FastifyInstance {
   addMetricsRoute(server, metrics)
   server.server.on('connect', (request, client, head: Buffer) => {
     const authorized = sameText(request.headers['proxy-authorization'] ?? '', `Bearer ${parts.token}`)
-    handleConnect({ request, client, head, authorized, tokenDescription, hosts: parts.hosts, log: parts.log })
+    handleConnect({ ...parts, request, client, head, authorized, tokenDescription })
   })
   return server
 }

@@ -75,7 +75,19 @@ async function start(): Promise<void> {
 
   await extension?.listen(secrets)
   const { hosts } = addressing
-  const gateway = createGateway({ tokenFile, locksFile, token, layout, hosts, links, extension, ledger, log })
+  const { alternates } = config.sharedNetwork ?? {}
+  const gateway = createGateway({
+    tokenFile,
+    locksFile,
+    token,
+    layout,
+    hosts,
+    alternates,
+    links,
+    extension,
+    ledger,
+    log,
+  })
   gateway.get('/hosts', () => ({ atNs: monotonicNs().toString(), hosts: estimates?.() ?? {} }))
   gateway.get('/shared-network', () => config.sharedNetwork)
   await gateway.listen({ host: interfaces.outOfBand.address, port: ports.gateway })

@@ -10,12 +10,13 @@ export const database: Database = {
   ],
   tlsSchemes: ['mongodb+srv'],
   workloads: databaseWorkloads,
-  service: { image: /mongo/, purpose: 'database', isPresumedMember: true },
+  service: { image: /mongo/, shard: /shardsvr/, purpose: 'database', isPresumedMember: true },
   init: {
     variables: {
       user: ['MONGO_INITDB_ROOT_USERNAME', 'MONGODB_INITDB_ROOT_USERNAME', 'MONGODB_ROOT_USER'],
       password: ['MONGO_INITDB_ROOT_PASSWORD', 'MONGODB_INITDB_ROOT_PASSWORD', 'MONGODB_ROOT_PASSWORD'],
     },
+    proxyPorts: [27_017],
     primary: "{ exec: [mongosh, --quiet, --eval, 'quit(db.hello().isWritablePrimary ? 0 : 1)'] }",
     hasQuorum: true,
     hasArbiters: true,

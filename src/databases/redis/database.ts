@@ -1,6 +1,8 @@
 import { databaseWorkloads } from '#schema/workload.ts'
 import type { Database } from '../database.ts'
 
+const clusterMode = /^\S*(redis|valkey)-cluster|cluster[-_]enabled[ ="']+yes/i
+
 /** Includes Valkey. */
 export const database: Database = {
   label: 'Redis',
@@ -26,6 +28,7 @@ export const database: Database = {
     image: /redis(?!h)|valkey|keydb/,
     command: /\b(redis|valkey)-server /,
     healthCheck: /\bredis-cli/,
+    shard: clusterMode,
     purpose: 'cache',
   },
   init: {
@@ -34,7 +37,7 @@ export const database: Database = {
     port: /^(?:REDIS|VALKEY)_PORT_NUMBER=(\d+)/m,
     proxyPorts: [6379],
     primary: "{ exec: [sh, -c, 'redis-cli role | grep -qx master'] }",
-    unsupported: /(redis|valkey)-cluster|cluster-enabled yes/,
+    unsupported: clusterMode,
   },
   loadDriver: async () => (await import('./driver.ts')).driver,
   failover: {

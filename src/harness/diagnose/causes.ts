@@ -194,6 +194,28 @@ function slowReturns({ context, returns, patterns, t0Ms, durationMs }: Outage): 
   })
 }
 
+/** Explains an outage that outlasts a reboot or a change of address. */
+function failedReturn({ context, incident, lines, durationMs, hasEnded }: Outage): Causes {
+  const { t0Ns, id } = incident.cause
+  const { notRestarted = [], moved, healedNs } = context.record.faults.find((fault) => fault.id === id) ?? {}
+  if (!healedNs) return []
+  const healedMs = sinceMs(t0Ns, healedNs)
+  if (durationMs - healedMs < settleMs) return []
+  if (notRestarted.length > 0) {
+    const summary = `No restart policy started ${notRestarted.join(', ')} after the reboot`
+    return [{ summary, evidence: null, setting: 'restart' }]
+  }
+  if (moved === undefined) return []
+  const stale = lines
+    .filter(({ atMs }) => atMs > (healedMs + durationMs) / 2 && atMs < durationMs)
+    .find(({ raw }) => raw.match(/\d+(\.\d+){3}/g)?.some((address) => moved.from.includes(address)))
+  const names = moved.services.join(', ')
+  if (stale === undefined)
+    return hasEnded ? [] : observed(`Requests kept failing after ${names} had returned at another address`)
+  const summary = `${stale.service} kept using the old address of ${names}, instead of resolving the name again`
+  return [{ summary, evidence: evidenceOf(stale), setting: 'DNS cache TTL, or resolver in nginx' }]
+}
+
 function appExits({ context, incident }: Outage, failover: FaultRecord): Causes {
   const [exit] = exitsDuring(context.record, failover)
   if (exit === undefined) return []
@@ -253,7 +275,7 @@ export function causesOf(outage: Outage, failures: readonly Line[], split: reado
   )
   const explained = new Set(rivalries.flatMap(({ writes }) => writes))
   const otherLost = lost.filter((write) => !explained.has(write))
-  const known = patternCauses(outage, failures)
+  const known = [...failedReturn(outage), ...patternCauses(outage, failures)]
   if (outage.failover !== undefined) {
     const exits = appExits(outage, outage.failover)
     const isOptional = outage.failover.store?.isOptional && exits.length === 0

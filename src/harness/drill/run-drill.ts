@@ -53,6 +53,7 @@ import {
   returnLostRegions,
 } from './conduct.ts'
 import { recordLeftoverState } from './reset/leftover-state.ts'
+import { repairServices } from './reset/repair-services.ts'
 import { restartAffectedServices, restartApps } from './reset/restart-apps.ts'
 import { findDamage, needsEmptyDnsCache } from './steps/app-failover.ts'
 import { type ConfirmPrompt, LiveDrillFile } from './live-drill.ts'
@@ -450,7 +451,9 @@ async function perform(run: Run): Promise<Outcome> {
 async function restartDamagedApps({ options, collector, steps, signal }: Run): Promise<readonly AppRestart[]> {
   const failover = steps.faults.findLast(({ databaseBackNs }) => databaseBackNs !== undefined)
   // A permanent fault is still being monitored, so a restart would count as interference.
-  if (failover === undefined || signal.aborted || steps.faults.some(({ permanent }) => permanent)) return []
+  if (signal.aborted || steps.faults.some(({ permanent }) => permanent)) return []
+  const repairs = await repairServices({ ...options, signal }, steps.faults).catch(() => [])
+  if (failover === undefined || repairs.length > 0) return repairs
   const damage = await findDamage(options.world, collector.events, failover)
   if (damage === null) return []
   const restarts = await restartApps({ ...options, signal }, 'after', damage.reason).catch(() => [])

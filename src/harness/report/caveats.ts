@@ -1,4 +1,5 @@
 // Divides the findings into doubts about this drill, and things that every such drill leaves untested.
+import { manuallyStarted } from '#harness/rules/findings.ts'
 import type { Journal } from '#schema/journal.ts'
 import type { RuleResult } from '#schema/rules.ts'
 import { findingsOf, objectivesOf } from './rules.ts'
@@ -11,13 +12,14 @@ export const untestedByFinding: Readonly<Record<string, string>> = {
   'own-client': "the RTO with your app's client (firedrill's reconnects)",
   'one-standby': 'the other standbys (--vary target=each)',
   'kept-dns-names': 'dead services losing their DNS names',
+  'kept-addresses': 'new addresses',
   'no-probes': 'a short replication lag (no probe writes)',
   'backup-age': 'a backup of the greatest age',
 }
 
 /** Whether the summary says this elsewhere, or it is no doubt. */
 function isRedundant({ id }: RuleResult, { dataSets, errorRate, incidents, rto, rules }: Journal): boolean {
-  if (id === 'skipped-steps' || id === 'not-covered' || id === 'unexercised-services') return true
+  if (['skipped-steps', 'not-covered', 'unexercised-services', 'manual-start'].includes(id)) return true
   if (id === 'small-sample') return errorRate?.failed === 0
   if (dataSets !== undefined) return false
   if (id === 'outage-on-heal') return incidents.every((own) => own.cause !== 'heal' || own.id === rto.incident)
@@ -39,6 +41,8 @@ export function untestedIn(journal: Journal, drill: readonly Journal[]): readonl
     .map(({ id }) => id)
     .filter((id) => id !== 'retries-untested' || !wereRetriesTested)
   const untested = ids.flatMap((id) => untestedByFinding[id] ?? [])
+  if (ids.includes('manual-start'))
+    untested.unshift(`a reboot (no restart policy: ${manuallyStarted(journal.faults).join(', ')})`)
   if (stack.isAvailabilityOnly) untested.push(untestedByFinding['writes-untested']!)
   if (ids.includes('small-sample') && journal.errorRate?.failed === 0) untested.push('rare errors (small sample)')
   if (rpoIsLowerBound) untested.push('the loss of unsynced data (no real disks)')

@@ -11,6 +11,7 @@ import { describeRivalPrimaries } from '#harness/measure/metrics/roles.ts'
 import { findUnexercised } from '#harness/measure/services/services.ts'
 import { passesStage, sendsProbes } from '#harness/runbook/load-sample.ts'
 import { isOfOptionalStores } from '#schema/database-failover.ts'
+import type { FaultRecord } from '#schema/journal.ts'
 import { methodLeaves } from '#schema/runbook-steps.ts'
 import { applyRule } from './apply.ts'
 import { appRecovery } from './objectives/app-recovery.ts'
@@ -47,6 +48,12 @@ function needsEmulatedWrites(drill: Drill): string | null {
 function needsObservedOutage({ context }: Drill): string | null {
   const isObserved = context.causes.some(({ kind, requestedNs }) => kind === 'outage' || requestedNs)
   return isObserved ? null : 'no outage of an external system was observed'
+}
+
+/** The services that a heal started, although Docker would not have. */
+export function manuallyStarted(faults: readonly FaultRecord[]): readonly string[] {
+  const healed = faults.filter(({ permanent }) => !permanent)
+  return [...new Set(healed.flatMap(({ withoutRestartPolicy = [] }) => withoutRestartPolicy))]
 }
 
 const lossFindings = [
@@ -280,6 +287,24 @@ const coverageFindings = [
       context.record.faults.some(({ keptNames }) => keptNames)
         ? 'Dead services kept their DNS names, unlike under Compose. Give the fault remove-names: true to test that.'
         : null,
+  }),
+  finding({
+    id: 'kept-addresses',
+    summary: 'Killed services return at other addresses, as they may under Compose.',
+    remedy: 'Run `container-replacement`, or give the fault `new-address: true`.',
+    find: ({ context }) =>
+      context.record.faults.some(({ keptAddresses, permanent }) => keptAddresses && !permanent)
+        ? 'Killed services kept their addresses. Give the fault new-address: true to test a change.'
+        : null,
+  }),
+  finding({
+    id: 'manual-start',
+    summary: 'No service needs an operator to start it after a `power-loss`.',
+    remedy: 'Set `restart: unless-stopped`, and run `host-reboot`.',
+    find({ context }) {
+      const names = manuallyStarted(context.record.faults).join(', ')
+      return names === '' ? null : `The heal started ${names}. Without a restart policy, that needs an operator.`
+    },
   }),
 ]
 

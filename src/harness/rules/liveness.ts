@@ -237,6 +237,21 @@ const noLateRelapse: Rule = {
   },
 }
 
+const restartPolicy: Rule = {
+  id: 'restart-policy',
+  kind: 'liveness',
+  summary: 'After a `reboot`, Docker starts every service.',
+  remedy: 'Set `restart: unless-stopped`. List a service that need not return under `outside`.',
+  excusedBy: [],
+  notApplicable: ({ context: { record } }) =>
+    record.faults.some(({ notRestarted }) => notRestarted) ? null : 'no host was rebooted',
+  judge({ context: { record } }) {
+    const stopped = [...new Set(record.faults.flatMap(({ notRestarted = [] }) => notRestarted))]
+    if (stopped.length === 0) return pass('every service has a restart policy that starts it')
+    return fail(`${stopped.join(', ')} did not start after the reboot; set restart: unless-stopped`, [])
+  },
+}
+
 const abortConditions: Rule = {
   id: 'abort-conditions',
   kind: 'liveness',
@@ -347,6 +362,7 @@ export const livenessRules: readonly Rule[] = [
   latencyAfterRecovery,
   stableAtEnd,
   noLateRelapse,
+  restartPolicy,
   abortConditions,
   rollback,
   worldRecovered,

@@ -50,7 +50,7 @@ void test('all but three runbooks run on the reference stack with renamed region
   const { valid } = await loadRunbooks(names, { ...base, topology })
   assert.deepEqual(
     names.filter((name) => !valid.some((each) => each.name === name)),
-    ['database-failover', 'quarterly-game-day', 'region-restart'],
+    ['container-replacement', 'database-failover', 'host-reboot', 'quarterly-game-day', 'region-restart'],
   )
 })
 

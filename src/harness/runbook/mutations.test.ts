@@ -44,7 +44,9 @@ async function validRunbooks(): Promise<readonly RunbookSource[]> {
     text: await readFile(join(checkout, 'runbooks', `${name}.yaml`), 'utf8'),
   }))
   // Runbooks with approvals would be rejected anyway, because `canApprove` is false. An emulated failover needs an app.
-  const silent = (await Promise.all(shipped)).filter(({ text }) => !/^ +- manual: |kind: database-failover/m.test(text))
+  const silent = (await Promise.all(shipped)).filter(
+    ({ text }) => !/^ +- manual: |kind: database-failover|reboot: |new-address: /m.test(text),
+  )
   return [...silent, own]
 }
 

@@ -10,7 +10,9 @@ void test('every built-in runbook is valid, and needs a terminal only if it has 
   for (const expected of ['region-loss', 'region-loss-lagging', 'control-plane-loss'])
     assert.ok(names.includes(expected), expected)
   // That runbook needs an app: see app-recovery.test.ts.
-  for (const name of names.filter((other) => other !== 'database-failover')) {
+  for (const name of names.filter(
+    (other) => !['container-replacement', 'database-failover', 'host-reboot'].includes(other),
+  )) {
     const needsApproval = name === 'quarterly-game-day'
     const { file } = await loadRunbook(name, { set: [], canApprove: needsApproval })
     assert.ok(existsSync(file.replace(/\.yaml$/, '.md')), `${name} has no documentation page`)

@@ -45,6 +45,7 @@ import {
   wrongStackProblems,
 } from './topology-file.ts'
 import { overrideLink, setsTopology } from './topology-overrides.ts'
+import { expandEachTarget } from './each-target.ts'
 import { refuseOtherFile } from './file-kind.ts'
 import { shippedNames } from './option-file.ts'
 import { projectRunbooks } from './project.ts'
@@ -276,8 +277,8 @@ function parseWithLocations(
     optionBehind(problem, inherited) ??
     optionBehind(problem, changed) ??
     formatLocation(file, document, lineCounter, problem)
-  const excess = expansionProblem(document)
-  if (excess !== null) throw new RunbookInvalid([`${placeOf(excess)}: ${formatProblem(excess)}`])
+  const fatal = expandEachTarget(document, whole) ?? expansionProblem(document)
+  if (fatal !== null) throw new RunbookInvalid([`${placeOf(fatal)}: ${formatProblem(fatal)}`])
   const { problems: parameterProblems, templates, skipped } = substituteParameters(document, used)
   const {
     runbook,

@@ -10,6 +10,8 @@ export interface Network {
   readonly wan: string
   /** Returns an unused address. @throws EnvironmentError if there is none */
   allocate(): string
+  /** Like `allocate`, but returns undefined if the subnet is full. */
+  tryAllocate(): string | undefined
   /** Returns an unused /28, from which Swarm takes one address per host. Call it after the last `allocate`. */
   readonly freeRange: () => string
 }
@@ -43,16 +45,17 @@ export function planNetworks(project: ComposeProject, prefixes: readonly string[
     }
     // Allocate downwards from the broadcast address, because static addresses are usually low.
     let last = end - 1
-    const allocate = (): string => {
+    const tryAllocate = (): string | undefined => {
       last -= 1
-      if (last <= first) refuse('the WAN and the load clients')
-      return taken.includes(formatAddress(last)) ? allocate() : formatAddress(last)
+      if (last <= first) return undefined
+      return taken.includes(formatAddress(last)) ? tryAllocate() : formatAddress(last)
     }
+    const allocate = (): string => tryAllocate() ?? refuse('the WAN and the load clients')
     const freeRange = (): string => {
       const used = taken.map((address) => parseNetwork(`${address}/28`).first)
       for (let at = first; at + 16 <= last; at += 16) if (!used.includes(at)) return `${formatAddress(at)}/28`
       return refuse('the /28 without static addresses that Swarm needs')
     }
-    return { name, subnet, gateway: allocate(), wan: allocate(), allocate, freeRange }
+    return { name, subnet, gateway: allocate(), wan: allocate(), allocate, tryAllocate, freeRange }
   })
 }

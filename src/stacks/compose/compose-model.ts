@@ -54,7 +54,10 @@ export const composeService = settings({
   labels: texts,
   sysctls: texts,
   profiles: names,
-  deploy: settings({ resources: z.looseObject({ reservations: resources, limits: resources }).nullish() }),
+  deploy: settings({
+    resources: z.looseObject({ reservations: resources, limits: resources }).nullish(),
+    restart_policy: z.looseObject({ condition: optionalText }).nullish(),
+  }),
 })
 export type ComposeService = z.infer<typeof composeService>
 

@@ -17,6 +17,7 @@ import { bindGrantedFiles, type Mounts, planMounts } from './bind-mounts.ts'
 import { resolveClocks } from './clocks.ts'
 import { ExpansionBudget } from './expansion.ts'
 import { checkAllowed } from './external-hosts.ts'
+import { withLifecycle } from './lifecycle.ts'
 import { addMountedSecrets } from './mounted-secrets.ts'
 import { type Outline, readOutline, refuseUnsetVariables, serviceVariables } from './outline.ts'
 import { findUnsafeSettings } from './permissions.ts'
@@ -107,7 +108,9 @@ export async function loadDefinition(
     file: file.path,
     label: settings.name ?? defaultLabel(file.path),
     ...resolved,
-    instances: resolved.instances.map((instance) => withProduct(withResources(instance, outline), outline)),
+    instances: resolved.instances
+      .map((instance) => withProduct(withResources(instance, outline), outline))
+      .map((instance) => withLifecycle(instance, outline)),
     defaults: mergeRunbookDefaults(genericDefaults, settings),
     ...(typeof settings.workload === 'object' && 'verify' in settings.workload && { hasVerify: true }),
     ...(resolved.managedStores && {

@@ -18,6 +18,8 @@ type MemberStatus = Member & { readonly problem: string | null; readonly peers?:
 
 export interface HealthProblem {
   readonly message: string
+  /** A sentence for the user, if the problem prevents the startup. */
+  readonly remedy?: string | undefined
   /** The container whose log is most likely to explain it. */
   readonly target: Target | undefined
   /** True if Docker reported the problem, rather than a role probe or the workload. */
@@ -104,5 +106,6 @@ export async function findHealthProblems(world: ComposeWorld): Promise<readonly 
   const primaries = members.filter(({ role }) => role === 'primary').map(targetName)
   if (primaries.length === 1) return problems
   const message = primaries.length === 0 ? 'no member is primary' : `${primaries.join(' and ')} all claim to be primary`
-  return [...problems, { target: members[0], message }]
+  const remedy = primaries.length > 1 ? 'If they are shards, or all accept writes, set "primary: none".' : undefined
+  return [...problems, { target: members[0], message, remedy }]
 }

@@ -9,7 +9,7 @@ import type { TopologySettings } from './topology-schema.ts'
 import type { Instance } from './topology.ts'
 
 /** The testbed's own containers, and words that have a meaning in fault targets. */
-const reservedName = /^(client|driver|wan|primary|standby|random|all|others|pod-.*)$/
+const reservedName = /^(client|driver|wan|primary|standby|random|all|each|others|pod-.*)$/
 const maxInstances = 100
 
 /** Lists the containers before placement. A service whose completion another one waits for is a job. */

@@ -1,7 +1,10 @@
 // Guesses what a service is. Images alone mislead: all services of Patroni's demo file use the same one.
-import { listDatabases, nameOf } from '#databases/registry.ts'
+import { globSync } from 'node:fs'
+import { basename } from 'node:path'
+import { findScheme, listDatabases, nameOf } from '#databases/registry.ts'
 import { stringsIn } from '#util/json-strings.ts'
 import type { ComposeService } from './compose-model.ts'
+import { readOptionalFile } from './expansion.ts'
 
 /** A database's name, or one of the other kinds in `listKinds`. */
 export type ServiceKind = string
@@ -70,4 +73,27 @@ export function recognize(name: string, service: ComposeService): ServiceKind | 
   others.push(firstMatch(rulesOf('healthCheck'), commandLine(service['healthcheck'])))
   // A proxy or coordinator may be named after its database.
   return others.find((kind) => kind === 'balancer' || kind === 'coordinator') ?? byName ?? others.find(Boolean)
+}
+
+/** The command and the environment, followed by the mounted configuration files without their comments. */
+export function configurationOf({ entrypoint, command, environment, volumes }: ComposeService): string {
+  const line = commandLine(entrypoint, command).replaceAll(
+    /\$\{?(\w+)\}?/g,
+    (all, name: string) => environment[name] ?? all,
+  )
+  const mounted = volumes
+    .flatMap(({ type, source = '' }) => (type === 'bind' ? source : []))
+    .flatMap((path) => (/\.(conf|cfg|cnf)$/.test(path) ? path : globSync(`${path}/*.{conf,cfg,cnf}`)))
+  // A folder may also contain the files of other services.
+  const named = mounted.filter((path) => line.includes(`/${basename(path)}`))
+  const texts = (named.length > 0 ? named : mounted).map((path) =>
+    (readOptionalFile(path) ?? '').replaceAll(/(^|\s)#.*/g, ''),
+  )
+  return [line, ...Object.entries(environment).map((pair) => pair.join('=')), ...texts].join('\n')
+}
+
+/** Whether the server holds only a part of its cluster's data. */
+export function isShard(name: string, service: ComposeService): boolean {
+  const pattern = findScheme(recognize(name, service))?.database.service.shard
+  return pattern?.test(`${service.image} ${configurationOf(service)}`) === true
 }

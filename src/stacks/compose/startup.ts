@@ -235,7 +235,8 @@ async function waitUntilResolved(
   const unmet = await waitUntil(poll, withinMs, signal, note, pollIntervalMs, isHopeless)
   if (unmet.length === 0) return
   if (await isHopeless?.()) throw new EnvironmentError(`nothing demotes the second primary: ${unmet.join('; ')}`)
-  const message = `the stack is not ready after ${withinMs / 1000} s: ${unmet.join('; ')}. If it needs more time, raise "ready-within".`
+  const remedy = problems.find((problem) => problem.remedy)?.remedy ?? 'If it needs more time, raise "ready-within".'
+  const message = `the stack is not ready after ${withinMs / 1000} s: ${unmet.join('; ')}. ${remedy}`
   throw await explain(world, definition, { target: problems[0]?.target, message })
 }
 

@@ -118,7 +118,7 @@ function withWorkload<Workload extends z.ZodType>(workload: Workload) {
       .min(1)
       .optional()
       .describe('The services that store the data, as `SERVICE` or `SERVICE:PORT`.'),
-    primary: roleProbe.optional().describe('How to find the primary, or `none` if every member accepts writes.'),
+    primary: roleProbe.optional().describe('How to find the primary, or `none` if several members accept writes.'),
     diagnosis: diagnosisSettings.optional().describe('Log patterns that explain an outage.'),
     ignore: ignoreSettings.optional().describe('Symptoms that the rule `service-recovery` accepts.'),
     allow: z

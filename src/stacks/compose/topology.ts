@@ -13,7 +13,10 @@ import { steeringContainers } from '#schema/steering/modes.ts'
 import type { Allowed } from './permissions.ts'
 
 /** One container of the user's compose file. */
-export interface Instance extends Pick<Service, 'isDormant' | 'reserved' | 'product'> {
+export interface Instance extends Pick<
+  Service,
+  'isDormant' | 'reserved' | 'product' | 'restartPolicy' | 'isAppOrProxy'
+> {
   /** The service in the compose file. */
   readonly source: string
   /** Counts from 1. */
@@ -27,6 +30,7 @@ export interface Instance extends Pick<Service, 'isDormant' | 'reserved' | 'prod
   readonly role: 'replica' | 'service' | 'job'
   /** The instance whose network namespace it uses; usually itself. */
   readonly networkOwner: string
+  readonly hasStaticAddress?: boolean
 }
 
 /** A container that stands in for a managed database, cache or broker. */
@@ -122,6 +126,18 @@ export function relaysOf({ managedStores = [], instances }: ComposeTopology): Re
   return relays
 }
 
+function isStore({ managedStores = [] }: ComposeTopology, { networkOwner }: Instance): boolean {
+  return managedStores.some((store) => store.networkOwner === networkOwner)
+}
+
+/** Steering resolves its entry points only once, and `database-failover` relies on the addresses of the stores. */
+export function canMove(topology: ComposeTopology, instance: Instance): boolean {
+  const { instances, steering, entryPoints, hosts } = topology
+  if (instance.site === null || hosts !== undefined || isStore(topology, instance)) return false
+  if (steering && Object.values(entryPoints?.hosts ?? {}).includes(instance.networkOwner)) return false
+  return !instances.some(({ service, hasStaticAddress }) => service === instance.networkOwner && hasStaticAddress)
+}
+
 /** Pods come first, because the other containers join their network namespaces. */
 export function composeServices(topology: ComposeTopology): readonly Service[] {
   const clients = areasOf(topology).flatMap((site): readonly Service[] => {
@@ -149,6 +165,9 @@ export function composeServices(topology: ComposeTopology): readonly Service[] {
     product: instance.product,
     isWatched: true,
     isDormant: instance.isDormant,
+    restartPolicy: instance.restartPolicy,
+    isAppOrProxy: instance.isAppOrProxy === true && !isStore(topology, instance),
+    canMove: canMove(topology, instance),
     isBypassed: topology.bypassed?.includes(instance.service) === true,
     isApp: topology.apps?.includes(instance.service) === true && !instance.isDormant,
     isEntryPoint: entryHosts.includes(instance.networkOwner),
@@ -158,7 +177,7 @@ export function composeServices(topology: ComposeTopology): readonly Service[] {
   const pods = services.flatMap(({ pod, ...owner }): readonly Service[] => {
     const image = owner.clock === undefined ? 'pod' : withClock('pod')
     return pod === podOf(owner.service)
-      ? [{ ...owner, service: pod, kind: 'pod', image, port: null, isDormant: false }]
+      ? [{ ...owner, service: pod, kind: 'pod', image, port: null, isDormant: false, isAppOrProxy: false }]
       : []
   })
   return [...pods, ...services.map((service) => withClientFeatures(topology, service))]

@@ -15,7 +15,7 @@ import { mapStrings } from '#util/json-strings.ts'
 import { httpDriverOf } from './http-workload.ts'
 import type { Outline } from './outline.ts'
 import { findInstances } from './placement.ts'
-import { recognize } from './recognize.ts'
+import { isShard, recognize } from './recognize.ts'
 import { type Path, reject } from './source-file.ts'
 import { embedTlsFiles } from './tls-files.ts'
 import type { StoreSettings, TopologySettings } from './topology-schema.ts'
@@ -259,27 +259,32 @@ function findWriteHosts(drivers: readonly DriverSettings[]): Pick<ComposeTopolog
   return hosts.size === 0 ? {} : { writeHosts: [...hosts] }
 }
 
+function refuseUnknownPrimary(file: SourceFile): never {
+  return reject(
+    file,
+    ['workload'],
+    'this workload cannot identify the primary. For a single database, add "database: URL". Otherwise add "primary: { http: \':PORT/PATH\', standby: \':PORT/PATH\' }" or "primary: { exec: [COMMAND] }", or "primary: none" if several members accept writes.',
+  )
+}
+
 /** @throws RunbookInvalid */
 export function resolveWorkload({ layout, ...context }: Context & { readonly layout: Layout }) {
-  const {
-    file,
-    settings: { primary },
-  } = context
+  const { file, settings, outline } = context
   const drivers = layout.regions.map((region) => driverFor(context, region))
   const urls = drivers.flatMap((driver) => databaseUrlOf(driver) ?? [])
   const stores = findManagedStores(context)
   const [managed] = stores
   // The workload may keep its keys in another store than the managed database.
   const url = urls.find((text) => managed === undefined || parseDatabaseUrl(text).scheme === managed.store.product)
-  if (primary === undefined && url === undefined && managed === undefined)
-    reject(
-      file,
-      ['workload'],
-      'this workload cannot identify the primary. For a single database, add "database: URL". Otherwise add "primary: { http: \':PORT/PATH\', standby: \':PORT/PATH\' }" or "primary: { exec: [COMMAND] }", or "primary: none" if every member accepts writes.',
-    )
+  const shards = context.instances.filter(({ source }) => isShard(source, outline.services.get(source)!))
+  const lacksProbe = settings.primary === undefined && url === undefined && managed === undefined
+  if (lacksProbe && shards.length === 0) refuseUnknownPrimary(file)
   const members = managed === undefined ? findMembers(context, urls) : [managed]
   if (members.every(({ instance }) => instance.isDormant))
     reject(file, ['dormant'], 'every database member is dormant, so the workload cannot start. Remove the primary.')
+  const isSharded = managed === undefined && members.some(({ instance }) => shards.includes(instance))
+  if (lacksProbe && !isSharded) refuseUnknownPrimary(file)
+  const primary = settings.primary ?? (isSharded ? 'none' : undefined)
   const roleProbe: ComposeTopology['roleProbe'] =
     primary === 'none' ? 'none' : primary !== undefined && 'exec' in primary ? 'exec' : 'client'
   const probeOf = ({ instance: { networkOwner: host }, port }: Member) =>
@@ -291,8 +296,9 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
       : { url: typeof managed?.endpoint === 'string' ? managed.endpoint : memberUrl(url ?? '', host, port) }
   const [first] = drivers
   const driver = first?.kind === 'url' ? parseDatabaseUrl(first.url).scheme : String(first?.kind)
+  // A shard lacks the keys of the others, so it cannot be read directly.
   const replicas = members.flatMap(({ instance: { service, networkOwner }, port }) =>
-    url === undefined ? [] : [{ service, url: memberUrl(url, networkOwner, port) }],
+    url === undefined || isSharded ? [] : [{ service, url: memberUrl(url, networkOwner, port) }],
   )
   const clientOf = (area: Area) => ({
     replicas,

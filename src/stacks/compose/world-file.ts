@@ -25,7 +25,7 @@ import type { Definition } from './definition.ts'
 import { internetAccessOf } from './permissions.ts'
 import type { Image, Images } from './project.ts'
 import { originsOf } from './steering.ts'
-import { composeServices, type Instance, membersOf, podOf, relaysOf, serviceOf } from './topology.ts'
+import { canMove, composeServices, type Instance, membersOf, podOf, relaysOf, serviceOf } from './topology.ts'
 import { localWorkload } from './workload.ts'
 
 export interface WorldFileInput {
@@ -87,6 +87,7 @@ class WorldFile {
   readonly #hosts: readonly Host[]
   readonly #storeInterfaces: readonly (StoreInterface & { readonly network: Network })[]
   readonly #volumes: Record<string, ComposeEntry> = {}
+  readonly #alternates: NonNullable<SharedNetwork['alternates']> = {}
   readonly #seeds: Record<string, string> = {}
   readonly #copiesVolume: string
 
@@ -107,6 +108,27 @@ class WorldFile {
       const { interfaces = [] } = this.#hostOf({ hostname: store.networkOwner }) ?? {}
       return interfaces.map(({ network, address }) => ({ store, network, address, spare: network.allocate() }))
     })
+    this.#allocateAlternates()
+  }
+
+  /** These come last, so that a small subnet prevents only the option `new-address`. */
+  #allocateAlternates(): void {
+    const { topology } = this.#input.definition
+    const movable = topology.instances.filter((instance) => canMove(topology, instance))
+    for (const host of new Set(movable.map((instance) => this.#hostOf(serviceOf(instance)))))
+      for (const { network, address } of host?.interfaces ?? []) {
+        const alternate = network.tryAllocate()
+        if (alternate !== undefined) Object.assign(this.#alternates, { [address]: alternate, [alternate]: address })
+      }
+  }
+
+  /** Every interface that a host can have. */
+  #withAlternates(interfaces: Host['interfaces']): Host['interfaces'] {
+    const alternates = interfaces.flatMap((own) => {
+      const address = this.#alternates[own.address]
+      return address === undefined ? [] : { ...own, address }
+    })
+    return [...interfaces, ...alternates]
   }
 
   build(): StackComposeFile {
@@ -215,6 +237,7 @@ class WorldFile {
   #wan(): ComposeEntry {
     const table: SharedNetwork = {
       wanAddresses: this.#networks.map(({ wan }) => wan),
+      alternates: this.#alternates,
       hosts: this.#services.flatMap((service) => {
         const host = service.kind === 'pod' ? undefined : this.#hostOf(service)
         if (host === undefined) return []
@@ -224,7 +247,7 @@ class WorldFile {
             name: targetName(service),
             site: owner.site,
             class: owner.linkClass,
-            addresses: interfaces.map(({ address }) => address),
+            addresses: this.#withAlternates(interfaces).map(({ address }) => address),
           },
         ]
       }),
@@ -242,7 +265,7 @@ class WorldFile {
     const pod = { ...owner, service: podOf(owner.service) }
     const routes = this.#hosts
       .filter((other) => other.owner.site !== null && other.owner.site !== owner.site)
-      .flatMap((other) => other.interfaces)
+      .flatMap((other) => this.#withAlternates(other.interfaces))
       .filter(({ network }) => interfaces.some((own) => own.network === network))
       .map(({ address, network }) => `${address}=${network.wan}`)
     const providesTools = owner.kind === 'client' && this.#input.images.driver !== undefined
@@ -382,7 +405,7 @@ class WorldFile {
   #memberByHost(): Record<string, string> {
     const entries = membersOf(this.#input.definition.topology).flatMap((member) => {
       const interfaces = this.#hostOf(serviceOf(member))?.interfaces ?? []
-      const hosts = interfaces.flatMap(({ address, aliases }) => [address, ...aliases])
+      const hosts = this.#withAlternates(interfaces).flatMap(({ address, aliases }) => [address, ...aliases])
       return [...new Set(hosts)].map((host) => [host, member.service] as const)
     })
     return Object.fromEntries(entries.filter(([host]) => entries.filter(([other]) => other === host).length === 1))

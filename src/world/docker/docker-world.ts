@@ -18,6 +18,7 @@ import {
 } from '#schema/service.ts'
 import type { Redact } from '#util/secrets.ts'
 import { pause, pollFor } from '#util/wait.ts'
+import { readAddresses, replaceAddresses } from './addresses.ts'
 import { waitUntilListed } from './container-state.ts'
 import { startCpuMonitor } from './cpu-monitor.ts'
 import { spareCpuShares } from './cpu-shares.ts'
@@ -307,6 +308,14 @@ export class DockerWorld implements ContainerWorld {
 
   async setInternetAccess(target: Target, isAllowed: boolean): Promise<void> {
     await this.on(target, ({ id }, docker) => setInternetAccess(docker, id, isAllowed))
+  }
+
+  async addressesOf(target: Target): Promise<readonly string[]> {
+    return this.on(target, readAddresses)
+  }
+
+  async replaceAddresses(target: Target, replacements: Readonly<Record<string, string>>): Promise<void> {
+    await this.on(target, (container, docker) => replaceAddresses(docker, container, replacements))
   }
 
   async writeFile(target: Target, path: string, text: string): Promise<void> {

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import '#cli/stacks.ts'
+import { healAll } from '#chaos/heal.ts'
 import { servicesOf } from '#chaos/proof/targets.ts'
 import { offDisksEvidence } from '#chaos/proof/unsynced.ts'
 import { prepareExec, prepareStart, runCustomStep } from '#harness/drill/steps/custom-steps.ts'
@@ -16,6 +17,7 @@ import { countLeftoverResources, countStuckNetworks } from '#test/rigs/left-on-m
 import { docker } from '#test/rigs/take-world.ts'
 import { tryFault } from '#test/rigs/try-fault.ts'
 import { testWorldName } from '#test/rigs/world-name.ts'
+import { pollUntil } from '#util/wait.ts'
 import { listLoopDevices } from '#world/disks/loop-devices.ts'
 import { type DockerWorld, openWorldOn } from '#world/docker/docker-world.ts'
 
@@ -65,7 +67,7 @@ void test('no file has the secrets that a service prints, and no summary quotes 
   })
 })
 
-void test('a port is cut within a region, connections are reset, and a dead name is removed', async (context) => {
+void test('a port is cut within a region, connections are reset, and a service moves', async (context) => {
   const cut = { kind: 'partition', options: { target: 'a -> redis1.a', port: 6379 } }
   await tryFault(world, cut, context, async () => {
     const { exitCode } = await world.exec({ site: world.topology.home, service: 'pod-client' }, [
@@ -79,10 +81,19 @@ void test('a port is cut within a region, connections are reset, and a dead name
     assert.equal(await shell('redis2.b', 'redis-cli -h redis1 ping'), 'PONG')
   })
   await tryFault(world, { kind: 'link-degrade', options: { target: 'all', reset: true } }, context)
-  const kill = { kind: 'container-kill', options: { target: 'redis2.b', 'remove-names': true } }
+  const kill = { kind: 'container-kill', options: { target: 'redis2.b', 'new-address': true } }
   const lookUp = () => shell('redis1.a', 'getent hosts redis2')
+  const former = await lookUp()
   await tryFault(world, kill, context, async () => assert.equal(await lookUp(), ''))
   assert.match(await lookUp(), /^\d.* redis2/)
+  assert.notEqual(await lookUp(), former)
+
+  const ping = () => shell('redis1.a', 'timeout 1 redis-cli -h redis2 ping')
+  assert.equal(await pollUntil(ping, (reply) => reply === 'PONG', 30_000, 200), 'PONG')
+  const tunnel = await world.gateway.connect('redis2.b', 6379)
+  tunnel.destroy()
+  const toMoved = { kind: 'partition', options: { target: 'redis1.a -> redis2.b' } }
+  await tryFault(world, toMoved, context, async () => assert.equal(await ping(), ''))
 })
 
 void test('a server reports the skewed time until the heal', async (context) => {
@@ -107,7 +118,9 @@ void test('a blackout keeps only the synced data of a volume and of a copied fol
   const folders = Object.entries({ 'redis1.a': '/var/lib/firedrill/redis', 'redis2.b': '/data' })
   for (const [service, folder] of folders)
     await shell(service, `cd ${folder} && echo kept >probe1 && sync -f . && echo lost >probe2`)
-  await tryFault(world, { kind: 'power-loss', options: { target: 'all regions' } }, context)
+  await tryFault(world, { kind: 'power-loss', options: { target: 'all regions', reboot: 'hard' } }, context)
+  // Only redis1 has a restart policy.
+  assert.deepEqual(await healAll(world), { healed: ['redis2.b brought back'], left: [] })
   for (const [service, folder] of folders) assert.equal(await shell(service, `cat ${folder}/probe*`), 'kept')
   assert.match(await shell('redis2.b', 'cat /data/seed.txt'), /copied/)
 })

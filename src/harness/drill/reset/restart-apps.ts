@@ -14,7 +14,7 @@ const graceSeconds = 2
 const readyWithinMs = 30_000
 const timeoutMs = 15_000
 
-interface RestartContext {
+export interface RestartContext {
   readonly world: RunningWorld
   readonly progress: Progress
   readonly signal: AbortSignal

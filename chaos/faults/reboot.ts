@@ -1,0 +1,73 @@
+// The `reboot` option of `power-loss`: the heal starts only the services that Docker would start without an operator.
+import { z } from 'zod'
+import { claimOn, type ClaimOwners, noClaims, unclaimedTargets } from '#schema/claims.ts'
+import { includesTarget, type Service } from '#schema/service.ts'
+import type { Topology } from '#schema/topology.ts'
+import type { LedgerEntry } from '#schema/wan.ts'
+import { readStackClaims } from '#world/registry.ts'
+import type { ContainerWorld } from '#world/running-world.ts'
+import type { Fault } from '../fault.ts'
+import { containersInState, isInForce } from '../proof/containers.ts'
+import { containersIn } from '../proof/targets.ts'
+
+const key = 'reboot'
+const description =
+  'The heal starts only the services with a restart policy, and ignores `depends_on`. `clean` stops them gracefully first, and `hard` does not. Only for compose stacks.'
+
+export const isReboot = ({ detail }: LedgerEntry): boolean => detail[key] !== undefined
+
+function userServices(topology: Topology, target: string): readonly Service[] {
+  return containersIn(topology, target).filter(({ restartPolicy }) => restartPolicy !== undefined)
+}
+
+/** When it starts, Docker applies each policy to the last exit code (`restore` in moby's daemon/daemon.go). */
+async function findNotRestarted(world: ContainerWorld, { target }: LedgerEntry): Promise<readonly Service[]> {
+  const services = unclaimedTargets(userServices(world.topology, target), 'dead', await readStackClaims(world))
+  if (services.length === 0) return []
+  const succeeded = (await containersInState(world, services, 'exited')).filter(({ exitCode }) => exitCode === 0)
+  return services.filter((service) =>
+    service.restartPolicy === 'on-failure' ? includesTarget(succeeded, service) : service.restartPolicy === 'no',
+  )
+}
+
+/** A heal does not start a service that is claimed. */
+function withClaimsOn(services: readonly Service[], claimOwners = noClaims): ClaimOwners {
+  return new Map([...services.map((service) => [claimOn('dead')(service), 'the reboot'] as const), ...claimOwners])
+}
+
+export function withReboot(fault: Fault): Fault {
+  return {
+    ...fault,
+    options: { ...fault.options, [key]: z.enum(['clean', 'hard']).optional().meta({ description }) },
+    validate(topology, spec) {
+      const errors = fault.validate!(topology, spec)
+      if (spec[key] === undefined) return errors
+      if (spec['permanent'] === true)
+        return [{ key, expected: 'expected a region that returns', found: 'permanent: true' }]
+      if (userServices(topology, spec.target).length > 0) return errors
+      return [{ key, expected: 'expected services of a compose stack', found: spec.target }]
+    },
+    detail: (topology, spec) => ({ ...fault.detail!(topology, spec), [key]: spec[key] }),
+    async inject(world, entry) {
+      if (entry.detail[key] !== 'clean') return fault.inject(world, entry)
+      const shutdown = await world.wan.time(() => world.stop(userServices(world.topology, entry.target)))
+      if (!(await isInForce(world, entry))) return shutdown
+      return { ...(await fault.inject(world, entry)), firstNs: shutdown.firstNs }
+    },
+    async observe(world, entry, stage) {
+      const evidence = await fault.observe!(world, entry, stage)
+      if (stage !== 'proven') return evidence
+      const services = (await findNotRestarted(world, entry)).map(({ service }) => service)
+      if (isReboot(entry)) return { ...evidence, notRestarted: services }
+      return services.length === 0 ? evidence : { ...evidence, withoutRestartPolicy: services }
+    },
+    async heal(world, entry, claimOwners) {
+      const stopped = isReboot(entry) ? await findNotRestarted(world, entry) : []
+      return fault.heal(world, entry, withClaimsOn(stopped, claimOwners))
+    },
+    async isHealed(world, entry, claimOwners) {
+      const stopped = isReboot(entry) ? await findNotRestarted(world, entry) : []
+      return fault.isHealed(world, entry, withClaimsOn(stopped, claimOwners))
+    },
+  }
+}

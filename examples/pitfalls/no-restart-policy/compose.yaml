@@ -1,0 +1,13 @@
+services:
+  app:
+    build: { context: ../../apps/node-postgres, args: { POOL: fixed/pool.cjs } }
+    init: true
+    restart: unless-stopped
+    environment: { DATABASE_URL: 'postgres://notes:example-password@db/notes' }
+    depends_on: { db: { condition: service_healthy } }
+
+  db:
+    build: ../../apps/postgres
+    restart: ${DB_RESTART}
+    environment: { POSTGRES_USER: notes, POSTGRES_PASSWORD: example-password, POSTGRES_DB: notes }
+    healthcheck: { test: [CMD, pg_isready, -U, notes], interval: 2s, start_period: 1m }

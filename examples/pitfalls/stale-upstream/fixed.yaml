@@ -1,0 +1,7 @@
+compose: ./compose.yaml
+database: postgres://notes:example-password@db/notes
+workload:
+  write: { put: 'http://nginx/notes/{key}' }
+  read: { get: 'http://nginx/notes/{key}' }
+environment:
+  NGINX_CONF: fixed.conf

@@ -1,0 +1,39 @@
+// Does what an operator would do after a reboot or a change of address. The load has ended, so this is no recovery.
+import type { AppRestart } from '#schema/evidence.ts'
+import type { FaultRecord } from '#schema/journal.ts'
+import { includesTarget } from '#schema/service.ts'
+import { waitUntil } from '#util/wait.ts'
+import { dormantTargets, listServices } from '#world/registry.ts'
+import { hasContainers } from '#world/running-world.ts'
+import { restartApps, type RestartContext, tryWorkload } from './restart-apps.ts'
+
+const startWithinMs = 30_000
+const pollMs = 1000
+
+/**
+ * Starts the services that a reboot left stopped. If requests still fail, restarts the apps and proxies.
+ * @throws Interrupted
+ */
+export async function repairServices(
+  context: RestartContext,
+  faults: readonly FaultRecord[],
+): Promise<readonly AppRestart[]> {
+  const { world, progress, signal } = context
+  if (!hasContainers(world) || !faults.some(({ notRestarted, moved }) => notRestarted ?? moved)) return []
+  const dormant = await dormantTargets(world)
+  const services = listServices(world.topology).filter((service) => !includesTarget(dormant, service))
+  const names = [...new Set(faults.flatMap(({ notRestarted = [] }) => notRestarted))]
+  const apps = services.filter(({ isAppOrProxy }) => isAppOrProxy)
+  const stopped = services.filter(({ service }) => names.includes(service))
+  const tryAndStart = async (): Promise<readonly string[]> => {
+    const problems = await tryWorkload(world)
+    // An app may exit until its database is ready.
+    await world.start([...stopped, ...apps], 'normal')
+    return problems
+  }
+  if (stopped.length > 0)
+    await progress.step(`Start ${names.join(', ')}, as an operator would`, (note) =>
+      waitUntil(tryAndStart, startWithinMs, signal, note, pollMs),
+    )
+  return (await tryWorkload(world)).length === 0 ? [] : restartApps(context, 'after', 'requests still failed', apps)
+}
