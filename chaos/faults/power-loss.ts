@@ -180,11 +180,13 @@ export const powerLoss: Fault<Topology, typeof options> = {
     await restartPods(world, entry.id, targets)
     await switchPods(world, all, 'reconnect')
     await world.wan.removeLinkChange(entry.id)
-    if (isReboot(entry)) {
-      await world.start(targets.filter(({ isAppOrProxy }) => isAppOrProxy))
+    const early = targets.filter(({ isAppOrProxy }) => isAppOrProxy && isReboot(entry))
+    if (early.length > 0) {
+      await world.start(early)
       await world.sleep(appLeadMs)
     }
-    await world.start(targets, entry.target === allRegions ? 'normal' : undefined)
+    const rest = targets.filter((service) => !early.includes(service))
+    await world.start(rest, entry.target === allRegions ? 'normal' : undefined)
   },
 
   async isHealed(world, entry, claimOwners = noClaims) {

@@ -1,13 +1,13 @@
 // The `reboot` option of `power-loss`: the heal starts only the services that Docker would start without an operator.
 import { z } from 'zod'
 import { claimOn, type ClaimOwners, noClaims, unclaimedTargets } from '#schema/claims.ts'
-import { includesTarget, type Service } from '#schema/service.ts'
+import { includesTarget, type Service, type Target } from '#schema/service.ts'
 import type { Topology } from '#schema/topology.ts'
 import type { LedgerEntry } from '#schema/wan.ts'
 import { readStackClaims } from '#world/registry.ts'
 import type { ContainerWorld } from '#world/running-world.ts'
 import type { Fault } from '../fault.ts'
-import { containersInState, isInForce } from '../proof/containers.ts'
+import { containersInState, inspectContainers, isInForce } from '../proof/containers.ts'
 import { containersIn } from '../proof/targets.ts'
 
 const key = 'reboot'
@@ -31,7 +31,7 @@ async function findNotRestarted(world: ContainerWorld, { target }: LedgerEntry):
 }
 
 /** A heal does not start a service that is claimed. */
-function withClaimsOn(services: readonly Service[], claimOwners = noClaims): ClaimOwners {
+function withClaimsOn(services: readonly Target[], claimOwners = noClaims): ClaimOwners {
   return new Map([...services.map((service) => [claimOn('dead')(service), 'the reboot'] as const), ...claimOwners])
 }
 
@@ -66,7 +66,15 @@ export function withReboot(fault: Fault): Fault {
       return fault.heal(world, entry, withClaimsOn(stopped, claimOwners))
     },
     async isHealed(world, entry, claimOwners) {
-      const stopped = isReboot(entry) ? await findNotRestarted(world, entry) : []
+      if (!isReboot(entry)) return fault.isHealed(world, entry, claimOwners)
+      // Repeating the heal would help a service that has exited again, which is up to its restart policy.
+      const services = await inspectContainers(world, userServices(world.topology, entry.target))
+      const always = userServices(world.topology, entry.target).filter(
+        ({ restartPolicy }) => restartPolicy === 'always',
+      )
+      const stopped = services.filter(
+        (facts) => facts.state === 'restarting' || (facts.state === 'exited' && !includesTarget(always, facts)),
+      )
       return fault.isHealed(world, entry, withClaimsOn(stopped, claimOwners))
     },
   }

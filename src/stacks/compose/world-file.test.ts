@@ -47,9 +47,9 @@ networks: { default: { external: true, name: production } }`,
   assert.deepEqual(pod['networks'], {
     'stack-default': { ipv4_address: '10.9.0.253', aliases: ['db3', 'the-third', 'third', 'shop-db3-1', 'shop_db3_1'] },
   })
-  // db1, db2 and their regions' clients, but not the local client (.247).
+  // db1, db2, their alternates (.246, .245) and their regions' clients, but not the local client (.247).
   assert.deepEqual(pod['environment'], {
-    FIREDRILL_ROUTES: [251, 250, 249, 248].map((host) => `10.9.0.${host}=10.9.0.252`).join(' '),
+    FIREDRILL_ROUTES: [251, 246, 250, 245, 249, 248].map((host) => `10.9.0.${host}=10.9.0.252`).join(' '),
   })
   assert.doesNotMatch(JSON.stringify(networks), /production|external/)
 })
