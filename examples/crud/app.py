@@ -66,7 +66,7 @@ class Notes(BaseHTTPRequestHandler):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         if self.path == "/healthz":
             return 200, {}
-        if not re.fullmatch("/notes" if self.command == "POST" else r"/notes/\d+", self.path):
+        if not re.fullmatch("/notes" if self.command == "POST" else r"/notes/[\w-]+", self.path):
             return 404, {"error": "no such route"}
         try:
             text = json.loads(body)["text"] if self.command in ("POST", "PUT") else None
@@ -97,7 +97,9 @@ class Notes(BaseHTTPRequestHandler):
 
 
 if sys.argv[1:] == ["migrate"]:
-    connect().cursor().execute("CREATE TABLE IF NOT EXISTS notes (id bigserial PRIMARY KEY, text text NOT NULL)")
+    # After a failover, a sequence could issue the IDs of lost notes again.
+    columns = "id text PRIMARY KEY DEFAULT gen_random_uuid()::text, text text NOT NULL"
+    connect().cursor().execute(f"CREATE TABLE IF NOT EXISTS notes ({columns})")
 else:
     ThreadingHTTPServer.request_queue_size = 128
     ThreadingHTTPServer(("", 8080), Notes).serve_forever()

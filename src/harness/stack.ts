@@ -7,6 +7,7 @@ import type { ActionSpec, RunbookDefaults } from '#schema/runbook.ts'
 import type { Region, Site } from '#schema/sites.ts'
 import type { Topology, TopologySettings } from '#schema/topology.ts'
 import type { WorkloadName } from '#schema/workload.ts'
+import type { EffectFacts } from '#schema/effect.ts'
 import type { Failure } from '#schema/evidence.ts'
 import type { Deployment } from '#world/deployment.ts'
 import type { Containers, ContainerWorld, RunningWorld } from '#world/running-world.ts'
@@ -55,6 +56,8 @@ export interface StackDescription {
   readonly consistencyLevels?: readonly string[] | undefined
   /** The services that receive the writes of an HTTP workload. */
   readonly writeHosts?: readonly string[] | undefined
+  /** Set if each write causes background work, which the load clients can look up. */
+  readonly effect?: EffectFacts | undefined
   /** False if every member accepts writes. */
   readonly hasPrimary: boolean
   /** Values for the settings that a runbook omits. */

@@ -1,5 +1,6 @@
 // The settings of a load client's driver, and the client's routes that use the driver outside a load plan.
 import { z } from 'zod'
+import { effectSettings } from './effect.ts'
 import { httpAccess, httpTemplate } from './http-template.ts'
 import { workloadNames } from './workload.ts'
 
@@ -25,7 +26,13 @@ export const driverSettings = z.discriminatedUnion('kind', [
     /** Measures availability only, with a read that needs no table. */
     isReadOnly: z.boolean().optional(),
   }),
-  httpAccess.extend({ kind: z.literal('http'), write: requests, read: requests, verify: verifySettings.optional() }),
+  httpAccess.extend({
+    kind: z.literal('http'),
+    write: requests,
+    read: requests,
+    verify: verifySettings.optional(),
+    effect: effectSettings.optional(),
+  }),
   /** Measures availability only: every operation sends these requests, and counts as a read. */
   httpAccess.extend({ kind: z.literal('check'), check: requests }),
   /** A program in the client's network namespace that speaks JSON lines; see `driverCommandPort`. */
@@ -135,6 +142,8 @@ export const finalReadReply = z.object({
   byServer: z.record(z.string(), z.array(z.string())).optional(),
   /** True if the requested `member` does not accept writes. */
   isStandby: z.boolean().optional(),
+  /** True if a readiness test did not find its key right after the write. */
+  isDeferred: z.boolean().optional(),
   /** The keys whose stored value differs from the written one, if the driver reads values. */
   altered: z.array(z.string()).optional(),
   /** The key of each row that is requested or starts with `prefix`, even a repeated one. Only a `verify.query` lists them. */

@@ -1,5 +1,6 @@
 // The observations that need a running world, as a drill records them. They contain no status: the rules judge them.
 import { z } from 'zod'
+import { effectEvidence } from './effect.ts'
 import { nanoseconds } from './nanoseconds.ts'
 import { serviceEvidence } from './service-recovery.ts'
 import { callerTraffic } from './traffic.ts'
@@ -64,6 +65,7 @@ export const evidence = z.object({
   /** Read under load, and before the drill restarts any service. */
   services: serviceEvidence.optional(),
   traffic: z.array(callerTraffic).readonly().optional(),
+  effects: effectEvidence.optional(),
   world: worldDifferences.optional(),
   /** The final reads that failed. */
   readFailures: z.array(failure).readonly().optional(),

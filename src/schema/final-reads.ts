@@ -27,6 +27,8 @@ export interface FinalReads {
   readonly primary: { readonly keys: ReadonlySet<string>; readonly ids?: ReadonlySet<string> } | null
   /** Present if several primaries remained: the keys of each, or null if it could not be read separately. */
   readonly sides?: ReadonlyMap<string, ReadonlySet<string> | null> | undefined
+  /** Set if keys become readable only some time after their write, although no replica can lag. */
+  readonly isDeferred?: boolean | undefined
   readonly badRows?: BadRows | undefined
   /** The number of keys that the clients of only some regions could read; absent if the regions were not compared. */
   readonly regionalKeys?: number | undefined

@@ -1,5 +1,6 @@
 // The facts about the system under test that a drill records, so that measuring and reporting need no plug-in.
 import { z } from 'zod'
+import { effectFacts } from './effect.ts'
 import { regionName } from './sites.ts'
 
 /** A store whose data loss is measured. */
@@ -33,6 +34,7 @@ export const stackFacts = z.object({
   writeHosts: z.array(z.string()).readonly().optional(),
   /** Set if the drill reads the errors and the traffic of each service. */
   hasWatchedServices: z.literal(true).optional(),
+  effect: effectFacts.optional(),
   hasEpochs: z.boolean(),
   notCovered: z.array(z.string()).readonly(),
   /** The resources that each region and the witness declare for normal operation. Absent if a service declares nothing. */

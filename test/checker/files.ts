@@ -17,6 +17,7 @@ const operationLine = z.object({
   sentNs: monotonic.nullable(),
   doneNs: monotonic,
   outcome: z.enum(['ok', 'failed', 'unknown']),
+  status: z.number().nullish(),
   type: text.optional(),
   value: z.unknown().optional(),
   probe: z.boolean().optional(),
@@ -103,14 +104,31 @@ const recordFile = z.object({
       sample: natural.optional(),
     }),
   }),
-  stack: z.object({ isAvailabilityOnly: z.boolean().optional(), isReadIndirectly: z.boolean().optional() }).optional(),
+  stack: z
+    .object({
+      isAvailabilityOnly: z.boolean().optional(),
+      isReadIndirectly: z.boolean().optional(),
+      effect: z.object({ isRead: z.boolean() }).optional(),
+    })
+    .optional(),
   originNs: monotonic,
   load: z
     .object({ fromNs: monotonic, toNs: monotonic, areas: z.record(text, z.object({ planned: natural })) })
     .nullable(),
   epochBefore: z.object({ epoch: z.number() }).nullable(),
   faults: z.array(fault),
-  evidence: z.object({ finalWait: z.object({ changedNs: monotonic }).optional() }).optional(),
+  evidence: z
+    .object({
+      finalWait: z.object({ changedNs: monotonic }).optional(),
+      effects: z
+        .object({
+          byKey: z.record(text, z.object({ foundNs: monotonic.nullable(), count: natural })),
+          backlog: natural.nullable(),
+          doubt: text.nullable(),
+        })
+        .optional(),
+    })
+    .optional(),
   markers: z.array(z.object({ key: text, outcome: text })).optional(),
   steps: z.array(
     z.object({
@@ -137,6 +155,7 @@ const storeContents = z.object({
 /** final-reads.json */
 const finalReadsFile = z.object({
   primary: z.object({ keys: z.array(text), ids: z.array(text).optional() }).nullable(),
+  isDeferred: z.boolean().optional(),
   sides: z.record(text, z.array(text).nullable()).optional(),
   derived: z.record(text, z.record(text, storeContents).nullable()),
 })

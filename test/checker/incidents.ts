@@ -7,6 +7,7 @@ import { firstInterruption } from './interruption.ts'
 import { isolationsIn, type Isolation } from './isolation.ts'
 import { outcomeTime, firstWriteLowerBound, computeRecovery, type RecoveryResult, type Thresholds } from './restored.ts'
 import { untilAllSucceeded } from './stuck.ts'
+import { unprocessedKeys } from './unprocessed.ts'
 
 const maxDisturbedRatio = 0.1
 /** Client lateness up to this long is tolerated even above `maxDisturbedRatio`. */
@@ -254,7 +255,7 @@ export function isReadFromCache({ record, operations }: Drill['files']): boolean
 export function lacksFinalRead({ files, causes }: Drill): boolean {
   const { finalReads, record, shared } = files
   return (
-    (shared?.isPartial ?? (finalReads.primary === null || isReadFromCache(files))) &&
+    (shared?.isPartial ?? (finalReads.primary === null || isReadFromCache(files) || unprocessedKeys(files).size > 0)) &&
     causes.length > 0 &&
     record.stack?.isAvailabilityOnly !== true &&
     record.runbook.topology.commit !== 'quorum'

@@ -34,6 +34,7 @@ import { isExcluded, isolationsOf } from './isolation.ts'
 import { withEffects, withScriptEffects } from './effects.ts'
 import { watchCauses } from './outages.ts'
 import { thresholdsOf } from './restored.ts'
+import { unprocessedKeys } from './unprocessed.ts'
 
 /** Counts and times in ms, by metric name. Null means unknown or not measured. */
 export interface CheckerMetrics {
@@ -64,13 +65,16 @@ function nameOf(ack: Ack, { shared, finalReads }: DrillFiles): string {
   return shared === undefined ? identityOf(ack, finalReads) : (ack.id ?? '')
 }
 
-function lostIn(
-  store: string,
-  acks: readonly Ack[],
-  { shared, finalReads, record }: DrillFiles,
-): readonly Ack[] | null {
+function lostIn(store: string, acks: readonly Ack[], files: DrillFiles): readonly Ack[] | null {
+  const { shared, finalReads, record } = files
   if (shared !== undefined) return acks.filter(({ id }) => shared.lost.has(id ?? ''))
-  return lostWrites(store, acks, finalReads, record.runbook.topology)
+  const unprocessed = unprocessedKeys(files)
+  return lostWrites(
+    store,
+    acks.filter(({ key }) => !unprocessed.has(key)),
+    finalReads,
+    record.runbook.topology,
+  )
 }
 
 /** Unknown writes that were read and are gone, each as an ack at the time when it was sent. */
@@ -351,7 +355,10 @@ export function computeCheckerMetrics(files: DrillFiles): CheckerMetrics {
   const drill = indexDrill(files)
   const isComplete = [...drill.areas.values()].every(({ missing }) => missing === 0)
   const incidents = drill.causes.map((cause) => computeIncidentMetrics(drill, cause))
-  const loss = lossValues(drill, isComplete && files.shared?.isPartial !== true && !isReadFromCache(files))
+  const loss = lossValues(
+    drill,
+    isComplete && files.shared?.isPartial !== true && !isReadFromCache(files) && unprocessedKeys(files).size === 0,
+  )
   const acked = ackValues(drill, isComplete)
   const { delivered, appliedTwice } = duplicates(files.finalReads, files.record.runbook.topology)
   return {

@@ -1,4 +1,5 @@
 // Examples of the rules of the kind `objective`.
+import type { EffectLookup } from '#schema/effect.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
 import type { AppConnections } from '#schema/database-failover.ts'
 import { europe, us } from '#test/fixtures/plain-histories.ts'
@@ -6,6 +7,7 @@ import { plainTopology } from '#test/fixtures/plain-stack.ts'
 import { doesNotApply, type Examples, fails, isUnknown, passes } from './examples.ts'
 import {
   at,
+  delaying,
   drill,
   emulatedFailover,
   failover,
@@ -22,6 +24,7 @@ import {
   queue,
   registers,
   unread,
+  withEffects,
   withFault,
   withObjectives,
   withoutPrimary,
@@ -30,6 +33,7 @@ import {
   withRunbook,
   withStep,
   withTopology,
+  withWorker,
 } from './records.ts'
 
 const quiet = drill([], { plan: noFault })
@@ -235,6 +239,16 @@ const unreadReplica = withReads(consistent, { replicas: new Map([['db', null]]) 
 const anomalies = (limits: object, record = staleAfterHeal) => withObjectives(record, { anomalies: limits })
 const convergence = (limit: string, record = staleAfterHeal) => withObjectives(record, { convergence: limit })
 const delay = (limit: string, record = queue(32)) => withObjectives(record, { 'delivery-delay': limit })
+const calm = drill([])
+const atOnce = (sentS: number): number => sentS
+const caughtUp = withEffects(calm, delaying(10, 32, 32))
+const unreadable = (fromS: number, toS: number) => ({ unreadable: [{ fromNs: at(fromS), toNs: at(toS) }] })
+
+function withFirstEffect(changes: Partial<EffectLookup>) {
+  const lookup = { absentNs: null, foundNs: at(1), count: 1, ...changes }
+  return withEffects(calm, atOnce, { byKey: { [calm.operations[0]!.key]: lookup } })
+}
+
 const drain = (limit: string, record = queue(32)) => withObjectives(record, { 'drain-time': limit })
 
 function linearizable(wanted: boolean, found: boolean | null): DrillRecord {
@@ -285,7 +299,69 @@ const workloadExamples: Examples = {
       'not read',
     ),
   ],
+  effect: [
+    passes('each effect appears at once', withEffects(calm, atOnce), '500 of 500 in time; none lost'),
+    passes('a lost write has none', withEffects(lossy, delaying(9, 10)), '470 of 470 in time'),
+    passes(
+      'the worker waits for the database',
+      withEffects(emulatedFailover([]), delaying(9, 19, 19)),
+      'apart from the outage',
+    ),
+    passes(
+      'the fault hides them',
+      withEffects(calm, delaying(10, 32, 32), unreadable(10, 31)),
+      'apart from the outage',
+    ),
+    fails(
+      'they are hidden without a fault',
+      withEffects(calm, delaying(35, 36, 46), unreadable(35, 45)),
+      '10 of 500 late',
+      'outside-fault',
+      'cpu',
+    ),
+    fails(
+      'the worker returns long after the database',
+      withEffects(emulatedFailover([]), delaying(9, 21, 21)),
+      'by at least 1.00 s',
+      'outside-fault',
+      'cpu',
+    ),
+    fails('the worker catches up', caughtUp, 'none lost; drained in 2.0-2.2 s', 'outside-fault', 'cpu'),
+    fails('it never does', withEffects(calm, delaying(10, 50)), 'the last 400 still not done', 'cpu'),
+    fails(
+      'a stuck worker may hold the jobs',
+      withEffects(calm, delaying(10, 50), { backlog: 0 }),
+      '400 not done and 0 jobs',
+      'cpu',
+    ),
+    fails('jobs are overtaken', withEffects(calm, delaying(8, 10)), '20 missing, either lost or awaiting'),
+    fails('the broker holds some', withEffects(calm, delaying(8, 10), { backlog: 14 }), 'so at least 6 lost'),
+    fails('it holds none', withEffects(calm, delaying(8, 10), { backlog: 0 }), 'in time; 20 lost'),
+    fails(
+      'one is late by less than the stalls',
+      withFirstEffect({ absentNs: at(5.032), foundNs: at(6) }),
+      'at least 2 ms',
+      'outside-fault',
+      'stall',
+      'cpu',
+    ),
+    fails('an effect is repeated', withFirstEffect({ count: 2 }), '1 repeated'),
+    fails('an effect vanishes', withFirstEffect({ count: 0 }), '1 missing'),
+    isUnknown('no lookup was near the limit', withFirstEffect({ foundNs: at(9) }), '1 possibly late'),
+    isUnknown('the last lookup fails', withEffects(calm, atOnce, { doubt: 'unreadable' }), 'unreadable'),
+    isUnknown('operations are missing', withEffects(incomplete, atOnce), 'not collected'),
+    isUnknown('nothing was recorded', withWorker(calm), 'missing from the record'),
+    doesNotApply('there is no worker', good, 'has no effect'),
+  ],
   'drain-time': [
+    passes('the effects drain in time', drain('3s', caughtUp), '2.0-2.2 s'),
+    fails(
+      'the effects never drain',
+      drain('3s', withEffects(calm, delaying(10, 50))),
+      'at least 50.00 s',
+      'outside-fault',
+      'cpu',
+    ),
     passes('the backlog drains in time', drain('3s'), '1.91-2.13 s'),
     fails('the backlog drains too late', drain('1s'), '1.91-2.13 s', 'outside-fault', 'cpu'),
     fails('it is late by less than the stalls', drain('1909ms'), '1.91', 'outside-fault', 'stall', 'cpu'),

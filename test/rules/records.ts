@@ -4,6 +4,7 @@ import type { ClientOperation } from '#harness/measure/history/operations.ts'
 import type { DrillRecord, ExecutedStep } from '#harness/measure/record.ts'
 import { registerStack } from '#harness/registry.ts'
 import type { StackDescription } from '#harness/stack.ts'
+import type { EffectEvidence } from '#schema/effect.ts'
 import type { Evidence } from '#schema/evidence.ts'
 import type { FinalReads } from '#schema/final-reads.ts'
 import { type FaultRecord, faultRecord } from '#schema/journal.ts'
@@ -171,6 +172,37 @@ function stackVariant(name: string, changes: Partial<StackDescription>) {
   registerStack({ ...plainStack, name, describe: (topology) => ({ ...plainStack.describe(topology), ...changes }) })
   return (record: DrillRecord): DrillRecord => withTopology(record, { stack: name })
 }
+
+const effect = { withinMs: 5000, isRead: false, isListed: true }
+export const withWorker = stackVariant('with-worker', { effect })
+export const withWorkerBehindRead = stackVariant('with-worker-behind-read', { effect: { ...effect, isRead: true } })
+
+/**
+ * Adds the effects of the writes, which are polled every 200 ms until 80 s.
+ * @param appearsAtS the time of the effect of a write, which may be Infinity
+ */
+export function withEffects(
+  record: DrillRecord,
+  appearsAtS: (sentS: number) => number,
+  changes: Partial<EffectEvidence> = {},
+): DrillRecord {
+  const byKey: EffectEvidence['byKey'] = {}
+  for (const { key, seq } of record.operations.filter(({ kind, outcome }) => kind === 'write' && outcome === 'ok')) {
+    const atS = appearsAtS(seq / 10)
+    byKey[key] =
+      atS === Infinity
+        ? { absentNs: at(80), foundNs: null, count: 0 }
+        : { absentNs: at(atS), foundNs: at(atS + 0.2), count: 1 }
+  }
+  const effects = { unreadable: [], backlog: null, doubt: null, ...changes, byKey: { ...byKey, ...changes.byKey } }
+  return withWorker(withEvidence(record, { effects }))
+}
+
+/** The effects of the writes in a period appear at `atS`, and the others at once. */
+export const delaying =
+  (fromS: number, toS: number, atS = Infinity) =>
+  (sentS: number) =>
+    sentS >= fromS && sentS < toS ? atS : sentS
 
 export const withoutPrimary = stackVariant('without-primary', { hasPrimary: false })
 export const withoutWrites = stackVariant('without-writes', { workloads: [] })

@@ -1,6 +1,6 @@
 // Connects a load client to the driver in its settings, and serves the routes of src/schema/driver.ts.
 import { appendFileSync } from 'node:fs'
-import type { FastifyInstance } from 'fastify'
+import type { FastifyInstance, FastifyReply } from 'fastify'
 import { listDatabases } from '#databases/registry.ts'
 import { type ClientSettings, finalReadRequest, trialRequest, verifyRequest, type WrittenKey } from '#schema/driver.ts'
 import { type Area, ports } from '#schema/sites.ts'
@@ -75,7 +75,10 @@ export async function configuredClient(
   const events = new EventLog('client', area, undefined, log)
   const roles = await createRoleMonitor(settings.members, quote)
   let testKey: WrittenKey | undefined
-  const verify = createVerifier(driver, undefined, (key) => (testKey = key))
+  let isDeferred: true | undefined
+  const verify = createVerifier(driver, { onDeferred: () => (isDeferred = true) }, (key) => (testKey = key))
+  const unavailable = (reply: FastifyReply) => (error: unknown) =>
+    reply.code(503).send({ error: 'unavailable', reason: quote(messageOf(error)) })
   const reader = await createReplicaReader(settings.replicas)
   const redacting =
     (invoke: Driver['invoke']): Driver['invoke'] =>
@@ -113,9 +116,15 @@ export async function configuredClient(
         return runTrial({ ...request, secrets: [...settings.secrets, ...request.secrets] }, clients, observer)
       })
       control.post('/deliveries', (_incoming, reply) =>
-        driver
-          .deliveries?.(finalReadTimeoutMs)
-          .catch((error: unknown) => reply.code(503).send({ error: 'unavailable', reason: quote(messageOf(error)) })),
+        driver.deliveries?.(finalReadTimeoutMs).catch(unavailable(reply)),
+      )
+      control.post('/effects', ({ body }, reply) =>
+        driver.effect
+          ?.count(expectShape(finalReadRequest, body).writes)
+          .then((counts) => ({ counts }), unavailable(reply)),
+      )
+      control.get('/backlog', (_incoming, reply) =>
+        driver.effect?.backlog().then((jobs) => ({ jobs }), unavailable(reply)),
       )
       control.post('/final-read', async (incoming, reply) => {
         const { writes, member, prefix } = expectShape(finalReadRequest, incoming.body)
@@ -141,6 +150,7 @@ export async function configuredClient(
             present: keys.filter((key) => written.has(key)),
             altered: altered.map(([key]) => key),
             listed,
+            isDeferred,
             isStandby: direct?.isStandby,
           }
         } catch (error) {
@@ -148,7 +158,7 @@ export async function configuredClient(
             const present = [...new Set([...error.keysByServer.values()].flat())]
             return { present, byServer: Object.fromEntries(error.keysByServer) }
           }
-          return reply.code(503).send({ error: 'unavailable', reason: quote(messageOf(error)) })
+          return unavailable(reply)(error)
         }
       })
     },

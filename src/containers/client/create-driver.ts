@@ -16,6 +16,7 @@ import {
   queryOn,
 } from './drivers/database.ts'
 import { type ConfiguredDriver, type Driver, finalReadTimeoutMs, type Observer } from './drivers/driver.ts'
+import type { OpenQuery } from './drivers/effect.ts'
 import type { Connection, ServerStatus } from './drivers/endpoint.ts'
 import { externalPoolSize, guardConnections, protectSystem } from './drivers/external/protect.ts'
 import { invokeOnItems } from './drivers/items.ts'
@@ -64,20 +65,34 @@ export async function createDriver(
 ): Promise<ConfiguredDriver> {
   if (settings.kind === 'url') return createUrlDriver(settings, clients)
   if (settings.kind === 'check') return (await import('./drivers/http.ts')).createCheckDriver(settings, observer)
+  const databases: ConfiguredDriver[] = []
+  const open: OpenQuery = async (query) => {
+    const database = await createUrlDriver(query, clients)
+    databases.push(database)
+    return database
+  }
   const driver =
     settings.kind === 'command'
       ? (await import('./drivers/command.ts')).createCommandDriver(driverCommandPort, settings.workloads, observer)
-      : (await import('./drivers/http.ts')).createHttpDriver(settings, observer)
-  if (settings.verify === undefined) return driver
-  const database = await createUrlDriver(settings.verify, clients)
+      : await createAppDriver(settings, observer, open)
+  const reader = settings.verify === undefined ? driver : await open(settings.verify)
   return {
     ...driver,
-    finalRead: database.finalRead.bind(database),
+    finalRead: reader.finalRead.bind(reader),
     close() {
-      driver.close()
-      database.close()
+      for (const opened of [driver, ...databases]) opened.close()
     },
   }
+}
+
+async function createAppDriver(
+  settings: DriverSettings & { kind: 'http' },
+  observer: Observer,
+  open: OpenQuery,
+): Promise<ConfiguredDriver> {
+  const { session, ...driver } = (await import('./drivers/http.ts')).createHttpDriver(settings, observer)
+  const { createEffectReader } = await import('./drivers/effect.ts')
+  return { ...driver, effect: await createEffectReader(settings, session, open) }
 }
 
 /** A final read that bypasses proxies, Sentinels and the app. @throws if the member has no URL or is unreadable */

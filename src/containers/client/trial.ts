@@ -7,6 +7,8 @@ import { createVerifier } from './verify.ts'
 
 /** The whole command should take under 10 s, even if the app hangs. */
 const limits = { visibleWithinMs: 2000, timeLimitMs: 5000 }
+/** The further wait for an effect. The harness waits 30 s in all. */
+const maxEffectMs = 20_000
 /** Characters per message. More is searched than shown, because truncating can split a secret. */
 const [searchedLength, shownLength] = [20_000, 3000]
 /** A token that a faulty login fails to capture is known only by its appearance. */
@@ -29,7 +31,8 @@ export async function runTrial(request: TrialRequest, clients: number, observer:
       exchanges.set(messages.join(), messages)
     },
   })
-  const problem = await createVerifier(driver, limits)()
+  const timeLimitMs = limits.timeLimitMs + Math.min(driver.effect?.withinMs ?? 0, maxEffectMs)
+  const problem = await createVerifier(driver, { ...limits, timeLimitMs })()
   driver.close()
   const redact = redactor(secrets)
   const show = (text: string): string => {

@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import type { VerifyProblem, VerifyRequest, WrittenKey } from '#schema/driver.ts'
+import { effectHint } from '#schema/effect.ts'
 import { isSharedWorkload, readTypes, type SharedWorkloadName } from '#schema/workload.ts'
 import { pollFor } from '#util/wait.ts'
 import { Attempt } from './drivers/attempt.ts'
@@ -10,6 +11,7 @@ import {
   type Completion,
   type ConfiguredDriver,
   DriverError,
+  type EffectReader,
   type Invocation,
   isShared,
   problemOf,
@@ -60,16 +62,49 @@ async function verifyQueue(
     throw new DriverError('`progress` must return the number of keys that `delivered` returns', { cause: 'contract' })
 }
 
+/** A worker without a health check may start this much later than the app. */
+const workerStartMs = 30_000
+const backgroundHint = `If a worker stores it later, ${effectHint}`
+
+/**
+ * Returns a function that resolves with a test write whose effect has appeared. That may be the write of an earlier
+ * call, because an effect can take longer than one test.
+ */
+function createEffectTest(effect: EffectReader) {
+  let awaited: { readonly writes: WrittenKey[]; readonly patience: Attempt } | undefined
+  return async (write: WrittenKey, deadline: Attempt): Promise<WrittenKey> => {
+    awaited ??= { writes: [], patience: new Attempt(effect.withinMs + workerStartMs) }
+    const { writes, patience } = awaited
+    await effect.backlog()
+    writes.push(write)
+    const find = async () => writes[(await effect.count(writes)).findLastIndex((count) => count > 0)] ?? null
+    const found = await pollFor(find, 0.8 * deadline.remainingMs, 250)
+    if (found === null)
+      throw new DriverError(
+        'the effect of a test write has not appeared; check the worker, and that "effect" returns the key',
+        {
+          cause: patience.remainingMs === 0 ? 'contract' : 'unavailable',
+        },
+      )
+    awaited = undefined
+    const [count] = await effect.count([{ key: `verify-${randomUUID()}`, id: found.id }])
+    if (count === 0) return found
+    throw new DriverError('"effect" found a key that was never written; make it compare {key}', { cause: 'contract' })
+  }
+}
+
 /**
  * @param visibleWithinMs how long a write may take to reach the replica that serves reads
  * @param timeLimitMs for the whole test; the harness waits 15 s
+ * @param onDeferred called if the first tests do not find their key at once
  */
 export function createVerifier(
   driver: ConfiguredDriver,
-  { visibleWithinMs = 5000, timeLimitMs = 12_000 } = {},
+  { visibleWithinMs = 5000, timeLimitMs = 12_000, onDeferred = (): unknown => null } = {},
   onWritten?: (written: WrittenKey) => void,
 ): (request?: VerifyRequest) => Promise<VerifyProblem | null> {
   let hasPassed = false
+  const testEffect = driver.effect && createEffectTest(driver.effect)
 
   async function verify(withSetup: boolean): Promise<void> {
     let deadline = new Attempt(timeLimitMs)
@@ -87,29 +122,39 @@ export function createVerifier(
     if (driver.isAvailabilityOnly) return void (await invoke(availabilityCheck))
     // Once the workload has passed, a missing key indicates replication lag or a failover.
     const missing = { cause: hasPassed ? 'unavailable' : 'contract' } as const
-    const [written, unwritten] = [`verify-${randomUUID()}`, `verify-${randomUUID()}`]
-    const { id = null } = await invoke({ kind: 'write', type: 'add', key: written, value: testValue, seq: 0 })
+    const [fresh, unwritten] = [`verify-${randomUUID()}`, `verify-${randomUUID()}`]
+    const ack = await invoke({ kind: 'write', type: 'add', key: fresh, value: testValue, seq: 0 })
+    const write = { key: fresh, id: ack.id ?? null }
+    // A health check asks only whether requests succeed. The rule `effect` judges the worker.
+    const awaitsEffect = testEffect !== undefined && (withSetup || !hasPassed)
+    const isRead = driver.effect?.isRead === true
+    const { key: written, id } = isRead && awaitsEffect ? await testEffect(write, deadline) : write
     const has = async (key: string): Promise<boolean> =>
       !(await invoke({ kind: 'read', type: 'contains', key, id })).stale
+    if (isRead && !awaitsEffect) return void (await has(written))
     const visibility = new Attempt(visibleWithinMs)
     while (!(await has(written))) {
+      if (!hasPassed) onDeferred()
       if (visibility.remainingMs === 0)
         throw new DriverError(
-          'the workload cannot find a key that it wrote; check that its read returns the key',
+          `the workload cannot find a key that it wrote; check that its read returns the key. ${backgroundHint}`,
           missing,
         )
       await setTimeout(100)
     }
     onWritten?.({ key: written, id })
+    if (!isRead && awaitsEffect) await testEffect(write, deadline)
     if (hasPassed) return
     if (await has(unwritten))
       throw new DriverError('the workload found a key that it never wrote; make its read report missing keys', missing)
     const row = (await driver.finalRead([{ key: written, id }], deadline.remainingMs)).find(([key]) => key === written)
-    if (row === undefined)
+    if (row === undefined) {
+      onDeferred()
       throw new DriverError(
-        'the final read cannot find a written key; check that verify.query returns the keys',
+        `the final read cannot find a written key; check that verify.query returns the keys. ${backgroundHint}`,
         missing,
       )
+    }
     if (row[1] !== undefined && row[1] !== String(testValue))
       throw new DriverError('the final read returns a `value` that was not written; correct or omit it', missing)
     if (driver.declaredWorkloads?.includes('queue')) await verifyQueue(driver, written, invoke, deadline)

@@ -110,7 +110,8 @@ export function connectRedis(url: DatabaseUrl, address: DatabaseHost, name?: str
       return keys.flatMap((key, index): Row[] => (values[index] === null ? [] : [[key, values[index]!]]))
     },
     items: (key) => itemsOf(redis, `firedrill:${key}`, () => node),
-    query: async (text, attempt) => (await call<string[]>(attempt, ...text.trim().split(/\s+/))).map((key) => [key]),
+    query: async (text, attempt) =>
+      [await call<string[] | number>(attempt, ...text.trim().split(/\s+/))].flat().map((key) => [String(key)]),
     isClosed: () => redis.status !== 'ready',
     close: () => redis.disconnect(),
   }

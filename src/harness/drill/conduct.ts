@@ -11,6 +11,7 @@ import { messageOf } from '#util/errors.ts'
 import { createLoadPlan } from '#harness/runbook/load-plan.ts'
 import { Interrupted } from '#util/wait.ts'
 import type { Collector } from './collect/collector.ts'
+import { type EffectWatch, watchEffects } from './collect/effect-watch.ts'
 import type { LiveDrillFile } from './live-drill.ts'
 import type { Note, Progress } from './progress.ts'
 import { disturbedPeriodOf } from './steps/changes.ts'
@@ -54,9 +55,16 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
   const { options, collector, abortWatches, steps, live } = run
   const evidence: Evidence = {}
   const interruptions: string[] = []
+  using effects = watchEffects({
+    world: options.world,
+    clock: collector.clock,
+    load: collector.loads[0],
+    faults: () => steps.faults,
+    signal: run.signal,
+  })
   try {
     await steps.liveFaults.start()
-    await beginLoad(run)
+    await beginLoad(run, effects)
     for (const abortWatch of abortWatches) abortWatch.start()
     await steps.method()
   } catch (error) {
@@ -87,6 +95,10 @@ export async function executeDrill(run: ExecutionContext): Promise<ExecutionResu
       }
       try {
         await endLoad(run)
+        if (effects !== undefined && interruptions.length === 0)
+          evidence.effects = await effects
+            .finish(note)
+            .catch((error: unknown) => void interruptions.push(describeInterruption(error)))
       } finally {
         if (failover !== undefined) await heal()
       }
@@ -126,13 +138,17 @@ export async function returnLostRegions({ options, steps }: ExecutionContext): P
   return { permanentHealErrors, unmonitoredMs: await steps.liveFaults.stop() }
 }
 
-async function beginLoad({ options, drill, collector }: ExecutionContext): Promise<void> {
+async function beginLoad(
+  { options, drill, collector }: ExecutionContext,
+  effects: EffectWatch | undefined,
+): Promise<void> {
   const { loads } = collector
   if (needsIdleStart(options.loaded.runbook)) await options.world.sleep(idleBeforeLoadMs)
   await Promise.all([
     collector.cpuWait.start(),
     ...loads.map((load) => load.writeMarkers(drill, options.case?.earlierWrites)),
   ])
+  await effects?.start(drill)
   const fromNs = (await collector.clock.query()) + beginsInNs
   await Promise.all(loads.map((load) => load.start(createLoadPlan(load.runbook, drill, load.seed, fromNs))))
   const { rate, ramp, from } = options.loaded.runbook.load

@@ -11,7 +11,7 @@ import { exitCodes, type Journal } from '#schema/journal.ts'
 import { withDataSets } from './data-sets.ts'
 import { internalMetrics, journalMetrics, reportDetails } from './metrics.ts'
 import { Reasons } from './reasons.ts'
-import { queueTables, trafficTables } from './tables.ts'
+import { effectTables, queueTables, trafficTables } from './tables.ts'
 
 /** The members of `Stack` that contribute to a journal. */
 interface StackJudgment {
@@ -53,7 +53,13 @@ function journalOf(drill: Drill, stack: StackJudgment): Journal {
     dataSet: record.dataSet,
     rules,
     ...journalMetrics(drill, reasons),
-    tables: [...queueTables(context), ...(record.tables ?? []), ...(analysis.tables ?? []), ...trafficTables(context)],
+    tables: [
+      ...queueTables(context),
+      ...effectTables(context),
+      ...(record.tables ?? []),
+      ...(analysis.tables ?? []),
+      ...trafficTables(context),
+    ],
     ...internalMetrics(analysis.metrics, reasons),
     unknown: reasons.unknown,
     unverified: reasons.unverified,

@@ -32,3 +32,22 @@ export function trafficTables({ record }: History): readonly ResultTable[] {
   const note = 'Counted under load. A connection counts when it is opened. The load clients also probe the stores.'
   return [{ title: 'Traffic between services', note, columns: ['caller and callee', ...counters], rows }]
 }
+
+export function effectTables({ effects }: History): readonly ResultTable[] {
+  if (effects === undefined) return []
+  const { expected, late, undecided, outstanding, skipped, lost, repeated, backlog, drainTime, doubt } = effects
+  const missing = outstanding + skipped
+  const reason = doubt ?? (lost === missing ? null : 'missing effects may still appear')
+  const rows = [
+    ['expected', expected],
+    ['late', late.length],
+    ['possibly late', undecided],
+    ['missing at the end', missing],
+    ['jobs still queued', backlog ?? 'not counted'],
+    ['lost', reason === null ? lost : formatTally({ count: lost, reason })],
+    ['repeated', repeated?.length ?? 'not counted: it needs a query'],
+    ['time to drain', formatConvergence(drainTime)],
+  ]
+  const note = 'Includes probe writes. record.json has the times of each effect.'
+  return [{ title: 'Effects', note, columns: ['metric', 'measured'], rows }]
+}

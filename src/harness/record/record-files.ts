@@ -118,6 +118,7 @@ const dataSetReads = z.object({
   primary: rowsRead.nullable(),
   sides: mapOf(ids.transform((keys) => new Set(keys)).nullable()).optional(),
   badRows: z.object({ duplicated: ids.optional(), altered: ids, unexpected: ids.optional() }).optional(),
+  isDeferred: z.boolean().optional(),
   regionalKeys: natural.optional(),
   standbyLacks: z.record(z.string(), ids).optional(),
   derived: z.record(z.string(), byRegion.nullable()),

@@ -30,7 +30,8 @@ function describeUnlistedStores(topology: Topology, services: readonly Service[]
 }
 
 export function stackFactsOf(topology: Topology): StackFacts {
-  const { label, summary, stores, hasPrimary, hasEpochs, isAvailabilityOnly, writeHosts } = describeStack(topology)
+  const { label, summary, stores, hasPrimary, hasEpochs, isAvailabilityOnly, writeHosts, effect } =
+    describeStack(topology)
   // A pod repeats the facts of its owner.
   const services = listServices(topology).filter(({ kind }) => kind !== 'pod' && kind !== 'disks')
   const notCovered = [...describeNotCovered(services), ...describeUnlistedStores(topology, services)]
@@ -39,6 +40,7 @@ export function stackFactsOf(topology: Topology): StackFacts {
   if (loadTargetOf(topology) === 'database') facts.hasOwnClient = true
   if (writeHosts !== undefined) facts.writeHosts = writeHosts
   if (watchedServicesOf(topology).length > 0) facts.hasWatchedServices = true
+  if (effect !== undefined) facts.effect = effect
   if (isAvailabilityOnly) facts.isAvailabilityOnly = true
   if (services.some(({ readsKeys }) => readsKeys === 'singly')) facts.isReadIndirectly = true
   return capacity === undefined ? facts : { ...facts, capacity }

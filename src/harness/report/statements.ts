@@ -119,8 +119,12 @@ function withoutLimit(journal: Journal): readonly Statement[] {
 export function rootProblemsOf(journal: Journal): readonly RuleResult[] {
   const problems = [...objectivesOf(journal), ...checksOf(journal)].filter(withholdsPass)
   const recovery = problems.find(({ id }) => id === 'rto' || id === 'app-recovery')
+  // Writes that may still be queued leave the recovery unverified.
+  const hasBacklog =
+    journal.stack.effect?.isRead && problems.some(({ id, status }) => id === 'effect' && status === 'fail')
   const isRepeated = ({ id, status }: RuleResult): boolean => {
     if (id === 'drill-complete') return journal.interruption !== null
+    if (hasBacklog && id === recovery?.id && status === 'unknown' && journal.unverified?.['rto.restoredMs']) return true
     if (recovery === undefined || (status === 'fail' && recovery.status !== 'fail')) return false
     return journal.rto.ongoingOutageMs !== null && endlessOutageRules.has(id)
   }

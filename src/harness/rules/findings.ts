@@ -5,6 +5,8 @@ import { countsTowardsRto, failoverOf, restoreSteps } from '#harness/measure/inc
 import { stableRecoveryMs } from '#harness/measure/incidents/service.ts'
 import { lateHealMs } from '#harness/measure/history/fault-spans.ts'
 import type { Drill } from '#harness/measure/measure.ts'
+import { hasAcceptedWrites } from '#harness/workloads/effect.ts'
+import { effectHint } from '#schema/effect.ts'
 import { areasAbove, errorRateOf, formatErrorRate } from '#harness/measure/metrics/error-rate.ts'
 import { compareSurvivorReads } from '#harness/measure/metrics/loss.ts'
 import { describeRivalPrimaries } from '#harness/measure/metrics/roles.ts'
@@ -157,10 +159,14 @@ const availabilityFindings = [
     id: 'stale-reads',
     summary: 'No stale read is served without an objective that limits them.',
     remedy: 'Set the objective `anomalies.stale-reads`.',
-    find: ({ context, staleReads }) =>
-      staleReads > 0 && context.record.runbook.objectives.anomalies?.['stale-reads'] === undefined
-        ? `Stale reads were served (${staleReads}). To limit them, set the objective anomalies.stale-reads.`
-        : null,
+    find({ context: { record, stack }, staleReads }) {
+      const isJudged =
+        stack.effect?.isRead === true || record.runbook.objectives.anomalies?.['stale-reads'] !== undefined
+      if (staleReads === 0 || isJudged) return null
+      if (stack.effect === undefined && (record.finalReads.isDeferred === true || hasAcceptedWrites(record)))
+        return `Reads missed acknowledged writes (${staleReads}), which suggests late background work. To judge it, ${effectHint}.`
+      return `Stale reads were served (${staleReads}). To limit them, set the objective anomalies.stale-reads.`
+    },
   }),
   finding({
     id: 'same-primary',

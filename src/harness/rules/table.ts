@@ -8,6 +8,7 @@ import { findingRules } from './findings.ts'
 import { livenessRules, unexplainedIncidents } from './liveness.ts'
 import { appRecovery } from './objectives/app-recovery.ts'
 import { anomalies, convergence, deliveryDelay, drainTime, linearizable } from './objectives/consistency.ts'
+import { effect } from './objectives/effect.ts'
 import { expectations } from './objectives/expectations.ts'
 import { lostWrites, rpo } from './objectives/loss.ts'
 import { failbackFailed, failbackGap, longestGap, rto, rtoFirstWrite } from './objectives/recovery.ts'
@@ -41,6 +42,7 @@ const objectiveRules: { readonly [Name in keyof Objectives]-?: Rule & { readonly
 export const coreRules: readonly Rule[] = [
   ...Object.values(objectiveRules),
   expectations,
+  effect,
   ...safetyRules,
   ...livenessRules,
   ...validityRules,

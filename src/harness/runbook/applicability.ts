@@ -67,7 +67,7 @@ function* unexercisedBySteps(runbook: Runbook): Generator<Inapplicable> {
     yield* missingFor(['region-return'], runbook, 'a healed fault that stops or cuts off one of several regions')
   if (runbook.load.reads === 1 && !describeStack(runbook.topology).isAvailabilityOnly)
     yield* missingFor(writeObjectives, runbook, 'a load that writes', 'Set load.reads below 1')
-  if (runbook.load.reads === 0)
+  if (runbook.load.reads === 0 && runbook.load.workload !== 'set')
     yield* missingFor(['convergence', 'delivery-delay', 'drain-time'], runbook, 'reads', 'Raise load.reads')
   if (!leaves.some(disturbs))
     yield* missingFor(['rto', 'rto-first-write'], runbook, 'a non-background fault, a switchover or a failover')
@@ -79,7 +79,7 @@ function* unexercisedBySteps(runbook: Runbook): Generator<Inapplicable> {
     yield* missingFor(['failback-gap', 'failback-failed'], runbook, 'an action: failback')
 }
 
-function* unexercisedByWorkload({ load: { workload, reads }, objectives }: Runbook): Generator<Inapplicable> {
+function* unexercisedByWorkload({ load: { workload, reads }, objectives, topology }: Runbook): Generator<Inapplicable> {
   const misfit = (path: Path, remedy = 'Choose another load.workload'): Inapplicable => ({
     path: ['objectives', ...path],
     reason: `does not apply to the ${workload} workload`,
@@ -87,8 +87,9 @@ function* unexercisedByWorkload({ load: { workload, reads }, objectives }: Runbo
   })
   if (objectives.linearizable !== undefined && workload !== 'register')
     yield misfit(['linearizable'], 'Use workload: register')
-  for (const name of ['delivery-delay', 'drain-time'])
-    if (name in objectives && workload !== 'queue') yield misfit([name], 'Use workload: queue')
+  if ('delivery-delay' in objectives && workload !== 'queue') yield misfit(['delivery-delay'], 'Use workload: queue')
+  if ('drain-time' in objectives && workload !== 'queue' && describeStack(topology).effect === undefined)
+    yield misfit(['drain-time'], 'Use workload: queue or an effect')
   let kinds: readonly string[] = workload === 'queue' ? messageAnomalyKinds : ['stale-reads']
   if (isSharedWorkload(workload)) kinds = ['lost-updates', ...anomalyKindsOf(workload)]
   else if ('convergence' in objectives) yield misfit(['convergence'])

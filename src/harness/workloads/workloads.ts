@@ -7,10 +7,13 @@ import {
   identityOf,
   toClientOperation,
 } from '#harness/measure/history/operations.ts'
+import { effectHint } from '#schema/effect.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
+import { formatCount } from '#schema/values.ts'
 import { faultEnds, faultSpans } from '#harness/measure/history/fault-spans.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
 import { checkConsistency, type ConsistencyInput } from './check.ts'
+import { checkEffects, type EffectResult, findUnprocessed } from './effect.ts'
 import { checkQueue, type QueueResult } from './queue.ts'
 
 export interface WorkloadResult {
@@ -20,9 +23,10 @@ export interface WorkloadResult {
   readonly vanished?: readonly ClientOperation[]
   /** For `set`: the keys of writes that took effect although they were reported as failed, if the primary was read. */
   readonly appliedRejections?: readonly string[]
-  /** For a shared workload: the reason why `lost` is null or may be incomplete. */
+  /** The reason why `lost` is null or may be incomplete. */
   readonly lossDoubt?: string | undefined
   readonly consistency?: Consistency
+  readonly effects?: EffectResult | undefined
   readonly queue?: QueueResult
   readonly anomalies?: readonly Anomaly[]
 }
@@ -96,13 +100,28 @@ function checkSet(
   }
 }
 
+/** A write that a worker may still store is not lost, and a write that is lost needs no effect. */
+function withBackgroundWork(record: DrillRecord, acks: readonly AckedWrite[], result: WorkloadResult): WorkloadResult {
+  const unprocessed = new Set(findUnprocessed(record, result.lost ?? [], acks))
+  const lost = new Set(result.lost).difference(unprocessed)
+  const effects = checkEffects(
+    record,
+    acks.filter((ack) => !lost.has(ack)),
+  )
+  const areAllLost = effects !== undefined && effects.lost === effects.skipped + effects.outstanding
+  if (unprocessed.size === 0 || areAllLost) return { ...result, effects }
+  const hint = record.stack.effect === undefined ? `; ${effectHint}` : ''
+  const lossDoubt = `${formatCount(unprocessed.size, 'write')} may still be queued${hint}`
+  return { ...result, effects, lost: [...lost], lossDoubt }
+}
+
 export function checkWorkload(
   record: DrillRecord,
   account: OperationAudit,
   acks: readonly AckedWrite[],
 ): WorkloadResult {
   const { workload } = record.runbook.load
-  if (workload === 'set') return checkSet(record, account, acks)
+  if (workload === 'set') return withBackgroundWork(record, acks, checkSet(record, account, acks))
   const evidence = sharedEvidence(record, account)
   if (workload === 'queue') {
     const queue = checkQueue({ ...evidence, heals: healsOf(record) }, record.originNs, record.finalReads.deliveries)

@@ -48,6 +48,10 @@ for (const [change, message] of [
   [{ write: { ...write, ok: [303] } }, /redirect: PATH/],
   [{ write: { ...write, json: {}, form: {} } }, /at most one/],
   [{ read: [{ ...read, value: '/n' }, read] }, /only the last response/],
+  [{ effect: { within: '5s', read: { get: 'http://mail.example/{key}' } } }, /foreign host mail\.example/],
+  [{ effect: { within: '5s', backlog: { get: 'http://mq.example', value: '/n' } } }, /foreign host mq\.example/],
+  [{ effect: { within: '5s', read: { get: 'http://app/{id}' } } }, /the read uses \{id\}/],
+  [{ effect: { within: '5s', query: 'SELECT 1' } }, /both url and query/],
   [{ ca: 'absent.pem' }, /not a readable PEM/],
 ] as const)
   test(`refuses ${JSON.stringify(change)}`, async (context) => {

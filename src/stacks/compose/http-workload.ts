@@ -2,6 +2,7 @@
 import { z } from 'zod'
 import type { SourceFile } from '#harness/plugin.ts'
 import { type DriverSettings, verifySettings } from '#schema/driver.ts'
+import type { EffectSettings } from '#schema/effect.ts'
 import {
   type HttpTemplate,
   placeholder,
@@ -11,6 +12,7 @@ import {
   texts,
   writeShape,
 } from '#schema/http-template.ts'
+import { drillMs, durationWithin } from '#schema/values.ts'
 import { type Path, reject } from './source-file.ts'
 import { readPem } from './tls-files.ts'
 
@@ -35,6 +37,36 @@ type Request = z.infer<typeof request> & Pick<HttpTemplate, 'id'>
 
 const requestList = <Value>(schema: z.ZodType<Value>) => z.array(schema).min(1, 'expected at least one request')
 
+const backlog = z.union(
+  [
+    z.strictObject({
+      url: verifySettings.shape.url,
+      query: z.union([z.string(), z.array(z.string()).min(1)]).describe('Returns a number. Several are added up.'),
+    }),
+    request.safeExtend({ value: readShape.value.unwrap().describe('The place of the number in the response.') }),
+  ],
+  { error: 'expected { url: URL, query: QUERY }, or a request such as { get: URL, value: /messages }' },
+)
+
+const effect = z
+  .strictObject({
+    within: durationWithin(drillMs.min(2000, 'expected at least 2s, because effects are polled')).describe(
+      'The time limit from the acknowledgment of a write.',
+    ),
+    read: request
+      .safeExtend({ absent: readShape.absent, found: readShape.found })
+      .optional()
+      .describe('A request that finds the effect of `{key}`.'),
+    url: verifySettings.shape.url.optional(),
+    query: z.string().optional().describe('Returns the key of each effect.'),
+    backlog: backlog
+      .optional()
+      .describe('Counts the waiting and unacknowledged jobs, which distinguishes lost from late.'),
+  })
+  .refine(({ url, query }) => (url === undefined) === (query === undefined), 'expected both url and query')
+  .refine(({ read, query }) => read === undefined || query === undefined, 'expected either read or query')
+  .describe("The background work of each write. Without `read` or `query`, the workload's own read shows it.")
+
 /** Returns the schema of a key that holds a request, or a list of them. */
 type OneOrMore = <Value>(name: string, schema: z.ZodType<Value>) => z.ZodType<Value | Value[]>
 
@@ -57,6 +89,7 @@ function workloadForms(oneOrMore: OneOrMore) {
       write: oneOrMore('write', request.safeExtend(writeShape)).describe('The requests that store `{key}`.'),
       read: oneOrMore('read', request.safeExtend(readShape)).describe('The requests that return `{key}`.'),
       verify: verifySettings.optional(),
+      effect: effect.optional(),
     }),
   }
 }
@@ -90,7 +123,8 @@ function toTemplates(context: Context, name: string, stated: Request | Request[]
   const { file, workload, requireHost } = context
   const known = new Set(given)
   return [stated].flat().map((step, index) => {
-    const path = Array.isArray(stated) ? ['workload', name, index] : ['workload', name]
+    const place = ['workload', ...name.split('.')]
+    const path = Array.isArray(stated) ? [...place, index] : place
     const key = methodKeys.find((method) => method in step) ?? 'get'
     const { get, post, put, patch, ...rest } = step
     const url = get ?? post ?? put ?? patch ?? ''
@@ -118,6 +152,16 @@ function toTemplates(context: Context, name: string, stated: Request | Request[]
     if (step.id !== undefined) known.add('id')
     return { ...rest, method: methods[key], url, headers }
   })
+}
+
+function effectOf(context: Context, stated: z.infer<typeof effect>, session: string[]): EffectSettings {
+  const { within: withinMs, read, url, query, backlog: jobs } = stated
+  const settings: EffectSettings = { withinMs }
+  if (read !== undefined) settings.source = toTemplates(context, 'effect.read', read, [...session, 'key', 'id'])
+  if (url !== undefined && query !== undefined) settings.source = { url, query }
+  if (jobs === undefined) return settings
+  if ('url' in jobs) return { ...settings, backlog: { url: jobs.url, queries: [jobs.query].flat() } }
+  return { ...settings, backlog: toTemplates(context, 'effect.backlog', jobs, session) }
 }
 
 /** @throws RunbookInvalid */
@@ -151,11 +195,19 @@ export function httpDriverOf(context: Context): DriverSettings {
       ['workload', 'read', 'value'],
       'this would not be checked, because the final read uses verify. Remove one of them; a Postgres verify.query can return a column named value.',
     )
-  if (write.every(({ id }) => id === undefined) && JSON.stringify(read).includes('{id}'))
+  if (write.every(({ id }) => id === undefined) && JSON.stringify([read, workload.effect?.read]).includes('{id}'))
     reject(
       file,
       ['workload', 'write'],
       'the read uses {id}. Add "id" with its place in the response to a write, such as "id: /id".',
     )
-  return { kind: 'http', login, tls, write, read, verify: workload.verify }
+  return {
+    kind: 'http',
+    login,
+    tls,
+    write,
+    read,
+    verify: workload.verify,
+    effect: workload.effect && effectOf(context, workload.effect, session),
+  }
 }

@@ -80,6 +80,7 @@ export const composeStack: Stack<ComposeTopology> = {
     workloads: topology.driver === 'check' ? [] : topology.workloads,
     consistencyLevels: topology.consistencyLevels,
     writeHosts: topology.writeHosts,
+    effect: topology.effect,
     hasPrimary: topology.roleProbe !== 'none',
     defaults: topology.defaults,
   }),

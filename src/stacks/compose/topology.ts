@@ -3,6 +3,7 @@ import { withClock } from '#schema/clock-skew.ts'
 import type { EmulatedFailover } from '#databases/database.ts'
 import { databaseOf, findScheme } from '#databases/registry.ts'
 import { failoverPorts } from '#schema/database-failover.ts'
+import type { EffectFacts } from '#schema/effect.ts'
 import { areasOf } from '#schema/layout.ts'
 import type { RunbookDefaults } from '#schema/runbook.ts'
 import { ports, type Region } from '#schema/sites.ts'
@@ -69,6 +70,7 @@ export type ComposeTopology = Topology &
     writeHosts?: readonly string[]
     /** Set if the workload names a database for the final read. */
     hasVerify?: boolean
+    effect?: EffectFacts
     workloads: readonly WorkloadName[]
     consistencyLevels: readonly string[]
     /** How a member's role is determined: by the load client in its region, by a command, or not at all. */

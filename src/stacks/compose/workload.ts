@@ -88,6 +88,12 @@ function driverFor(context: Context, region: Region): DriverSettings {
   if (typeof workload === 'string') return { kind: 'url', url: checkDatabaseUrl(context, workload, ['workload']) }
   if ('verify' in workload && workload.verify)
     workload.verify.url = checkDatabaseUrl(context, workload.verify.url, ['workload', 'verify', 'url'])
+  if ('effect' in workload && workload.effect) {
+    const { effect } = workload
+    if (effect.url !== undefined) effect.url = checkDatabaseUrl(context, effect.url, ['workload', 'effect', 'url'])
+    if (effect.backlog && 'url' in effect.backlog)
+      effect.backlog.url = checkDatabaseUrl(context, effect.backlog.url, ['workload', 'effect', 'backlog', 'url'])
+  }
   if ('command' in workload) {
     if (workload.service !== undefined && !outline.services.has(workload.service))
       reject(file, ['workload', 'service'], `the compose file has no active service "${workload.service}"`)
@@ -203,7 +209,9 @@ function resolveStore(context: Context, stated: StoreSettings, path: Path, name?
 
 /** The words of a workload that may name its hosts: all but credentials, schemes and paths. */
 function hostNamesIn(workload: TopologySettings['workload']): readonly string[] {
-  const text = JSON.stringify(typeof workload === 'string' ? workload : { ...workload, verify: null, service: null })
+  const text = JSON.stringify(
+    typeof workload === 'string' ? workload : { ...workload, verify: null, effect: null, service: null },
+  )
   return text.replaceAll(/[\w+]+:\/\/([^/"]*@)?|\/[^"]*/g, ' ').split(/[^\w.-]+/)
 }
 
@@ -251,6 +259,13 @@ function findEntryPoints(context: Context, regions: readonly Region[]): Pick<Com
     ports.add(Number(port || 80))
   }
   return ports.size === 1 ? { entryPoints: { hosts, port: [...ports][0]! } } : {}
+}
+
+function describeEffect(driver: DriverSettings | undefined): Pick<ComposeTopology, 'effect'> {
+  if (driver?.kind !== 'http' || driver.effect === undefined) return {}
+  const { withinMs, source } = driver.effect
+  const isListed = !Array.isArray(source ?? driver.verify ?? driver.read)
+  return { effect: { withinMs, isRead: source === undefined, isListed } }
 }
 
 function findWriteHosts(drivers: readonly DriverSettings[]): Pick<ComposeTopology, 'writeHosts'> {
@@ -317,6 +332,7 @@ export function resolveWorkload({ layout, ...context }: Context & { readonly lay
     ...capabilitiesOf(context.settings, driver),
     ...findEntryPoints(context, layout.regions),
     ...findWriteHosts(drivers),
+    ...describeEffect(first),
     bypassed: findBypassed(context, members),
     roleProbe,
     ...(managed && { managedStores: stores.map(({ store }) => store) }),

@@ -17,6 +17,7 @@ export async function loadExternal(path: string, overrides: readonly string[]): 
   const isMapping = typeof form === 'object' && form !== null
   if (isMapping && 'command' in form)
     reject(file, ['external'], 'a driver command needs a compose stack. Use a URL or HTTP templates.')
+  if (isMapping && 'effect' in form) reject(file, ['external', 'effect'], 'an effect needs a compose stack. Remove it.')
   const target = isMapping ? httpWorkloadSchema({ ...form }) : z.string('expected a URL or HTTP templates')
   const { external, ...settings } = parseSettings(file, settingsSchema.extend({ external: target }))
   const used: Record<string, string> = {}

@@ -10,6 +10,8 @@ import { testWorldName } from '#test/rigs/world-name.ts'
 
 const world = testWorldName('cases')
 const stack = ['--topology', 'test/fixtures/broken-app/topology.yaml', '--set', 'topology.environment.DEFECT=crash']
+const effect = '{ within: 10s, url: "postgres://notes:${POSTGRES_PASSWORD}@db/notes", query: SELECT key FROM notes }'
+stack.push('--set', `topology.workload.effect=${effect}`)
 const run = (...options: string[]) => firedrill('run', 'database-failover', ...stack, '--world', world, ...options)
 
 void test('each case has its own verdict, and only a damaged app is restarted', async (context) => {
@@ -38,6 +40,7 @@ void test('each case has its own verdict, and only a damaged app is restarted', 
   assert.deepEqual(emptiedTables, ['cache'])
   assert.deepEqual(readOnly!.restarts, [])
   assert.equal(reset!.rpo['database']?.lostCount, 0)
+  for (const own of [reset!, readOnly!]) assert.match(resultOf(own, 'effect').reason, /^(\d+) of \1 in time.*none lost/)
   const markers = (own = reset) => Number(/all (\d+) marker/.exec(resultOf(own!, 'earlier-data-survives').reason)![1])
   assert.ok(markers(readOnly) > 2 * markers(reset), "the second case must look up the first one's writes")
 

@@ -44,7 +44,9 @@ export function itemsOn(link: DatabaseConnection, key: string): Items {
 
 export async function queryOn(link: DatabaseConnection, text: string, attempt: Attempt): Promise<readonly Row[]> {
   if (link.query !== undefined) return link.query(text, attempt)
-  throw new DriverError('the database of verify.url has no queries; remove "verify"', { cause: 'contract' })
+  throw new DriverError('this database has no queries; remove "verify", or use a request for the effect', {
+    cause: 'contract',
+  })
 }
 
 export type Server = Endpoint<ServerStatus, DatabaseConnection>

@@ -1,6 +1,7 @@
 // A driver makes one attempt at one operation on the system under test. It never retries.
 import type { Deliveries } from '#schema/delivery.ts'
 import type { VerifyProblem, WrittenKey } from '#schema/driver.ts'
+import type { EffectFacts } from '#schema/effect.ts'
 import type { Inspection, Leftovers, TeardownRequest } from '#schema/external-data.ts'
 import type { Operation } from '#schema/operation.ts'
 import type { SharedInvocation, WorkloadName } from '#schema/workload.ts'
@@ -85,7 +86,16 @@ export interface ConfiguredDriver extends Driver {
   finalRead(writes: readonly WrittenKey[], timeoutMs: number): Promise<readonly Row[]>
   /** For the `queue` workload. */
   deliveries?(timeoutMs: number): Promise<Deliveries>
+  readonly effect?: EffectReader | undefined
   close(): void
+}
+
+/** Its functions reject if the source cannot be read. */
+export interface EffectReader extends Pick<EffectFacts, 'withinMs' | 'isRead'> {
+  /** The number of effects of each write. A request finds at most one. */
+  readonly count: (writes: readonly WrittenKey[]) => Promise<readonly number[]>
+  /** The number of unfinished jobs; null if the workload does not count them. */
+  readonly backlog: () => Promise<number | null>
 }
 
 /** Serves the routes of src/schema/external-data.ts. None of them needs an earlier setup. */

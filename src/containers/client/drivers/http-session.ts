@@ -18,7 +18,7 @@ import {
   type Scope,
 } from './http-messages.ts'
 
-type SequenceName = 'login' | 'write' | 'read' | 'check'
+type SequenceName = 'login' | 'write' | 'read' | 'check' | 'effect' | 'backlog'
 
 /** One pass through a sequence of requests. */
 interface Pass {

@@ -1,8 +1,9 @@
 // The driver for HTTP templates, and the HTTP role probe.
 import type { DriverSettings } from '#schema/driver.ts'
+import type { HttpTemplate } from '#schema/http-template.ts'
 import { createConnectionPool } from '#util/attempt.ts'
 import { parseJson } from '#util/parse-json.ts'
-import { type Attempt, invokeWith } from './attempt.ts'
+import { type Attempt, type Handlers, invokeWith } from './attempt.ts'
 import { type ConfiguredDriver, type Observer, readResult } from './driver.ts'
 import type { Connection, ServerStatus } from './endpoint.ts'
 import { Cookies } from './cookies.ts'
@@ -11,37 +12,46 @@ import { HttpSession } from './http-session.ts'
 import { readEach } from './read-each.ts'
 import { requestLimit } from './request-limit.ts'
 
-export function createHttpDriver(
-  settings: DriverSettings & { kind: 'http' },
-  observer: Observer = {},
-): ConfiguredDriver {
-  const session = new HttpSession(settings, observer)
-  const last = settings.read.at(-1)!
-  const read = [...settings.read.slice(0, -1), { ...last, absent: last.absent ?? [404] }]
+/** Other requests share its session, because a second login could end the first. */
+type HttpDriver = ConfiguredDriver & { readonly session: HttpSession }
+
+export function readerOf(
+  session: HttpSession,
+  name: 'read' | 'effect',
+  requests: readonly HttpTemplate[],
+): NonNullable<Handlers['contains']> {
+  const last = requests.at(-1)!
+  const read = [...requests.slice(0, -1), { ...last, absent: last.absent ?? [404] }]
   const needsId = JSON.stringify(read).includes('{id}')
+  return async ({ key, id, final, expected }, attempt) => {
+    // The write was not acknowledged, so the app offers no way to look it up.
+    if (needsId && id === null) return readResult(false)
+    const { response, scope, isAbsent } = await session.run(name, read, { key, id: id ?? '' }, attempt)
+    const { status, body } = response
+    // After a failover, the ID of a lost write may belong to another key.
+    const isFound = !isAbsent && (last.found ? matches(last.found, response, scope) : body.includes(key))
+    const result = { ...readResult(isFound), status }
+    if (last.value === undefined || !isFound) return result
+    const value = String(valueAt(last.value, parseJson(body)))
+    if (expected !== undefined && value !== String(expected))
+      return { outcome: 'failed', status, reason: 'the response has a value that was not written' }
+    return final ? { ...result, value } : result
+  }
+}
+
+export function createHttpDriver(settings: DriverSettings & { kind: 'http' }, observer: Observer = {}): HttpDriver {
+  const session = new HttpSession(settings, observer)
   const invoke = invokeWith({
     async add({ key, value }, attempt) {
       const { response, scope } = await session.run('write', settings.write, { key, value: String(value) }, attempt)
       return { outcome: 'ok', status: response.status, id: scope.values.get('id') ?? null }
     },
-    async contains({ key, id, final, expected }, attempt) {
-      // The write was not acknowledged, so the app offers no way to look it up.
-      if (needsId && id === null) return readResult(false)
-      const { response, scope, isAbsent } = await session.run('read', read, { key, id: id ?? '' }, attempt)
-      const { status, body } = response
-      // After a failover, the ID of a lost write may belong to another key.
-      const isFound = !isAbsent && (last.found ? matches(last.found, response, scope) : body.includes(key))
-      const result = { ...readResult(isFound), status }
-      if (last.value === undefined || !isFound) return result
-      const value = String(valueAt(last.value, parseJson(body)))
-      if (expected !== undefined && value !== String(expected))
-        return { outcome: 'failed', status, reason: 'the response has a value that was not written' }
-      return final ? { ...result, value } : result
-    },
+    contains: readerOf(session, 'read', settings.read),
   })
   const readAll = readEach(invoke)
   return {
     invoke,
+    session,
     finalRead(writes, timeoutMs) {
       // An external app's name may have moved, while its old server still answers on the open connections.
       if (requestLimit.isSet) session.reconnect()

@@ -39,6 +39,7 @@ interface Side extends Place {
 
 interface Reading extends Side, BadRows {
   readonly isStandby: boolean
+  readonly isDeferred: boolean
   /** The servers behind the driver, if several accept writes and their keys differ; otherwise empty. */
   readonly diverged: readonly Side[]
 }
@@ -72,6 +73,7 @@ async function readKeys(
     ...place,
     diverged: [...servers].map((member) => ({ region: place.region, member, keys: keysOf(member) })),
     isStandby: replies.some(({ isStandby }) => isStandby),
+    isDeferred: replies.some(({ isDeferred }) => isDeferred),
     keys: new Set(replies.flatMap(({ present }) => present)),
     duplicated: rows?.flatMap(([key, copies]) => (copies.length > 1 ? key : [])),
     altered: replies.flatMap(({ altered = [] }) => altered),
@@ -192,7 +194,8 @@ export async function readFinalKeys(
     altered: inAny('altered'),
     ...(wereListed && { duplicated: inAny('duplicated'), unexpected: inAny('unexpected') }),
   }
-  const reads: FinalReads = { primary: null, sides, badRows, derived: {} }
+  const isDeferred = all.length === 1 && readings.some((reading) => reading.isDeferred)
+  const reads: FinalReads = { primary: null, sides, badRows, isDeferred, derived: {} }
   const stateOf = (found: Partial<FinalReads>, reasons = errors): FinalState => ({
     finalReads: { ...reads, ...found },
     // The reader cannot tell whether the store or the testbed failed.

@@ -1,6 +1,6 @@
 // Evidence about an app's reads during and after an emulated database failover.
 import type { FaultRecord } from '#schema/journal.ts'
-import { isWithin, type Span, spanSince } from '#schema/nanoseconds.ts'
+import { isWithin, sinceMs, type Span, spanSince } from '#schema/nanoseconds.ts'
 import type { DrillRecord } from '../record.ts'
 import type { ClientOperation } from './operations.ts'
 
@@ -26,9 +26,14 @@ export function hasCachedReads(history: History, fault: FaultRecord): boolean {
 }
 
 /** Counts the reads in the span that missed a key. One server has no replication lag, so the app has hidden an error. */
-export function countMisses({ operations }: History, span: Span): number {
+export function countMisses({ operations, record }: History, span: Span): number {
   const acks = operations.filter(({ kind, outcome }) => kind === 'write' && outcome === 'ok')
-  const ackedMs = new Map(acks.map(({ key, doneMs }) => [key, doneMs]))
+  const storedMs = ({ key, doneMs }: ClientOperation): number => {
+    if (!record.stack.effect?.isRead) return doneMs
+    const foundNs = record.evidence.effects?.byKey[key]?.foundNs
+    return foundNs ? sinceMs(record.originNs, foundNs) : Infinity
+  }
+  const ackedMs = new Map(acks.map((ack) => [ack.key, storedMs(ack)]))
   return operations.filter(
     ({ stale, key, intendedMs, doneMs }) =>
       stale &&

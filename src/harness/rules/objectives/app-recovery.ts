@@ -145,7 +145,8 @@ function findRequestDoubt({ context }: Drill, fault: FaultRecord): string | null
   const relevantKind = record.runbook.load.reads === 1 ? 'read' : 'write'
   const sent = operations.filter(({ kind, sentMs }) => kind === relevantKind && isWithin(sentMs, secondHalf))
   if (sent.length === 0) return 'too few requests while the database was down; raise load.rate'
-  if (sent.some(({ outcome, doneMs }) => outcome === 'ok' && doneMs < down.toMs))
+  // A write that only enqueues a job needs no database.
+  if (!record.stack.effect?.isRead && sent.some(({ outcome, doneMs }) => outcome === 'ok' && doneMs < down.toMs))
     return relevantKind === 'write'
       ? 'requests succeeded while the database was down; the app acknowledges writes that it has not stored, or does not use this database over TCP'
       : 'requests succeeded while the database was down; use a URL that needs it, over TCP'

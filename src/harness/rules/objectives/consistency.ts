@@ -79,11 +79,11 @@ export const deliveryDelay = objective({
 
 export const drainTime = objective({
   id: 'drain-time',
-  summary: 'After each heal, all earlier messages are delivered within the limit.',
+  summary: 'After each heal, all earlier messages or effects arrive within the limit.',
   remedy: 'Check how soon the consumers resume, and whether they are faster than the load.',
   excusedBy: ['outside-fault', 'stall', 'cpu'],
   target: atMostMs,
-  judge: ({ context }, limitMs) => judgeWait(context.queue?.drainTime ?? null, limitMs),
+  judge: ({ context }, limitMs) => judgeWait((context.queue ?? context.effects)?.drainTime ?? null, limitMs),
 })
 
 function judgeWait(wait: Consistency['convergence'], limitMs: number): Outcome {

@@ -20,7 +20,8 @@ export function findApps(
     stringsIn(settings)
       .flatMap(({ text }) => text.split(/[^\w.-]+/))
       .flatMap((word) => findInstances(outline, instances, word))
-  const entryPoints = namedIn(workload)
+  // An effect names brokers and mail servers, whose restart could lose it.
+  const entryPoints = namedIn(typeof workload === 'object' ? { ...workload, effect: null } : workload)
   const isApp = (instance: Instance): boolean => {
     const service = outline.services.get(instance.source)!
     const named = namedIn([Object.keys(service.depends_on), service.environment, service.command, service.links])

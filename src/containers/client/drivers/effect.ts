@@ -1,0 +1,73 @@
+// Looks up the effects of writes, and counts the unfinished jobs, through requests or queries.
+import type { DriverSettings, WrittenKey } from '#schema/driver.ts'
+import type { EffectSettings } from '#schema/effect.ts'
+import { parseJson } from '#util/parse-json.ts'
+import { Attempt } from './attempt.ts'
+import { type ConfiguredDriver, DriverError, type EffectReader, inBatches } from './driver.ts'
+import { valueAt } from './http-messages.ts'
+import type { HttpSession } from './http-session.ts'
+import { readerOf } from './http.ts'
+
+export type OpenQuery = (settings: { url: string; query: string }) => Promise<ConfiguredDriver>
+
+const timeoutMs = 3000
+/** The lookups run beside the load, and must not exhaust the app's pool. */
+const concurrency = 4
+
+async function counterOf(
+  source: NonNullable<EffectSettings['source']>,
+  session: HttpSession,
+  open: OpenQuery,
+): Promise<EffectReader['count']> {
+  if (Array.isArray(source)) {
+    const contains = readerOf(session, 'effect', source)
+    const countOne = async (write: WrittenKey): Promise<number> => {
+      const { stale } = await contains({ kind: 'read', type: 'contains', ...write }, new Attempt(timeoutMs))
+      return stale ? 0 : 1
+    }
+    return (writes) => inBatches(writes, countOne, concurrency)
+  }
+  const database = await open(source)
+  return async (writes) => {
+    const rows = Map.groupBy(await database.finalRead(writes, timeoutMs), ([key]) => key)
+    return writes.map(({ key }) => rows.get(key)?.length ?? 0)
+  }
+}
+
+function parseJobCount(values: readonly unknown[]): number {
+  if (values.length === 1 && /^\d+$/.test(String(values[0]))) return Number(values[0])
+  throw new DriverError('effect.backlog must return one number, as LLEN and SELECT count(*) do', { cause: 'contract' })
+}
+
+async function backlogOf(
+  backlog: EffectSettings['backlog'],
+  session: HttpSession,
+  open: OpenQuery,
+): Promise<EffectReader['backlog']> {
+  if (backlog === undefined) return async () => null
+  if (Array.isArray(backlog))
+    return async () => {
+      const { response } = await session.run('backlog', backlog, {}, new Attempt(timeoutMs))
+      return parseJobCount([valueAt(backlog.at(-1)!.value!, parseJson(response.body))])
+    }
+  const databases = await Promise.all(backlog.queries.map((query) => open({ url: backlog.url, query })))
+  return async () => {
+    const results = await Promise.all(databases.map((database) => database.finalRead([], timeoutMs)))
+    return results.reduce((sum, rows) => sum + parseJobCount(rows.map(([first]) => first)), 0)
+  }
+}
+
+/** @param open its caller closes the connections */
+export async function createEffectReader(
+  { effect, verify, read }: DriverSettings & { kind: 'http' },
+  session: HttpSession,
+  open: OpenQuery,
+): Promise<EffectReader | undefined> {
+  if (effect === undefined) return undefined
+  return {
+    withinMs: effect.withinMs,
+    isRead: effect.source === undefined,
+    count: await counterOf(effect.source ?? verify ?? read, session, open),
+    backlog: await backlogOf(effect.backlog, session, open),
+  }
+}

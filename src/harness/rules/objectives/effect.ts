@@ -1,0 +1,64 @@
+// The background work of each write. Its limit is part of the workload, so it applies to every runbook.
+import { formatConvergence } from '#harness/measure/format.ts'
+import type { EffectResult } from '#harness/workloads/effect.ts'
+import { formatCount, formatMs } from '#schema/values.ts'
+import { notRecorded, whyNotCollected } from '../evidence.ts'
+import { fail, type Miss, pass, type Rule, unknown } from '../rule.ts'
+
+/** Only the backlog can show that a missing effect is lost. */
+function describeMissing({ outstanding, skipped, lost, backlog, doubt }: EffectResult): string {
+  const missing = outstanding + skipped
+  if (doubt !== null) return missing === 0 ? doubt : `${missing} not seen, and ${doubt}`
+  if (lost === missing) return `${lost || 'none'} lost`
+  if (backlog !== null) {
+    const counts = `${missing} not done and ${formatCount(backlog, 'job')} still queued`
+    return lost === 0 ? counts : `${counts}, so at least ${lost} lost`
+  }
+  const parts = outstanding === 0 ? [] : [`the last ${outstanding} still not done`]
+  if (skipped > 0) parts.push(`${skipped} missing, either lost or awaiting redelivery (effect.backlog tells which)`)
+  return parts.join('; ')
+}
+
+function describe(result: EffectResult): string {
+  const { expected, late, undecided, postponed, skipped, repeated, drainTime } = result
+  const [worst] = late
+  const parts: string[] = []
+  if (worst !== undefined)
+    parts.push(`${late.length} of ${expected} late, the worst by at least ${formatMs(worst.absentMs - worst.dueMs)}`)
+  else
+    parts.push(
+      `${expected - undecided - skipped} of ${expected} in time${postponed > 0 ? ' apart from the outage' : ''}`,
+    )
+  if (undecided > 0) parts.push(`${undecided}${worst ? ' more' : ''} possibly late`)
+  parts.push(describeMissing(result))
+  if (repeated?.length) parts.push(`${repeated.length} repeated, such as ${repeated[0]}`)
+  if (drainTime?.reason === null && drainTime.minMs > 0) parts.push(`drained in ${formatConvergence(drainTime)}`)
+  return parts.join('; ')
+}
+
+export const effect: Rule = {
+  id: 'effect',
+  kind: 'objective',
+  summary: 'The `effect` of each acknowledged write appears within its limit, and is neither lost nor repeated.',
+  remedy: 'Make the worker reconnect and retry, acknowledge jobs after they are done, and make them idempotent.',
+  excusedBy: ['outside-fault', 'stall', 'cpu'],
+  target: ({ context: { stack } }) => stack.effect && `within ${formatMs(stack.effect.withinMs)}`,
+  notApplicable: ({ context: { stack, record } }) =>
+    stack.effect === undefined ? 'the workload has no effect' : whyNotCollected(record, record.evidence.effects),
+  judge({ context: { effects, missing } }) {
+    if (effects === undefined) return notRecorded()
+    const { expected, late, undecided, skipped, repeated, doubt } = effects
+    if (expected === 0) return unknown('no acknowledged write remained')
+    const reason = describe(effects)
+    if (skipped > 0 || repeated?.length) return fail(reason)
+    const misses = late.map(({ write, absentMs, dueMs }): Miss => ({
+      kind: 'delay',
+      fromMs: write.doneMs,
+      toMs: absentMs,
+      excessMs: absentMs - dueMs,
+    }))
+    if (misses.length > 0) return fail(reason, misses)
+    if (missing !== null) return unknown(`${reason}, but ${missing}`)
+    return undecided > 0 || doubt !== null ? unknown(reason) : pass(reason)
+  },
+}
