@@ -8,7 +8,7 @@ import { good, withEvidence, withObjectives, withTopology } from './records.ts'
 /** The number of answered messages in the second that ends at a time. */
 type Rate = (second: number) => number
 
-const steady: Rate = () => 40
+const steady: Rate = (second) => (second > 4 ? 40 : 0)
 const stops: Rate = (second) => (second <= 10 ? 40 : 0)
 const begins: Rate = (second) => (second > 30 ? 40 : 0)
 const resumesAt =
@@ -169,6 +169,11 @@ export const serviceExamples: Examples = {
     ),
   ],
   'unexercised-services': [
+    warns(
+      'an app polls its empty queues',
+      application({ 'web>queue': (second) => (second % 2 === 0 ? 12 : 2) }),
+      'did not exercise queue.',
+    ),
     warns(
       'only the probes reach the database',
       application({ 'web>db': () => 0, [`${loadClients}>db`]: steady }),

@@ -34,9 +34,16 @@ export function totalOf(edges: readonly Edge[], counter: TrafficCounter, span: S
 /** The names that can be reached from `first`, including itself. */
 function connectedTo(first: string, names: readonly string[], isLinked: (left: string, right: string) => boolean) {
   const found = new Set([first])
-  for (const known of found)
-    for (const name of names) if (isLinked(known, name) || isLinked(name, known)) found.add(name)
+  for (const known of found) for (const name of names) if (isLinked(known, name)) found.add(name)
   return [...found]
+}
+
+/** Whether the load left the rate of replies about as it was in the quieter half of the four seconds before it. */
+function isOnlyPolled(edges: readonly Edge[], baseline: Span): boolean {
+  const idle = readingsOf(edges, 'replies', { fromMs: -Infinity, toMs: baseline.fromMs })
+  const meanOf = (readings: readonly Reading[]) => readings.reduce((sum, { count }) => sum + count, 0) / readings.length
+  const idleMean = Math.min(meanOf(idle.slice(-2)), meanOf(idle.slice(-4, -2)))
+  return Math.abs(meanOf(readingsOf(edges, 'replies', baseline)) - idleMean) < idleMean / 3
 }
 
 export class DependencyMap {
@@ -63,7 +70,11 @@ export class DependencyMap {
   /** The services that can take over its work, including itself, in alphabetical order. */
   peersOf(name: string): readonly string[] {
     if (!this.#peers.has(name)) {
-      const peers = connectedTo(name, [...this.#services.keys()], (left, right) => this.#arePeers(left, right))
+      const peers = connectedTo(
+        name,
+        [...this.#services.keys()],
+        (left, right) => this.#arePeers(left, right) || this.#arePeers(right, left),
+      )
       this.#peers.set(name, peers.toSorted())
     }
     return this.#peers.get(name)!
@@ -80,10 +91,11 @@ export class DependencyMap {
   }
 
   /**
-   * The services that busy connections link to the load clients. The direction is irrelevant, because a worker opens the
-   * connection on which it receives its jobs.
+   * The services that busy connections link to the load clients. That includes the callers of such a service, because a
+   * worker opens the connection on which it receives its jobs.
+   * @param baseline the time under load before the first fault
    */
-  exercised(span: Span, operations: number): readonly string[] {
+  exercised(span: Span, operations: number, baseline: Span): readonly string[] {
     const names = [...this.#services.keys()]
     const hasEntryPoint = this.between([loadClients], names).some(({ callee }) => !this.isStore(callee))
     const isLinked = (caller: string, callee: string): boolean => {
@@ -95,6 +107,12 @@ export class DependencyMap {
       const isInCluster = this.isStore(caller) && this.isStore(callee)
       return messages > (isInCluster || caller === loadClients ? 0 : minMessagesPerOperation * operations)
     }
-    return connectedTo(loadClients, names, isLinked)
+    const passesLoad = (caller: string, callee: string): boolean =>
+      caller === loadClients || this.isStore(caller) || !isOnlyPolled(this.between([caller], [callee]), baseline)
+    return connectedTo(
+      loadClients,
+      names,
+      (known, other) => isLinked(other, known) || (isLinked(known, other) && passesLoad(known, other)),
+    )
   }
 }

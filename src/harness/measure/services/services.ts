@@ -79,10 +79,13 @@ export function findUnexercised({ load }: Runbook, { services, traffic = [] }: E
   if (services === undefined || traffic.some(({ endsMs }) => endsMs.length === 0)) return null
   const { observed, disturbed } = services
   const map = new DependencyMap(services.services, traffic)
-  const spans = [observed]
+  const baseline = { ...observed, toMs: disturbed?.fromMs ?? observed.toMs }
+  const spans = [baseline]
   // An outage dilutes the traffic, and a standby may get its first request after it.
-  if (disturbed !== null) spans.push({ ...observed, toMs: disturbed.fromMs }, { ...observed, fromMs: disturbed.toMs })
-  const exercised = spans.flatMap((span) => map.exercised(span, (load.rate * (span.toMs - span.fromMs)) / 1000))
+  if (disturbed !== null) spans.push(observed, { ...observed, fromMs: disturbed.toMs })
+  const exercised = spans.flatMap((span) =>
+    map.exercised(span, (load.rate * (span.toMs - span.fromMs)) / 1000, baseline),
+  )
   const isCounted = (name: string): boolean => traffic.some(({ caller }) => caller === name)
   const endsOutside = map.edges.some(
     ({ caller, callee, protocol }) => caller === loadClients && protocol === 'tcp' && !isCounted(callee),
