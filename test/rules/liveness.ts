@@ -100,7 +100,7 @@ export const livenessExamples: Examples = {
     passes('a single operation fails', withoutFault(['down', 20, 20.1]), 'within random variation'),
     fails('single operations keep failing', withoutFault(['down', 6, 50, 25]), 'operations failed', 'cpu'),
   ],
-  'service-recovered': [
+  'outage-ended': [
     passes('the outage ends', good, 'no outage was in progress'),
     fails('the outage lasts', drill([['down', 10, 50]]), 'not recovered when the load ended', 'cpu'),
     fails('only reads stay down', drill([['reads down', 10, 50]], { hasReads: true }), 'not recovered', 'cpu'),

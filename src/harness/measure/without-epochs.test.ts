@@ -153,7 +153,7 @@ void test('without a final read, the RTO is unverified, and can miss its objecti
 void test('an isolated area must recover after the heal, and a relapse is part of its return', () => {
   const localOutage = (isDown: (ms: number) => boolean): Journal =>
     measure(plainRecord((ms, isLocal) => (isLocal && isDown(ms) ? 'timeout' : 'db2')))
-  assert.deepEqual(problems(localOutage((ms) => ms >= 10_000)), ['rto', 'region-return', 'service-recovered'])
+  assert.deepEqual(problems(localOutage((ms) => ms >= 10_000)), ['rto', 'region-return', 'outage-ended'])
   assert.deepEqual(causes(localOutage((ms) => between(ms, 10_000, 45_000))), ['fault'])
   const relapse = localOutage((ms) => between(ms, 10_000, 45_000) || between(ms, 55_000, 58_000))
   assert.deepEqual(causes(relapse), ['fault'])

@@ -49,7 +49,7 @@ void test('a region that returns broken fails the drill, and the incident belong
       ({ atMs, isLocal, kind, chance }) => isLocal && atMs > faultMs && kind === 'write' && chance < ratio,
     )
     const journal = modelledDrill(failover(stuck), { rate: 20, objectives: { rto: '10m' } })
-    assert.match(failedChecks(journal), /service-recovered|error-rate/)
+    assert.match(failedChecks(journal), /outage-ended|error-rate/)
     assert.match(renderTerminalSummary(journal, { report: '' }), /Before heal +down for 9\.\d+-10\.\d+ s \(outage\)/)
     assert.deepEqual(
       journal.incidents.map(({ id }) => id),
@@ -108,7 +108,7 @@ void test('a region that returns and finds no key at all fails the drill', () =>
   const blind = failover(({ atMs, kind, isLocal }) =>
     isLocal && kind === 'read' && atMs > faultMs ? { result: 'stale' } : {},
   )
-  assert.match(failedChecks(modelledDrill(blind)), /service-recovered/)
+  assert.match(failedChecks(modelledDrill(blind)), /outage-ended/)
 })
 
 void test('a period in which no read finds its key is downtime', () => {

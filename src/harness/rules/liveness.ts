@@ -84,8 +84,8 @@ const steadyState: Rule = {
 const finalOutage = 'the runbook expects an outage at the end'
 const endedEarly = 'the drill ended early'
 
-const serviceRecovered: Rule = {
-  id: 'service-recovered',
+const outageEnded: Rule = {
+  id: 'outage-ended',
   kind: 'liveness',
   summary: 'No outage is still in progress when the load ends.',
   remedy: 'Read the diagnosis. If the system only needs more time, wait for it with a `wait-for` step.',
@@ -202,7 +202,7 @@ const stableAtEnd: Rule = {
   id: 'stable-at-end',
   kind: 'liveness',
   summary: 'After the last change, the drill sees a steady state before its wait times out.',
-  remedy: 'Read the results of `service-recovered` and `error-rate`, or hold for longer at the end.',
+  remedy: 'Read the results of `outage-ended` and `error-rate`, or hold for longer at the end.',
   excusedBy: [],
   notApplicable: ({ context: { record } }) =>
     record.evidence.unmetAtEnd === undefined ? 'the drill did not wait for a steady state at the end' : null,
@@ -357,7 +357,7 @@ function isDamageFromOutside({ faults }: DrillRecord, { dead, state, left, hasSe
 
 export const livenessRules: readonly Rule[] = [
   steadyState,
-  serviceRecovered,
+  outageEnded,
   errorRate,
   latencyAfterRecovery,
   stableAtEnd,

@@ -55,7 +55,7 @@ void test('an outage after a rejected or unanswered command counts toward the RT
 void test('an outage at the end of the load fails the drill, even after a failback', () => {
   const journal = measure(deadAfter('failback'))
   assert.equal(statusOf(journal, 'rto'), 'pass')
-  assert.equal(statusOf(journal, 'service-recovered'), 'fail')
+  assert.equal(statusOf(journal, 'outage-ended'), 'fail')
   assert.ok(journal.failback.open)
 })
 
@@ -64,7 +64,7 @@ void test('an ongoing outage is reported with its duration even if another area 
   const isCollected = ({ area, intendedNs }: Operation): boolean =>
     area !== na || BigInt(intendedNs) < BigInt(ns(10_000))
   const operations = record.operations.filter(isCollected)
-  const check = resultOf(measure({ ...record, operations }), 'service-recovered')
+  const check = resultOf(measure({ ...record, operations }), 'outage-ended')
   assert.equal(check?.status, 'fail')
   assert.match(check?.reason ?? '', /^failback: not recovered when the load ended, after 49\.\d+ s \(eu, ap\)$/)
 })
@@ -77,7 +77,7 @@ void test('recovery is unknown if the load ends shortly after a fault without a 
   ] as const
   const until = (outMs: number): string | undefined => {
     const operations = regularOperations({ everyMs: 100, endMs: 30_000, out: [[27_300, outMs]] })
-    return statusOf(measure(recordOf(plan, operations)), 'service-recovered')
+    return statusOf(measure(recordOf(plan, operations)), 'outage-ended')
   }
   assert.equal(until(29_000), 'pass')
   assert.equal(until(30_000), 'unknown')
@@ -92,7 +92,7 @@ void test('the recovery check is skipped if the last hold expects writes to be r
     ],
     regularOperations({ everyMs: 100, endMs: 30_000, out: [[5000, 30_000]] }),
   )
-  assert.equal(statusOf(measure(record), 'service-recovered'), 'not-applicable')
+  assert.equal(statusOf(measure(record), 'outage-ended'), 'not-applicable')
 })
 
 void test('failures of late operations still form an outage, with an unknown result', () => {
@@ -249,7 +249,7 @@ void test('successful reads do not count as recovery if all writes fail', () => 
   )
   const journal = measure(calm(record))
   assert.notEqual(journal.verdict, 'pass')
-  assert.equal(statusOf(journal, 'service-recovered'), 'fail')
+  assert.equal(statusOf(journal, 'outage-ended'), 'fail')
   assert.equal(journal.rto.firstWriteMs, null)
 })
 
@@ -297,7 +297,7 @@ void test('a few slow operations at the end, or a single pause, do not fail the 
   const end = Math.max(...goodOperations().map(({ intendedMs }) => intendedMs))
   const slow = (from: number, to: number) => (each: ClientOperation) =>
     each.intendedMs >= from && each.intendedMs < to ? { ...each, doneMs: each.intendedMs + 600 } : each
-  assert.equal(check('service-recovered', slow(end - 1500, end - 1300)), 'pass')
+  assert.equal(check('outage-ended', slow(end - 1500, end - 1300)), 'pass')
   const pause = (record: DrillRecord): string | undefined => statusOf(measure(record), 'steady-state')
   const operations = regularOperations({ everyMs: 30, endMs: 60_000 }).map(slow(20_000, 20_900))
   assert.equal(pause(calm(recordOf([[0, { hold: '60s' }]], operations))), 'pass')
@@ -378,7 +378,7 @@ void test('only CPU starvation before the next fault can explain an outage that 
 
 void test('an outage at the end of the load fails the drill unless CPU starvation explains it', () => {
   const check = (fromMs: number, toMs: number): string | undefined =>
-    statusOf(measure({ ...deadAfter('failback'), samples: starvedSamples(fromMs, toMs) }), 'service-recovered')
+    statusOf(measure({ ...deadAfter('failback'), samples: starvedSamples(fromMs, toMs) }), 'outage-ended')
   assert.deepEqual([check(0, 60_000), check(47_000, 90_000)], ['fail', 'unknown'])
 })
 

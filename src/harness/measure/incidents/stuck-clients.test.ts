@@ -49,7 +49,7 @@ for (const [name, minority] of Object.entries(minorities)) {
     for (const [seed, load] of loads.entries()) {
       const { outcome, rto, rules } = audited({ ...minority, ...load, seed, healMs: Infinity })
       assert.deepEqual([...outcome, rto.restoredMs], ['fault', 'fail', null])
-      assert.match(resultOf({ rules }, 'service-recovered').status, /fail|unknown/)
+      assert.match(resultOf({ rules }, 'outage-ended').status, /fail|unknown/)
     }
   })
 }
@@ -63,7 +63,7 @@ void test('a group that recovers just after the objective cannot meet it between
 
 void test('a recovery that some groups had no time to confirm is unknown, not a failure', () => {
   const { rules } = audited({ rate: 3, healMs: Infinity, movesMs: () => 51_500 })
-  assert.equal(resultOf({ rules }, 'service-recovered').status, 'unknown')
+  assert.equal(resultOf({ rules }, 'outage-ended').status, 'unknown')
 })
 
 void test('a single failure after the recovery is still noise', () => {
