@@ -3,6 +3,7 @@ import { faultSpans } from '#harness/measure/history/fault-spans.ts'
 import { isErrorLine, mostFrequent } from '#harness/measure/services/error-lines.ts'
 import type { AffectedService } from '#harness/measure/services/services.ts'
 import type { Diagnosis, Evidence } from '#schema/diagnosis.ts'
+import { templateOf } from '#schema/log-template.ts'
 import { formatCount } from '#schema/values.ts'
 import { evidenceOf, type Line } from './logs.ts'
 import { type Outage, pollLagMs } from './outage.ts'
@@ -48,17 +49,24 @@ export function serviceErrors(outage: Outage, known: Causes, affected: readonly 
   const causes = affected.flatMap(({ name, state, error }) => {
     if (state !== 'failed' || error === undefined) return []
     const evidence = { atMs: error.firstMs - t0Ms, service: name, text: error.text }
-    return quote('service', evidence, formatCount(error.count, 'time'))
+    const times = formatCount(error.count, 'time')
+    const isQuoted = known.some(
+      (cause) => cause.evidence?.service === name && templateOf(cause.evidence.text) === templateOf(error.text),
+    )
+    const cause = quote('service', evidence, times)
+    return isQuoted ? { ...cause, summary: `${name} logged that error ${times}`, evidence: null } : cause
   })
   for (const { line, count, lastMs, isLate } of findErrors(outage)) {
-    if (causes.some(({ evidence }) => evidence?.service === line.service)) continue
+    if (affected.some(({ name, state, error }) => name === line.service && state === 'failed' && error)) continue
     const quoted = [...known, ...causes].flatMap(({ topic, evidence }) =>
       topic !== 'logs' && evidence ? evidence : [],
     )
     const isOnlyClue = quoted.length === 0 && newPrimary === null && failover === undefined && line.atMs < durationMs
     const outlastsOutage = hasEnded && lastMs > durationMs + pollLagMs
     const isDecisive = !outlastsOutage && ((isLate && !line.isMember) || (isOnlyClue && count >= minRepeats))
-    const hasRoom = quoted.length < maxOutageCauses && quoted.every(({ service }) => service !== line.service)
+    const hasRoom =
+      quoted.length < maxOutageCauses &&
+      quoted.every(({ service, text }) => service !== line.service && templateOf(text) !== line.template)
     const isSampled = context.record.logSources.some(({ service, omitted }) => service === line.service && omitted)
     const times = `${isSampled ? 'at least ' : ''}${formatCount(count, 'time')}`
     causes.push(quote(isDecisive && hasRoom ? 'outage' : 'logs', evidenceOf(line), times))

@@ -3,6 +3,10 @@ import { formatConvergence, formatTally } from '#harness/measure/format.ts'
 import type { History } from '#harness/measure/history/history.ts'
 import { edgesOf, totalOf } from '#harness/measure/services/dependencies.ts'
 import type { ResultTable } from '#schema/consistency.ts'
+import { failoverPorts } from '#schema/database-failover.ts'
+import { loadClients } from '#schema/traffic.ts'
+
+const controlPorts: ReadonlySet<number> = new Set(Object.values(failoverPorts))
 
 export function queueTables({ queue }: History): readonly ResultTable[] {
   if (queue === undefined) return []
@@ -22,7 +26,9 @@ export function trafficTables({ record }: History): readonly ResultTable[] {
   if (services === undefined || traffic.length === 0) return []
   const counters = ['connections', 'messages', 'replies'] as const
   const pairs = Map.groupBy(
-    edgesOf(traffic),
+    edgesOf(traffic).filter(
+      ({ caller, callee, port }) => callee !== loadClients && !(caller === loadClients && controlPorts.has(port)),
+    ),
     ({ caller, callee, port, protocol }) => `${caller} -> ${callee}:${port}/${protocol}`,
   )
   const rows = [...pairs.keys()].toSorted().flatMap((pair) => {

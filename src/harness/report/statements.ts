@@ -21,7 +21,13 @@ export interface Statement {
 }
 
 /** These rules fail whenever an outage does not end, and would only repeat it with other numbers. */
-const endlessOutageRules = new Set(['outage-ended', 'error-rate', 'latency-after-recovery', 'stable-at-end'])
+const endlessOutageRules = new Set([
+  'outage-ended',
+  'service-recovery',
+  'error-rate',
+  'latency-after-recovery',
+  'stable-at-end',
+])
 
 /** An app's recovery counts from the database's return, and replaces the RTO. */
 export function isAppDrill(journal: Journal): boolean {
