@@ -73,7 +73,7 @@ const fault = z.object({
   store: z.unknown().optional(),
   databaseBackNs: monotonic.optional(),
   databaseDownUntilNs: monotonic.optional(),
-  connections: z.record(text, natural).optional(),
+  connections: z.record(text, z.unknown()).optional(),
 })
 export type RecordedFault = z.infer<typeof fault>
 
