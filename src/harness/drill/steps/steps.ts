@@ -28,7 +28,8 @@ import type { OperatorCommand } from '#harness/stack.ts'
 import { canChangeState } from '#schema/external.ts'
 import { belongsTo } from '#schema/data-set.ts'
 import { FailoverWaits } from './app-failover.ts'
-import { AwaitedEvents, type Baseline } from './awaited-events.ts'
+import { AwaitedEvents } from './awaited-events.ts'
+import { type Branch, joinBranches } from './branch.ts'
 import { type Changes, completionTimes, lastChangeOf } from './changes.ts'
 import {
   createTargetScopes,
@@ -71,24 +72,6 @@ const steadyWithinMs = 30_000
 const requiresDisturbance: ReadonlySet<AwaitedEvent> = new Set(['failover-complete', 'suspected'])
 /** Events that show that the stack has finished reacting to a disturbance. */
 const settling: ReadonlySet<AwaitedEvent> = new Set(['failover-complete', 'steady', 'resynced', 'home-primary'])
-
-/** State of one sequence of steps. `wait-for` considers only events after the branch's latest disturbance. */
-interface Branch {
-  signal: AbortSignal
-  /** During a rollback, a command is skipped if its target region is already primary. */
-  readonly rollingBack: boolean
-  /**
-   * The state before the latest operator command or run of consecutive faults. The first fault of a run can trigger a
-   * failover before the last one is injected.
-   */
-  before: Baseline
-  /** Time of the latest fault, operator command or custom step. */
-  disturbedNs: bigint
-  /** True if the previous step was a fault. */
-  followsFault: boolean
-  /** True from a disturbance until a heal or an awaited recovery. A custom step in that period keeps `before`. */
-  isUnsettled: boolean
-}
 
 export class StepRunner {
   readonly countedAreas: CountedAreas
@@ -208,12 +191,7 @@ export class StepRunner {
         }
       }),
     )
-    const disturbed = copies.filter((each) => each.disturbedNs > main.disturbedNs)
-    const [first] = disturbed.toSorted((left, right) => (left.before.atNs < right.before.atNs ? -1 : 1))
-    if (first !== undefined) main.before = first.before
-    for (const { disturbedNs } of disturbed) if (disturbedNs > main.disturbedNs) main.disturbedNs = disturbedNs
-    main.followsFault = copies.every((each) => each.followsFault)
-    main.isUnsettled = disturbed.some((each) => each.isUnsettled) || copies.every((each) => each.isUnsettled)
+    joinBranches(main, copies)
     const interrupted = failures.find((each) => each instanceof Interrupted)
     if (interrupted !== undefined) throw interrupted
     if (failures.length > 0) throw new StepFailed(failures.map(messageOf).join('; '))
