@@ -21,6 +21,8 @@ const observedService = z.object({
   isLost: z.boolean().optional(),
   /** From this time until the drill began, it ran without a restart and was observed. Null if it was not running. */
   sinceMs: z.number().nullable(),
+  /** Set if it exited on its own. `restartedMs` is its latest start; null if it was not running at the end. */
+  exits: z.object({ timesMs: z.array(z.number()).readonly(), restartedMs: z.number().nullable() }).optional(),
   /** Null if its log could not be read completely. */
   errors: z.array(loggedError).readonly().nullable(),
 })

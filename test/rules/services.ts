@@ -66,6 +66,9 @@ const failing = (title: string, record: DrillRecord, reason: string) =>
   fails(title, record, reason, 'outside-fault', 'cpu')
 const sound = (title: string, record: DrillRecord) => passes(title, record, 'none of')
 
+const exiting = (seconds: readonly number[], restartedMs: number | null) =>
+  application({}, { worker: { exits: { timesMs: seconds.map((second) => second * 1000), restartedMs } } })
+
 const healthy = application({})
 const complaining = workerLogs(...every(0.25, 10))
 const stuck = application({ 'worker>db': stops })
@@ -76,6 +79,15 @@ const redis = { product: 'redis' }
 export const serviceExamples: Examples = {
   'service-recovery': [
     sound('nothing changes', healthy),
+    failing('a restart policy hides a crash loop', exiting([31, 32, 34, 38], null), 'worker kept exiting'),
+    sound('a service exits until its database is back', exiting([28, 29, 31, 35], 39_000)),
+    sound('a service exits after each batch', exiting(every(3, 5), null)),
+    failing('retries back off exponentially', workerLogs(27, 29, 33, 41), 'worker kept logging'),
+    failing(
+      'a subscriber only pings, as it did without load',
+      application({ 'worker>db': (second) => (second > 4 && second <= 10 ? 40 : 10) }),
+      'stopped using db',
+    ),
     failing('a new error continues', complaining, 'worker kept logging a new error, for over 10.00 s'),
     failing('a slow loop fails in each round', workerLogs(...every(8, 14)), 'worker kept logging'),
     failing('the error was also logged at startup', workerLogs(-19, -18, -17, ...every(1, 10)), 'worker kept'),

@@ -124,6 +124,7 @@ async function settleServices(run: ExecutionContext, { evidence, interruptions }
     disturbed: disturbedPeriodOf(steps.changes),
     lostRegions,
     isServing,
+    events: () => collector.events,
   }
   await services.settle(course, signal, note)
 }

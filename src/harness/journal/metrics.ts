@@ -252,7 +252,9 @@ export function internalMetrics(metrics: InternalMetrics | undefined, reasons: R
 export function journalMetrics(metrics: Drill, reasons: Reasons) {
   const { context, incidents, gap, gapSpan, stores, split } = metrics
   const { record, account } = context
-  const unexercised = findUnexercised(record.runbook, record.evidence)
+  const unexercised = findUnexercised(record.runbook, record.evidence)?.filter((name) =>
+    metrics.affectedServices.every((affected) => affected.name !== name),
+  )
   return {
     rto: rtoOf(metrics, reasons),
     outage: {

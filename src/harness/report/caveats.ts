@@ -7,7 +7,6 @@ import { findingsOf, objectivesOf } from './rules.ts'
 export const untestedByFinding: Readonly<Record<string, string>> = {
   emulated: 'a real failover (emulated)',
   'writes-untested': 'writes (no write request)',
-  'retries-untested': 'retries (no commit in doubt)',
   'duplicates-unchecked': 'duplicates (no verify.query)',
   'own-client': "the RTO with your app's client (firedrill's reconnects)",
   'one-standby': 'the other standbys (--vary target=each)',
@@ -20,6 +19,7 @@ export const untestedByFinding: Readonly<Record<string, string>> = {
 /** Whether the summary says this elsewhere, or it is no doubt. */
 function isRedundant({ id }: RuleResult, { dataSets, errorRate, incidents, rto, rules }: Journal): boolean {
   if (['skipped-steps', 'not-covered', 'unexercised-services', 'manual-start'].includes(id)) return true
+  if (id === 'retries-untested') return true
   if (id === 'small-sample') return errorRate?.failed === 0
   if (dataSets !== undefined) return false
   if (id === 'outage-on-heal') return incidents.every((own) => own.cause !== 'heal' || own.id === rto.incident)
@@ -31,16 +31,23 @@ export function doubtsOf(journal: Journal): readonly RuleResult[] {
   return findingsOf(journal).filter((finding) => !(finding.id in untestedByFinding) && !isRedundant(finding, journal))
 }
 
+function untestedRetries(journal: Journal, drill: readonly Journal[]): readonly string[] {
+  const tested = drill
+    .flatMap(({ faults }) => faults)
+    .filter(({ target, commitsInDoubt }) => commitsInDoubt && journal.faults.some((own) => own.target === target))
+  const store = journal.faults.find((fault) => fault.store)?.store?.service
+  const retries = store === undefined ? 'retries' : `retries with ${store}`
+  // A reset spares a worker's only connection.
+  if (tested.length > 0)
+    return tested.every(({ mode }) => mode === 'reset') ? [`${retries} in small pools (mode silent)`] : []
+  return findingsOf(journal).some(({ id }) => id === 'retries-untested') ? [`${retries} (no commit in doubt)`] : []
+}
+
 /** @param drill the journals of all cases, of which one suffices to test the retries of a store's writes */
 export function untestedIn(journal: Journal, drill: readonly Journal[]): readonly string[] {
   const { steps, stack, rto, rpoIsLowerBound } = journal
-  const wereRetriesTested = drill
-    .flatMap(({ faults }) => faults)
-    .some(({ target, commitsInDoubt }) => commitsInDoubt && journal.faults.some((own) => own.target === target))
-  const ids = findingsOf(journal)
-    .map(({ id }) => id)
-    .filter((id) => id !== 'retries-untested' || !wereRetriesTested)
-  const untested = ids.flatMap((id) => untestedByFinding[id] ?? [])
+  const ids = findingsOf(journal).map(({ id }) => id)
+  const untested = [...untestedRetries(journal, drill), ...ids.flatMap((id) => untestedByFinding[id] ?? [])]
   if (ids.includes('manual-start'))
     untested.unshift(`a reboot (no restart policy: ${manuallyStarted(journal.faults).join(', ')})`)
   if (stack.isAvailabilityOnly) untested.push(untestedByFinding['writes-untested']!)

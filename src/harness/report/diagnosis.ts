@@ -13,6 +13,7 @@ const topicByRule: Partial<Record<string, DiagnosisTopic>> = {
   'region-return': 'return',
   'one-id-per-write': 'corruption',
   'no-duplicate-rows': 'corruption',
+  effect: 'corruption',
   'no-wrong-values': 'corruption',
   'service-recovery': 'service',
 }

@@ -6,7 +6,8 @@ import { notRecorded, whyNotCollected } from './evidence.ts'
 import { fail, type Outcome, passUnless, type Rule, unknown } from './rule.ts'
 
 /** Quotes no log line, because a rule's reason also appears in the summaries for CI. The diagnosis has the line. */
-export function describeSymptoms({ name, error, stopped }: AffectedService): string {
+export function describeSymptoms({ name, error, stopped, keepsExiting }: AffectedService): string {
+  if (keepsExiting) return `${name} kept exiting`
   const symptoms = error === undefined ? [] : ['kept logging a new error']
   if (stopped.length > 0)
     symptoms.push(`stopped using ${stopped.map(({ dependency }) => dependency.join('/')).join(', ')}`)
@@ -24,8 +25,8 @@ export const serviceRecovery = {
   id: 'service-recovery',
   kind: 'liveness',
   summary:
-    'After the last heal and the recovery limit, no service keeps logging a new error, or has stopped using a dependency that it used steadily.',
-  remedy: 'Make the service reconnect after an error. If the symptom is harmless, list it under `ignore`.',
+    'After the last heal and the recovery limit, no service keeps exiting or logging a new error, or has stopped using a dependency that it used steadily.',
+  remedy: 'Make the service reconnect or restart cleanly. List a harmless error under `ignore`.',
   excusedBy: ['outside-fault', 'cpu'],
   notApplicable: whyServicesAreUnjudged,
   judge({ context: { record }, affectedServices }) {

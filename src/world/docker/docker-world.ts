@@ -324,7 +324,7 @@ export class DockerWorld implements ContainerWorld {
 
   async runningSinceMs(target: Target): Promise<number | null> {
     const { State: state } = await this.on(target, (container) => container.inspect())
-    return state.Running ? Date.parse(state.StartedAt) : null
+    return state.Running && !state.Restarting ? Date.parse(state.StartedAt) : null
   }
 
   async limitsOf(target: Target): Promise<ContainerLimits> {

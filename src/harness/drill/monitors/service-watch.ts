@@ -1,4 +1,5 @@
 // Reads the errors and the traffic of every service, and keeps the load running while the recovery of one is in doubt.
+import { exitsOf } from '#harness/measure/history/exits.ts'
 import { findAffectedServices, serviceRecoveryLimitMs } from '#harness/measure/services/services.ts'
 import { watchedServicesOf } from '#harness/registry.ts'
 import type { Evidence } from '#schema/evidence.ts'
@@ -7,6 +8,7 @@ import type { Runbook } from '#schema/runbook.ts'
 import { type Service, type Target, targetName } from '#schema/service.ts'
 import type { ObservedService } from '#schema/service-recovery.ts'
 import type { Site } from '#schema/sites.ts'
+import type { TimelineEvent } from '#schema/timeline.ts'
 import { loadClients } from '#schema/traffic.ts'
 import type { Redact } from '#util/secrets.ts'
 import { waitUntil } from '#util/wait.ts'
@@ -40,6 +42,7 @@ export interface DrillCourse {
   readonly disturbed: Readonly<Record<'fromNs' | 'toNs', bigint>> | null
   readonly lostRegions: readonly (Site | null)[]
   readonly isServing: boolean
+  readonly events: () => readonly TimelineEvent[]
 }
 
 interface Source<Log extends ErrorLog | TrafficLog = ErrorLog | TrafficLog> {
@@ -55,16 +58,19 @@ async function originOn(world: ContainerWorld, target: Target, { originWallMs }:
   return originWallMs + (await readClockOffset(world, targetName(target))).wallOffsetMs
 }
 
+/** In ms from the origin, but no earlier than the logs are read. Null if the container is not running. */
+async function readStartMs(world: ContainerWorld, target: Target, scope: WatchScope): Promise<number | null> {
+  const [wallMs, originMs] = await Promise.all([world.runningSinceMs(target), originOn(world, target, scope)])
+  return wallMs === null ? null : Math.max(-leadMs, Math.round(wallMs - originMs))
+}
+
 /** Call it before the first fault. Returns undefined unless the services are a user's own. Never rejects. */
 export async function watchServices(world: RunningWorld, scope: WatchScope): Promise<ServiceWatch | undefined> {
   const services = watchedServicesOf(world.topology)
   if (services.length === 0 || !hasContainers(world)) return undefined
   const open = async (container: Service): Promise<Source<ErrorLog>> => {
     // The errors of an earlier process, which another drill may have broken, are not normal.
-    const fromMs = await Promise.all([world.runningSinceMs(container), originOn(world, container, scope)]).then(
-      ([wallMs, originMs]) => (wallMs === null ? null : Math.max(-leadMs, Math.round(wallMs - originMs))),
-      () => null,
-    )
+    const fromMs = await readStartMs(world, container, scope).catch(() => null)
     return { container, log: new ErrorLog(), sinceMs: fromMs, readUntilMs: fromMs ?? 0, hasGap: false }
   }
   return new ServiceWatch(world, scope, await Promise.all(services.map(open)))
@@ -104,18 +110,22 @@ export class ServiceWatch {
     await waitUntil(poll, withinMs, signal, note, pollMs)
   }
 
-  async #read({ loadFromNs, disturbed, lostRegions, isServing }: DrillCourse): Promise<void> {
+  async #read({ loadFromNs, disturbed, lostRegions, isServing, events }: DrillCourse): Promise<void> {
     const { originNs, redact } = this.#scope
     const toMs = Math.round(sinceMs(originNs, await this.#world.wan.clockNs())) - logDelayMs
     await Promise.all([...this.#services, ...this.#pods].map((source) => this.#readLog(source, toMs)))
-    const services = this.#services.map(({ container, log, hasGap, ...source }): ObservedService => ({
-      name: container.service,
-      isMember: container.role === 'replica',
-      product: container.product,
-      isLost: lostRegions.includes(container.site),
-      sinceMs: source.sinceMs,
-      errors: hasGap ? null : log.summarize(redact),
-    }))
+    const services = await Array.fromAsync(
+      this.#services,
+      async ({ container, log, hasGap, ...source }): Promise<ObservedService> => ({
+        name: container.service,
+        isMember: container.role === 'replica',
+        product: container.product,
+        isLost: lostRegions.includes(container.site),
+        sinceMs: source.sinceMs,
+        exits: await this.#readExits(container, events()),
+        errors: hasGap ? null : log.summarize(redact),
+      }),
+    )
     const names = new Map(
       this.#pods.flatMap((pod) => [...pod.log.addresses].map((own) => [own, callerOf(pod)] as const)),
     )
@@ -124,6 +134,14 @@ export class ServiceWatch {
       services: { services, observed, disturbed: disturbed && spanSince(originNs, disturbed), isServing },
       traffic: this.#pods.map((pod) => pod.log.summarize(callerOf(pod), names)),
     }
+  }
+
+  async #readExits(target: Target, events: readonly TimelineEvent[]): Promise<ObservedService['exits']> {
+    const timesMs = exitsOf({ events })
+      .filter(({ container }) => container === targetName(target))
+      .map(({ atNs }) => Math.round(sinceMs(this.#scope.originNs, atNs)))
+    if (timesMs.length === 0) return undefined
+    return { timesMs, restartedMs: await readStartMs(this.#world, target, this.#scope) }
   }
 
   async #readLog(source: Source, toMs: number): Promise<void> {

@@ -38,12 +38,18 @@ function connectedTo(first: string, names: readonly string[], isLinked: (left: s
   return [...found]
 }
 
-/** Whether the load left the rate of replies about as it was in the quieter half of the four seconds before it. */
+const meanOf = (readings: readonly Reading[]): number =>
+  readings.reduce((sum, { count }) => sum + count, 0) / readings.length
+
+/** The replies per interval in the quieter half of the four seconds before the load; NaN if they were not counted. */
+export function idleRateOf(edges: readonly Edge[], loadFromMs: number): number {
+  const idle = readingsOf(edges, 'replies', { fromMs: -Infinity, toMs: loadFromMs })
+  return Math.min(meanOf(idle.slice(-2)), meanOf(idle.slice(-4, -2)))
+}
+
 function isOnlyPolled(edges: readonly Edge[], baseline: Span): boolean {
-  const idle = readingsOf(edges, 'replies', { fromMs: -Infinity, toMs: baseline.fromMs })
-  const meanOf = (readings: readonly Reading[]) => readings.reduce((sum, { count }) => sum + count, 0) / readings.length
-  const idleMean = Math.min(meanOf(idle.slice(-2)), meanOf(idle.slice(-4, -2)))
-  return Math.abs(meanOf(readingsOf(edges, 'replies', baseline)) - idleMean) < idleMean / 3
+  const idle = idleRateOf(edges, baseline.fromMs)
+  return Math.abs(meanOf(readingsOf(edges, 'replies', baseline)) - idle) < idle / 3
 }
 
 export class DependencyMap {

@@ -23,6 +23,14 @@ function periodOf(timesMs: readonly number[]): number | null {
   return timesMs.length >= minBursts && Math.min(...gapsMs) >= 0.95 * longestMs - 50 ? longestMs : null
 }
 
+/** The first delay of a retry loop with exponential backoff; null if the gaps do not grow by a constant factor. */
+function firstDelayOf(timesMs: readonly number[]): number | null {
+  const gapsMs = gapsOf(timesMs.slice(0, minBursts))
+  const factors = gapsMs.slice(1).map((gapMs, index) => gapMs / gapsMs[index]!)
+  const isExponential = Math.min(...factors) > 1.3 && Math.max(...factors) < 1.2 * Math.min(...factors)
+  return timesMs.length >= minBursts && isExponential ? gapsMs[0]! : null
+}
+
 /** An error of a role, such as a standby's, moves to another member in a failover. */
 function wasLoggedSince(fromMs: number, text: string, name: string, observation: Observation): boolean {
   const { services, map, disturbed } = observation
@@ -41,6 +49,8 @@ function isBaselineSufficient(timesMs: readonly number[], service: ObservedServi
   // A timer also runs without load.
   const periodMs = periodOf(timesMs)
   if (periodMs !== null && disturbed.fromMs - service.sinceMs >= 2 * periodMs) return true
+  if ((firstDelayOf(timesMs) ?? Infinity) < disturbed.fromMs - observed.fromMs && timesMs[0]! < disturbed.toMs)
+    return true
   // The conditional test for two Poisson rates (Przyborowski and Wilenski, 1940), with no event in the first period.
   const afterMs = observed.toMs - Math.min(timesMs[0]!, disturbed.toMs)
   return (afterMs / (afterMs + disturbed.fromMs - observed.fromMs)) ** timesMs.length < significance
@@ -59,7 +69,8 @@ function assess(
   // Twice the gap allows for exponential backoff.
   const silenceMs = 2.2 * Math.max(0, ...gapsOf(timesMs.slice(-minBursts)))
   if (observed.toMs - lastMs > Math.max(silenceMs, minSilenceMs)) return null
-  if (observed.toMs > dueMs && timesMs.filter((atMs) => atMs > disturbed.toMs).length < 2) return null
+  // Beyond the limit, only an error that was repeated after the heal is worth waiting for.
+  if (observed.toMs > dueMs && (timesMs.at(timesMs.length > 2 ? -1 : -2) ?? 0) < disturbed.toMs) return null
   // An earlier occurrence may belong to the startup or to another case, and so does not show that the error is normal.
   if (wasLoggedSince(Math.min(observed.fromMs, disturbed.fromMs - silenceMs), text, service.name, observation))
     return null

@@ -3,11 +3,12 @@ import type { Evidence } from '#schema/evidence.ts'
 import { appRecoveryLimitMs, regionReturnLimitMs, type Runbook } from '#schema/runbook.ts'
 import { emulatedFailovers } from '#schema/runbook-steps.ts'
 import { loadClients } from '#schema/traffic.ts'
+import { findCrashLoops } from './crash-loops.ts'
 import { DependencyMap } from './dependencies.ts'
 import { mostFrequent } from './error-lines.ts'
 import { findRepeatedErrors, type RepeatedError } from './new-errors.ts'
 import { findStoppedUses, type StoppedUse } from './stopped-traffic.ts'
-import { minSilenceMs, type Observation } from './symptom.ts'
+import { minSilenceMs, type Observation, type Symptom } from './symptom.ts'
 
 /** A service with symptoms. */
 export interface AffectedService {
@@ -15,6 +16,7 @@ export interface AffectedService {
   /** `undecided`: it has not been watched for long enough. `doubtful`: the baseline is too short to tell. */
   readonly state: 'failed' | 'undecided' | 'doubtful'
   readonly isStore: boolean
+  readonly keepsExiting: boolean
   /** The most frequent one. */
   readonly error: RepeatedError | undefined
   readonly stopped: readonly StoppedUse[]
@@ -31,23 +33,32 @@ export function serviceRecoveryLimitMs(runbook: Runbook): number {
 
 function findAffected(observation: Observation): readonly AffectedService[] {
   const allErrors = findRepeatedErrors(observation)
+  const allLoops = findCrashLoops(observation)
   const allStopped = findStoppedUses(observation)
   return observation.services.flatMap(({ name }) => {
     const errors = allErrors.filter(({ service }) => service === name)
     const stopped = allStopped.filter(({ service }) => service === name)
+    const loops = allLoops.filter(({ service }) => service === name)
     // Each symptom confirms the other, even if the baseline is too short for either.
     const hasBoth = errors.some(({ isLasting }) => isLasting) && stopped.some(({ isLasting }) => isLasting)
-    const stateOf = ({ isLasting, isNew }: RepeatedError | StoppedUse): AffectedService['state'] => {
+    const stateOf = ({ isLasting, isNew }: Symptom): AffectedService['state'] => {
       if (!isLasting) return 'undecided'
       return isNew || hasBoth ? 'failed' : 'doubtful'
     }
-    const states = new Set([...errors, ...stopped].map(stateOf))
+    const states = new Set([...errors, ...stopped, ...loops].map(stateOf))
     const state = (['failed', 'undecided', 'doubtful'] as const).find((candidate) => states.has(candidate))
     if (state === undefined) return []
-    const isEvidence = (symptom: RepeatedError | StoppedUse): boolean =>
+    const isEvidence = (symptom: Symptom): boolean =>
       state !== 'failed' || stateOf(symptom) === 'failed' || symptom.isNew
     const error = mostFrequent(errors.filter(isEvidence))
-    return { name, state, isStore: observation.map.isStore(name), error, stopped: stopped.filter(isEvidence) }
+    return {
+      name,
+      state,
+      isStore: observation.map.isStore(name),
+      keepsExiting: loops.some(isEvidence),
+      error,
+      stopped: stopped.filter(isEvidence),
+    }
   })
 }
 
@@ -71,7 +82,7 @@ export function findAffectedServices(
 
   // A store also logs the errors that it returns to a broken client.
   const hasBrokenClient = affected.values().some(({ state, isStore }) => state === 'failed' && !isStore)
-  return [...affected.values()].filter(({ isStore }) => !(isStore && hasBrokenClient))
+  return [...affected.values()].filter(({ isStore, keepsExiting }) => keepsExiting || !(isStore && hasBrokenClient))
 }
 
 /** The services that the load did not reach. Null if that is unknown, because some traffic was not counted. */

@@ -1,4 +1,4 @@
-// The terms that the two symptoms of a service share (contributing/measuring.md#the-recovery-of-each-service).
+// The terms that the symptoms of a service share (contributing/measuring.md#the-recovery-of-each-service).
 import type { Span } from '#schema/nanoseconds.ts'
 import type { IgnoreSettings, ServiceEvidence } from '#schema/service-recovery.ts'
 import type { DependencyMap } from './dependencies.ts'
