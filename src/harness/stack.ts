@@ -7,7 +7,6 @@ import type { ActionSpec, RunbookDefaults } from '#schema/runbook.ts'
 import type { Region, Site } from '#schema/sites.ts'
 import type { Topology, TopologySettings } from '#schema/topology.ts'
 import type { WorkloadName } from '#schema/workload.ts'
-import type { EffectFacts } from '#schema/effect.ts'
 import type { Failure } from '#schema/evidence.ts'
 import type { Deployment } from '#world/deployment.ts'
 import type { Containers, ContainerWorld, RunningWorld } from '#world/running-world.ts'
@@ -48,16 +47,10 @@ export interface StackDescription {
   readonly summary: string
   /** The stores whose data loss is measured. The first is the source of truth. */
   readonly stores: readonly Store[]
-  /** The targets of `database-failover`, starting with the main database. One without a `product` has no driver. */
-  readonly managedStores?: readonly Readonly<{ service: string; isOptional: boolean; product?: string }>[] | undefined
   /** Empty if the clients cannot write. Only availability is then measured, with the reads of `set`. */
   readonly workloads: readonly WorkloadName[]
   /** The values of `load.consistency`. The first is the default. */
   readonly consistencyLevels?: readonly string[] | undefined
-  /** The services that receive the writes of an HTTP workload. */
-  readonly writeHosts?: readonly string[] | undefined
-  /** Set if each write causes background work, which the load clients can look up. */
-  readonly effect?: EffectFacts | undefined
   /** False if every member accepts writes. */
   readonly hasPrimary: boolean
   /** Values for the settings that a runbook omits. */

@@ -1,5 +1,6 @@
 // The part of a topology that every stack has. A stack extends it with its own settings.
 import { z } from 'zod'
+import type { EffectFacts } from './effect.ts'
 import { type ExternalSystem, externalSystem } from './external.ts'
 import { type hostSettings, type SwarmPlacement, swarmPlacement } from './hosts.ts'
 import { type Layout, layoutSchema } from './layout.ts'
@@ -22,6 +23,12 @@ export type Topology = Layout &
     disks?: number | undefined
     diagnosis?: DiagnosisSettings | undefined
     ignore?: IgnoreSettings | undefined
+    /** The targets of `database-failover`, starting with the main database. One without a `product` has no driver. */
+    managedStores?: readonly Readonly<{ service: string; isOptional: boolean; product?: string }>[] | undefined
+    /** The services that receive the writes of an HTTP workload. */
+    writeHosts?: readonly string[] | undefined
+    /** Set if each write causes background work, which the load clients can look up. */
+    effect?: EffectFacts | undefined
     /** For a stack with a topology file of its own: its absolute path. */
     file?: string | undefined
     /** The `--set` options applied to that file, as `KEY[.path]=value`. */

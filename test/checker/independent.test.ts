@@ -26,6 +26,7 @@ void test('the checker imports no product code', () => {
     'isolation',
     'interruption',
     'loss',
+    'unprocessed',
     'loss-windows',
     'incidents',
     'metrics',

@@ -174,8 +174,9 @@ function stackVariant(name: string, changes: Partial<StackDescription>) {
 }
 
 const effect = { withinMs: 5000, isRead: false, isListed: true }
-export const withWorker = stackVariant('with-worker', { effect })
-export const withWorkerBehindRead = stackVariant('with-worker-behind-read', { effect: { ...effect, isRead: true } })
+export const withWorker = (record: DrillRecord) => withTopology(record, { effect })
+export const withWorkerBehindRead = (record: DrillRecord) =>
+  withTopology(record, { effect: { ...effect, isRead: true } })
 
 /**
  * Adds the effects of the writes, which are polled every 200 ms until 80 s.

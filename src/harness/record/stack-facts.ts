@@ -23,15 +23,15 @@ function describeNotCovered(services: readonly Service[]): readonly string[] {
 }
 
 function describeUnlistedStores(topology: Topology, services: readonly Service[]): readonly string[] {
-  const listed = describeStack(topology).managedStores?.map(({ service }) => service)
+  const listed = topology.managedStores?.map(({ service }) => service)
   const stores = services.filter(({ kind, product, isApp }) => kind === 'stack' && product !== undefined && !isApp)
   const unlisted = stores.map(({ service }) => service).filter((name) => listed?.includes(name) === false)
   return unlisted.length === 0 ? [] : [`The failover of ${unlisted.join(', ')} needs an entry in "stores".`]
 }
 
 export function stackFactsOf(topology: Topology): StackFacts {
-  const { label, summary, stores, hasPrimary, hasEpochs, isAvailabilityOnly, writeHosts, effect } =
-    describeStack(topology)
+  const { label, summary, stores, hasPrimary, hasEpochs, isAvailabilityOnly } = describeStack(topology)
+  const { writeHosts, effect } = topology
   // A pod repeats the facts of its owner.
   const services = listServices(topology).filter(({ kind }) => kind !== 'pod' && kind !== 'disks')
   const notCovered = [...describeNotCovered(services), ...describeUnlistedStores(topology, services)]

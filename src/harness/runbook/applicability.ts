@@ -88,7 +88,7 @@ function* unexercisedByWorkload({ load: { workload, reads }, objectives, topolog
   if (objectives.linearizable !== undefined && workload !== 'register')
     yield misfit(['linearizable'], 'Use workload: register')
   if ('delivery-delay' in objectives && workload !== 'queue') yield misfit(['delivery-delay'], 'Use workload: queue')
-  if ('drain-time' in objectives && workload !== 'queue' && describeStack(topology).effect === undefined)
+  if ('drain-time' in objectives && workload !== 'queue' && topology.effect === undefined)
     yield misfit(['drain-time'], 'Use workload: queue or an effect')
   let kinds: readonly string[] = workload === 'queue' ? messageAnomalyKinds : ['stale-reads']
   if (isSharedWorkload(workload)) kinds = ['lost-updates', ...anomalyKindsOf(workload)]

@@ -1,5 +1,4 @@
 // Repeats the cases with `for-each` for the managed stores of an app.
-import { describeStack } from '#harness/registry.ts'
 import { type FileStep, maxCaseNameLength, type Runbook, type RunbookFile } from '#schema/runbook.ts'
 import { emulatedFailovers } from '#schema/runbook-steps.ts'
 import type { Topology } from '#schema/topology.ts'
@@ -13,7 +12,7 @@ export interface ExpandedCase {
 
 /** @param target of a `database-failover`. A role means the main database. */
 export function findStore(topology: Topology, target: string) {
-  const { managedStores = [] } = describeStack(topology)
+  const { managedStores = [] } = topology
   return managedStores.find(({ service }) => service === target.split('.')[0]) ?? managedStores[0]
 }
 
@@ -31,7 +30,7 @@ function retarget(steps: readonly FileStep[], target: string): void {
 
 /** The cases of the main database come first and keep their names. Those of another store are named like `cache-reset`. */
 export function expandCases({ cases = [] }: RunbookFile, topology: Topology): readonly ExpandedCase[] {
-  const [main, ...others] = describeStack(topology).managedStores ?? []
+  const [main, ...others] = topology.managedStores ?? []
   const kindOf = (store: typeof main) => (store?.isOptional ? 'optional-store' : 'required-store')
   const stated = cases.map(({ 'for-each': kind = null, ...own }, index) => ({ ...own, kind, index }))
   const expanded: ExpandedCase[] = stated.filter(({ kind }) => kind === null || kind === kindOf(main))

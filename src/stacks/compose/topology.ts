@@ -3,7 +3,6 @@ import { withClock } from '#schema/clock-skew.ts'
 import type { EmulatedFailover } from '#databases/database.ts'
 import { databaseOf, findScheme } from '#databases/registry.ts'
 import { failoverPorts } from '#schema/database-failover.ts'
-import type { EffectFacts } from '#schema/effect.ts'
 import { areasOf } from '#schema/layout.ts'
 import type { RunbookDefaults } from '#schema/runbook.ts'
 import { ports, type Region } from '#schema/sites.ts'
@@ -52,7 +51,7 @@ export function failoverOf({ product }: ManagedStore): EmulatedFailover | undefi
   return product === undefined ? undefined : databaseOf(product).failover
 }
 
-export type ComposeTopology = Topology &
+export type ComposeTopology = Omit<Topology, 'managedStores'> &
   Readonly<{
     /** The absolute path of the topology file. Settings that may contain passwords are read from it when needed. */
     file: string
@@ -66,11 +65,8 @@ export type ComposeTopology = Topology &
     bypassed?: readonly string[]
     /** The services that may use a managed store. */
     apps?: readonly string[]
-    /** The services that receive the writes of an HTTP workload. */
-    writeHosts?: readonly string[]
     /** Set if the workload names a database for the final read. */
     hasVerify?: boolean
-    effect?: EffectFacts
     workloads: readonly WorkloadName[]
     consistencyLevels: readonly string[]
     /** How a member's role is determined: by the load client in its region, by a command, or not at all. */

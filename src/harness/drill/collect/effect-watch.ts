@@ -1,5 +1,4 @@
 // Looks up the effect of each acknowledged write until it appears, and waits for the backlog after the load.
-import { describeStack } from '#harness/registry.ts'
 import { backlogReply, type EffectEvidence, type EffectFacts, type EffectLookup, effectsReply } from '#schema/effect.ts'
 import type { FaultRecord } from '#schema/journal.ts'
 import { sinceMs } from '#schema/nanoseconds.ts'
@@ -35,7 +34,7 @@ interface Source {
 
 /** Returns undefined if the workload has no effect. */
 export function watchEffects(source: Source): EffectWatch | undefined {
-  const { effect } = describeStack(source.world.topology)
+  const { effect } = source.world.topology
   return effect && new EffectWatch(source, effect)
 }
 
