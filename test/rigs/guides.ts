@@ -95,5 +95,6 @@ export function setUpGuides(): void {
   })
 
   afterEach(() => start('firedrill down', home).exitCode)
-  after(() => rmSync(home, { recursive: true }))
+  // A background process may still write there while it exits.
+  after(() => rmSync(home, { recursive: true, maxRetries: 5 }))
 }
