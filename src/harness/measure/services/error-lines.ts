@@ -12,7 +12,7 @@ const levelForms = [
 const lowLevels = /^([tdi]|[123]0|trace|debug|inf.*|note|notice|log|statement|detail)$/i
 const highLevels = /^([ef]|[56]0|err.*|severe|crit.*|alert|emerg.*|fatal|panic)$/i
 
-const errorWords =
+const errorTerms =
   /error|exception|fatal|panic|fail(?!-?over)|abort|refus|denied|cannot|can't|could(n't| not)|unable|un(available|reachable)|timed? ?out/i
 const connectionErrors =
   /connection (is |already |was )?(reset|lost|terminated)|(is|already) closed|(lost|bad|invalid) connection|not connected|gone away|broken pipe|deadline exceeded|read.?only (transaction|replica)|\b(ECONN\w+|EPIPE|ENOTFOUND|NOSCRIPT)\b/i
@@ -29,7 +29,7 @@ function levelOf(line: string): string {
 export function isErrorLine(line: string): boolean {
   const level = levelOf(line)
   if (/^(\t| {2})/.test(line) || lowLevels.test(level)) return false
-  return highLevels.test(level) || errorWords.test(line.replaceAll(harmlessPhrases, '')) || connectionErrors.test(line)
+  return highLevels.test(level) || errorTerms.test(line.replaceAll(harmlessPhrases, '')) || connectionErrors.test(line)
 }
 
 /** Extracts the message of a structured line, which may be truncated, or else removes a leading process ID or timestamp. */
