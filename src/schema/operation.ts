@@ -105,6 +105,8 @@ export const operation = z.object({
   status: z.number().nullable(),
   /** The ID that the server assigned to the write, if any. */
   id: z.string().nullable(),
+  /** For a write with an ID, the number of the client's login, from 1. Absent if the workload has no login. */
+  login: z.int().optional(),
   /** The node and epoch in which the write was accepted, if the driver knows them. */
   node: z.string().nullable(),
   epoch: z.number().nullable(),

@@ -71,6 +71,10 @@ function withIds(record: DrillRecord, idOf: (write: Operation) => number | strin
   return { ...record, operations: record.operations.map((write) => ({ ...write, id: String(idOf(write)) })) }
 }
 
+function loggedInAgain(record: DrillRecord): DrillRecord {
+  return { ...record, operations: record.operations.map((write) => ({ ...write, login: write.seq < 120 ? 1 : 2 })) }
+}
+
 /** The counter goes back to `id` in the failover. */
 const rewoundTo =
   (id: number) =>
@@ -168,6 +172,8 @@ export const safetyExamples: Examples = {
     fails('the ID of an earlier case is reused', withEarlierIds('300'), '1 ID acknowledged'),
     fails('the RPO allows the loss', withObjectives(withIds(lossy, rewoundTo(90)), { rpo: '5s' }), '10 IDs'),
     fails('the counter restarts, and no write is lost', withIds(good, rewoundTo(0)), '100 IDs'),
+    isUnknown('the counter restarts with a login', loggedInAgain(withIds(good, rewoundTo(0))), 'each login'),
+    fails('a login follows a loss', loggedInAgain(withIds(lossy, rewoundTo(90))), '10 IDs'),
     fails(
       'two writes race before the fault',
       withIds(good, ({ seq }) => seq || 1),

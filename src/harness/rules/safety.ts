@@ -2,7 +2,7 @@
 import { type History, talliesOf } from '#harness/measure/history/history.ts'
 import { restoreSteps } from '#harness/measure/incidents/causes.ts'
 import type { Drill } from '#harness/measure/measure.ts'
-import { findReusedIds } from '#harness/measure/metrics/reused-ids.ts'
+import { findReusedIds, mayBePerLogin } from '#harness/measure/metrics/reused-ids.ts'
 import { rivalPeriods } from '#harness/measure/metrics/roles.ts'
 import { acksBySide } from '#harness/measure/metrics/split-brain.ts'
 import type { DrillRecord } from '#harness/measure/record.ts'
@@ -221,7 +221,10 @@ const oneIdPerWrite: Rule = {
     const reused = findReusedIds(context)!
     const example = reused[0]?.[0]?.id
     if (example === undefined) return noneOf('reused IDs', countAmongAcks(context, 0))
-    return fail(`${formatCount(reused.length, 'ID')} acknowledged for different writes, such as ${example}`)
+    const reason = `${formatCount(reused.length, 'ID')} acknowledged for different writes, such as ${example}`
+    return reused.every((group) => mayBePerLogin(context, group))
+      ? unknown(`${reason}, but only after a new login; if each login has its own IDs, remove "id" from the write`)
+      : fail(reason)
   },
 }
 

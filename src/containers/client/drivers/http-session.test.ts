@@ -99,7 +99,7 @@ for (const rejection of [[401], [302, { location: '/session?next=/' }], [303, { 
     for (const path of paths) {
       const pending = new Set([path])
       shop.intercept = (requested) => void (pending.delete(requested) && (shop.token = 'expired'))
-      assert.equal((await add(driver, path)).outcome, 'ok')
+      assert.partialDeepStrictEqual(await add(driver, path), { outcome: 'ok', login: shop.logins })
     }
     assert.deepEqual([shop.logins, shop.orders], [4, paths.map((note) => ({ note, paid: true }))])
   })

@@ -29,10 +29,12 @@ interface Pass {
   /** The current request. */
   index: number
   mayHaveWritten: boolean
+  /** The number of the login that it uses, from 1. */
+  login?: number
 }
 
 /** The last response of a pass. */
-type Ending = Readonly<{ response: HttpResponse; scope: Scope; isAbsent: boolean }>
+type Ending = Readonly<{ response: HttpResponse; scope: Scope; isAbsent: boolean; login?: number | undefined }>
 
 /** The app demands a login, and has therefore not applied the request (RFC 9110, section 15.5.2). */
 class LoginRequired extends DriverError {}
@@ -82,6 +84,7 @@ export class HttpSession {
   readonly #jsonSteps = new Set<HttpTemplate>()
   /** Shared by concurrent operations. Null until the first one, and after it has failed or expired. */
   #login: Promise<Scope> | null = null
+  #loginCount = 0
 
   constructor({ login = [], tls }: HttpAccess, observer: Observer) {
     this.#createPool = () => createConnectionPool(connectTimeoutMs, undefined, tls)
@@ -118,6 +121,7 @@ export class HttpSession {
   /** An operation has its own copy of the cookies, so that concurrent ones share no CSRF token or flash message. */
   async #sendLoggedIn(pass: Pass, mayRenew = true): Promise<Ending> {
     const login = (this.#login ??= this.#logIn(pass.attempt))
+    pass.login = this.#loginCount
     const granted = await withTimeout(login, Math.ceil(pass.attempt.remainingMs), 'no login')
     for (const [name, value] of granted.values) pass.scope.values.set(name, value)
     await pass.scope.cookies.inherit(granted.cookies)
@@ -133,6 +137,7 @@ export class HttpSession {
   }
 
   async #logIn(attempt: Attempt): Promise<Scope> {
+    this.#loginCount += 1
     const pass = startPass('login', this.#loginSteps, attempt, {})
     try {
       return (await this.#sendRemaining(pass)).scope
@@ -162,7 +167,7 @@ export class HttpSession {
       if (step.absent?.some((pattern) => matches(pattern, response, scope))) return { response, scope, isAbsent: true }
       this.#requireSuccess(pass, step, response)
       this.#capture(pass, step, response)
-      if (isLast) return { response, scope, isAbsent: false }
+      if (isLast) return { response, scope, isAbsent: false, login: pass.login }
     }
   }
 

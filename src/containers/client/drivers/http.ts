@@ -43,8 +43,14 @@ export function createHttpDriver(settings: DriverSettings & { kind: 'http' }, ob
   const session = new HttpSession(settings, observer)
   const invoke = invokeWith({
     async add({ key, value }, attempt) {
-      const { response, scope } = await session.run('write', settings.write, { key, value: String(value) }, attempt)
-      return { outcome: 'ok', status: response.status, id: scope.values.get('id') ?? null }
+      const { response, scope, login } = await session.run(
+        'write',
+        settings.write,
+        { key, value: String(value) },
+        attempt,
+      )
+      const result = { outcome: 'ok', status: response.status, id: scope.values.get('id') ?? null } as const
+      return login === undefined || result.id === null ? result : { ...result, login }
     },
     contains: readerOf(session, 'read', settings.read),
   })

@@ -6,7 +6,10 @@ import { sinceMs } from '#schema/nanoseconds.ts'
 
 /** One client operation. Times in ms since the drill's origin. */
 export interface ClientOperation extends Readonly<
-  Pick<Operation, 'id' | 'node' | 'epoch' | 'type' | 'value' | 'replaced' | 'stale' | 'region' | 'population' | 'group'>
+  Pick<
+    Operation,
+    'id' | 'login' | 'node' | 'epoch' | 'type' | 'value' | 'replaced' | 'stale' | 'region' | 'population' | 'group'
+  >
 > {
   readonly area: Area
   readonly kind: 'write' | 'read'
@@ -40,6 +43,7 @@ export function toClientOperation(operation: Operation, originNs: bigint): Clien
     doneMs: sinceMs(originNs, operation.doneNs),
     outcome: operation.outcome,
     id: operation.id,
+    login: operation.login,
     node: operation.node,
     epoch: operation.epoch,
     type: operation.type,

@@ -39,3 +39,11 @@ export function findReusedIds({ record, acks, causes }: MeasurementContext): rea
   const own = new Set(acks)
   return sharing(writes, isPerClient ? inArea : anywhere).filter((group) => group.some((write) => own.has(write)))
 }
+
+/** Whether the app may count IDs for each login: the writes that share one are all stored, each by another login. */
+export function mayBePerLogin({ record }: MeasurementContext, group: readonly AckedWrite[]): boolean {
+  return (
+    group.every(({ key, login }) => login !== undefined && record.finalReads.primary?.keys.has(key)) &&
+    new Set(group.map(({ login }) => login)).size === group.length
+  )
+}
