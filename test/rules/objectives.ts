@@ -347,6 +347,7 @@ const workloadExamples: Examples = {
     ),
     fails('an effect is repeated', withFirstEffect({ count: 2 }), '1 repeated'),
     fails('an effect vanishes', withFirstEffect({ count: 0 }), '1 missing'),
+    isUnknown('finished jobs await redelivery', withEffects(calm, atOnce, { backlog: 5 }), '5 jobs still queued'),
     isUnknown('no lookup was near the limit', withFirstEffect({ foundNs: at(9) }), '1 possibly late'),
     isUnknown('the last lookup fails', withEffects(calm, atOnce, { doubt: 'unreadable' }), 'unreadable'),
     isUnknown('operations are missing', withEffects(incomplete, atOnce), 'not collected'),

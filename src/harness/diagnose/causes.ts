@@ -239,17 +239,14 @@ function hungConnections({ connections }: FaultRecord): Causes {
 
 /** Names the services that needed a store which should be optional. */
 function neededStore({ context, t0Ms, durationMs }: Outage, failover: FaultRecord): Causes {
-  if (durationMs === 0) return []
-  const users =
-    findStoreUsers(context.record, failover)
-      ?.map(({ service }) => service)
-      .join(', ') || 'The app'
+  const users = findStoreUsers(context.record, failover)?.map(({ service }) => service) ?? ['The app']
+  if (durationMs === 0 || users.length === 0) return []
   const patienceMs = Math.min(context.thresholds.p99Ms, context.record.runbook.load.timeout)
   const hasWaited = context.operations.some(
     ({ intendedMs, doneMs }) => doneMs > t0Ms && intendedMs < t0Ms + durationMs && doneMs - intendedMs >= patienceMs,
   )
   const reaction = hasWaited ? 'waited for' : 'passed on the errors of'
-  return observed(`${users} ${reaction} ${failover.store!.service} instead of continuing without it`)
+  return observed(`${users.join(', ')} ${reaction} ${failover.store!.service} instead of continuing without it`)
 }
 
 function failingApp({ availableMs, durationMs }: Outage): Causes {

@@ -37,6 +37,9 @@ function fixForOutage(journal: Journal): string {
 
 function fixFor(journal: Journal, { id }: RuleResult): string | undefined {
   if (id === 'rto') return fixForOutage(journal)
+  const emptied = journal.faults.flatMap(({ emptiedTables = [] }) => emptiedTables)
+  if (id === 'effect' && emptied.length > 0)
+    return `The failover emptied ${emptied.join(', ')}. Keep jobs and their effects in durable tables.`
   const rules = [...coreRules, ...registeredStacks().flatMap((stack) => stack.rules ?? [])]
   // The ID of a part with its own limit continues with its subject.
   const remedy = rules.find((rule) => id === rule.id || id.startsWith(`${rule.id} `))?.remedy

@@ -39,7 +39,8 @@ export const serviceRecovery = {
       if (service.state === 'failed') {
         // A service that only waited for a CPU would have made some progress in half of the time.
         const miss = { kind: 'delay', ...span, excessMs: (span.toMs - span.fromMs) / 2 } as const
-        return fail(`${symptoms}, for over ${formatMs(limitMs)} after the fault`, [miss])
+        const ending = service.hasRecovered ? ', and then recovered' : ''
+        return fail(`${symptoms}, for over ${formatMs(limitMs)} after the fault${ending}`, [miss])
       }
       const isErratic = isServing && service.state === 'undecided' && service.error?.isNew === true
       return isErratic ? unknown(`${symptoms}, but too irregularly to judge; hold for longer`) : []

@@ -52,7 +52,9 @@ export async function restartAffectedServices(
   evidence: Evidence,
 ): Promise<readonly AppRestart[]> {
   if (context.signal.aborted) return []
-  const names = findAffectedServices(runbook, evidence).flatMap(({ name, isStore }) => (isStore ? [] : name))
+  const names = findAffectedServices(runbook, evidence).flatMap(({ name, isStore, hasRecovered }) =>
+    isStore || hasRecovered ? [] : name,
+  )
   const haveAppsRestarted = (evidence.restarts ?? []).length > 0
   const services = watchedServicesOf(context.world.topology).filter(
     ({ service, isApp }) => names.includes(service) && !(isApp && haveAppsRestarted),

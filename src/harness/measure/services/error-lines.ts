@@ -9,7 +9,8 @@ const levelForms = [
   /^(debug|info):/,
 ]
 /** The numbers are those of pino and Bunyan. */
-const lowLevels = /^([tdi]|[123]0|trace|debug|inf.*|note|notice|log|statement|detail)$/i
+const lowLevels = /^([td]|[12]0|trace|debug|note|notice|log|statement|detail)$/i
+const infoLevels = /^(i|30|inf.*)$/i
 const highLevels = /^([ef]|[56]0|err.*|severe|crit.*|alert|emerg.*|fatal|panic)$/i
 
 const errorTerms =
@@ -25,11 +26,21 @@ function levelOf(line: string): string {
   return matches.toSorted((left, right) => left.index - right.index)[0]?.[1] ?? ''
 }
 
+function hasErrorWords(line: string): boolean {
+  return errorTerms.test(line.replaceAll(harmlessPhrases, '')) || connectionErrors.test(line)
+}
+
+/** Job queues such as Celery and Active Job log a failure as information if they will retry it. */
+function reportsHandledError(line: string): boolean {
+  return /\b[A-Z]\w+(Error|Exception)[(:]/.test(line) || (/\bretry(ing)?\b/i.test(line) && hasErrorWords(line))
+}
+
 /** A line's level decides. A warning, or a line without a level, is judged by its words. Indented lines are stack frames. */
 export function isErrorLine(line: string): boolean {
   const level = levelOf(line)
   if (/^(\t| {2})/.test(line) || lowLevels.test(level)) return false
-  return highLevels.test(level) || errorTerms.test(line.replaceAll(harmlessPhrases, '')) || connectionErrors.test(line)
+  if (infoLevels.test(level)) return reportsHandledError(line)
+  return highLevels.test(level) || hasErrorWords(line)
 }
 
 /** Extracts the message of a structured line, which may be truncated, or else removes a leading process ID or timestamp. */

@@ -16,6 +16,8 @@ test('recognizes the errors of common programs', () => {
     '{"level":50,"msg":"job"}',
     '[2026-01-05 10:00:00,000: WARNING/MainProcess] consumer: Cannot connect to redis://broker',
     'ERROR while sending INFO',
+    "[2026-01-05 10:00:00,000: INFO/ForkPoolWorker-1] Task mail[7] retry: Retry in 180s: InterfaceError('closed')",
+    'level=info msg="retrying in 5s" cause="connection refused"',
     'MySQL server has gone away',
   ]
   assert.deepEqual(
@@ -29,6 +31,7 @@ test('takes no other line for an error', () => {
     'level=info msg="refreshed feeds" error_count=3',
     '{"t":{"$date":"2026-01-05"},"s":"I","msg":"Failed to refresh key cache"}',
     '2026-01-05 10:00:00 UTC [7] STATEMENT:  SELECT error FROM jobs',
+    'INFO job done, retry=0 errors=0',
     'synced 12 rows, 0 failed, errors=0 timeout=5s',
     'PUT /notes/database-failover-12 200',
     '    at onError (node:net:12:5)',

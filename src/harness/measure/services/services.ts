@@ -17,6 +17,8 @@ export interface AffectedService {
   readonly state: 'failed' | 'undecided' | 'doubtful'
   readonly isStore: boolean
   readonly keepsExiting: boolean
+  /** Its symptoms outlasted the limit, but not the drill. */
+  readonly hasRecovered?: boolean
   /** The most frequent one. */
   readonly error: RepeatedError | undefined
   readonly stopped: readonly StoppedUse[]
@@ -78,7 +80,9 @@ export function findAffectedServices(
   // A long hold must not hide that a service recovered too late.
   const late = asOf(Math.min(dueMs + minSilenceMs, observed.toMs)).filter(({ state }) => state === 'failed')
   const affected = new Map(asOf(observed.toMs).map((service) => [service.name, service]))
-  for (const service of late) if (affected.get(service.name)?.state !== 'failed') affected.set(service.name, service)
+  for (const service of late)
+    if (affected.get(service.name)?.state !== 'failed')
+      affected.set(service.name, { ...service, hasRecovered: !affected.has(service.name) })
 
   // A store also logs the errors that it returns to a broken client.
   const hasBrokenClient = affected.values().some(({ state, isStore }) => state === 'failed' && !isStore)

@@ -47,7 +47,7 @@ export const effect: Rule = {
     stack.effect === undefined ? 'the workload has no effect' : whyNotCollected(record, record.evidence.effects),
   judge({ context: { effects, missing } }) {
     if (effects === undefined) return notRecorded()
-    const { expected, late, undecided, skipped, repeated, doubt } = effects
+    const { expected, late, undecided, skipped, repeated, doubt, backlog } = effects
     if (expected === 0) return unknown('no acknowledged write remained')
     const reason = describe(effects)
     if (skipped > 0 || repeated?.length) return fail(reason)
@@ -59,6 +59,10 @@ export const effect: Rule = {
     }))
     if (misses.length > 0) return fail(reason, misses)
     if (missing !== null) return unknown(`${reason}, but ${missing}`)
-    return undecided > 0 || doubt !== null ? unknown(reason) : pass(reason)
+    if (undecided > 0 || doubt !== null) return unknown(reason)
+    if (!backlog) return pass(reason)
+    return unknown(
+      `${formatCount(backlog, 'job')} still queued could repeat an effect; shorten the broker's redelivery timeout, or omit unrelated jobs from effect.backlog`,
+    )
   },
 }
