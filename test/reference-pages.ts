@@ -125,13 +125,15 @@ function faultsPage(): string {
     const example = allFaults().find((known) => known.kind === kind)?.examples[0]
     const target = fault.properties?.['target']?.description
     const hasUsualTarget = targets.filter((other) => other === target).length > 2
+    const topology = { stack: 'compose', steering: {} } as Parameters<typeof supportsFault>[0]
+    const fitsAnyStack = kind === 'command' || supportsFault(topology, String(kind))
+    const showsTarget = fitsAnyStack && !hasUsualTarget
     const blocks = [
       `### ${String(kind)}`,
       `${sentence(description)} Example: ${code(stringify(example, { collectionStyle: 'flow', lineWidth: 0 }).slice(2, -3))}`,
-      keyList(fault, (key) => key !== 'kind' && !isCommon(key) && !(key === 'target' && hasUsualTarget)),
+      keyList(fault, (key) => key !== 'kind' && !isCommon(key) && (key !== 'target' || showsTarget)),
     ]
-    const topology = { stack: 'compose', steering: {} } as Parameters<typeof supportsFault>[0]
-    return { fitsAnyStack: kind === 'command' || supportsFault(topology, String(kind)), blocks: blocks.filter(Boolean) }
+    return { fitsAnyStack, blocks: blocks.filter(Boolean) }
   })
   return page(
     'Faults',
@@ -140,6 +142,7 @@ function faultsPage(): string {
     '## Faults for your own stack',
     ...sections.flatMap(({ fitsAnyStack, blocks }) => (fitsAnyStack ? blocks : [])),
     '## Faults of the reference stack',
+    'Each accepts only the kind of target in its example.',
     ...sections.flatMap(({ fitsAnyStack, blocks }) => (fitsAnyStack ? [] : blocks)),
   )
 }
@@ -171,18 +174,17 @@ function runbookKeysPage(): string {
 /** Returns Markdown by file name in docs/reference. */
 function rulesPage(): string {
   const sections = ruleKinds.flatMap((kind) => {
-    const rows = listRules()
-      .filter((rule) => rule.kind === kind)
-      .map(({ id, stack, summary, remedy, excusedBy }) => {
-        const name = stack === null ? code(id) : `${code(id)} (${stack} stack)`
-        return `| ${name} | ${summary} | ${remedy} | ${excusedBy.join(', ')} |`
-      })
-    const table = ['| Rule | Passes if | Remedy | Excused by |', '|---|---|---|---|', ...rows].join('\n')
+    const rules = listRules().filter((rule) => rule.kind === kind && rule.stack === null)
+    const columns = ['Rule', 'Passes if', 'Remedy']
+    if (rules.some(({ excusedBy }) => excusedBy.length > 0)) columns.push('Excused by')
+    const rows = rules.map(({ id, summary, remedy, excusedBy }) => [code(id), summary, remedy, excusedBy.join(', ')])
+    const line = (cells: readonly string[]): string => `| ${cells.slice(0, columns.length).join(' | ')} |`
+    const table = [line(columns), `|${'---|'.repeat(columns.length)}`, ...rows.map(line)].join('\n')
     return [`## ${sentence(kind).slice(0, -1)} rules`, kindSummaries[kind], table]
   })
   return page(
     'Rules',
-    'These rules, and nothing else, decide the [verdict](../explanation/rto-and-rpo.md#the-verdict). Each, apart from those of another stack, has an entry in the `rules` of every `journal.json`, with a reason and the status `pass`, `fail`, `unknown`, `warning` or `not-applicable`. A rule that lacks its evidence, or that throws an error, is `unknown`. `firedrill list rules` prints this list.',
+    'Rules, and nothing else, decide the [verdict](../explanation/rto-and-rpo.md#the-verdict). Each has an entry in the `rules` of every `journal.json`, with a reason and the status `pass`, `fail`, `unknown`, `warning` or `not-applicable`. A rule that lacks its evidence, or that throws an error, is `unknown`. `firedrill list rules` prints this list, and the rules that the shipped stacks add.',
     ...sections,
     '## Excuses',
     'A failure becomes `unknown` if the rule accepts one of these causes, and the cause can explain all that went wrong. An excuse never gives a pass.',

@@ -1,4 +1,4 @@
-// Checks docs/reference/metrics.md and the Grafana dashboard against the metrics defined in the code.
+// Checks the pages on metrics and the Grafana dashboard against the metrics defined in the code.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -36,8 +36,9 @@ function metricOf(sample: string): string {
   return metrics.get(base)?.type === 'histogram' && base !== sample ? base : sample
 }
 
-test('the page documents exactly the existing metrics, with type, labels and help text', () => {
-  const rows = [...readDoc('reference/metrics.md').matchAll(/^\| `(\w+)` \| (\w+) \| (.*?) \| (.*) \|$/gm)]
+test('the pages document exactly the existing metrics, with type, labels and help text', () => {
+  const pages = readDoc('reference/metrics.md') + readDoc('../contributing/reference-metrics.md')
+  const rows = [...pages.matchAll(/^\| `(\w+)` \| (\w+) \| (.*?) \| (.*) \|$/gm)]
   const documented = rows.map(([, name = '', type, labels = '', help]) => {
     return [name, { type, help, labels: [...labels.matchAll(/`(\w+)`/g)].map((label) => label[1]) }] as const
   })
