@@ -3,6 +3,7 @@ import { statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { remoteHostsOf } from '#schema/hosts.ts'
 import type { PrepareContext, PreparedStack } from '#harness/plugin.ts'
+import { stringsIn } from '#util/json-strings.ts'
 import { copiesOn, foldersOnDisks, mountedFileVersions, supportsSubpath } from './bind-mounts.ts'
 import type { Definition } from './definition.ts'
 import { refuseSharing } from './hosts.ts'
@@ -34,7 +35,9 @@ export async function prepareStack(
     const root = supportsSubpath(engine.ServerVersion, context.composeVersion) ? null : engine.DockerRootDir
     return { host, root, mounts: copiesOn(host, definition.topology, mounts, isHubRemote) }
   })
-  await context.buildBundledImages(Object.values(project.services).flatMap(({ image }) => image ?? []))
+  // A build argument may name a base image.
+  const references = stringsIn(Object.values(project.services).map(({ image, build }) => [image, build?.['args']]))
+  await context.buildBundledImages(references.map(({ text }) => text))
   const images = await obtainImages(definition, project, context)
   const versions = mountedFileVersions(
     copies.flatMap((own) => own.mounts),

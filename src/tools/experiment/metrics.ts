@@ -130,6 +130,14 @@ export function formatRoundTrips(topology: Topology): string {
   return [...new Set(all.sort((left, right) => left - right).map((ms) => formatMs(ms)))].join(', ') || 'none'
 }
 
+const failedCases: Measure = ({ cases }) => {
+  if (cases === undefined) return notApplicable
+  const failed = cases.filter(({ status }) => status === 'fail')
+  const undecided = cases.filter(({ status }) => status === 'unknown')
+  const names = [...failed.map(({ name }) => name), ...undecided.map(({ name }) => `${name} (unknown)`)]
+  return textual(names.join(', ') || 'none')
+}
+
 export const metrics: Readonly<Record<string, Metric>> = {
   ...recoveryMetrics,
   'lost-updates': testable('lost updates', 'ratio', anomalies(['lost-updates'], ['writes'])),
@@ -171,6 +179,7 @@ export const metrics: Readonly<Record<string, Metric>> = {
     'number',
     reserved('standbys', ({ cpus }) => cpus),
   ),
+  'failed-cases': descriptive('failed cases', 'number', failedCases),
   'round-trip': descriptive('round trip', 'ms', ({ topology }) => textual(formatRoundTrips(topology))),
   'cpu-wait': descriptive('CPU wait', 'ratio', ({ machineLoad }) =>
     machineLoad?.cpuWait ? measured(machineLoad.cpuWait.ratio) : notApplicable,

@@ -1,0 +1,42 @@
+// POST /TEXT adds a note, and GET /TEXT finds it.
+package main
+
+import (
+	"database/sql"
+	"errors"
+	"io"
+	"log"
+	"net/http"
+)
+
+func main() {
+	db, err := open()
+	if err != nil {
+		log.Fatal(err)
+	}
+	if _, err := db.Exec("CREATE TABLE IF NOT EXISTS notes (body text)"); err != nil {
+		log.Fatal(err)
+	}
+	http.HandleFunc("POST /{body}", func(w http.ResponseWriter, r *http.Request) {
+		_, err := db.Exec("INSERT INTO notes VALUES ("+placeholder+")", r.PathValue("body"))
+		respond(w, "", err)
+	})
+	http.HandleFunc("GET /{body}", func(w http.ResponseWriter, r *http.Request) {
+		var body string
+		err := db.QueryRow("SELECT body FROM notes WHERE body = "+placeholder, r.PathValue("body")).Scan(&body)
+		respond(w, body, err)
+	})
+	log.Fatal(http.ListenAndServe(":8080", nil))
+}
+
+func respond(w http.ResponseWriter, body string, err error) {
+	switch {
+	case errors.Is(err, sql.ErrNoRows):
+		w.WriteHeader(http.StatusNotFound)
+	case err != nil:
+		log.Print(err)
+		w.WriteHeader(http.StatusInternalServerError)
+	default:
+		io.WriteString(w, body)
+	}
+}

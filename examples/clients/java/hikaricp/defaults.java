@@ -1,0 +1,31 @@
+import com.zaxxer.hikari.HikariDataSource;
+import java.sql.SQLException;
+
+class Notes {
+  private final HikariDataSource pool = new HikariDataSource();
+
+  Notes() throws SQLException {
+    pool.setJdbcUrl("jdbc:postgresql://db/notes");
+    pool.setUsername("notes");
+    pool.setPassword(System.getenv("DB_PASSWORD"));
+    try (var connection = pool.getConnection(); var statement = connection.createStatement()) {
+      statement.execute("CREATE TABLE IF NOT EXISTS notes (body text)");
+    }
+  }
+
+  void add(String body) throws SQLException {
+    try (var connection = pool.getConnection();
+        var statement = connection.prepareStatement("INSERT INTO notes VALUES (?)")) {
+      statement.setString(1, body);
+      statement.execute();
+    }
+  }
+
+  boolean has(String body) throws SQLException {
+    try (var connection = pool.getConnection();
+        var statement = connection.prepareStatement("SELECT 1 FROM notes WHERE body = ?")) {
+      statement.setString(1, body);
+      return statement.executeQuery().next();
+    }
+  }
+}

@@ -1,0 +1,8 @@
+import { Redis } from 'ioredis'
+
+const redis = new Redis({
+  host: 'db',
+})
+
+export const add = (body) => redis.rpush('notes', body)
+export const has = async (body) => (await redis.lpos('notes', body)) !== null

@@ -1,0 +1,39 @@
+"""POST /TEXT adds a note, and GET /TEXT finds it."""
+import sys
+import traceback
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+import notes
+
+
+class Handler(BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def respond(self):
+        body = self.path[1:]
+        status = 200
+        try:
+            if self.command == "POST":
+                notes.add(body)
+            elif not notes.has(body):
+                status = 404
+        except Exception as error:
+            sys.stderr.write(traceback.format_exception_only(error)[0].splitlines()[0] + "\n")
+            status = 500
+        self.send_response_only(status)
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body.encode())
+
+    do_GET = do_POST = respond
+
+
+class Server(ThreadingHTTPServer):
+    request_queue_size = 512
+
+    def handle_error(self, request, client_address):
+        """Ignores clients that have stopped waiting."""
+
+
+Server(("", 8080), Handler).serve_forever()

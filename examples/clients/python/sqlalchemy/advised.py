@@ -1,0 +1,19 @@
+import os
+
+from sqlalchemy import create_engine, text
+
+url = os.environ["DATABASE_URL"]
+url += "?connect_timeout=3&tcp_user_timeout=5000&keepalives_idle=5&keepalives_interval=1"
+engine = create_engine(url, pool_recycle=10)
+with engine.begin() as setup:
+    setup.execute(text("CREATE TABLE IF NOT EXISTS notes (body text)"))
+
+
+def add(body):
+    with engine.begin() as connection:
+        connection.execute(text("INSERT INTO notes VALUES (:body)"), {"body": body})
+
+
+def has(body):
+    with engine.connect() as connection:
+        return connection.scalar(text("SELECT true FROM notes WHERE body = :body"), {"body": body})

@@ -1,0 +1,9 @@
+compose: [compose.yaml, databases/redis.yaml]
+environment: { RUNTIME: node, CLIENT: ioredis }
+database: redis://db
+workload:
+  write: { post: 'http://app:8080/{key}' }
+  read: { get: 'http://app:8080/{key}' }
+  verify:
+    url: redis://db
+    query: LRANGE notes 0 -1

@@ -1,0 +1,15 @@
+require "active_record"
+
+url = ENV.fetch("DATABASE_URL")
+ActiveRecord::Base.establish_connection(url)
+ActiveRecord::Base.with_connection do |connection|
+  connection.create_table(:notes, if_not_exists: true) { |table| table.text :body }
+end
+
+class Note < ActiveRecord::Base
+  def self.add(body)
+    create!(body:)
+  end
+
+  def self.has?(body) = exists?(body:)
+end
